@@ -113,6 +113,7 @@ nav:
           - guides/operate/configuration.md
           - guides/operate/outbound-proxy.md
           - guides/operate/cluster.md
+          - guides/operate/clocks.md
           - guides/operate/operations.md
           - guides/operate/encryption.md
           - guides/operate/traces.md

@@ -289,6 +289,31 @@ tests:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateQuorumSlow"}', value: 1}
 
+  - name: GateLogTimeOff
+    interval: 15s
+    input_series:
+      - {series: 'gate_log_time_lag_seconds{cluster="c", instance="a"}', values: 400x40}
+      - {series: 'gate_log_time_lag_seconds{cluster="c", instance="b"}', values: -400x40}
+      - {series: 'gate_log_time_lag_seconds{cluster="c", instance="c"}', values: 200x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="GateLogTimeOff"}', value: 2}
+          - {labels: '{alertname="GateGone"}', value: 1}
+
+  - name: GateRetentionPaused
+    interval: 15s
+    input_series:
+      - {series: 'gate_retention_pause_seconds{cluster="c", instance="a"}', values: 80000x40}
+      - {series: 'gate_retention_pause_seconds{cluster="c", instance="b"}', values: 0x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="GateRetentionPaused"}', value: 1}
+          - {labels: '{alertname="GateGone"}', value: 1}
+
   - name: GateClockOff
     interval: 15s
     input_series:

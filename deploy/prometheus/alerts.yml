@@ -105,7 +105,19 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}"
-          description: "Beyond half a second the node cannot be leader."
+          description: "Beyond half a second the node leads only if no other voter can."
+      - alert: GateLogTimeOff
+        expr: abs(gate_log_time_lag_seconds) > 300
+        labels: {severity: critical}
+        annotations:
+          summary: "Log time and the voters' clocks differ by {{ $value | humanizeDuration }}"
+          description: "Do not restart the nodes until you know that their clocks are right."
+      - alert: GateRetentionPaused
+        expr: gate_retention_pause_seconds > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Log time on {{ $labels.instance }} jumped by days while the cluster was stopped"
+          description: "Check the date. Retention resumes in {{ $value | humanizeDuration }}."
       - alert: GateStateDiffers
         expr: gate_state_hash_mismatch_total > 0
         labels: {severity: critical}

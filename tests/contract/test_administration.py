@@ -234,6 +234,8 @@ def test_service(gate: Gate) -> None:
     gate.get("/v1/cluster", volatile="version feature_level warnings disk_slow")
     gate.post("/v1/cluster/raise-level", {}, volatile="feature_level")
     gate.post("/v1/cluster/join-token", {"valid_seconds": 60})
+    now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
+    gate.post("/v1/cluster/confirm-time", {"time": now})
     gate.post("/v1/cluster/backup", {}, volatile="path")
     gate.post("/v1/cluster/rotate-storage-keys", {})
 

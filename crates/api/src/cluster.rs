@@ -173,6 +173,14 @@ pub struct TransferLeaderRequest {
     pub node: Option<u64>,
 }
 
+/// An operator's confirmation that the voters' clocks are right.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct ConfirmTimeRequest {
+    /// The present time. It must be within five minutes of the clocks of most voters.
+    #[schema(format = DateTime)]
+    pub time: String,
+}
+
 /// A completed change of the cluster.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct ClusterChanged {

@@ -12,6 +12,9 @@ use ledger::{Effect, Fault, Read, Reply};
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{Digest, LogIndex, LogTime, NodeId};
 
+/// How far log time catches up with the voters' clocks without an operator's confirmation.
+pub const CLOCK_GAP_MS_MAX: u64 = 300_000;
+
 /// A command was committed and applied.
 #[derive(Debug, Clone)]
 pub struct Committed {
@@ -311,6 +314,28 @@ pub trait Log: Send + Sync + 'static {
 
     /// The log time that a command proposed now would get, if this node is the leader.
     fn leader_time(&self) -> Option<LogTime>;
+
+    /// This node's estimate of log time, which also advances while the cluster is idle. Compare
+    /// the ledger's times with it, and never with the wall clock.
+    fn now(&self) -> LogTime {
+        self.leader_time().unwrap_or_else(|| self.cache_version().time)
+    }
+
+    /// Whether this node has learned the log time since its start. Until then, [`Self::now`] rests
+    /// on its wall clock alone.
+    fn knows_time(&self) -> bool {
+        true
+    }
+
+    /// Waits until [`Self::knows_time`], or fails as a command without a leader would.
+    fn wait_for_time(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    /// The time by the wall clocks of a majority of the voters, if so many answer.
+    fn wall_time(&self) -> Option<LogTime> {
+        Some(self.now())
+    }
 
     /// The term in which this node is the leader, if it is. A term has at most one leader, so an
     /// unchanged value means that no other node led in between.

@@ -31,7 +31,7 @@ pub enum Bug {
     RequestKeyDropped,
     /// The effect of an entry depends on the clock of the node that applies it.
     ClockInApply,
-    /// A leader's time follows its clock when that jumps ahead.
+    /// Log time follows a node's wall clock when that jumps ahead.
     LeaderTimeJumps,
     /// A node applies its last entry again at its start.
     AppliedOneBehind,

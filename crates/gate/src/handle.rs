@@ -78,9 +78,10 @@ impl Gate {
     /// A gate on this node's log.
     #[must_use]
     pub fn new(log: Arc<dyn Log>, node: NodeId, settings: Settings) -> Arc<Self> {
+        let clock = log.clone();
         Arc::new(Self {
             log,
-            ids: Arc::new(IdSource::new(node)),
+            ids: Arc::new(IdSource::new(node, move || clock.now())),
             engines: Engines::default(),
             lookup_reader: OnceLock::new(),
             newest_level_at: Mutex::default(),

@@ -5,29 +5,33 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use cluster_keys::random;
 use parking_lot::Mutex;
 use types::ids::{ID_COUNTER_BITS, compose};
-use types::{NodeId, Salt};
+use types::{LogTime, NodeId, Salt};
+
+/// If the time goes back by more than this, the earlier time was wrong, and ids go back with it.
+const BORROWED_MS_MAX: u64 = 60_000;
 
 /// Generates time-ordered ids that are unique on this node while it runs.
 pub struct IdSource {
     node: NodeId,
+    clock: Box<dyn Fn() -> LogTime + Send + Sync>,
     last: Mutex<(u64, u64)>,
 }
 
 impl IdSource {
-    /// A generator for one node.
+    /// A generator for one node. Searches by time rely on ids that follow log time.
     #[must_use]
-    pub fn new(node: NodeId) -> Self {
-        Self { node, last: Mutex::new((0, 0)) }
+    pub fn new(node: NodeId, clock: impl Fn() -> LogTime + Send + Sync + 'static) -> Self {
+        Self { node, clock: Box::new(clock), last: Mutex::new((0, 0)) }
     }
 
     /// The next id. When a millisecond's numbers are used up, or the clock goes back, it borrows
     /// from the next millisecond; the ledger refuses the rare id that is in use.
     #[must_use]
     pub fn next(&self) -> u64 {
-        let now = unix_ms();
+        let LogTime(now) = (self.clock)();
         let mut last = self.last.lock();
         let (ms, counter) = *last;
-        *last = if now > ms {
+        *last = if now > ms || ms - now > BORROWED_MS_MAX {
             // A random start in the lower half avoids collisions with ids from before a restart, if
             // the clock was set back. It is a multiple of 16, because 16 such ids share a page of
             // the state.
@@ -41,7 +45,7 @@ impl IdSource {
     }
 }
 
-/// Unix milliseconds of this machine's clock.
+/// Unix milliseconds of this machine's clock. The ledger's times need [`crate::Gate::now`].
 #[must_use]
 pub fn unix_ms() -> u64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -62,7 +66,7 @@ mod tests {
 
     #[test]
     fn ids_grow_and_never_repeat() {
-        let source = IdSource::new(NodeId(3));
+        let source = IdSource::new(NodeId(3), || LogTime(unix_ms()));
         let drawn: Vec<u64> = (0..50_000).map(|_| source.next()).collect();
         assert!(drawn.windows(2).all(|pair| pair[0] < pair[1]));
         assert_eq!(drawn.iter().collect::<BTreeSet<_>>().len(), drawn.len());

@@ -22,6 +22,7 @@ mod people;
 pub mod pool;
 mod read;
 mod tick;
+mod time;
 
 pub use admin::administer::{NewKey, NewNamespace, NewPolicies, NewPrincipal, PolicyChange};
 pub use admin::checks::{

@@ -11,6 +11,9 @@ use crate::handle::Gate;
 /// Poll interval of the leader. A deadline is processed at most twice this late.
 const LOOK_EVERY: Duration = Duration::from_millis(50);
 
+/// An idle leader ticks this often, so that the ledger can tell idle days from a jump of the time.
+const IDLE_MS_MAX: u64 = 60 * 60 * 1_000;
+
 /// Polls for what is due while this node is the leader, until `stop` resolves.
 pub async fn run_tick(gate: Arc<Gate>, stop: impl Future<Output = ()>) {
     tokio::pin!(stop);
@@ -37,7 +40,10 @@ pub async fn run_tick(gate: Arc<Gate>, stop: impl Future<Output = ()>) {
 fn due(gate: &Gate) -> bool {
     let Some(now) = gate.log.leader_time() else { return false };
     match gate.look(|state, _| Ok(query::next_due(state)?)) {
-        Ok((next, _)) => next.is_some_and(|at| at <= now),
+        Ok((next, applied)) => {
+            let is_idle = applied.time.0 > 0 && now.since_ms(applied.time) >= IDLE_MS_MAX;
+            is_idle || next.is_some_and(|at| at <= now)
+        }
         Err(error) => {
             tracing::warn!(%error, "cannot read the schedule");
             false

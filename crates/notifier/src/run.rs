@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, stream};
-use gate::ids::unix_ms;
 use gate::{Dispatch, Gate, GateError, woken};
 use ledger::{DeliveryOutcome, DeliveryRow, Effect, Receiver, ReportDelivery};
 use tokio::sync::watch;
@@ -288,7 +287,7 @@ async fn deliver(
         Ok(posted) => (posted.map(|posted| DeliveryOutcome::Posted(Box::new(posted))), None),
         Err(error) => (error.is_final.then_some(DeliveryOutcome::Final), Some(error)),
     };
-    let is_fresh = unix_ms().saturating_sub(dispatch.row.fired_at.0) < PATIENCE_MS;
+    let is_fresh = gate.now().since_ms(dispatch.row.fired_at) < PATIENCE_MS;
     let wait = error.as_ref().and_then(|error| error.wait);
     if wait.is_some() && is_fresh && matches!(dispatch.row.to, Receiver::Channel(_)) {
         return wait;

@@ -75,6 +75,23 @@ impl Log for Replica {
         self.core.leader_time()
     }
 
+    fn now(&self) -> LogTime {
+        self.core.now()
+    }
+
+    fn knows_time(&self) -> bool {
+        self.core.time.is_known()
+    }
+
+    fn wait_for_time(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(self.core.wait_for_time())
+    }
+
+    fn wall_time(&self) -> Option<LogTime> {
+        let wall_us = self.core.majority_wall_us(self.core.config.time.read())?;
+        Some(LogTime(wall_us / 1_000))
+    }
+
     fn leading_term(&self) -> Option<u64> {
         self.core.leading_term()
     }

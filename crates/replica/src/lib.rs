@@ -11,6 +11,7 @@ mod gate_log;
 mod gather;
 mod health;
 mod leader;
+mod log_time;
 mod membership;
 mod meters;
 mod node;

@@ -11,6 +11,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use telemetry::{Counter, Gauge, Histogram, number};
 
 use crate::health::unfit::StateFault;
+use crate::log_time::difference;
 use crate::shared::Core;
 use crate::snapshots::erasure;
 
@@ -53,6 +54,8 @@ pub(crate) struct ReplicaMeters {
     quorum_ack_age: Gauge,
     clock_offset: Gauge,
     clock_median_offset: Gauge,
+    log_time_lag: Gauge,
+    retention_pause: Gauge,
     is_voter: Gauge,
     transfers_done: Counter,
     transfers_failed: Counter,
@@ -82,6 +85,8 @@ impl Default for ReplicaMeters {
             quorum_ack_age: telemetry::QUORUM_ACK_AGE_SECONDS.gauge(&[]),
             clock_offset: telemetry::CLOCK_OFFSET_SECONDS.gauge(&[]),
             clock_median_offset: telemetry::CLOCK_MEDIAN_OFFSET_SECONDS.gauge(&[]),
+            log_time_lag: telemetry::LOG_TIME_LAG_SECONDS.gauge(&[]),
+            retention_pause: telemetry::RETENTION_PAUSE_SECONDS.gauge(&[]),
             is_voter: telemetry::IS_VOTER.gauge(&[]),
             transfers_done: telemetry::LEADER_TRANSFERS.counter(&["done"]),
             transfers_failed: telemetry::LEADER_TRANSFERS.counter(&["failed"]),
@@ -149,14 +154,17 @@ impl ReplicaMeters {
         let seconds = |ms: u64| Duration::from_millis(ms).as_secs_f64();
         let ack_age = quorum_acked.map(|at| at.elapsed().as_secs_f64());
         self.quorum_ack_age.set(ack_age.unwrap_or(f64::NAN));
-        let wall_us = core.config.time.read().wall_us;
-        let ahead = core.leader_time().map(|time| seconds(time.0) - seconds(wall_us / 1_000));
+        let now = core.config.time.read();
+        let ahead = core.leader_time().map(|time| seconds(time.0) - seconds(now.wall_us / 1_000));
         self.clock_offset.set(ahead.unwrap_or(f64::NAN));
-        self.clock_median_offset.set(self::seconds(core.look.offset_us()));
+        let median_us = core.majority_wall_us(now).unwrap_or(now.wall_us);
+        self.clock_median_offset.set(self::seconds(difference(median_us, now.wall_us)));
+        self.log_time_lag.set(self::seconds(core.log_time_lag_us(now)));
+        self.retention_pause.set(core.retention_pause().as_secs_f64());
         self.is_encrypted.set(u8::from(core.state.is_encrypted()));
         self.is_rewriting.set(u8::from(core.state.is_rewriting()));
         let pending = core.state.unerased().map(|unerased| erasure::age(core, unerased));
-        // Zero says that nothing waits, but it is also the age if this clock is behind the log's.
+        // Zero says that nothing waits, but it is also the age of what has just begun to wait.
         let pending = pending.map(|age| age.max(Duration::from_millis(1)));
         self.erasure_pending.set(pending.unwrap_or_default().as_secs_f64());
     }

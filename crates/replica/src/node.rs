@@ -33,6 +33,7 @@ use crate::health::scrub;
 use crate::health::service;
 use crate::health::strain;
 use crate::health::unfit::StateFault;
+use crate::log_time::Timekeeper;
 use crate::membership::begin::{StartError, check_state, identify, must_be_first};
 use crate::membership::join;
 use crate::membership::members;
@@ -150,11 +151,6 @@ impl Replica {
         .await
         .map_err(StartError::raft)?;
         let is_known = raft.is_initialized().await.map_err(StartError::raft)?;
-        let is_only_voter = if is_known {
-            raft.voter_ids().eq([config.node.0])
-        } else {
-            matches!(config.begin, Begin::Cluster)
-        };
         let begun = match config.begin {
             _ if is_known => Ok(()),
             Begin::Cluster => {
@@ -192,7 +188,7 @@ impl Replica {
             reads,
             stopping,
             fault: watch::Sender::new(None),
-            leading: Mutex::new(None),
+            time: Timekeeper::default(),
             level: AtomicU32::new(0),
             meters,
             disk,
@@ -201,8 +197,6 @@ impl Replica {
             held,
             ends,
         });
-        // No node leads before it has compared its clock with another voter's, if there is one.
-        core.bar(|bars| bars.clocks.is_unknown = !is_only_voter);
         if let Some((unfit, why)) = unfit {
             core.take_out_of_service(unfit, &why);
         }

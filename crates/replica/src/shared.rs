@@ -14,14 +14,13 @@ use parking_lot::Mutex;
 use store::log::LogStore;
 use store::state::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
-use types::LogTime;
 use types::levels::{ENCRYPTION_LEVEL, FIRST_FEATURE_LEVEL};
 
-use crate::clock::LeaderClock;
 use crate::config::Config;
 use crate::health::degradation::Degradation;
 use crate::health::disk::DiskWatch;
 use crate::health::lag::Lag;
+use crate::log_time::Timekeeper;
 use crate::meters::ReplicaMeters;
 use crate::peers::connections::Peers;
 use crate::peers::held::HeldBytes;
@@ -31,12 +30,6 @@ use crate::raft::pacing::LogEnds;
 use crate::raft::state_machine::{Listeners, StateMachine};
 use crate::raft::types::{NodeAddress, TypeConfig, Vote};
 use crate::route::{Route, Routes};
-
-/// The leader's clock, while this node leads.
-pub(crate) struct Leading {
-    pub(crate) term: u64,
-    pub(crate) clock: LeaderClock,
-}
 
 /// What the replica and its tasks share.
 pub(crate) struct Core {
@@ -61,7 +54,7 @@ pub(crate) struct Core {
     pub(crate) reads: mpsc::Sender<Ask>,
     pub(crate) stopping: watch::Sender<bool>,
     pub(crate) fault: watch::Sender<Option<String>>,
-    pub(crate) leading: Mutex<Option<Leading>>,
+    pub(crate) time: Timekeeper,
     /// The active feature level, as last read; 0 before that.
     pub(crate) level: AtomicU32,
     pub(crate) meters: ReplicaMeters,
@@ -80,24 +73,9 @@ impl Core {
         (metrics.state == ServerState::Leader).then_some(metrics.current_term)
     }
 
-    /// The log time for a command that is proposed now, if this node leads.
-    pub(crate) fn leader_time(&self) -> Option<LogTime> {
-        let term = self.leading_term();
-        let mut leading = self.leading.lock();
-        let Some(term) = term else {
-            *leading = None;
-            return None;
-        };
-        // Towards the median of all clocks.
-        let now = self.look.corrected(self.config.time.read());
-        let applied = self.listeners.progress.borrow().time;
-        if leading.as_ref().is_none_or(|leading| leading.term != term) {
-            *leading = Some(Leading { term, clock: LeaderClock::start(applied, now) });
-        }
-        let leading = leading.as_mut()?;
-        // A new leader applies the end of its log only after its term has begun.
-        leading.clock.raise_to(applied);
-        Some(leading.clock.advance(now))
+    /// Whether leadership may be transferred to this node.
+    pub(crate) fn may_lead(&self) -> bool {
+        self.is_healthy() && self.look.barred().is_none() && self.time.is_fit_to_lead()
     }
 
     /// The feature level that entries are marked with. It may be slightly out of date: the entry

@@ -58,6 +58,7 @@ pub(crate) fn of(core: &Core) -> Status {
     drop(metrics);
     let own = own_of(core, status.applied);
     let (healthy, mut warnings) = (core.is_healthy(), strain::warnings(core));
+    warnings.extend(core.clock_warnings());
     warnings.extend(lag::warnings(core));
     Status { healthy, own: Some(own), warnings, ..status }
 }
@@ -81,7 +82,7 @@ fn own_of(core: &Core, applied: LogIndex) -> PeerStatus {
         healthy: core.is_healthy(),
         behind: core.is_behind(),
         has_room: core.disk.has_room(),
-        may_lead: core.is_healthy() && core.look.barred().is_none(),
+        may_lead: core.may_lead(),
         sync_us: core.strain.usual_us(),
         slow_disk: core.strain.is_slow(),
         profile: Some(core.config.profile.name()),

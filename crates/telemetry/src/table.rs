@@ -167,8 +167,13 @@ table! {
     /// system clock. The value is NaN if this node is not the leader.
     CLOCK_OFFSET_SECONDS: Gauge in Seconds, "gate_clock_offset_seconds" [];
     /// Reports how far the median of all voters' clocks is ahead of this node's system clock. If
-    /// they differ by more than half a second, this node does not act as the leader.
+    /// voters are missing, the possible median that is nearest to log time counts.
     CLOCK_MEDIAN_OFFSET_SECONDS: Gauge in Seconds, "gate_clock_median_offset_seconds" [];
+    /// Reports how far log time is behind the median of the voters' clocks. The value is negative
+    /// if log time is ahead, and 0 if no majority answers.
+    LOG_TIME_LAG_SECONDS: Gauge in Seconds, "gate_log_time_lag_seconds" [];
+    /// Reports for how much longer retention erases nothing because log time has jumped by days.
+    RETENTION_PAUSE_SECONDS: Gauge in Seconds, "gate_retention_pause_seconds" [];
     /// The value is 1 if this node is a voter, and 0 if it is a learner.
     IS_VOTER: Gauge in Count, "gate_is_voter" [];
     /// Counts this node's attempts to transfer its leadership to another node.

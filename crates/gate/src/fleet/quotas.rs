@@ -10,11 +10,10 @@ use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, query};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::levels::QUOTAS_LEVEL;
-use types::{LogTime, NamespaceId, Quota, QuotaSubject};
+use types::{NamespaceId, Quota, QuotaSubject};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::ids::unix_ms;
 use crate::people::caller::{Caller, CommandReply};
 
 const BURST: Duration = Duration::from_secs(1);
@@ -114,13 +113,13 @@ impl Gate {
         if !caller.quotas.iter().any(|(_, quota)| quota.is_daily()) {
             return Ok(());
         }
-        let (exhausted, _) = self.look(|state, progress| {
+        let now = self.now();
+        let (exhausted, _) = self.look(|state, _| {
             if let Some(key) = request_key
                 && query::knows_request_key(state, caller.namespace, key)?
             {
                 return Ok(None);
             }
-            let now = progress.time.max(LogTime(unix_ms()));
             Ok(query::exhausted(state, caller.namespace, &caller.quotas, now)?)
         })?;
         exhausted.map_or(Ok(()), |exhausted| Err(GateError::Quota(Box::new(exhausted))))

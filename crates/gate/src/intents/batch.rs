@@ -137,6 +137,10 @@ impl Gate {
         R: Fn(P) -> Vec<Result<SubmitRequest, E>> + Send + 'static,
     {
         let items = piece.items;
+        let now = match self.known_time().await {
+            Ok(now) => now,
+            Err(error) => return all_failed(items, &error),
+        };
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace);
         let (in_force, trace) = match (in_force, self.trace_to_store()) {
             (Ok(in_force), Ok(trace)) => (in_force, trace),
@@ -147,7 +151,7 @@ impl Gate {
             let ready = |request: Result<SubmitRequest, E>| {
                 let request = request.map_err(NotJudged::Unread)?;
                 let id = IntentId(ids.next());
-                checked(Candidate::new(id, &caller, request, &in_force, trace).into())
+                checked(Candidate::new(id, &caller, request, &in_force, trace, now).into())
             };
             read(piece.content).into_iter().map(ready).collect()
         };

@@ -17,7 +17,7 @@ use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
 use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, TraceContext};
 
 use crate::errors::GateError;
-use crate::ids::{salt, unix_ms};
+use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::sameness::by_value;
 use crate::people::caller::Caller;
@@ -60,6 +60,7 @@ impl Candidate {
         request: SubmitRequest,
         in_force: &InForce,
         trace: Option<TraceContext>,
+        now: LogTime,
     ) -> Self {
         let SubmitRequest { mut proposal, payload, metadata, request_key, .. } = request;
         let SubmitRequest { context, body_as_sent, body_bytes, .. } = request;
@@ -69,7 +70,7 @@ impl Candidate {
         proposal.payload_type = payload.payload_type();
         proposal.payload_digest = bytes.as_deref().map(Digest::of);
         proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
-        let (agent, now) = (caller.agent.clone(), LogTime(unix_ms()));
+        let agent = caller.agent.clone();
         let subject = Subject {
             namespace,
             proposal: &proposal,
@@ -87,7 +88,7 @@ impl Candidate {
         let shadow = in_force.shadow_facts(&subject);
         facts.by_value = by_value(&proposal, bytes.as_deref());
         facts.shape = in_force
-            .may_cover(caller.agent.id, &proposal.destination)
+            .may_cover(caller.agent.id, &proposal.destination, now)
             .then(|| Outline::shape_of(&payload, metadata.as_ref()));
         let request_digest = request_digest(caller, &proposal, random());
         let (salt, joins) = (salt(), request.joins.then_some(true));

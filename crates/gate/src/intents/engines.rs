@@ -15,7 +15,6 @@ use types::{
 };
 
 use crate::errors::GateError;
-use crate::ids::unix_ms;
 
 /// Active versions by namespace, each with the log index of the last change; only the newest
 /// version is cached.
@@ -101,8 +100,8 @@ impl InForce {
     }
 
     /// Whether a standing approval may cover what an agent submits to a resource now.
-    pub(crate) fn may_cover(&self, agent: AgentId, resource: &str) -> bool {
-        self.standing_of(agent, resource).any(|standing| unix_ms() < standing.until.0)
+    pub(crate) fn may_cover(&self, agent: AgentId, resource: &str, now: LogTime) -> bool {
+        self.standing_of(agent, resource).any(|standing| now < standing.until)
     }
 
     fn standing_of(

@@ -85,12 +85,13 @@ impl Gate {
         if Bug::RequestKeyDropped.is_planted() {
             request.request_key = None;
         }
+        let now = self.known_time().await?;
         self.check_daily_quotas(caller, request.request_key.as_ref())?;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
         let trace = self.trace_to_store()?;
         let make =
-            move || Box::new(Candidate::new(id, &from, *request, &in_force, trace)).encoded();
+            move || Box::new(Candidate::new(id, &from, *request, &in_force, trace, now)).encoded();
         let (mut candidate, mut command) = self.pool().run(bytes, make).await?;
         for _ in 0..TRIES_MAX {
             note_intent(candidate.intent());

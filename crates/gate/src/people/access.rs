@@ -10,7 +10,7 @@ use types::{Digest, LogTime, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::ids::{salt, unix_ms};
+use crate::ids::salt;
 use crate::people::caller::{Caller, CommandReply};
 use crate::people::directory::Directory;
 
@@ -43,6 +43,7 @@ impl Gate {
         cause: RefusalCause,
     ) -> Result<(), GateError> {
         let refusal = RefusedSignIn { identity, name, cause, salt: salt(), key_holders: None };
+        let now = self.now();
         let changes = self.before_deciding(|state| {
             let level = query::feature_level(state)?;
             if level < REVIEW_LEVEL {
@@ -53,7 +54,7 @@ impl Gate {
             let known = known.into_iter().map(|(namespace, row)| (namespace, Some(row)));
             let mut changes = Vec::new();
             for (namespace, person) in known.chain(default) {
-                if !query::refusal_has_effect(state, namespace, &refusal, LogTime(unix_ms()))? {
+                if !query::refusal_has_effect(state, namespace, &refusal, now)? {
                     continue;
                 }
                 let mut refusal = refusal.clone();

@@ -14,7 +14,6 @@ use types::limits::CALLERS_KEPT_MAX;
 use types::{AgentStatus, Digest, LogIndex, LogTime};
 
 use crate::errors::GateError;
-use crate::ids::unix_ms;
 use crate::people::caller::Caller;
 
 /// Cached callers by the hash of their key, valid for one version of the state.
@@ -36,9 +35,8 @@ struct CachedCaller {
 }
 
 impl CachedCaller {
-    fn at(self, time: LogTime) -> Result<Caller, GateError> {
-        let now = time.0.max(unix_ms());
-        if self.expires_at.is_some_and(|ends| now >= ends.0) {
+    fn unless_expired(self, log: &dyn Log) -> Result<Caller, GateError> {
+        if self.expires_at.is_some_and(|ends| log.now() >= ends) {
             return Err(GateError::UnknownKey);
         }
         Ok(self.caller)
@@ -50,10 +48,10 @@ impl Callers {
     pub(crate) fn find(&self, log: &dyn Log, hash: &Digest) -> Result<Caller, GateError> {
         let standing = log.cache_version();
         if let Some(known) = self.known(standing.changed, hash) {
-            return known.at(standing.time);
+            return known.unless_expired(log);
         }
         let mut found = Err(GateError::UnknownKey);
-        log.with_state(&mut |state, progress| {
+        log.with_state(&mut |state, _| {
             found = (|| {
                 let row = query::key_by_hash(state, hash)?.ok_or(GateError::UnknownKey)?;
                 let agent =
@@ -66,7 +64,7 @@ impl Callers {
                 let quotas = query::quotas_of(state, namespace, &policy, &agent)?.into();
                 let caller = Caller { namespace, agent: Arc::new(agent), key, quotas };
                 let known = CachedCaller { caller, expires_at: row.expires_at };
-                known.clone().at(progress.time)?;
+                known.clone().unless_expired(log)?;
                 Ok(known)
             })();
         })?;

@@ -13,7 +13,6 @@ use types::limits::NONCE_MS;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::ids::unix_ms;
 use crate::keys;
 
 const PREFIX: &str = "non_";
@@ -42,7 +41,7 @@ impl Gate {
     /// [`GateError::Fault`] if state on this node cannot be read.
     pub fn issue_nonce(&self) -> Result<Nonce, GateError> {
         let ((), progress) = self.look(|_, _| Ok(()))?;
-        let now = LogTime(progress.time.0.max(unix_ms()));
+        let now = progress.time.max(self.now());
         Ok(issue(&self.settings().data_key, now.plus_ms(NONCE_MS), random()))
     }
 

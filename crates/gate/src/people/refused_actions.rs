@@ -11,11 +11,10 @@ use ledger::{
     ChangeAccess, Command, Envelope, Read, RefusedAction, RefusedPrincipal, encode_command, query,
 };
 use types::limits::REFUSED_ACTION_WAIT_MS_MAX;
-use types::{Digest, ExecutionId, IntentId, KeyId, LegalHoldId, LogTime, NamespaceId};
+use types::{Digest, ExecutionId, IntentId, KeyId, LegalHoldId, NamespaceId};
 
 use crate::errors::{ErrorCode, GateError};
 use crate::handle::Gate;
-use crate::ids::unix_ms;
 
 /// A refused request, as its interface knows it.
 #[derive(Debug, Clone)]
@@ -82,14 +81,13 @@ impl Gate {
     /// The command that records a refusal, if it is worth proposing. It reads only this node's own
     /// state, which needs no quorum.
     fn command_for(&self, request: RefusedRequest) -> Result<Option<Envelope>, GateError> {
-        let leader_time = self.log.leader_time();
-        let (found, _) = self.look(|state, progress| {
-            let now = leader_time.unwrap_or_else(|| progress.time.max(LogTime(unix_ms())));
+        let now = self.now();
+        let (found, _) = self.look(|state, _| {
             let (namespace, action) = action(state, request)?;
             let has_effect = query::refused_action_has_effect(state, namespace, &action, now)?;
-            Ok(has_effect.then_some((namespace, action, now)))
+            Ok(has_effect.then_some((namespace, action)))
         })?;
-        let Some((namespace, action, now)) = found else { return Ok(None) };
+        let Some((namespace, action)) = found else { return Ok(None) };
         if !self.proposed_refusals.admit(namespace, &action, now) {
             return Ok(None);
         }

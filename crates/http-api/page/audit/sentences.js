@@ -34,6 +34,7 @@ const REFUSED_BECAUSE = {
     delegation_not_found: "the caller had no such delegation",
 };
 const CLUSTER_CHANGES = {
+    confirm_time: "a correction of log time",
     promote: "a promotion", demote: "a demotion", transfer_leader: "a change of leader",
     back_up: "a backup", rotate_storage_keys: "new storage keys",
     recover_admin: "a new admin key through access to a node",

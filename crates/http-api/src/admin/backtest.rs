@@ -23,7 +23,6 @@ use types::limits::{BACKTEST_LAST_MAX, BACKTEST_ROWS_MAX};
 use types::{LogIndex, LogTime, Outcome, Role};
 
 use crate::admin::policy_changes::documents;
-use crate::intents::budgets::clock;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::Fields;
@@ -50,7 +49,7 @@ pub(crate) async fn run(
     let files = files.ok_or_else(|| Problem::invalid(policies, "required: all documents"))?;
     // After this read, the node has applied everything that was answered before the request.
     let (applied, _) = call.read(|_, _, progress| Ok(progress.time)).await?;
-    let period = period(&mut fields, clock(&app.gate).max(applied).plus_ms(1))?;
+    let period = period(&mut fields, app.gate.now().max(applied).plus_ms(1))?;
     fields.nothing_else(&[])?;
     let compiled = app.gate.pool().large(move || policy_compiler::compile(&files)).await?;
     let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;

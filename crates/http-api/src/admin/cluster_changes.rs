@@ -15,6 +15,7 @@ use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
 use types::{NamespaceId, NodeId, Role};
 
 use crate::admin::cluster::level_of_all;
+use crate::people::grants::read_until;
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, Whole};
@@ -79,6 +80,19 @@ pub(crate) async fn transfer_leader(
     let node = node(&mut fields, field!(TransferLeaderRequest, node))?;
     fields.nothing_else(&[])?;
     made(&app, &call, "transfer_leader", node, Change::TransferLeader(node), key).await
+}
+
+/// `POST /v1/cluster/confirm-time`.
+pub(crate) async fn confirm_time(
+    State(app): State<App>,
+    call: Authed,
+    body: JsonBody,
+) -> Result<Success, Problem> {
+    let (call, key, mut fields) = opened(call, body).await?;
+    let time = read_until(&mut fields, field!(api::ConfirmTimeRequest, time))?;
+    fields.nothing_else(&[])?;
+    let answer = app.gate.confirm_time(&call.caller, time, key).await?;
+    changed(&app, "confirm_time", None, &ChangedCluster { index: answer.index, answer })
 }
 
 /// `POST /v1/cluster/raise-level`.

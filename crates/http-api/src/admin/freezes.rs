@@ -35,7 +35,7 @@ pub(crate) async fn put(
     body: JsonBody,
 ) -> Result<Success, Problem> {
     call.need(Role::may_freeze, PEOPLE).await?;
-    let now = app.gate.log().cache_version().time;
+    let now = app.gate.now();
     let request = read_freeze(Fields::of(body.value), now)?;
     let made = app.gate.freeze(&call.caller, request, None).await?;
     match (&made.row, &made.answer.reply) {

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use api::{QuotaRequest, field};
 use axum::extract::State;
-use gate::{Caller, Sent, ids::unix_ms};
+use gate::{Caller, Sent};
 use ledger::{QuotaRow, Read, Reply, query};
 use types::limits::{PAGE_ROWS_DEFAULT, QUOTA_MAX};
-use types::{AgentId, LogTime, NamespaceId, Quota, QuotaSubject, Role};
+use types::{AgentId, NamespaceId, Quota, QuotaSubject, Role};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
@@ -97,7 +97,7 @@ pub(crate) async fn list(call: Authed) -> Result<Success, Problem> {
             return Err(Problem::forbidden(READERS));
         }
         let quotas = in_force(state, namespace, named)?;
-        let (now, mut rows) = (progress.time.max(LogTime(unix_ms())), Vec::new());
+        let (now, mut rows) = (progress.time.max(app.gate.now()), Vec::new());
         let rates = rates(&app, state, namespace)?;
         for (subject, quota) in quotas {
             let used = quota.is_daily().then(|| query::used_today(state, namespace, &subject, now));

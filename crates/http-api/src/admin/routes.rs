@@ -284,6 +284,11 @@ pub(crate) fn cluster_routes() -> Vec<Route> {
             .body::<api::RaiseLevelRequest>()
             .answer::<api::RaisedLevel>(200)
             .who(Access::Key("an admin in the namespace `default`")),
+        post("/v1/cluster/confirm-time", cluster_changes::confirm_time, "Move log time forward")
+            .id("confirmTime")
+            .body::<api::ConfirmTimeRequest>()
+            .answer::<api::ClusterChanged>(200)
+            .who(operator),
         post("/v1/cluster/backup", cluster_changes::backup, "Write a backup on this node")
             .id("createBackup")
             .body::<api::Empty>()

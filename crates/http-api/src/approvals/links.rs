@@ -19,7 +19,6 @@ use types::limits::PAGE_ROWS_MAX;
 use types::{LogTime, Role};
 
 use crate::approvals::decide::{Verb, answered, read, refusal_of, repeats};
-use crate::intents::budgets::clock;
 use crate::intents::detail::{payload_value, raw};
 use crate::intents::diff::{self, Source};
 use crate::intents::equals::refuse_unseen_repeat;
@@ -165,7 +164,7 @@ impl GoodLink {
 /// `GET /v1/approval-links/{token}`.
 pub(crate) async fn show(State(app): State<App>, good: GoodLink) -> Result<Success, Problem> {
     // This node has applied the entry at which the link was opened.
-    let (link, now) = (good.link.row, clock(&app.gate));
+    let (link, now) = (good.link.row, app.gate.now());
     let reader = (link.namespace, Some(link.reviewer));
     let read = app.gate.read_aside(reader, move |_, state, progress| {
         let view = LinkRows::read(state, &link, now.max(progress.time))?;

@@ -2,10 +2,8 @@
 //!
 //! Invariant: amounts are exact decimal strings, since a JSON number may be rounded by its reader.
 
-use gate::Gate;
-use gate::ids::unix_ms;
 use ledger::{BudgetPage, BudgetState, query};
-use types::{Digest, LogTime, Role};
+use types::{Digest, Role};
 
 use crate::approvals::decide::parse_digest;
 use crate::request::call::Authed;
@@ -47,7 +45,7 @@ pub(crate) async fn list(mut call: Authed) -> Result<Success, Problem> {
     let (gate, budget) = (filter("gate")?, filter("budget")?);
     let after = filter("after")?.as_deref().map(cursor).transpose()?;
     let limit = call.limit(PAGE_ROWS)?;
-    let (namespace, now) = (call.namespace(), clock(&call.app.gate));
+    let (namespace, now) = (call.namespace(), call.app.gate.now());
     let read = call.read_aside(call.freshness()?, move |state, reader, progress| {
         if !reader.role.may_read_all() {
             return Err(Problem::forbidden(NEEDS));
@@ -68,12 +66,6 @@ pub(crate) async fn list(mut call: Authed) -> Result<Success, Problem> {
         Ok(Success::ok(&api::BudgetList { budgets, next: page.next.map(|next| next.to_string()) }))
     });
     read.await.map(|(answer, point)| answer.at(point))
-}
-
-/// The time that a submit would be booked at: the leader's, or on a follower this node's. The time
-/// of the last log entry is no substitute, because windows also move while the cluster is idle.
-pub(crate) fn clock(gate: &Gate) -> LogTime {
-    gate.log().leader_time().unwrap_or_else(|| LogTime(unix_ms()))
 }
 
 fn cursor(text: &str) -> Result<Digest, Problem> {

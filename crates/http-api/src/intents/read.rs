@@ -14,7 +14,6 @@ use types::{IntentId, NamespaceId, Phase};
 
 use crate::admin::setting_view::carried_out_by;
 use crate::approvals::evidence::{EvidenceKey, read_evidence};
-use crate::intents::budgets::clock;
 use crate::intents::detail::Rows;
 use crate::intents::diff;
 use crate::intents::equals;
@@ -125,7 +124,7 @@ async fn commitments(
 
 async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Result<Success, Problem> {
     let (namespace, key) = (call.namespace(), EvidenceKey::of(&call.app.gate));
-    let now = clock(&call.app.gate);
+    let now = call.app.gate.now();
     let (rows, point) = call
         .read_at(freshness, |state, reader, progress| {
             let head = visible(state, namespace, reader, id)?;

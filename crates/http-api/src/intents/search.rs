@@ -20,7 +20,7 @@ use crate::response::problem::Problem;
 const SEARCHED_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Intents that are read at a time.
 const STEP: usize = 250;
-/// Lists are in the order of ids, which follow the clocks of different nodes. A search by time
+/// Lists are in the order of ids, which follow each node's estimate of log time. A search by time
 /// looks this much further in both directions.
 const CLOCK_SKEW_MS_MAX: u64 = 10 * 60 * 1_000;
 

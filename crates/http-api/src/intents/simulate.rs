@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use api::{SimulateRequest, field};
 use axum::extract::State;
-use gate::ids::unix_ms;
 use gate::{SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, query};
 use payloads::{Inputs, Subject};
@@ -21,7 +20,6 @@ use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Role};
 use yaml_reader::Problem as PolicyProblem;
 
 use crate::admin::policy_changes::documents;
-use crate::intents::budgets::clock;
 use crate::intents::submit::{Spelling, read};
 use crate::intents::view::{reason_views, score};
 use crate::request::body::{JsonBody, Unparsed};
@@ -95,7 +93,7 @@ pub(crate) async fn simulate(
             Ok((engine, environment, carried_out, progress.time))
         })
         .await?;
-    let (agent, now) = (call.caller.agent.clone(), LogTime(unix_ms()));
+    let (agent, now) = (call.caller.agent.clone(), app.gate.now());
     let trial = Trial { namespace, agent, now, request, environment, carried_out };
     // The policies in force cost what they cost a submit. The caller's own may cost anything.
     let cost = if candidate.is_some() { usize::MAX } else { bytes };
@@ -110,7 +108,7 @@ pub(crate) async fn simulate(
             break facts;
         }
     };
-    let now = clock(&app.gate).max(applied);
+    let now = app.gate.now().max(applied);
     let Some(grounds) = Grounds::from_facts(&facts) else {
         let judge =
             move || judged(None, now, (&both.0, &both.1), &facts).map(|one| Success::ok(&one));

@@ -47,7 +47,7 @@ pub(super) fn id_in_path<T: FromStr>(call: &Authed) -> Result<T, Problem> {
 }
 
 /// `until`; there is nothing without an end. A date alone may mean its start or its end.
-pub(super) fn read_until(fields: &mut Fields, field: Field<String>) -> Result<LogTime, Problem> {
+pub(crate) fn read_until(fields: &mut Fields, field: Field<String>) -> Result<LogTime, Problem> {
     let is_date = |value: &Value| value.as_str().is_some_and(|text| !text.contains(':'));
     let until = fields.value(field).filter(|value| !is_date(value));
     let ms = until.and_then(|value| u64::try_from(read_ms(&value)?).ok());

@@ -4,7 +4,7 @@
 mod decisions;
 mod delegations;
 mod directory;
-mod grants;
+pub(crate) mod grants;
 mod groups;
 mod nodes;
 pub(crate) mod progress;

@@ -15,11 +15,9 @@ use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use cluster_keys::random;
 use gate::ErrorCode;
-use gate::ids::unix_ms;
 use ledger::Reply;
 use oidc::{Callback, PendingSignIn, Provider, Settings, SignInError};
 use serde::{Deserialize, Serialize};
-use types::LogTime;
 use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, SIGN_IN_MS_MAX};
 
 use crate::request::body::JsonBody;
@@ -93,8 +91,9 @@ async fn begin(call: Call, headers: HeaderMap) -> Result<Success, Problem> {
     let _place = enter_without_key(&call.app)?;
     let settings = provider.settings();
     let (url, pending) = provider.begin(redirect_url(settings, &headers)?).await?;
-    let text = serde_json::to_string(&SignInCookie(unix_ms() + SIGN_IN_MS_MAX, pending))
-        .map_err(|error| Problem::internal().because(&error))?;
+    let text =
+        serde_json::to_string(&SignInCookie(call.app.gate.now().0 + SIGN_IN_MS_MAX, pending))
+            .map_err(|error| Problem::internal().because(&error))?;
     let sealed = call.app.gate.settings().data_key.seal(SEALED_FOR, &text);
     let value = BASE64_URL_SAFE_NO_PAD.encode(sealed);
     let cookie = Cookie::SignIn.set(settings, &value, SIGN_IN_MS_MAX / 1_000)?;
@@ -119,7 +118,7 @@ async fn finish(call: Call, request: Request) -> Result<Success, Problem> {
         Err(error) => return Err(access::refusal(app, provider.issuer(), error).await),
     };
     let token = types::hex(&random::<32>());
-    let expires_at = LogTime(unix_ms()).plus_ms(settings.session_seconds * 1_000);
+    let expires_at = app.gate.now().plus_ms(settings.session_seconds * 1_000);
     let hash = cookie_hash(provider, &token);
     let (agent, answer) =
         open(app, provider.issuer(), (principal, false), hash, expires_at).await?;
@@ -191,7 +190,7 @@ fn pending(app: &App, settings: &Settings, headers: &HeaderMap) -> Option<Pendin
     let sealed = BASE64_URL_SAFE_NO_PAD.decode(Cookie::SignIn.read(settings, headers)?).ok()?;
     let text = app.gate.settings().data_key.current().unseal(SEALED_FOR, &sealed).ok()?;
     let SignInCookie(ends_ms, pending) = serde_json::from_str(&text).ok()?;
-    (unix_ms() < ends_ms).then_some(pending)
+    (app.gate.now().0 < ends_ms).then_some(pending)
 }
 
 /// The body. Anybody may send it, so it has less room and time than others.

@@ -19,7 +19,6 @@ use yaml_reader::duration::parse_ms;
 
 use crate::audit::log::FORBIDDEN;
 use crate::audit::query::time;
-use crate::intents::budgets::clock;
 use crate::request::call::{Authed, Call};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -46,7 +45,7 @@ struct Reading {
 /// `GET /v1/statistics`.
 pub(super) async fn statistics(mut call: Authed) -> Result<Success, Problem> {
     call.need(Role::may_read_all, FORBIDDEN).await?;
-    let (namespace, now) = (call.namespace(), clock(&call.app.gate));
+    let (namespace, now) = (call.namespace(), call.app.gate.now());
     let (period, entries_left) = (period(&call, now)?, entries_max(&call)?);
     let begun = call.read_aside(call.freshness()?, move |state, reader, progress| {
         may_read(reader)?;

@@ -26,6 +26,8 @@ pub(crate) struct MemoryLog {
     effects: broadcast::Sender<Arc<Vec<Effect>>>,
     progress: watch::Sender<Progress>,
     clock_ms: AtomicU64,
+    /// What the voters' wall clocks show, if that is not log time.
+    pub(crate) wall: Mutex<Option<LogTime>>,
     /// No majority: no commits and no linearizable reads.
     pub(crate) alone: AtomicBool,
     /// The queue is full.
@@ -61,6 +63,7 @@ impl MemoryLog {
             effects: broadcast::channel(1_024).0,
             progress: watch::channel(Progress::default()).0,
             clock_ms: AtomicU64::new(gate::ids::unix_ms()),
+            wall: Mutex::default(),
             alone: AtomicBool::new(false),
             full: AtomicBool::new(false),
             no_room: AtomicBool::new(false),
@@ -219,6 +222,10 @@ impl Log for MemoryLog {
 
     fn leader_time(&self) -> Option<LogTime> {
         Some(LogTime(self.clock_ms.load(Ordering::SeqCst)))
+    }
+
+    fn wall_time(&self) -> Option<LogTime> {
+        self.wall.lock().or(self.leader_time())
     }
 
     fn has_room(&self) -> bool {

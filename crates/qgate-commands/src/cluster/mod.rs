@@ -96,6 +96,10 @@ pub(crate) enum ClusterCommand {
     /// Transfer leadership to another voter. If you do not give a node, the cluster chooses one.
     #[command(after_help = "Example: qgate cluster transfer-leader 2")]
     TransferLeader(TransferArgs),
+    /// Confirm that the voters' clocks are right, so that log time jumps forward to them. Whatever
+    /// is due by then expires, and you cannot undo the change.
+    #[command(after_help = "Example: qgate cluster confirm-time 2026-11-27T18:00:00Z")]
+    ConfirmTime(ConfirmTimeArgs),
     /// Enable new features by raising the cluster's feature level. Every node must support the new
     /// level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
@@ -120,6 +124,14 @@ pub(crate) struct NodeArgs {
     /// Id of the node, e.g. 4
     #[arg(value_name = "NODE", value_parser = clap::value_parser!(u64).range(1..))]
     node: u64,
+}
+
+/// The time that an operator confirms.
+#[derive(Debug, Args)]
+pub(crate) struct ConfirmTimeArgs {
+    /// The present time by a clock that you trust, e.g. 2026-11-27T18:00:00Z
+    #[arg(value_name = "TIME")]
+    time: String,
 }
 
 /// The new level.
@@ -172,6 +184,9 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
         }
         ClusterCommand::Remove(args) => {
             change(global, "remove", &api::NodeRequest { node: args.node }).await
+        }
+        ClusterCommand::ConfirmTime(args) => {
+            change(global, "confirm-time", &api::ConfirmTimeRequest { time: args.time }).await
         }
         ClusterCommand::RaiseLevel(args) => {
             let body = api::RaiseLevelRequest { level: args.level };

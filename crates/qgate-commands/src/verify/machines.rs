@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use crate::verify::report::{Finding, NotPassed, ensure};
 use crate::verify::survey::Survey;
 
-/// From the median of all clocks; at twice as much a node cannot lead.
+/// From the median of all clocks; at twice as much a node avoids leading.
 const CLOCK_OFFSET_US_MAX: u64 = 250_000;
 const SYNC_US_MAX: u64 = 250_000;
 const CERTIFICATE_DAYS_MIN: i64 = 14;

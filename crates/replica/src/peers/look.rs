@@ -1,24 +1,19 @@
 //! What this node knows about the others, and whether it may lead and vote.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use cluster_log::PeerStatus;
-use failpoints::Bug;
 use parking_lot::Mutex;
 
-use crate::clock::{ClockAnchor, Reading};
+use crate::clock::Reading;
 use crate::health::unfit::StateFault;
-use crate::peers::verdict::Clocks;
 
 /// What a node knows about the others, and about itself through them.
 #[derive(Default)]
 pub(crate) struct PeerView {
     pub(crate) contacts: Mutex<BTreeMap<u64, Contact>>,
-    /// How far the median of all clocks is ahead of this node's, in microseconds.
-    pub(crate) offset_us: AtomicI64,
-    pub(crate) agreed: Mutex<ClockAnchor>,
     pub(crate) bars: Mutex<ElectionBlocks>,
     /// The round trip within which a majority of the voters answers at best, in microseconds.
     majority_us: AtomicU64,
@@ -30,7 +25,7 @@ pub(crate) struct Contact {
     pub(crate) at: Instant,
     pub(crate) seen: Option<PeerStatus>,
     /// What its clock showed, and this node's monotonic one at that moment.
-    pub(crate) clock: ClockAnchor,
+    pub(crate) clock: Option<Reading>,
     /// Why the last probe got no answer, if it got none.
     pub(crate) failure: Option<String>,
     /// The shortest round trip since the last failure: the network's own, without any load.
@@ -45,8 +40,6 @@ pub(crate) struct Contact {
 #[derive(Debug, Default)]
 pub(crate) struct ElectionBlocks {
     pub(crate) is_stopping: bool,
-    /// Its clock is off, or was not compared yet.
-    pub(crate) clocks: Clocks,
     /// Its state cannot be trusted.
     pub(crate) unfit: Option<StateFault>,
     /// A sync of its log hangs.
@@ -65,12 +58,6 @@ impl ElectionBlocks {
             Some("it is stopping")
         } else if self.disk_is_stuck {
             Some("a sync of its log hangs")
-        } else if self.clocks.is_off {
-            Some("its clock is off")
-        } else if self.clocks.is_ahead {
-            Some("its clock is ahead of the only other one that answers")
-        } else if self.clocks.is_unknown {
-            Some("its clock was not compared with others yet")
         } else {
             None
         }
@@ -78,19 +65,6 @@ impl ElectionBlocks {
 }
 
 impl PeerView {
-    pub(crate) fn offset_us(&self) -> i64 {
-        self.offset_us.load(Ordering::Relaxed)
-    }
-
-    /// The current reading, corrected by all that is known.
-    pub(crate) fn corrected(&self, now: Reading) -> Reading {
-        if Bug::LeaderTimeJumps.is_planted() {
-            return now;
-        }
-        let wall_us = now.wall_us.saturating_add_signed(self.offset_us());
-        self.agreed.lock().corrected(Reading { wall_us, ..now })
-    }
-
     /// The last answer of a node, if it is recent.
     pub(crate) fn of(&self, node: u64) -> Option<PeerStatus> {
         let contacts = self.contacts.lock();
@@ -150,13 +124,11 @@ impl PeerView {
         Duration::from_micros(self.majority_us.load(Ordering::Relaxed))
     }
 
-    /// How far the clock of a node is ahead of this node's now, in microseconds. This node's may
-    /// have jumped since that node answered.
-    pub(crate) fn clock_offset_of(&self, node: u64, now: Reading) -> Option<i64> {
+    /// What the wall clock of a node shows now, if it answered the last probe.
+    pub(crate) fn wall_us_of(&self, node: u64, now: Reading) -> Option<u64> {
         let contacts = self.contacts.lock();
-        let contact = contacts.get(&node).filter(|contact| contact.at.elapsed() < SEEN_FOR)?;
-        let there_us = contact.clock.expected_us(now)?;
-        Some(there_us.cast_signed().saturating_sub(now.wall_us.cast_signed()))
+        let contact = contacts.get(&node).filter(|contact| contact.failure.is_none())?;
+        Some(contact.clock?.wall_us_at(now))
     }
 
     /// How long ago a node last answered; if it never did, since when it is probed.
@@ -172,7 +144,7 @@ impl PeerView {
             contacts.entry(*node).or_insert(Contact {
                 at: Instant::now(),
                 seen: None,
-                clock: ClockAnchor::default(),
+                clock: None,
                 failure: None,
                 shortest: None,
                 uptime: None,

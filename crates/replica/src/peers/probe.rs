@@ -1,11 +1,10 @@
 //! Nodes probe each other: round-trip times, clocks, disks, and whether their states are equal.
 //!
 //! Promise: a node whose state differs from a majority's takes itself out of service and reports
-//! it; one whose clock is off does not lead. Invariant: of the other nodes, only voters count.
+//! it. Invariant: of the other nodes, only voters count.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use cluster_log::PeerStatus;
@@ -16,7 +15,7 @@ use proto::peer::{ProbeReply, ProbeRequest};
 use tonic::Status;
 use types::LogIndex;
 
-use crate::clock::{ClockAnchor, Reading};
+use crate::clock::Reading;
 use crate::config::{Profile, VERSION};
 use crate::health::service;
 use crate::health::unfit::StateFault;
@@ -24,7 +23,7 @@ use crate::membership::members;
 use crate::peers::connections::{At, Purpose, cause};
 use crate::peers::look::{Contact, ElectionBlocks};
 use crate::peers::verdict;
-use crate::peers::verdict::{Clocks, Verdict};
+use crate::peers::verdict::Verdict;
 use crate::raft::types::NodeAddress;
 use crate::route::Route;
 use crate::shared::Core;
@@ -35,13 +34,8 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// Time-out for a probe.
 const ANSWER_WITHIN: Duration = Duration::from_secs(1);
 
-/// The interval without a leader, and until the clocks were compared: until then this node does not
-/// lead.
+/// The interval without a leader, and until this node knows the log time.
 const LOOK_SOON: Duration = Duration::from_millis(100);
-
-/// This long after its start a node stops waiting for clocks that confirm its own, since those
-/// nodes may be gone.
-const CLOCKS_WITHIN: Duration = Duration::from_secs(3);
 
 impl Core {
     /// Changes what keeps this node from standing for election.
@@ -67,8 +61,10 @@ impl Core {
         let disk = self.disk.space();
         // Read first: a guard within the reply would be held while `is_behind` takes it again.
         let applied = self.listeners.progress.borrow().index.0;
+        let now = self.config.time.read();
         ProbeReply {
-            wall_us: self.config.time.read().wall_us,
+            wall_us: now.wall_us,
+            log_time_us: self.log_time_us(now),
             applied,
             hashed,
             hash: hash.into(),
@@ -80,7 +76,7 @@ impl Core {
             sync_us: self.strain.usual_us().unwrap_or(0),
             slow_disk: self.strain.is_slow(),
             profile: self.config.profile.name().to_owned(),
-            may_lead: self.is_healthy() && self.look.barred().is_none(),
+            may_lead: self.may_lead(),
             version: VERSION.to_owned(),
             uptime_ms: u64::try_from(self.started.elapsed().as_millis()).ok(),
             cut_off: self.is_cut_off(),
@@ -103,14 +99,13 @@ pub(crate) async fn run(core: Arc<Core>) {
     let mut stopping = core.stopping.subscribe();
     loop {
         core.learn_feature_level();
-        let is_unknown = core.look.bars.lock().clocks.is_unknown;
         let has_leader = core.leader().is_some();
         if has_leader {
             core.lag.saw_leader(Instant::now());
         }
         let applied = core.listeners.progress.borrow().index.0;
         core.lag.saw_applied(applied, Instant::now());
-        let is_urgent = is_unknown || !has_leader;
+        let is_urgent = !core.time.is_known() || !has_leader;
         tokio::select! {
             _ = stopping.wait_for(|stopping| *stopping) => return,
             () = tokio::time::sleep(if is_urgent { LOOK_SOON } else { LOOK_EVERY }) => {}
@@ -130,10 +125,9 @@ pub(crate) async fn run(core: Arc<Core>) {
         let looks = others.iter().map(|(node, address)| look(&core, *node, address, &indexes));
         let replies: Vec<(u64, ProbeReply)> = join_all(looks).await.into_iter().flatten().collect();
         core.look.measure_majority(&voters);
-        // A learner compares its clock too, because it can be promoted at any moment. A node that
-        // has not joined yet knows no voters.
-        if !voters.is_empty() {
-            judge_clock(&core, &voters).await;
+        core.compare_clocks(&voters);
+        if !core.time.is_fit_to_lead() && voters.iter().any(|node| core.is_ready_to_lead(*node)) {
+            step_aside(&core).await;
         }
         let is_voter = |node: &u64| voters.contains(node);
         if is_voter(&core.config.node.0) {
@@ -167,6 +161,9 @@ pub(super) async fn look(
     let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.unwrap_or_else(late);
     let reply = reply.map_err(|status| core.look.failed(node, cause(&status))).ok()?.into_inner();
     let round_trip = began.elapsed();
+    if let Some(time_us) = reply.log_time_us {
+        core.heard_log_time(node, time_us, before);
+    }
     // The other clock was read about half-way through.
     let half = u64::try_from(round_trip.as_micros() / 2).unwrap_or_default();
     let own = before.wall_us.saturating_add(half);
@@ -190,7 +187,7 @@ pub(super) async fn look(
         has_other_data_key: ![0, core.config.data_key.id()].contains(&reply.data_key_id),
     };
     let mono_us = before.mono_us.saturating_add(half);
-    let clock = ClockAnchor::on(Reading { wall_us: reply.wall_us, mono_us });
+    let clock = Some(Reading { wall_us: reply.wall_us, mono_us });
     let contact = Contact {
         at: Instant::now(),
         seen: Some(seen),
@@ -211,50 +208,6 @@ fn hash_after(
 ) -> Option<(LogIndex, WriteHash)> {
     let place = hashes.binary_search_by_key(&index, |(index, _)| *index).ok()?;
     hashes.get(place).copied()
-}
-
-async fn judge_clock(core: &Core, voters: &[u64]) {
-    let now = core.config.time.read();
-    let offsets: Vec<i64> =
-        voters.iter().filter_map(|node| core.look.clock_offset_of(*node, now)).collect();
-    let compared = voters.len() + usize::from(!voters.contains(&core.config.node.0));
-    let has_jumped = core.look.agreed.lock().has_jumped(now);
-    let log_us = core.listeners.progress.borrow().time.0.saturating_mul(1_000);
-    let log_ahead_us = log_us.cast_signed().saturating_sub(now.wall_us.cast_signed());
-    let (mut was, mut clocks) = (Clocks::default(), Clocks::default());
-    core.bar(|bars| {
-        was = bars.clocks;
-        bars.clocks = bars.clocks.heard(&offsets, compared, has_jumped, log_ahead_us);
-        if core.started.elapsed() >= CLOCKS_WITHIN {
-            bars.clocks = bars.clocks.after_waiting(&offsets);
-        }
-        clocks = bars.clocks;
-    });
-    let was_off = was.is_off;
-    let Clocks { offset_us, is_off, is_ahead, .. } = clocks;
-    if is_ahead && !was.is_ahead {
-        let ms = offsets.first().map_or(0, |offset| offset / 1_000);
-        tracing::warn!(ms, "this node's clock is ahead of the only other one; it does not lead");
-    }
-    core.look.offset_us.store(offset_us, Ordering::Relaxed);
-    if verdict::clock_is_told(&offsets, compared) {
-        let wall_us = now.wall_us.saturating_add_signed(offset_us);
-        *core.look.agreed.lock() = ClockAnchor::on(Reading { wall_us, ..now });
-    }
-    if is_off != was_off {
-        let ms = offset_us / 1_000;
-        if is_off {
-            tracing::error!(
-                ms,
-                "this node's clock is behind the others' by this much; it does not lead"
-            );
-        } else {
-            tracing::info!(ms, "this node's clock is in sync again");
-        }
-    }
-    if is_off {
-        step_aside(core).await;
-    }
 }
 
 async fn judge_state(core: &Core, replies: &[&(u64, ProbeReply)], voters: usize) {

@@ -11,7 +11,6 @@ use store::StoreError;
 use store::log::KeyChange;
 use store::state::{StateStore, Unerased};
 use tokio::time::{Instant, sleep};
-use types::LogTime;
 
 use crate::shared::Core;
 
@@ -49,10 +48,9 @@ pub(crate) async fn run(core: Arc<Core>) {
     }
 }
 
-/// For how long data has waited for its erasure, by this node's clock.
+/// For how long data has waited for its erasure.
 pub(crate) fn age(core: &Core, unerased: Unerased) -> Duration {
-    let now = LogTime(core.config.time.read().wall_us / 1_000);
-    Duration::from_millis(now.since_ms(unerased.since))
+    Duration::from_millis(core.now().since_ms(unerased.since))
 }
 
 /// Takes the steps of a rewrite, and rests for as long as each took, so that commands have the

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use cluster_log::{Change, ChangeError, Log as _, Reach, Status};
 use proto::peer::change_request::Change as Wire;
-use proto::peer::{ChangeRequest, LogId, TransferRequest, Vote, VoteRequest};
+use proto::peer::{ChangeRequest, LogId, Vote, VoteRequest};
 use replica::clock::{MachineTime, Reading, TimeSource};
 use replica::{Config, Profile, Replica};
 use store::log::BeforeSync;
@@ -63,7 +63,7 @@ fn member_of(replica: &Replica, node: u64) -> Known {
     Known(node, member.incarnation)
 }
 
-/// Raft stops writing when a transfer begins; the third node, whose clock is off, cannot lead.
+/// Raft stops writing when a transfer begins; the third node, whose clock is off, accepts none.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_to_a_node_that_hangs_ends_in_an_election() {
     let mut cluster = Cluster::empty();
@@ -91,7 +91,6 @@ async fn a_transfer_to_a_node_that_hangs_ends_in_an_election() {
     let Err(ChangeError::Unknown(why)) = unknown else { panic!("{unknown:?}") };
     assert!(why.contains("did not take over"), "{why}");
     cluster.propose(leader, create_namespace(3)).await;
-    assert!(cluster.running[&leader].leading_term().is_some());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -232,40 +231,6 @@ async fn a_change_that_meets_a_transfer_is_made_by_the_next_leader() {
     let asked = ChangeRequest { change: Some(Wire::Promote(third)) };
     let refused = client.change(asked).await.expect_err("it does not lead");
     assert_eq!(refused.code(), Code::Aborted, "{refused}");
-}
-
-/// A single running node cannot compare its clock, so it does not lead however long it has waited.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_compares_its_clock_before_it_leads() {
-    let mut cluster = Cluster::of(3).await;
-    let status = cluster.running[&1].status();
-    let (one, two) = (member_of(&cluster.running[&1], 1), member_of(&cluster.running[&1], 2));
-    for node in 1..=3 {
-        cluster.stop(node).await;
-    }
-    cluster.again_alone(1).await;
-    let mut client = caller(&status.cluster_id, two, one, &cluster.places[&1].peer);
-    let old = Vote { term: 0, node: 2, committed: true };
-    let mut refusal = async || {
-        let asked = TransferRequest { from: Some(old), to: 1, last: None };
-        client.transfer_leader(asked).await.err().map(|refused| refused.message().to_owned())
-    };
-    let mut turns = tokio::time::interval(Duration::from_millis(20));
-    // This is longer than a node waits for a third clock.
-    let waited = tokio::time::Instant::now() + Duration::from_secs(4);
-    while turns.tick().await < waited {
-        assert!(refusal().await.is_some(), "it would lead without a comparison");
-    }
-    let why = refusal().await.expect("it still refuses");
-    assert!(why.contains("its clock was not compared"), "{why}");
-
-    cluster.again(2).await;
-    let compared = async {
-        while refusal().await.is_some_and(|why| why.contains("its clock was not compared")) {
-            turns.tick().await;
-        }
-    };
-    tokio::time::timeout(LONG, compared).await.expect("one other clock is enough");
 }
 
 /// A new node is promoted as soon as it has caught up, which can be before its first probe.

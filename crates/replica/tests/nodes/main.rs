@@ -3,6 +3,7 @@
 #![cfg(test)]
 
 mod catching_up;
+mod clocks;
 mod cluster;
 #[path = "../common/mod.rs"]
 mod common;

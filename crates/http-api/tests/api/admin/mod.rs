@@ -1,6 +1,7 @@
 //! Principals, policies, settings, freezes and the cluster.
 
 pub(crate) mod agents;
+pub(crate) mod clocks;
 pub(crate) mod cluster;
 pub(crate) mod freezes;
 pub(crate) mod history;

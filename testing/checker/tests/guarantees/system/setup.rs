@@ -13,8 +13,7 @@ use super::log::{MemoryLog, NODE, State};
 use super::{Principals, System, Target, answered, yaml};
 use crate::scenario::{Group, PeopleChange, Policy, Reviewer};
 
-/// The year 2100. The gate compares some deadlines with the wall clock to save work, and in a
-/// reproducible history those comparisons must always have the same result.
+/// The year 2100, so that a deadline which the gate compared with the wall clock would be noticed.
 const START: LogTime = LogTime(4_102_444_800_000);
 
 #[derive(Clone)]
