@@ -2,7 +2,7 @@
 //! have.
 
 use std::cell::{Cell, RefCell};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
@@ -27,7 +27,7 @@ use store::log::SyncDelay;
 use tokio::sync::watch;
 use types::{LogTime, NodeId};
 
-use crate::clock::{Clock, Drift};
+use crate::clock::{Clocks, Drift};
 use crate::mistakes::Mistakes;
 use crate::moves::Moves;
 
@@ -67,7 +67,7 @@ pub(crate) struct Cluster {
     /// The node with a flipped bit on its disk, and whether it has exited because of it.
     damaged: Cell<Option<(u64, bool)>>,
     /// The clock of each node.
-    clocks: BTreeMap<u64, Clock>,
+    pub(crate) clocks: Clocks,
     /// Whether one of them runs at another rate.
     drifts: bool,
     /// Whether a bit of a disk is to be flipped.
@@ -243,7 +243,7 @@ impl Cluster {
             counts: RefCell::default(),
             may_end: RefCell::default(),
             damaged: Cell::new(None),
-            clocks: NODES.map(|node| (node, Clock::drawn(plan, node, drift))).collect(),
+            clocks: Clocks::drawn(plan, NODES, drift),
             drifts: drift.is_some(),
             is_to_be_damaged,
             has_budgets,
@@ -326,11 +326,6 @@ impl Cluster {
         self.may_end.borrow_mut().remove(&node);
     }
 
-    /// The clock of a node jumps ahead by this much, or back.
-    pub(crate) fn jump(&self, node: u64, by: Duration, is_back: bool) {
-        self.clocks[&node].jump(by, is_back);
-    }
-
     /// Updates the counters.
     pub(crate) fn count(&self, what: impl FnOnce(&mut Counts)) {
         what(&mut self.counts.borrow_mut());
@@ -354,7 +349,7 @@ impl Cluster {
             ..NodeAddress::default()
         };
         let mut config = Config::new(data_dir(id), NodeId(id), address, self.data_key.clone());
-        config.time = Arc::new(self.clocks[&id].seen_from_now());
+        config.time = Arc::new(self.clocks.seen_from_now(id));
         let numbers = parking_lot::Mutex::new(self.numbers());
         config.log.memtable_bytes = 1024 * 1024;
         config.log.sync_takes = Some(SyncDelay(Arc::new(move || {

@@ -61,7 +61,7 @@ enum Kind {
     DiskFull,
     /// A sync fails, and its data is lost.
     SyncFailed,
-    /// The clock jumps ahead, and back in the end.
+    /// The clock jumps, often together with others, and is corrected in the end.
     ClockJumped,
     /// The process is killed, and a bit of its data is flipped. Never repaired.
     BitFlipped,
@@ -117,7 +117,6 @@ pub(crate) fn drive(
                 _ => vec![plan.random_range(NODES)],
             };
             let is_hit = |node| under_way.iter().any(|fault| fault.nodes.contains(node));
-            // The majority determines the time: two wrong clocks of three would win.
             let one_jumps = under_way.iter().any(|fault| fault.kind == Kind::ClockJumped);
             let is_second_clock =
                 kind == Kind::ClockJumped && (cluster.has_other_fault() || one_jumps);
@@ -193,7 +192,7 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
                 start(sim, cluster, node);
             }
             Kind::ClockJumped => {
-                cluster.jump(node, JUMP, false);
+                cluster.clocks.jump(node, JUMP);
                 cluster.count(|counts| counts.clock_jumps += 1);
             }
         }
@@ -220,7 +219,7 @@ fn end(sim: &mut Sim<'_>, cluster: &Cluster, fault: &Fault, others_under_way: &[
                     }
                 }
             }
-            Kind::ClockJumped => cluster.jump(node, JUMP, true),
+            Kind::ClockJumped => cluster.clocks.correct(node),
             Kind::BitFlipped => {}
             Kind::DiskFull | Kind::SyncFailed => {
                 disk::heal(&data_dir(node));

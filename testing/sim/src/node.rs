@@ -37,6 +37,7 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
     let key = gate::SigningKey::of_seed(&[id.to_le_bytes()[0]; 32]);
     tokio::spawn(gate::run_checkpoints(gate.clone(), key, std::future::pending()));
     tokio::spawn(gate.clone().run_watch());
+    tokio::spawn(cluster.clocks.clone().check(id, gate.clone()));
     if id == 1 {
         bootstrap(&cluster, &replica, &gate, operator).await?;
     }
