@@ -54,6 +54,8 @@ pub struct State {
     pub shows_keys: bool,
     /// A proxy appends this to each `ETag`, which then never matches.
     pub etag_suffix: &'static str,
+    /// A cache answers every read with these headers and this record.
+    pub cached: Option<(String, Value)>,
 }
 
 /// A running CRM. Cheap to clone.
@@ -173,6 +175,9 @@ impl Crm {
 
 impl State {
     fn read(&self, asked: &CrmRequest) -> CrmResponse {
+        if let Some((headers, record)) = self.cached.clone() {
+            return (200, headers, record);
+        }
         if asked.path == "/read" {
             let ids = asked.body["ids"].as_array().unwrap().iter();
             let found = ids.filter_map(|id| self.records.get(id.as_str()?));

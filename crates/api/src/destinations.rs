@@ -199,7 +199,7 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub write: Option<RestWrite>,
-    /// `etag` if writes send `If-Match`, and otherwise `none`.
+    /// `etag` if every write sends `If-Match`, `ignore_etags` if none does, and otherwise `none`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub precondition: Option<String>,

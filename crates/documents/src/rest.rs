@@ -52,7 +52,8 @@ fn read_target(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Opt
     let mut word = |key: &str, valid: &[&'static str]| {
         fields.get(key).and_then(|node| report.word(node, key, valid))
     };
-    let has_versions = word("precondition", &["etag", "none"]) == Some("etag");
+    let precondition = word("precondition", &["etag", "none", "ignore_etags"]);
+    let has_versions = precondition == Some("etag");
     let honours_key = word("idempotency", &["header", "none"]) == Some("header");
     let ((read_at, mut read), (write_at, write)) = (read?, write?);
     let Write { request: mut write, at_a_time: written_at_a_time, results } = write;
@@ -89,6 +90,7 @@ fn read_target(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Opt
         write,
         written_at_a_time,
         has_versions,
+        ignores_etags: precondition == Some("ignore_etags"),
         whole_rows,
         results,
         reads_late_ms: reads_late.unwrap_or_default(),

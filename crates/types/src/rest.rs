@@ -38,6 +38,9 @@ pub struct RestTarget {
     /// Fields that have another name at the target: the name in payloads, and the target's.
     #[cbor(n(7), skip_if = "Vec::is_empty")]
     pub names: Vec<(String, String)>,
+    /// The target cannot compare its own `ETag`s, so none is sent; from feature level 16 on.
+    #[cbor(n(8), skip_if = "crate::codec::is_false")]
+    pub ignores_etags: bool,
 }
 
 impl RestTarget {

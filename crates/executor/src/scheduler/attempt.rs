@@ -15,7 +15,7 @@ use gate::{Claimed, Gate, GateError, Work};
 use ledger::{AttemptEnd, OrderRow, Serving};
 use parking_lot::Mutex;
 use serde_json::Value;
-use types::levels::SQL_EFFECTS_LEVEL;
+use types::levels::{CONDITIONAL_WRITES_LEVEL, SQL_EFFECTS_LEVEL};
 use types::{
     AgentStatus, Connector, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
     PostgresTarget,
@@ -351,6 +351,12 @@ impl LeaderTerm {
             && let Connector::Postgres(target) = writer.to_mut()
         {
             target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
+        }
+        // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
+        if self.gate.feature_level().is_ok_and(|level| level < CONDITIONAL_WRITES_LEVEL)
+            && let Connector::Rest(target) = writer.to_mut()
+        {
+            target.ignores_etags = true;
         }
         writer
     }

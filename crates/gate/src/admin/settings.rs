@@ -9,8 +9,8 @@ use ledger::{
     ApplyChannels, ApplyDestinations, Command, Fault, Read, Refusal, Reply, SetHead, query,
 };
 use types::levels::{
-    BATCH_WILDCARDS_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL, EXPIRY_LEVEL, PEOPLE_LEVEL,
-    SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
+    BATCH_WILDCARDS_LEVEL, CONDITIONAL_WRITES_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL,
+    EXPIRY_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
@@ -296,6 +296,9 @@ impl Setting for Destination {
             && !target.also_changes.is_empty()
         {
             return Some(("also_changes", SQL_EFFECTS_LEVEL));
+        }
+        if matches!(&self.connector, types::Connector::Rest(target) if target.ignores_etags) {
+            return Some(("ignore_etags", CONDITIONAL_WRITES_LEVEL));
         }
         let of_level_8 = self.read_only.then_some(("read_only", CONDITIONS_LEVEL));
         let of_level_9 = self.key_of_level_9().map(|key| (key, STATEMENTS_LEVEL));

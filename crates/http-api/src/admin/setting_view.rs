@@ -183,6 +183,11 @@ fn http_settings(target: &HttpTarget) -> api::CompiledDestination {
 
 fn rest_settings(target: &RestTarget) -> api::CompiledDestination {
     let RestTarget { read, write, written_at_a_time, has_versions, .. } = target;
+    let precondition = match (*has_versions, target.ignores_etags) {
+        (true, _) => "etag",
+        (false, true) => "ignore_etags",
+        (false, false) => "none",
+    };
     let results = |RestResults { list, id, when }: &RestResults| api::RestResults {
         list: list.clone(),
         id: id.clone(),
@@ -204,7 +209,7 @@ fn rest_settings(target: &RestTarget) -> api::CompiledDestination {
             results: target.results.as_ref().map(results),
         }),
         drift: Some(drift(target.whole_rows).into()),
-        precondition: Some(if *has_versions { "etag" } else { "none" }.into()),
+        precondition: Some(precondition.into()),
         ..Default::default()
     }
 }

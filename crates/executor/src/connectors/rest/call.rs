@@ -255,6 +255,10 @@ impl Writing<'_> {
             last = self.send(&chunk, &open, version.as_deref(), tries).await?;
             match last {
                 WriteResponse::Changed => {
+                    if refused_version.is_none() {
+                        // The change that caused the refusal may not be visible yet.
+                        sleep(Duration::from_millis(u64::from(self.target.reads_late_ms))).await;
+                    }
                     refused_version = version;
                     chunk.seen = self.look(chunk.records).await?;
                 }
@@ -284,8 +288,9 @@ impl Writing<'_> {
                                    earlier request with the same `Idempotency-Key`"
                     .into()
             }
-            _ => "the target kept answering 412 Precondition Failed: somebody changes the record \
-                  between each reading and its write"
+            _ => "the target kept answering 412 Precondition Failed: the record keeps changing, \
+                  or its reads are stale (set `reads_late`), or the target cannot compare its \
+                  own `ETag`s (set `precondition: ignore_etags`)"
                 .into(),
         });
         Ok(())

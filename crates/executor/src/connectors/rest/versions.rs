@@ -8,8 +8,8 @@ use super::reading::FetchedRecord;
 /// with 412.
 ///
 /// Without `precondition: etag`, a tag is sent only where HTTP obliges the target to compare it: it
-/// is strong, and comes from a GET of the URL that is written (RFC 9110, 13.1.1). A target that
-/// refuses its current tag cannot compare tags, for example because a proxy rewrites them.
+/// is strong, and comes from a GET of the URL that is written (RFC 9110, 13.1.1). After a 412 the
+/// write stays conditional whatever the next read shows, because that read may be stale.
 pub(super) fn if_match(
     target: &RestTarget,
     record: &FetchedRecord,
@@ -24,7 +24,8 @@ pub(super) fn if_match(
     let has_own = write.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("if-match"));
     // A target that honours `Idempotency-Key` would answer the next try with the stored 412.
     let may_send = is_same_resource && !has_own && !write.honours_idempotency_key;
-    tag.filter(|_| may_send && tag != refused && check_strong(tag).is_ok()).map(str::to_owned)
+    let usable = tag.filter(|_| may_send && !target.ignores_etags && check_strong(tag).is_ok());
+    usable.or(refused).map(str::to_owned)
 }
 
 /// Whether an `ETag` can go into `If-Match`, which never matches a weak one (RFC 9110, 13.1.1).

@@ -108,13 +108,26 @@ async fn a_strong_etag_protects_a_record_without_being_declared() {
 }
 
 #[tokio::test]
-async fn a_target_that_refuses_its_own_etags_is_written_unless_they_are_declared() {
-    for (is_declared, phone) in [(false, "new-1"), (true, "555-1")] {
+async fn a_stale_read_after_a_refused_etag_loses_no_update() {
+    let (all, scene) = (new_phones(1), Scene::of(1).await);
+    let looked = scene.looked(&all);
+    let record = json!(scene.crm.state().records["c1"]);
+    scene.crm.state().cached = Some(("ETag: \"0\"\r\n".into(), record));
+    scene.crm.change("c1", "phone", json!("other"));
+    let (_, why, parts) = told(scene.call(1, &all, &looked).await);
+    assert_eq!(parts, json!({ "refused": [[1, 1]] }), "{why}");
+    assert_eq!(scene.phones(), ["other"]);
+}
+
+#[tokio::test]
+async fn a_target_that_refuses_its_own_etags_is_written_only_if_they_are_ignored() {
+    for (ignores_etags, phone) in [(true, "new-1"), (false, "555-1")] {
         let (all, mut scene) = (new_phones(1), Scene::of(1).await);
-        scene.target.has_versions = is_declared;
+        scene.target.ignores_etags = ignores_etags;
         scene.crm.state().etag_suffix = "-gzip";
         let (word, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
-        assert_eq!(word == "succeeded", !is_declared, "{why}");
+        assert_eq!(word == "succeeded", ignores_etags, "{why}");
+        assert_eq!(why.contains("precondition: ignore_etags"), !ignores_etags, "{why}");
         assert_eq!(scene.phones(), [phone]);
     }
 }

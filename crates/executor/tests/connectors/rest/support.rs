@@ -61,6 +61,7 @@ impl Scene {
             write,
             written_at_a_time: 1,
             has_versions: false,
+            ignores_etags: false,
             whole_rows: false,
             results: None,
             reads_late_ms: 0,

@@ -375,9 +375,13 @@ async fn what_a_newer_feature_level_brought_waits_until_that_is_in_force() {
     in_force(10);
     put_yaml(&api, "/v1/destinations/batch", "", batch).await.is(201);
     let audited = format!("{server}table: s.t\nkey: id\nalso_changes: [s.audit]");
+    let request = "{url: 'https://a/{{ record.id }}'}";
+    let proxied =
+        format!("kind: rest\nprecondition: ignore_etags\nread: {request}\nwrite: {request}");
     for (level, status) in [(15, 400), (16, 201)] {
         in_force(level);
         put_yaml(&api, "/v1/destinations/audited", "", &audited).await.is(status);
+        put_yaml(&api, "/v1/destinations/proxied", "", &proxied).await.is(status);
     }
 }
 
