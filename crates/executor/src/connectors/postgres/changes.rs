@@ -20,9 +20,10 @@ const UNCOUNTED: &str = "SELECT NOT pg_catalog.current_setting('track_counts')::
      AND c.relkind = 'f')";
 
 /// Begins a query with `stored(id)`: a relation, the relations that it is a view of, and their
-/// partitions and children. `$1`: the relation.
+/// partitions and children. `$1`: the relation's name or OID.
 pub(super) const WITH_STORAGE: &str = "WITH RECURSIVE stored(id) AS (\
-     SELECT $1::text::regclass::oid UNION SELECT b.id FROM stored AS s, LATERAL (\
+     SELECT pg_catalog.regclassin($1::text::cstring)::oid \
+     UNION SELECT b.id FROM stored AS s, LATERAL (\
      SELECT inhrelid FROM pg_catalog.pg_inherits WHERE inhparent = s.id UNION ALL \
      SELECT d.refobjid FROM pg_catalog.pg_rewrite AS w JOIN pg_catalog.pg_depend AS d \
      ON d.classid = 'pg_catalog.pg_rewrite'::regclass AND d.objid = w.oid \
@@ -102,7 +103,27 @@ impl Counters {
     }
 }
 
-/// The names under which the rows of a table or view may be counted.
+/// The OIDs of the tables that a relation's rows come from. A view has several if it joins them.
+/// Tables that it only consults, in a condition or for a computed column, are left out.
+///
+/// The catalogue does not tell these apart, but a locking clause reaches only the former. Parsing
+/// one locks no rows and needs no privileges. Call this before writing, since the checks of foreign
+/// keys take the same lock.
+pub(super) async fn row_sources(session: &Session, table: &str) -> Result<Vec<String>, Fault> {
+    let locking = format!("SELECT FROM {table} FOR KEY SHARE");
+    session.parameter_types(&locking).await.map_err(|error| session.fault(&error))?;
+    let statement = format!(
+        "{WITH_STORAGE} SELECT id::text FROM stored JOIN pg_catalog.pg_class AS c ON c.oid = id \
+         WHERE c.relkind <> 'v' AND id IN (SELECT relation FROM pg_catalog.pg_locks \
+         WHERE pid = pg_catalog.pg_backend_pid() AND mode = 'RowShareLock') \
+         AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits \
+         WHERE inhrelid = id AND inhparent IN (TABLE stored))"
+    );
+    session.texts(&statement, &[(&table, Type::TEXT)]).await
+}
+
+/// The names under which the rows of a table and its children are counted. `table` may be an OID,
+/// as [`row_sources`] returns it.
 pub(super) async fn storage(session: &Session, table: &str) -> Result<Vec<String>, Fault> {
     let statement = format!("{WITH_STORAGE} SELECT DISTINCT {} FROM stored", root_name("id"));
     session.texts(&statement, &[(&table, Type::TEXT)]).await

@@ -7,7 +7,7 @@
 use tokio_postgres::types::Type;
 use types::PostgresTarget;
 
-use super::changes::{Changes, Counters, WITH_STORAGE, root_name, storage};
+use super::changes::{Changes, Counters, WITH_STORAGE, root_name, row_sources, storage};
 use super::session::Session;
 use super::sql::quoted;
 use crate::connectors::records::{Fault, refused};
@@ -31,6 +31,8 @@ const COUNTED_NAMES: &str = "SELECT pg_catalog.format('%I.%I', split_part(t, '.'
 pub(super) struct SideEffects<'s> {
     session: &'s Session,
     target: &'s PostgresTarget,
+    /// The tables in which the records may be stored.
+    own: Vec<String>,
     before: Counters,
 }
 
@@ -46,18 +48,22 @@ impl<'s> SideEffects<'s> {
         {
             return Ok(None);
         }
-        Ok(Some(Self { session, target, before: Counters::read(session).await.map_err(advised)? }))
+        let mut own = Vec::new();
+        for source in row_sources(session, &table).await? {
+            own.extend(storage(session, &source).await?);
+        }
+        let before = Counters::read(session).await.map_err(advised)?;
+        Ok(Some(Self { session, target, own, before }))
     }
 
     /// Refuses changes that are out of proportion to the `written` records, which set this many
     /// `fields`.
     pub(super) async fn check(&self, written: Changes, fields: u64) -> Result<(), Fault> {
-        let Self { session, target, before } = self;
+        let Self { session, target, own, before } = self;
         let mut changed = Vec::from_iter(before.since(session).await.map_err(advised)?);
-        // Of a view's tables, the one with the fewest changes is taken to hold the records.
+        // Of a join's tables, the one with the fewest changes is taken to hold the records.
         changed.sort_by_key(|(_, changes)| changes.total());
         let name = quoted(&target.table);
-        let own = storage(session, &name).await?;
         let declared = if target.also_changes.is_empty() {
             Vec::new()
         } else {

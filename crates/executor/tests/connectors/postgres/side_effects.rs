@@ -89,3 +89,19 @@ async fn a_view_updates_one_row_for_each_record() {
         assert!(described(&outcome).contains(expected), "{rows}: {outcome:?}");
     }
 }
+
+#[tokio::test]
+async fn a_row_of_a_table_that_a_view_only_reads_is_not_taken_for_the_record() {
+    let mut scene = Scene::of(0).await;
+    (scene.target.table.name, scene.target.operations) = ("shown".into(), Operation::ALL.to_vec());
+    let setup = SETUP.replace("PARTITIONS", "")
+        + "CREATE OR REPLACE VIEW shown AS
+           SELECT * FROM teams WHERE name IN (SELECT team FROM members);
+           CREATE FUNCTION retire() RETURNS trigger LANGUAGE plpgsql SET search_path FROM CURRENT
+           AS $$ BEGIN UPDATE teams SET name = 'retired'; DELETE FROM members WHERE n = 1;
+           RETURN old; END $$;
+           CREATE TRIGGER retire INSTEAD OF DELETE ON shown FOR EACH ROW EXECUTE FUNCTION retire()";
+    scene.admin.batch_execute(&setup).await.unwrap();
+    let outcome = described(&scene.call(1, 7, &json!([{ "op": "delete", "id": 1 }])).await);
+    assert!(outcome.contains("cascade to 1 rows of test1.members"), "{outcome}");
+}

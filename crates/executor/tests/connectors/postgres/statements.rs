@@ -310,3 +310,24 @@ async fn a_write_during_the_preview_is_not_taken_for_a_computed_value() {
     let outcome = scene.attempt((1, 7), copy(), &Expected::AtMost(seen.unwrap().tables)).await;
     assert!(described(&outcome).contains("changed since the preview"), "{outcome:?}");
 }
+
+#[tokio::test]
+async fn changes_in_a_table_that_a_view_only_reads_count_under_its_own_name() {
+    let scene = contacts().await;
+    let setup = "
+        INSERT INTO log (text) VALUES ('a'), ('b');
+        CREATE VIEW logged AS SELECT id FROM contacts WHERE id IN (SELECT id FROM log);
+        CREATE VIEW nested AS TABLE logged;
+        CREATE VIEW joined AS SELECT id, text FROM contacts JOIN log USING (id);
+        CREATE RULE tidy AS ON DELETE TO joined DO INSTEAD DELETE FROM log WHERE id = old.id;
+        GRANT ALL ON logged, nested, joined TO gate;";
+    let reaction = trigger("", "DELETE FROM log WHERE id = old.id");
+    scene.admin.batch_execute(&format!("{setup} {reaction}")).await.unwrap();
+    for view in ["logged", "nested", "joined"] {
+        let statement = || payload(&scene, &format!("DELETE FROM @.{view}"), &json!([]));
+        let seen = preview(&scene, statement(), None).await.unwrap();
+        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        let expected = "it affects 2 rows of test1.log (0 approved)";
+        assert!(described(&outcome).contains(expected), "{view}: {outcome:?}");
+    }
+}

@@ -25,7 +25,7 @@ use types::{Digest, PostgresTarget};
 use self::addressed::Addressed;
 use self::checked::{CHANGES_EFFECTS, Checked, apply_settings};
 use self::payload::Statement;
-use super::changes::{Counters, counted_name, storage};
+use super::changes::{Counters, counted_name, row_sources, storage};
 use super::effects::{Effect, set_records};
 use super::session::{Session, SessionContext};
 use super::sql::Isolation;
@@ -163,13 +163,17 @@ async fn prepare(
     let has_drifted =
         previewed.is_some() && Addressed::new(&checked).await?.fingerprint().await? != previewed;
     let effects = counted_name(session, &sql::quoted(&target.effects)).await?;
+    let own = match row_sources(session, &statement.outline.table).await?.as_slice() {
+        [only] => storage(session, only).await?,
+        // The preview of a join does not say which of its tables will change.
+        _ => Vec::new(),
+    };
     let before = Counters::read(session).await?;
     if !wanted.still() {
         return Err(taken_back());
     }
     let reported = checked.execute(statement).await.map_err(fault)?;
     check_constraints(session).await?;
-    let own = storage(session, &statement.outline.table).await?;
     let mut changed = BTreeMap::<String, u64>::new();
     for (table, changes) in before.since(session).await? {
         if table == effects {
