@@ -1,6 +1,6 @@
 //! Parses [`BlockIfPii`] and extracts its facts.
 
-use payloads::reading::encoded::form_decoded;
+use payloads::reading::encoded::{form_decoded, has_document};
 use payloads::text::path::Path;
 use payloads::text::walk::{self, Hits};
 use payloads::text::{html, pii};
@@ -48,7 +48,7 @@ pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<BlockIfPii> 
 }
 
 pub(super) fn facts(rule: &BlockIfPii, view: &View<'_>) -> Finding {
-    let mut search = Search { rule, hits: Hits::default(), message: None };
+    let mut search = Search { rule, hits: Hits::default(), message: None, document: None };
     match &view.content {
         Content::Absent => return Finding::Silent,
         Content::Text(text) => _ = search.text(text, &Path::Root),
@@ -67,7 +67,7 @@ pub(super) fn facts(rule: &BlockIfPii, view: &View<'_>) -> Finding {
     let is_opaque = matches!(view.content, Content::Opaque(_));
     let opaque = is_opaque.then(|| "the payload's text cannot be read".to_owned());
     let unread = opaque.or_else(|| view.unread.as_ref().map(ToString::to_string));
-    unread.map_or(Finding::Silent, |why| {
+    unread.or(search.document).map_or(Finding::Silent, |why| {
         Finding::Failed(format!("{why}, so it cannot be checked for sensitive data"))
     })
 }
@@ -98,6 +98,8 @@ struct Search<'a> {
     hits: Hits,
     /// About the first hit.
     message: Option<String>,
+    /// Says where the first file is whose text cannot be searched.
+    document: Option<String>,
 }
 
 impl Search<'_> {
@@ -119,6 +121,9 @@ impl Search<'_> {
     /// One hit per text; true if it has one.
     fn text(&mut self, text: &str, path: &Path<'_>) -> bool {
         let Some(pii::Masked { kind, shown }) = detect(self.rule, text) else {
+            if self.document.is_none() && text.len() >= pii::BYTES_MIN && has_document(text) {
+                self.document = Some(format!("`{}` holds a file", path.shown()));
+            }
             return false;
         };
         self.hits.add(path, &shown);
@@ -159,6 +164,29 @@ mod tests {
             ("leads.csv", Hold,
              "the payload's text cannot be read, so it cannot be checked for sensitive data"),
         ]);
+    }
+
+    #[test]
+    fn a_document_that_cannot_be_searched_is_held() {
+        let [pdf, zip, png] = [b"%PDF-1", b"PK\x03\x04\0\0", b"\x89PNG\r\n"].map(|start| {
+            let bytes: Vec<u8> = start.iter().copied().chain(0..42).collect();
+            base64::engine::general_purpose::STANDARD.encode(bytes)
+        });
+        let link = |data: &str| format!("<a href=\"data:a/b;base64,{data}\">Open</a>");
+        let cases = [
+            (json!({ "attachments": [{ "content": pdf }] }), true),
+            (json!({ "content": format!("data:application/pdf;base64,{pdf}") }), true),
+            (json!({ "arguments": json!({ "content": pdf }).to_string() }), true),
+            (json!({ "html": link(&pdf) }), true),
+            (json!({ "html": link(&zip) }), true),
+            (json!({ "html": link(&png) }), false),
+            (json!({ "body": "Such files begin with %PDF-1.7" }), false),
+        ];
+        let engine = gate("block_if_pii: true");
+        for (payload, is_held) in cases {
+            let finding = Ask::under(&engine).json(&payload.to_string()).finding(&engine);
+            assert_eq!(matches!(finding, Finding::Failed(_)), is_held, "{payload}: {finding:?}");
+        }
     }
 
     #[test]
