@@ -199,6 +199,10 @@ test("the audit page", async (t) => {
         await shown(`intent=${refund}`);
         await page.getByText("What the check proves").click();
         await checkScreen(page, "audit-changed");
+        const download = page.waitForEvent("download");
+        await press(page, "Export CSV");
+        const lines = fs.readFileSync(await (await download).path(), "utf8").trim().split("\r\n");
+        assert.deepEqual(lines.map((line) => line.split(",").at(-1)), ["check", ...await marks()]);
         await rows.nth(at).getByRole("button").click();
         await reads(page.getByRole("dialog"), "votes 2 The entry differs");
         await checkScreen(page, "audit-entry");

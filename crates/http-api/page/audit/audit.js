@@ -31,7 +31,7 @@ export async function audit({ root, query, signal, say }) {
         return problem(error);
     });
     if (signal.aborted) return;
-    const save = () => keep("audit.csv", csv(list.entries), "text/csv");
+    const save = () => keep("audit.csv", csv(list.entries, list.verifier.marks()), "text/csv");
     fill(root,
         head("Audit", isFiltered && el("a", { href: "#/audit" }, "Clear filters"),
             !refusal && button("Export CSV", save)),

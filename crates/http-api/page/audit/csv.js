@@ -32,14 +32,17 @@ export function wallClock(time) {
     return shifted.toJSON()?.slice(0, 19).replace("T", " ") ?? "";
 }
 
-export function csv(entries) {
+/** If `marks` has the result of each entry's check, they go into a further column. */
+export function csv(entries, marks) {
     const rows = entries.map((entry) => [
         entry.sequence, wallClock(entry.created_at), entry.event_type,
         entry.actor ?? entry.actor_id, entry.actor_id, entry.intent_id, entry.agent, entry.agent_id,
         entry.resource, entry.record_count, entry.reason, withNames(entry.metadata, entry),
         entry.previous && withNames(entry.previous, entry), ZONE,
     ]);
-    const lines = [COLUMNS, ...rows].map((row) => `${row.map(cell).join(",")}\r\n`);
+    marks?.forEach((mark, at) => rows[at].push(mark));
+    const header = marks ? [...COLUMNS, "check"] : COLUMNS;
+    const lines = [header, ...rows].map((row) => `${row.map(cell).join(",")}\r\n`);
     return BYTE_ORDER_MARK + lines.join("");
 }
 

@@ -76,6 +76,12 @@ export class Verifier {
         return checks;
     }
 
+    /** The name of each entry's state, or null if all entries are verified. */
+    marks() {
+        if (this.#checks.every(({ state }) => state === "verified")) return null;
+        return this.#checks.map(({ state }) => STATES[state][0]);
+    }
+
     #inState(...states) {
         return this.#checks.filter(({ state }) => states.includes(state));
     }
