@@ -1,5 +1,5 @@
-//! Every limit of the gate, in one place. Those that users meet are in docs/reference/limits.md; a
-//! test compares.
+//! The limits that users can reach or that several crates share. A test compares them with
+//! docs/reference/limits.md. Other limits are next to the code that enforces them.
 
 mod access;
 mod backtests;

@@ -100,7 +100,8 @@ impl<R: Read> Comparison<'_, R> {
         let has_release_checks = state::has_release_checks(self.context.ledger)?;
         let has_new_policy = has_release_checks && grounds.policy_version != booked.policy_version;
         if has_new_policy && grounds.lookups == booked.lookups {
-            // The charges can differ only by new limits, which are for later intents.
+            // `now` stays the time of the submit, so the charges can differ only by new limits,
+            // which are for later intents.
             return Ok(false);
         }
         let earlier: BTreeMap<_, _> = self.charges().map(|one| (one.account, one)).collect();
