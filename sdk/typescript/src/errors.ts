@@ -265,7 +265,9 @@ export class KeyReused extends Refused {
     ...super.wording,
     name: "KeyReused",
     what: "The key belongs to another call",
-    next: "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged.",
+    next:
+      "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged. " +
+      "If the first intent is in phase blocked, use another key.",
   };
 }
 

@@ -231,7 +231,7 @@ class KeyReused(Refused):
     _next = (
         "This call wrote nothing, and the first one stands. To retry that call, repeat it "
         "unchanged. If the two differ outside their arguments, set scope= for future calls to "
-        "say where each one writes."
+        "say where each one writes. If the first intent is in phase blocked, use another key."
     )
 
 
