@@ -18,6 +18,7 @@ from langchain.tools import ToolRuntime
 from langchain_core.messages import AIMessage, ToolMessage
 from langchain_core.tools import StructuredTool, tool
 from langgraph.checkpoint.memory import InMemorySaver
+from langgraph.func import task
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.prebuilt import ToolNode
 from langgraph.types import Command, interrupt
@@ -373,3 +374,36 @@ def test_a_later_middleware_may_supply_the_gated_tool(crm):
     gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
     agent = agent_of([], gated, None, after=[supply])
     assert told(agent.invoke(ask((NAME, contacts(1))))) == ["written"]
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+@pytest.mark.parametrize("is_task", [False, True])
+def test_a_tool_that_a_node_calls_itself_runs_once(crm, is_task, is_async):
+    def by_hand(tools, gated, saver):
+        def note():
+            return tools[1].invoke(NOTE[1])
+
+        def run_tools(state):
+            task(note)().result() if is_task else note()
+            return agent_of(tools, gated, None).invoke(state)
+
+        graph = StateGraph(MessagesState).add_node(run_tools).add_edge(START, "run_tools")
+        return graph.compile(saver)
+
+    (graph, notes), config = with_notes(crm, by_hand), thread()
+    result = invoke(graph, ask((NAME, contacts(3))), config, is_async)
+    approve_all(crm)
+    invoke(graph, None, config, is_async)
+    assert (notes, bool(intent_ids(result))) == (["asked"], is_task)
+
+
+def test_the_programs_own_interrupt_does_not_repeat_a_gated_call(crm):
+    def confirm() -> str:
+        """Asks the user."""
+        return interrupt("Go on?")
+
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
+    graph, config = graph_of([crm.function(), confirm], gated, InMemorySaver()), thread()
+    graph.invoke(ask((NAME, contacts(1)), ("confirm", {})), config)
+    assert told(graph.invoke(Command(resume="yes"), config)) == ["written", "yes"]
+    assert crm.writes == [contacts(1)]

@@ -4,6 +4,7 @@
 // same key, so a resume creates no second intent, and a resume alone approves nothing.
 
 import { randomUUID } from "node:crypto";
+import { inspect } from "node:util";
 import { AIMessage, type BaseMessage, ToolMessage } from "@langchain/core/messages";
 import {
   DynamicStructuredTool,
@@ -16,7 +17,7 @@ import { DENIED } from "../calls/submit.js";
 import type { Held } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
-import { unreadResumes } from "./langgraph-internals.js";
+import { countInTask, unreadResumes } from "./langgraph-internals.js";
 import {
   drain,
   type Ending,
@@ -45,6 +46,8 @@ interface Implementation {
   _call(args: unknown, runManager: unknown, config: Config): Promise<unknown>;
 }
 
+const guardedNames = new Set<string>();
+
 /** Returns a guarded copy of the tool. The original stays unguarded. */
 export function guardTool<Args = Record<string, unknown>>(
   gate: Gate,
@@ -52,13 +55,14 @@ export function guardTool<Args = Record<string, unknown>>(
   target: string | ToolOptions<Args>,
 ): DynamicStructuredTool {
   const guarded = new GuardedTool(gate, tool.name, tool.schema, target);
+  guardedNames.add(tool.name);
   const hasArtifact = tool.responseFormat === "content_and_artifact";
 
   async function func(args: unknown, runManager: unknown, config: Config = {}): Promise<unknown> {
     const isTold = guarded.hold === "tell" || (guarded.hold === "pause" && sharesItsNode(config));
     // If another tool invokes this one, the config describes the call of that tool.
     const sent: unknown = config.toolCall?.name === tool.name ? config.toolCall.args : undefined;
-    const call = { ...invocation(args, config), sent, isTold };
+    const call = { ...invocation(tool.name, args, config), sent, isTold };
     let artifact: unknown;
     const invoke = async (approved: unknown) => {
       const output = await (tool as unknown as Implementation)._call(approved, runManager, config);
@@ -109,7 +113,7 @@ export async function withdrawHeld(
   return isPaused;
 }
 
-function invocation(args: unknown, config: Config): Invocation {
+function invocation(name: string, args: unknown, config: Config): Invocation {
   const thread: unknown = config.configurable?.thread_id;
   const [messages, callId] = [messagesOf(config), config.toolCall?.id];
   const turn = messages.findLastIndex((message) => AIMessage.isInstance(message));
@@ -117,12 +121,14 @@ function invocation(args: unknown, config: Config): Invocation {
   // Without the model's message, only the graph's task tells turns apart and survives a resume.
   const needsTask = turn < 0 && !isUnique(callId ?? "", config.toolCall?.name ?? "");
   const task: unknown = needsTask ? config.metadata?.langgraph_checkpoint_ns : undefined;
+  // A call that a node makes by hand has no id, but a resume makes it at the same position.
+  const id = callId ?? (task ? countInTask(inspect([name, args], { depth: null })) : undefined);
   return {
     args,
     // Without a thread, the id of its first message is all that identifies a conversation.
     conversation: hasThread ? `thread ${thread}` : `message ${messages[0]?.id ?? randomUUID()}`,
     // Some providers number their calls from 0 in each turn.
-    identity: [messages[turn]?.id ?? task ?? turn, callId ?? randomUUID()],
+    identity: [messages[turn]?.id ?? task ?? turn, id ?? randomUUID()],
     signal: config.signal,
   };
 }
@@ -134,15 +140,21 @@ function messagesOf({ state }: Config): BaseMessage[] {
 
 /** Whether other calls run in the same task. A resume would run the unguarded ones again. */
 function sharesItsNode(config: Config): boolean {
-  const turn = messagesOf(config).findLast((message) => AIMessage.isInstance(message));
-  if ((turn?.tool_calls?.length ?? 0) <= 1) return false;
   try {
     const input = getCurrentTaskInput(config);
-    return !(isPlainObject(input) && "lg_tool_call" in input);
+    if (isPlainObject(input) && "lg_tool_call" in input) return false;
+    if (config.state !== undefined) return lastCalls(messagesOf(config)).length > 1;
+    // Without a `ToolNode`, the node is taken to run the calls that its input ends with.
+    const calls = lastCalls(messagesOf({ state: input }).slice(-1));
+    return calls.length > 1 && calls.some(({ name }) => !guardedNames.has(name));
   } catch {
     // The node was invoked outside a graph.
     return false;
   }
+}
+
+function lastCalls(messages: BaseMessage[]): { name: string }[] {
+  return messages.findLast((message) => AIMessage.isInstance(message))?.tool_calls ?? [];
 }
 
 /** Returns only if a resume has denied the call, or if the run has no checkpointer or graph. */

@@ -266,3 +266,42 @@ test("before a follow-up, an approved call writes and a held one is withdrawn", 
     ["succeeded", "cancelled"],
   );
 });
+
+function graphOfNode(node) {
+  const graph = new StateGraph(MessagesAnnotation).addNode("tools", node);
+  return graph.addEdge(START, "tools").compile({ checkpointer: new MemorySaver() });
+}
+
+test("a resume does not repeat the calls that a node made by hand", async () => {
+  const { gate, intents } = await newAgent(dev);
+  let writes = 0;
+  const original = write(() => `${++writes}`);
+  const graph = graphOfNode(async () => {
+    for (const resource of ["allow.notes", "allow.notes", "hold.notes"]) {
+      await guardTool(gate, original, resource).invoke(ARGS);
+    }
+    interrupt("Go on?");
+  });
+  await graph.invoke(INPUT, THREAD);
+  await dev.reviewer.approve((await intents())[0].id);
+  await graph.invoke(null, THREAD);
+  const { __interrupt__ } = await graph.invoke(new Command({ resume: "yes" }), THREAD);
+  assert.deepEqual([writes, __interrupt__], [3, undefined]);
+  await graph.invoke(INPUT, THREAD);
+  assert.equal(writes, 5);
+});
+
+test("a node that runs the model's calls by hand pauses only if all are guarded", async () => {
+  for (const first of ["read", "write"]) {
+    const tools = {
+      write: guardTool((await newAgent(dev)).gate, write(never), "hold.notes"),
+      read: write(() => "read", { name: "read" }),
+    };
+    const graph = graphOfNode(async ({ messages }) => {
+      for (const call of messages.at(-1).tool_calls) await tools[call.name].invoke(call.args);
+    });
+    const messages = [turn([first, "write"].map((name) => [name, ARGS]))];
+    const { __interrupt__ } = await graph.invoke({ messages }, THREAD);
+    assert.equal(__interrupt__ !== undefined, first === "write");
+  }
+});

@@ -11,6 +11,7 @@ from contextlib import AbstractContextManager
 from typing import Any
 
 from langchain_core.runnables import RunnableConfig
+from langchain_core.runnables.config import var_child_runnable_config
 from langchain_core.tools import BaseTool
 from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 
@@ -25,6 +26,12 @@ def checkpointer_of(config: RunnableConfig) -> Any:
 def graph_run(config: RunnableConfig) -> object:
     """An object that a run of a graph shares with its subgraphs, and with no other run."""
     return getattr(_configured(config, "__pregel_runtime"), "control", None)
+
+
+def current_task() -> tuple[object, str]:
+    """The `graph_run`, and a path of the running task that begins with those of its parents."""
+    config = var_child_runnable_config.get() or {}
+    return graph_run(config), _configured(config, "checkpoint_ns") or ""
 
 
 def task_run(config: RunnableConfig) -> object:
@@ -66,7 +73,9 @@ def watch_tool_nodes(
 
 
 @functools.cache
-def watch_tools(check: Callable[[BaseTool], None]) -> None:
+def watch_tools(
+    check: Callable[[BaseTool], None], around: Callable[[], AbstractContextManager[None]]
+) -> None:
     """A callback would be told only a tool's name, which unrelated tools may have too."""
     run, arun = BaseTool.run, BaseTool.arun
 
@@ -75,13 +84,15 @@ def watch_tools(check: Callable[[BaseTool], None]) -> None:
         # Without an id, it is not a model's call but a step of the program.
         if kwargs.get("tool_call_id") is not None:
             check(tool)
-        return run(tool, *args, **kwargs)
+        with around():
+            return run(tool, *args, **kwargs)
 
     @functools.wraps(arun)
     async def achecked(tool: BaseTool, /, *args: Any, **kwargs: Any) -> Any:
         if kwargs.get("tool_call_id") is not None:
             check(tool)
-        return await arun(tool, *args, **kwargs)
+        with around():
+            return await arun(tool, *args, **kwargs)
 
     BaseTool.run = checked  # type: ignore[assignment]
     BaseTool.arun = achecked  # type: ignore[assignment]

@@ -26,6 +26,7 @@ from langgraph.prebuilt.tool_node import ToolCallRequest, ToolNode
 from langgraph.types import interrupt
 
 from ._langchain_internals import graph_run, is_sent, resume_values, task_run
+from ._langchain_started import resume_repeats_a_tool, running_tool
 
 # A gated call may never arrive: the node may have no free thread, or a wrapper may answer it.
 _ARRIVAL_SECONDS = 2.0
@@ -90,7 +91,8 @@ class Turn:
         self._started.known.add((self._run, call_id))
         self._finish(self._arrived.get(call_id))
         try:
-            yield
+            with running_tool(is_gated=True):
+                yield
         finally:
             self.decided(call_id)
 
@@ -111,7 +113,8 @@ class Turn:
         with ExitStack() as stack:
             for turn, _ in calls:
                 stack.enter_context(turn.stopping())
-            if any(turn._started - {(turn._run, own)} for turn, own in calls):
+            has_sibling = any(turn._started - {(turn._run, own)} for turn, own in calls)
+            if has_sibling or resume_repeats_a_tool():
                 return self._run in self._started.denied
             # `interrupt` returns once for each earlier resume, and the gate has been asked since.
             with _interrupting:
