@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::{Gate, LookupReader};
-use types::levels::LOOKUP_OPTIONS_LEVEL;
-use types::{Destination, Incomplete, LookupRequest, LookupResult, NamespaceId};
+use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;
 
@@ -42,29 +41,12 @@ impl LookupReader for GateReader {
         request: &'a LookupRequest,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async move {
-            match self.prepare(namespace, request).await {
-                Ok((name, request)) => self.lookups.read(&name, destination, &request).await,
-                Err(why) => LookupResult::Failed(why),
+            let name = self.gate.upgrade().map(|gate| gate.namespace_name(namespace));
+            match name {
+                Some(Ok(name)) => self.lookups.read(&name, destination, request).await,
+                Some(Err(error)) => LookupResult::Failed(error.to_string()),
+                None => LookupResult::Failed("this node is stopping".into()),
             }
         })
-    }
-}
-
-impl GateReader {
-    /// Returns the name of the namespace, and the request to make. Incomplete answers are accepted
-    /// until the feature level lets a policy declare them.
-    async fn prepare(
-        &self,
-        namespace: NamespaceId,
-        request: &LookupRequest,
-    ) -> Result<(String, LookupRequest), String> {
-        let gate = self.gate.upgrade().ok_or("this node is stopping")?;
-        let level =
-            gate.level_for(LOOKUP_OPTIONS_LEVEL).await.map_err(|error| error.to_string())?;
-        let mut request = request.clone();
-        if level < LOOKUP_OPTIONS_LEVEL {
-            request.options.accepted = Incomplete::ALL.into();
-        }
-        Ok((gate.namespace_name(namespace).map_err(|error| error.to_string())?, request))
     }
 }

@@ -3,16 +3,19 @@
 //! Invariant: every wanted look-up gets an answer, in bounded time and space. What cannot be read
 //! is a failure, for which the rules hold the intent.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
+use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
+use types::levels::LOOKUP_OPTIONS_LEVEL;
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{Destination, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
+use types::{Destination, Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -36,8 +39,10 @@ pub trait LookupReader: Send + Sync {
 }
 
 /// The look-ups of one intent that were read so far.
-pub struct Lookups {
-    reader: Option<Arc<dyn LookupReader>>,
+pub struct Lookups<'g> {
+    gate: &'g Gate,
+    /// The feature level. It can cost a linearizable read, so all look-ups share one answer.
+    level: OnceCell<Result<u32, String>>,
     namespace: NamespaceId,
     in_force: InForce,
     answers: Arc<Vec<LookupAnswer>>,
@@ -55,7 +60,7 @@ impl Gate {
     ///
     /// # Errors
     /// [`GateError::Fault`].
-    pub fn lookups(&self, namespace: NamespaceId) -> Result<Lookups, GateError> {
+    pub fn lookups(&self, namespace: NamespaceId) -> Result<Lookups<'_>, GateError> {
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         Ok(self.lookups_after(namespace, &in_force, Vec::new()))
     }
@@ -66,9 +71,10 @@ impl Gate {
         namespace: NamespaceId,
         in_force: &InForce,
         answers: Vec<LookupAnswer>,
-    ) -> Lookups {
+    ) -> Lookups<'_> {
         Lookups {
-            reader: self.lookup_reader.get().cloned(),
+            gate: self,
+            level: OnceCell::new(),
             namespace,
             in_force: in_force.clone(),
             answers: Arc::new(answers),
@@ -78,7 +84,7 @@ impl Gate {
     }
 }
 
-impl Lookups {
+impl Lookups<'_> {
     /// Reads what some facts [want](policy::Facts::wanted), all at once. Returns whether there are
     /// new answers, with which the facts must be extracted again.
     pub async fn read(&mut self, wanted: &[LookupRequest]) -> bool {
@@ -131,13 +137,33 @@ impl Lookups {
                 "there is no destination `{name}`; add it with `qgate destination put`"
             ));
         };
-        let Some(reader) = &self.reader else {
+        let Some(reader) = self.gate.lookup_reader.get() else {
             return LookupResult::Failed("this node cannot read destinations".into());
         };
-        let reading = timeout_at(self.deadline, reader.read(self.namespace, destination, request));
+        let reading = timeout_at(self.deadline, async {
+            match self.at_level(request).await {
+                Ok(request) => reader.read(self.namespace, destination, &request).await,
+                Err(why) => LookupResult::Failed(why),
+            }
+        });
         reading.await.unwrap_or_else(|_| {
             LookupResult::Failed(format!("`{name}` did not answer within {LOOKUPS_MS_MAX} ms"))
         })
+    }
+
+    /// Incomplete answers are accepted until the feature level lets a policy declare them.
+    async fn at_level<'r>(
+        &self,
+        request: &'r LookupRequest,
+    ) -> Result<Cow<'r, LookupRequest>, String> {
+        let level = self.level.get_or_init(|| async {
+            self.gate.level_for(LOOKUP_OPTIONS_LEVEL).await.map_err(|error| error.to_string())
+        });
+        let mut request = Cow::Borrowed(request);
+        if level.await.clone()? < LOOKUP_OPTIONS_LEVEL {
+            request.to_mut().options.accepted = Incomplete::ALL.into();
+        }
+        Ok(request)
     }
 }
 
