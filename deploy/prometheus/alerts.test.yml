@@ -547,6 +547,20 @@ tests:
           - {labels: '{alertname="GateApprovalsWait"}', value: 1}
           - {labels: '{alertname="GateGone"}', value: 1}
 
+  - name: GateLookupsFail  # Half fail at the shop, and one in a hundred at the bank.
+    interval: 15s
+    input_series:
+      - {series: 'gate_lookup_reads_total{cluster="c", destination="shop", result="failed"}', values: 0+5x80}
+      - {series: 'gate_lookup_reads_total{cluster="c", destination="shop", result="found"}', values: 0+5x80}
+      - {series: 'gate_lookup_reads_total{cluster="c", destination="bank", result="failed"}', values: 0+1x80}
+      - {series: 'gate_lookup_reads_total{cluster="c", destination="bank", result="found"}', values: 0+99x80}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateLookupsFail"}', value: 1}
+
   - name: GateSecretMissing
     interval: 15s
     input_series:

@@ -264,6 +264,15 @@ groups:
         annotations:
           summary: "{{ $value }} intents of cluster {{ $labels.cluster }} wait for people"
           description: "Agents keep submitting, and nobody decides."
+      - alert: GateLookupsFail
+        expr: |
+          sum by (cluster, destination) (rate(gate_lookup_reads_total{result=~"failed|cancelled"}[5m]))
+            > 0.1 * sum by (cluster, destination) (rate(gate_lookup_reads_total[5m]))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "More than 10% of the look-ups at {{ $labels.destination }} fail"
+          description: "Their intents are held."
       - alert: GateSecretMissing
         expr: gate_executions_without_secret > 0
         for: 5m

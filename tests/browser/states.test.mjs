@@ -18,12 +18,14 @@ const STATES = JSON.parse(fs.readFileSync(new URL("states.json", import.meta.url
 
 const POLICY = `lookups:
   account: { destination: accounts, path: "/{payload.account}" }
+  patient: { destination: accounts, path: /broken, retry_for: 10m }
 gates:
   - name: payouts
     resource: payout.*
     policies: [require_approval_when: payload.amount > 100, block_when: payload.amount > 1000]
   - { name: pairs, resource: payout.pair, policies: [require_approvals: 2] }
   - { name: balance, resource: payout.checked, policies: [block_when: payload.amount > lookup.account.balance] }
+  - { name: retried, resource: payout.retried, policies: [block_when: lookup.patient == null] }
   - { name: mandates, resource: mandate, policies: [require_approval: always] }
   - { name: allows, resource: payout.allow, mode: shadow, policies: [block_when: payload.amount < 0] }
   - { name: holds, resource: payout.hold, mode: shadow, policies: [require_approval: always] }
@@ -94,6 +96,7 @@ function recipes(gate, balances) {
     const reasons = {
         no_policy: () => submit("unknown", ALLOWED),
         block_unchecked: () => submit("payout.plain", String(BLOCKED)),
+        lookup_retrying: () => submit("payout.retried", ALLOWED),
         lookups_changed: overdrawn,
         preview_pending: () => mandate("silent"),
         preview_failed: () => mandate("broken"),

@@ -56,6 +56,8 @@ pub use intents::describe::describe;
 pub use intents::equals::{Equals, approved_since, has_effect};
 pub use intents::lookups::{LookupReader, Lookups};
 pub use intents::previews::{Read, count_changes};
+pub use intents::retries::RetryReading;
+pub use intents::retry_schedule::run_lookup_retries;
 pub use intents::revise::ReviseRequest;
 pub use intents::sameness::Sameness;
 pub use intents::submit::DecideRequest;

@@ -35,6 +35,7 @@ use crate::read::{Fault, Read};
 use crate::reply::Reply;
 use crate::retention::legal_hold;
 use crate::retention::redact;
+use crate::retries;
 use crate::secrets::{tokens, waits};
 use crate::transition::{Stop, Transition};
 
@@ -122,6 +123,9 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::AskForRows(intent) => preview::ask(ledger, stamp, envelope, *intent),
         Command::KeepRows(command) => preview::keep(ledger, envelope, command),
         Command::EndReading(command) => preview::end(ledger, stamp, envelope, command),
+        Command::RetryLookups(command) => {
+            retries::judge::retry(ledger, stamp, envelope.namespace, command)
+        }
         Command::SwitchBreaker(command) => breaker::switch(ledger, stamp, envelope, command),
         Command::EndorseKey(command) => checkpoint::endorse(ledger, stamp, command),
         Command::KeepCheckpoint(command) => checkpoint::keep(ledger, stamp, command),

@@ -18,9 +18,10 @@ const BAR: &str = "│ ";
 /// Begins the further lines of one value.
 const CONTINUED: &str = "\n│ ┆ ";
 /// The rules whose explanations have counts and placeholders, but no values of the payload.
-const RULES_WITHOUT_VALUES: [&str; 8] = [
+const RULES_WITHOUT_VALUES: [&str; 9] = [
     "block_unchecked",
     "destination_changed",
+    "lookup_retrying",
     "lookups_changed",
     "require_approval",
     "require_approval_if_clears",

@@ -147,4 +147,7 @@ pub struct Lookup {
     /// `accept` and `follow_links`.
     #[cbor(n(8), skip_if = "LookupOptions::is_default")]
     pub options: LookupOptions,
+    /// `retry_for`: how long it is retried for an intent that is held because it failed.
+    #[n(9)]
+    pub retry_for_ms: Option<u64>,
 }

@@ -249,6 +249,7 @@ impl Node {
         let stopping = watch::Sender::new(false);
         tasks.push(tokio::spawn(gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
         tasks.push(tokio::spawn(gate.clone().run_watch()));
+        tasks.push(tokio::spawn(gate::run_lookup_retries(gate.clone())));
         if traces::is_enabled() {
             tasks.push(tokio::spawn(gate::run_hold_spans(gate.clone())));
         }

@@ -58,7 +58,7 @@ pub const VERIFIED_USERS_LEVEL: u32 = 14;
 pub const ENCRYPTION_LEVEL: u32 = 15;
 /// Votes, blocking rules, look-ups and order rules are checked wherever a write is released.
 pub const RELEASE_CHECKS_LEVEL: u32 = 16;
-/// Look-ups can pin values, and declare how incomplete answers are read.
+/// Look-ups can pin values, be retried, and declare how incomplete answers are read.
 pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
 /// An operator can confirm a jump of log time, and retention waits after one that is unconfirmed.
 pub const TIME_JUMPS_LEVEL: u32 = 16;

@@ -224,6 +224,12 @@ impl Lifecycle {
                 let digest = rows.approval_digest;
                 self.judged(digest, rows.outcome);
             }
+            LeafBody::PolicyChanged { approval_digest, outcome, is_retry: Some(true), .. } => {
+                if self.is_released || !self.approvers.is_empty() {
+                    return Err("its look-ups were retried after it was approved or allowed");
+                }
+                self.judged(Some(*approval_digest), Some(*outcome));
+            }
             LeafBody::PolicyChanged { approval_digest, outcome, .. } => {
                 self.is_released = false;
                 self.judged(Some(*approval_digest), Some(*outcome));

@@ -73,6 +73,10 @@ fn sentence(leaf: &Leaf, has_standing_approval: bool) -> String {
         LeafBody::Allowed => "The intent was allowed to run.".into(),
         LeafBody::Ended { phase: Phase::Expired, .. } => "The intent expired.".into(),
         LeafBody::Ended { phase, .. } => format!("{who} {} it.", phase.name()),
+        LeafBody::PolicyChanged { policy_version, outcome, is_retry: Some(true), .. } => format!(
+            "The gate retried the failed look-ups. Policy version {policy_version} then said: {}.",
+            outcome.name()
+        ),
         LeafBody::PolicyChanged { policy_version, .. } => format!(
             "The gate judged it again under policy version {policy_version}, and held it. Earlier \
              approvals no longer count."

@@ -2,7 +2,7 @@
 lists: {vendors: [ACME-7]}
 lookups:
   order: {destination: shop, id: payload.order, pin: [payee.iban, total], accept: [cached]}
-  flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}", follow_links: true}
+  flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}", follow_links: true, retry_for: 10m}
   lines: {destination: shop, query: select * from lines where id = $1, params: [payload.id], rows: all, pin: all}
 gates:
   - name: refunds

@@ -137,6 +137,7 @@ mod tests {
             rules_digest: Digest([0; 32]),
             outcome: Outcome::Hold,
             approval_digest: Digest([0; 32]),
+            is_retry: None,
         };
         let drifted = LeafBody::Drifted(ExecutionId(1), None);
         let (allowed, other) = (LeafBody::Allowed, LeafBody::Expiring);

@@ -9,6 +9,8 @@ pub(crate) mod holdups;
 pub(crate) mod lookups;
 pub(crate) mod newest_held;
 pub(crate) mod previews;
+pub(crate) mod retries;
+pub(crate) mod retry_schedule;
 pub(crate) mod revise;
 pub(crate) mod rollback;
 pub(crate) mod sameness;

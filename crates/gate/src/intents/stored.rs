@@ -30,6 +30,8 @@ pub(crate) struct Material {
     has_rows: bool,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
+    /// Whether its look-ups are retried, after which a standing approval may cover it too.
+    is_retried: bool,
     /// The standing approval that allowed it, whose bounds may depend on look-ups.
     standing: Option<StandingRow>,
     /// Whether the stated count is that of a statement's preview, and not the agent's.
@@ -68,6 +70,8 @@ pub(crate) enum Answers {
     Stored,
     /// All are read now.
     Fresh,
+    /// All are read now, for a judgement that may release a held intent.
+    Retried,
 }
 
 impl Material {
@@ -93,6 +97,7 @@ impl Material {
             now: content.decision.grounds.map_or(head.submitted_at, |grounds| grounds.now),
             has_rows: false,
             is_held: head.phase == Phase::Held,
+            is_retried: false,
             is_count_measured: false,
             trace: content.trace,
             proposal: content.proposal,
@@ -130,7 +135,8 @@ impl Material {
             has_rows: self.has_rows,
             inputs: Inputs { now: self.now, agent, context, answers },
         };
-        let covered = self.agent.as_ref().filter(|_| self.is_held && self.has_rows);
+        let covered =
+            self.agent.as_ref().filter(|_| self.is_held && (self.has_rows || self.is_retried));
         let mut facts = match &self.standing {
             Some(standing) => in_force.facts_under(&subject, standing),
             None => in_force.facts_for(&subject, covered.map(|agent| agent.id)),
@@ -182,6 +188,7 @@ impl Gate {
             Ok(Some((material, payload, reading.transpose()?, known)))
         })?;
         let Some((mut material, payload, reading, known)) = stored else { return Ok(None) };
+        material.is_retried = answers == Answers::Retried;
         let bytes = payload.as_ref().map_or(0, Vec::len);
         let restore = move || {
             material.add_payload(payload.as_deref());

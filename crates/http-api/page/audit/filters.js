@@ -16,7 +16,7 @@ const FILTERS = [
 /** Kinds whose names would mislead. */
 const KIND_NAMES = {
     policy_changed: "judged again", approved: "allowed after a hold", lineage: "cluster restored",
-    shadow_objected: "objection in shadow mode",
+    shadow_objected: "objection in shadow mode", lookups_retried: "look-ups retried",
 };
 const NARROW = "(max-width: 50rem)";
 

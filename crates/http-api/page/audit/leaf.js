@@ -34,7 +34,9 @@ const BODIES = {
     3: ([, votes, required]) => ["approval_vote_recorded", { votes, required }],
     4: "approved",
     5: ([phase]) => [PHASES[phase] === "blocked" ? "intent_blocked" : PHASES[phase], { phase: PHASES[phase] }],
-    6: ([version]) => ["policy_changed", { policy_version: version }],
+    6: ([version, , result, , isRetry]) => (isRetry
+        ? ["lookups_retried", { policy_version: version, outcome: OUTCOMES[result] }]
+        : ["policy_changed", { policy_version: version }]),
     7: ([who, role]) => ["agent_registered", { agent_id: agent(who), role: ROLES[role] }],
     8: ([who, status]) =>
         [["agent_resumed", "agent_suspended", "agent_revoked"][status], { agent_id: agent(who) }],

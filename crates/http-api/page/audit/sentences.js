@@ -105,6 +105,8 @@ export const TOPICS = {
             revision ${m.replaces}.`,
         policy_changed: (m, { it }) => t`The gate judged ${it} again under policy version
             ${m.policy_version}. Earlier approvals are void.`,
+        lookups_retried: (m, { it }) => t`The gate retried the look-ups of ${it}, and judged it
+            again under policy version ${m.policy_version}.`,
         preview_requested: (_, { who, it }) => t`${who} requested a preview of ${it}.`,
         preview_read: ({ counts: c, outcome }, { it }) => t`The gate previewed ${it}.${c && t` It
             would change ${counted(c.changed_fields, "field")} in

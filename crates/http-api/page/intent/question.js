@@ -33,6 +33,7 @@ const RULES = {
     block_if_pii: "Sensitive data",
     block_unchecked: "Cannot be approved",
     rules_changed: "Rules changed",
+    lookup_retrying: "Retrying a look-up",
     lookups_changed: "Look-ups changed",
 };
 
@@ -95,9 +96,9 @@ function reasonItems(all, prefix, markOf, version) {
         reason(alike, `${prefix}-${place}`, markOf(alike[0].outcome), version));
 }
 
-/** A budget's message says in UTC when it has room again. */
+/** Messages say in UTC when a budget has room again, and when retries end. */
 const inLocalTime = (message) =>
-    message.replace(/(?<=room again at )\d{4}-\d\d-\d\dT[\d:.]+Z$/, (time) =>
+    message.replace(/(?<=room again at |retries until )\d{4}-\d\d-\d\dT[\d:.]+Z$/, (time) =>
         (Number.isNaN(Date.parse(time)) ? time : localTime(time)));
 
 const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, hits]);

@@ -22,7 +22,7 @@ const FACTORS = { "link.single_use.v1": CHANNELS.link, "slack.button.v1": CHANNE
 const DEFAULT_REASONS = ["Rejected by reviewer", "Approval request cancelled", "Withdrawn before it ran"];
 const OPEN = ["held", "allowed", "claimed", "in_doubt"];
 /** The events after which an intent is held with a new decision. */
-const JUDGEMENTS = ["policy_changed", "intent_revised", "execution_drifted"];
+const JUDGEMENTS = ["policy_changed", "lookups_retried", "intent_revised", "execution_drifted"];
 
 const ROLLBACKS = {
     held: ["warn", "It is awaiting approval: nothing is restored yet."],

@@ -15,6 +15,7 @@ const DIGEST = /^"[\da-f]{64}"$/;
 const KINDS = {
     // Budgets and look-ups cause it too.
     policy_changed: () => "judged again",
+    lookups_retried: () => "look-ups retried, and judged again",
     evidence_recorded: ({ lookups_commitment: read, context_commitment: claimed }) =>
         `${[read && "look-ups", claimed && "context"].filter(Boolean).join(" and ") || "evidence"} recorded`,
 };

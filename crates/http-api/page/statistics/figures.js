@@ -24,6 +24,7 @@ const UNWRITTEN = {
     destination_not_allowed: "The agent may not use the resource",
     idempotency_key: "The idempotency key was already used",
     invalid_statement: "The statement cannot run",
+    lookup_retrying: "A look-up failed and was retried",
     lookups_changed: "A look-up changed",
     no_policy: "No policy covers the resource",
     payload: "The payload cannot be read safely",

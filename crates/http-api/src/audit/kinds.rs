@@ -35,7 +35,14 @@ const ALIASES: [EventName; 11] = [
     },
     EventName {
         name: "held",
-        kinds: &[SUBMITTED, "policy_changed", "preview_read", "preview_failed", LeafBody::REVISED],
+        kinds: &[
+            SUBMITTED,
+            "policy_changed",
+            "lookups_retried",
+            "preview_read",
+            "preview_failed",
+            LeafBody::REVISED,
+        ],
         only: Some(LeafBody::holds_for_review),
     },
     EventName {

@@ -28,8 +28,10 @@ pub(crate) fn audit_rows(
             // The content has the newer reasons, which the submit did not get.
             LeafBody::Submitted { phase, policy_version, reasons, .. } if was_judged_again => {
                 let places = reasons.iter().filter(|reason| reason.outcome > Outcome::Allow);
-                let rules = places
-                    .map(|one| format!("{} at {}:{}", one.rule, one.place.file, one.place.line));
+                let rules = places.map(|one| match one.place.file.as_str() {
+                    "" => one.rule.clone(),
+                    file => format!("{} at {file}:{}", one.rule, one.place.line),
+                });
                 let explained =
                     Some(rules.collect::<Vec<_>>().join(", ")).filter(|all| !all.is_empty());
                 let actor = detail.actor_name.as_deref().unwrap_or(SYSTEM);
@@ -151,7 +153,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
                 approval_digest: Some(Some(approval_digest.to_string())),
                 ..Default::default()
             };
-            vec![line("policy_changed", SYSTEM, metadata)]
+            vec![line(leaf.body.kind(), SYSTEM, metadata)]
         }
         LeafBody::OrderIssued { execution, attempt, fence, mode, .. } => {
             let metadata = EventDetails {

@@ -21,10 +21,11 @@ use crate::statistics::counts::{
 
 /// The kinds of the leaves that are counted, the most frequent first.
 #[rustfmt::skip]
-pub(super) const KINDS: [&str; 14] = [
+pub(super) const KINDS: [&str; 15] = [
     "intent_submitted", "approved", "rejected", "expired", "cancelled", "superseded",
     "duplicate_refused", "preview_read", "preview_failed", LeafBody::STANDING_APPLIED,
     "shadow_objected", LeafBody::REVISED, "submission_continued", "policies_applied",
+    "lookups_retried",
 ];
 /// Policy versions whose rules are kept at a time. Leaves use them nearly in order.
 const CATALOGS_MAX: usize = 8;
@@ -63,6 +64,8 @@ struct LaterEvents {
     end: Option<(Option<Review>, LogTime)>,
     /// The outcome of the earliest judgement with a preview before that.
     previewed: Option<Outcome>,
+    /// The outcome of the judgement with retried look-ups before that end.
+    retried: Option<Outcome>,
     has_standing_approval: bool,
     /// Reasons for which the preceding leaf had no room.
     more_reasons: Vec<LeafReason>,
@@ -199,8 +202,8 @@ impl Tally {
         }
     }
 
-    /// Replaces the reasons of a submission with those that policy gave with the preview in view.
-    /// The leaf of a preview has only the outcome, so they come from the intent's first revision.
+    /// Replaces the reasons of a submission with those that policy gave after a preview or a retry.
+    /// Those leaves have only the outcome, so they come from the intent's first revision.
     fn with_preview(
         &self,
         state: &dyn Read,
@@ -209,7 +212,8 @@ impl Tally {
         later: &LaterEvents,
     ) -> Result<Judgement, Fault> {
         let needs_preview = submitted.reasons.iter().any(LeafReason::is_preview_pending);
-        if !needs_preview || later.previewed.is_none() || submitted.decision == Decision::Allowed {
+        let is_replaced = later.retried.is_some() || (needs_preview && later.previewed.is_some());
+        if !is_replaced || submitted.decision == Decision::Allowed {
             return Ok(submitted);
         }
         let stored = query::content(state, self.namespace, id, 1)?.decision;
@@ -328,12 +332,13 @@ impl LaterEvents {
             LeafBody::Ended { .. } => Some(Review::Cancelled),
             other => return self.precede_within_hold(other),
         };
-        (self.end, self.previewed) = (Some((review, time)), None);
+        (self.end, self.previewed, self.retried) = (Some((review, time)), None, None);
     }
 
     fn precede_within_hold(&mut self, body: LeafBody) {
         match body {
             LeafBody::RowsRead(rows) => self.previewed = rows.outcome.or(self.previewed),
+            LeafBody::PolicyChanged { outcome, .. } => self.retried = Some(outcome),
             LeafBody::Revised(_) => {
                 // The reasons and previews that follow are about another payload.
                 (self.more_reasons, self.previewed) = (Vec::new(), None);
@@ -363,6 +368,7 @@ impl LaterEvents {
     fn decision(&self, phase: Phase) -> Decision {
         match (phase, self.previewed) {
             _ if self.has_standing_approval => Decision::Standing,
+            (Phase::Held, _) if self.retried == Some(Outcome::Block) => Decision::Blocked,
             (Phase::Blocked, _) | (Phase::Held, Some(Outcome::Block)) => Decision::Blocked,
             (Phase::Held, _) if !matches!(self.end, Some((None, _))) => Decision::Held,
             _ => Decision::Allowed,

@@ -148,6 +148,9 @@ pub enum LeafBody {
         /// What is to be approved now.
         #[n(3)]
         approval_digest: Digest,
+        /// Present if [retried look-ups](crate::RetryEvent::Judged) led to it, which can allow it.
+        #[n(4)]
+        is_retry: Option<bool>,
     },
     /// See [`crate::Event::AgentRegistered`].
     #[n(7)]

@@ -13,7 +13,7 @@ use crate::rows::outward::DeliveryStatus;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 87] = [
+    pub const KINDS: [&str; 88] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -23,7 +23,7 @@ impl LeafBody {
         "execution_reported_late", "execution_requested", "execution_resolved",
         "execution_succeeded", "executor_took_over", "expired", "expiring", "feature_level_raised",
         "freeze_settled", "frozen", "intent_joined", "intent_redacted", "intent_revised",
-        "intent_submitted", "join_token_issued",
+        "intent_submitted", "join_token_issued", "lookups_retried",
         "key_rotated", "left_to_people", "legal_hold_lifted", "legal_hold_placed", "lineage",
         "namespace_created", "namespace_removed", "node_admitted", "node_removed",
         "policies_applied", "policy_changed", "preview_failed", "preview_read",
@@ -61,6 +61,7 @@ impl LeafBody {
             Self::Allowed => "approved",
             Self::Ended { phase: Phase::Blocked, .. } => "intent_blocked",
             Self::Ended { phase, .. } => phase.name(),
+            Self::PolicyChanged { is_retry: Some(true), .. } => "lookups_retried",
             Self::PolicyChanged { .. } => "policy_changed",
             Self::AgentRegistered { .. } => "agent_registered",
             Self::AgentStatusChanged { status: AgentStatus::Active, .. } => "agent_resumed",
@@ -141,6 +142,7 @@ impl LeafBody {
                 Some(Outcome::Block) => read.counts.is_some(),
                 Some(Outcome::Hold | Outcome::Duplicate) => true,
             },
+            Self::PolicyChanged { is_retry: Some(true), outcome, .. } => *outcome == Outcome::Hold,
             Self::PolicyChanged { .. } | Self::Revised(_) => true,
             _ => false,
         }

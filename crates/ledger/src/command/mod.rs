@@ -191,6 +191,9 @@ pub enum Command {
     /// It has read all of it, or cannot.
     #[n(33)]
     EndReading(#[n(0)] Box<EndReading>),
+    /// The leader has read a held intent's failed look-ups again; from feature level 16 on.
+    #[n(94)]
+    RetryLookups(#[n(0)] Box<crate::retries::forms::RetryLookups>),
     /// The executor opens or closes a circuit breaker.
     #[n(34)]
     SwitchBreaker(#[n(0)] Box<SwitchBreaker>),

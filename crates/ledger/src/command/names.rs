@@ -94,6 +94,7 @@ fn are_short(command: &Command) -> bool {
         | Command::AskForRows(_)
         | Command::KeepRows(_)
         | Command::EndReading(_)
+        | Command::RetryLookups(_)
         | Command::EndorseKey(_)
         | Command::KeepCheckpoint(_)
         | Command::Redact(_)

@@ -107,6 +107,7 @@ commands! {
     AskForRows         "ask_for_rows"         Client  Continues  Always
     KeepRows           "keep_rows"            Leader  Waits      Always
     EndReading         "end_reading"          Leader  Continues  Always
+    RetryLookups       "retry_lookups"        Leader  Waits      Never
     SwitchBreaker      "switch_breaker"       Leader  Continues  Always
     EndorseKey         "endorse_key"          Leader  Continues  Never
     KeepCheckpoint     "keep_checkpoint"      Leader  Continues  Never

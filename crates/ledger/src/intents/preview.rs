@@ -34,6 +34,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
+use crate::retries::begin::NewDecision;
 use crate::rows::preview::{EarlierPreview, PreviewRow, RowsRead, RowsWanted};
 use crate::rows::{ApprovalState, Content, Decision, Head};
 use crate::rules::verdict;
@@ -252,19 +253,21 @@ pub(crate) fn end(
         let events = invalid_statement::block(stamp.time, &head, content.decision, row);
         return Ok(Transition { reply: Reply::Done, events, effects });
     }
+    let context = Context { ledger, namespace, stamp };
     let mut judged = match &command.rows {
         None => Judged::unreadable(&head, &content, command.fault.as_deref()),
         Some(rows) => {
             let facts = command.facts.as_ref();
-            match Judged::with_rows(ledger, stamp, namespace, (&head, &content), (rows, facts))? {
+            match Judged::again(&context, &head, &content, Some(rows), facts)? {
                 Ok(judged) => judged,
                 Err(version) => return Ok(Transition::reply(Reply::FactsNeeded { version })),
             }
         }
     };
-    // Rows that have changed since a decision are for people to see.
-    let is_first = wanted.may_allow && before.number == 0;
-    let (context, mut used) = (Context { ledger, namespace, stamp }, None);
+    // Rows that have changed since a decision are for people to see. A reading that follows
+    // retried look-ups voids no decision, and takes the place of a first one that failed.
+    let is_first = wanted.may_allow && (before.number == 0 || !wanted.is_void);
+    let mut used = None;
     let is_released = release::decide(&context, Request::Policy(&judged.decision))?.is_released();
     if let Some(facts) = command.facts.as_ref().filter(|_| is_first) {
         let counts = command.rows.map(|rows| rows.counts);
@@ -278,10 +281,18 @@ pub(crate) fn end(
         }
     }
     let is_allowed = wanted.may_allow && (is_released || used.is_some());
+    let (intent, decision) = (head.id, &mut judged.decision);
+    let retry = match &command.facts {
+        Some(facts) => {
+            NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, &head)?
+        }
+        None => None,
+    };
     let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
     let mut events =
         alloc::vec![judged.event(namespace, &head, &content, (&before, row), is_allowed)];
     events.extend(verdict::evidence(head.id, command.facts.as_ref().filter(|_| has_other_lookups)));
+    events.extend(retry.map(Event::from));
     events.extend(used);
     if is_allowed {
         let runs_by = settings::runs_by(ledger, namespace, &head)?;
@@ -290,22 +301,23 @@ pub(crate) fn end(
     Ok(Transition { reply: Reply::Done, events, effects })
 }
 
-/// The judgement of policy once the rows are in view.
-struct Judged {
-    decision: Decision,
-    rule: policy::ApprovalRule,
-    involved: Option<Involved>,
+/// A new judgement of policy on a held intent, with the target's rows in view if they were read.
+pub(crate) struct Judged {
+    pub(crate) decision: Decision,
+    pub(crate) rule: policy::ApprovalRule,
+    pub(crate) involved: Option<Involved>,
 }
 
 impl Judged {
     /// By the policy in force; its version, if the facts were not made for it.
-    fn with_rows(
-        ledger: &impl Read,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        (head, content): (&Head, &Content),
-        (rows, facts): (&RowsRead, Option<&policy::Facts>),
+    pub(crate) fn again(
+        context: &Context<'_, impl Read>,
+        head: &Head,
+        content: &Content,
+        rows: Option<&RowsRead>,
+        facts: Option<&policy::Facts>,
     ) -> Result<Result<Self, u64>, Stop> {
+        let Context { ledger, namespace, stamp } = *context;
         let policy = policy_in_force(ledger, namespace)?;
         let destinations = settings::destinations_version(ledger, namespace)?;
         let made_for_now = |facts: &&policy::Facts| {
@@ -328,7 +340,7 @@ impl Judged {
             rules_digest: facts.rules_digest,
             at: stamp.time,
             destination: serving.map(|found| found.digest),
-            rows: Some(rows.digest),
+            rows: rows.map(|rows| rows.digest),
             rate_limit_ends_at: None,
             grounds: judged.grounds,
         };

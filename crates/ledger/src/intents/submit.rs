@@ -38,6 +38,7 @@ use crate::quota::forms::QuotaEvent;
 use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
 use crate::reply::{Duplicate, Effect, Refusal, Reply};
+use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
 use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, IdempotencyKeyRow, KeyRow};
 use crate::rules::events::RulesEvent;
@@ -155,6 +156,8 @@ fn admitted(
     if content.decision.outcome == Outcome::Hold {
         content.counted = how_counted(ledger, facts)?;
     }
+    let (intent, decision) = (command.intent, &mut content.decision);
+    let retry = NewDecision { namespace, intent, decision, facts }.begin_retries(ledger)?;
     let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
     let standing = used.as_ref().map(|used| used.row.id);
     let phase = match content.decision.outcome {
@@ -165,6 +168,7 @@ fn admitted(
     let new = NewIntent { content, phase, reads_rows, bound_key, runs_by, standing };
     let mut done = accepted(stamp, namespace, command, (agent, key), judged, new);
     done.events.extend(evidence(command));
+    done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(command.intent)));
     done.events.extend(shadow::judged(ledger, (namespace, stamp.time), agent.id, command, policy)?);
     if is_counted {

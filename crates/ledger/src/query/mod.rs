@@ -68,6 +68,7 @@ pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::retention::legal_hold::in_force as legal_holds;
 pub use crate::retention::pause::retention_paused_until;
+pub use crate::retries::queries::{is_retry_over, lookup_retries, lookup_retry, retry_span_ms};
 pub use crate::rules::check::check_accounts;
 pub use crate::rules::evidence::{lookups, lookups_of_leaf, lookups_until};
 pub use crate::rules::queries::{budget_page, budgets_of};

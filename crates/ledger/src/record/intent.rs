@@ -30,7 +30,10 @@ impl<R: Read> Recorder<R> {
         match event {
             Event::Submitted { .. } => self.submitted(stamp, namespace, event),
             Event::DuplicateRefused { .. } => self.duplicate_refused(stamp, namespace, event),
-            Event::Approved { .. } => self.approved(stamp, namespace, event),
+            Event::Approved { intent, .. } => {
+                self.end_retries(stamp, namespace, *intent)?;
+                self.approved(stamp, namespace, event)
+            }
             Event::ApprovalVoided { intent, vote } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
                 head.approval.votes.retain(|other| other != vote);
@@ -45,8 +48,14 @@ impl<R: Read> Recorder<R> {
                 self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
             }
             Event::Allowed { .. } => self.allowed(stamp, namespace, event),
-            Event::Ended { .. } => self.ended(stamp, namespace, event),
-            Event::PolicyChanged { .. } => self.policy_changed(stamp, namespace, event),
+            Event::Ended { intent, .. } => {
+                self.end_retries(stamp, namespace, *intent)?;
+                self.ended(stamp, namespace, event)
+            }
+            Event::PolicyChanged { intent, .. } => {
+                self.policy_changed(stamp, namespace, event)?;
+                self.end_retries(stamp, namespace, *intent)
+            }
             _ => Ok(()),
         }
     }
@@ -155,6 +164,7 @@ impl<R: Read> Recorder<R> {
             rules_digest: decision.rules_digest,
             outcome: decision.outcome,
             approval_digest: approval.digest,
+            is_retry: None,
         };
         self.leaf(stamp, namespace, None, Some(*intent), body, &LeafDetail::default())
     }
@@ -210,6 +220,7 @@ impl<R: Read> Recorder<R> {
         self.change_turn(namespace, &head, phase)?;
         if head.phase == Phase::Held && phase != Phase::Held {
             self.want_no_rows(namespace, id)?;
+            self.unlist_retry(&head)?;
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
         self.follow_in_shadow((namespace, stamp.time), &mut head, phase)?;

@@ -44,6 +44,7 @@ impl<R: Read> Recorder<R> {
                 let measured = before.and_then(|row| row.measured).filter(|_| !wanted.is_void);
                 self.want_rows(namespace, *intent, *wanted, measured)?;
                 let Some((person, name)) = by else { return Ok(()) };
+                self.end_retries(stamp, namespace, *intent)?;
                 let detail = LeafDetail { actor_name: Some(name.clone()), ..LeafDetail::default() };
                 let body = LeafBody::RowsWanted;
                 self.leaf(stamp, namespace, Some(*person), Some(*intent), body, &detail)

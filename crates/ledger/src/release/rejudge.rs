@@ -17,6 +17,7 @@ use crate::read::{Fault, Read};
 use crate::release::changes::{Comparison, has_other_groups};
 use crate::release::context::{Context, Stored};
 use crate::reply::{Refusal, Reply};
+use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
 use crate::rows::{Content, Decision, Head};
 use crate::rules::events::RulesEvent;
@@ -26,6 +27,10 @@ use crate::transition::Transition;
 
 /// An intent that runs within this time of its submit does not repeat its look-ups.
 const LOOKUPS_FRESH_MS: u64 = 5_000;
+
+/// An intent that has had this many decisions is left to reviewers. Otherwise a target that fails
+/// at every claim and answers every retry would fill the audit log.
+const RETRIED_DECISIONS_MAX: u32 = 20;
 
 const DESTINATION_CHANGED: &str =
     "The destination's document changed since this was held: look again";
@@ -231,7 +236,7 @@ impl<'r, R: Read> Review<'r, R> {
 
     fn hold_again(
         &self,
-        decision: Decision,
+        mut decision: Decision,
         judged: Judged,
         facts: &Facts,
     ) -> Result<Transition, Fault> {
@@ -240,8 +245,16 @@ impl<'r, R: Read> Review<'r, R> {
         let rule =
             replace_rule(ledger, (namespace, head), (earlier, &decision), judged.approvals, None)?;
         let has_other_lookups = decision.lookups() != earlier.lookups();
+        let is_unreviewed = head.phase != Phase::Held && !head.is_approved();
+        let retry = if is_unreviewed && head.approval.digests < RETRIED_DECISIONS_MAX {
+            NewDecision { namespace, intent: head.id, decision: &mut decision, facts }
+                .begin_retries(ledger)?
+        } else {
+            None
+        };
         let mut done = verdict::ask_again(namespace, (head, &self.content), decision, rule);
         done.events.extend(verdict::evidence(head.id, Some(facts).filter(|_| has_other_lookups)));
+        done.events.extend(retry.map(Event::from));
         if self.has_new_rows {
             let may_allow = head.phase != Phase::Held && !head.is_decided_by_people();
             let wanted = RowsWanted { may_allow, is_void: true };

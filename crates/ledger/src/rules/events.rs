@@ -6,6 +6,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{Digest, IntentId, LookupAnswer};
 
+use crate::retries::forms::RetryEvent;
 use crate::rules::grounds::Grounds;
 use crate::trial::forms::ShadowJudged;
 
@@ -30,6 +31,8 @@ pub enum RulesEvent {
     /// An intent takes the turn of its ordering key before its look-ups are read again, so that no
     /// other write with that key comes between the reading and its own. No leaf.
     TurnTaken(IntentId),
+    /// A change for an intent whose look-ups are retried.
+    Retry(RetryEvent),
     /// Gates in shadow mode have judged an intent that was just submitted.
     ShadowJudged(ShadowJudged),
     /// Bookings of an account may have expired. No leaf.

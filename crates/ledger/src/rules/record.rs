@@ -65,6 +65,7 @@ impl<R: Read> Recorder<R> {
                 self.take_turn(namespace, &state::expect_head(&self.ledger, namespace, *intent)?);
                 Ok(())
             }
+            RulesEvent::Retry(event) => self.record_retry(stamp, namespace, event),
             RulesEvent::ShadowJudged(judged) => self.record_shadow(stamp, namespace, judged),
             RulesEvent::AccountDue(account) => self.sweep_account(stamp.time, (namespace, account)),
             RulesEvent::ValueDue(value) => self.sweep_value(stamp.time, (namespace, value)),

@@ -165,6 +165,8 @@ pub enum Table {
     AccountValues = 93,
     /// Answers of look-ups, by intent and audit leaf.
     Lookups = 94,
+    /// Cluster: held intents whose look-ups are retried, by their first audit leaf.
+    LookupRetries = 130,
     /// Cluster: the encrypted tokens of OAuth grants, by the grant's digest.
     OAuthTokens = 95,
     /// Destinations whose secrets the executor cannot get, by name.

@@ -75,6 +75,7 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
             _ if !lookup.pins.is_empty() => ("pin", LOOKUP_OPTIONS_LEVEL),
             _ if !lookup.options.accepted.is_empty() => ("accept", LOOKUP_OPTIONS_LEVEL),
             _ if lookup.options.follows_links => ("follow_links", LOOKUP_OPTIONS_LEVEL),
+            _ if lookup.retry_for_ms.is_some() => ("retry_for", LOOKUP_OPTIONS_LEVEL),
             _ => ("lookups", CONDITIONS_LEVEL),
         };
         (key, needed, lookup.document, lookup.line)

@@ -4,6 +4,7 @@ use payloads::text::decimal::Decimal;
 use payloads::text::excerpt;
 use policy::declared::{Lookup, NamedList};
 use serde_json::Value;
+use types::limits::EXPIRES_IN_MS_MAX;
 use types::{Incomplete, LookupOptions, LookupSource};
 use yaml_reader::{Fields, Node, Report};
 
@@ -14,7 +15,7 @@ pub(super) const LISTS: &str = "lists";
 /// The key of the look-ups.
 pub(super) const LOOKUPS: &str = "lookups";
 
-const LOOKUP: [&str; 10] = [
+const LOOKUP: [&str; 11] = [
     "destination",
     "id",
     "path",
@@ -25,6 +26,7 @@ const LOOKUP: [&str; 10] = [
     "pin",
     "accept",
     "follow_links",
+    "retry_for",
 ];
 
 /// The variables that a document declares, such as `lists.own_domains` and `lookup.order`.
@@ -152,7 +154,22 @@ fn read_lookup(
     };
     let pins = fields.get("pin").map_or(Some(Vec::new()), |pin| read_pins(pin, report))?;
     let options = read_options(&fields, &source, report)?;
-    Some(Lookup { name, destination, source, keys, for_each, document, line, pins, options })
+    let retry_for_ms = match fields.get("retry_for") {
+        Some(node) => Some(report.span(node, "the time", EXPIRES_IN_MS_MAX)?),
+        None => None,
+    };
+    Some(Lookup {
+        name,
+        destination,
+        source,
+        keys,
+        for_each,
+        document,
+        line,
+        pins,
+        options,
+        retry_for_ms,
+    })
 }
 
 /// Reads `accept` and `follow_links`.

@@ -5,6 +5,7 @@ mod heads;
 mod log;
 mod previews;
 mod restore;
+mod retries;
 mod saved;
 mod standing;
 mod stream;

@@ -23,6 +23,7 @@ const FEATURES: &[&str] = &[
     // What happens to the intent.
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
+    "retry",
     // What happens around it.
     "freeze", "policy change", "rename", "people change", "target change", "time",
 ];
@@ -67,6 +68,10 @@ impl Meetings {
             Event::Previewed { view, .. } => {
                 self.note_judged(&model.intents[&view.name], model);
                 self.add(view.name, "preview");
+            }
+            Event::Retried { view, .. } if view.asks_again => {
+                self.note_judged(&model.intents[&view.name], model);
+                self.add(view.name, "retry");
             }
             Event::Claimed { order, view } if order.is_some() || view.asks_again => {
                 self.add(view.name, "claim");

@@ -43,7 +43,8 @@ inventory! {
         Bootstrap RegisterAgent ApplyDestinations ApplyPolicies Tick Submit Approve DecideMany
         DecideInSlack IssueLink DecideByLink Reject Cancel Revise ChangeStanding ChangeDelegation
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
-        Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact;
+        Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
+        RetryLookups;
     excluded "it concerns authentication, and every step has a known caller":
         RotateKey SignIn SignOut ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":

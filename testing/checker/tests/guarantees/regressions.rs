@@ -77,7 +77,7 @@ fn phases(rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
         is_renamed: false,
         rules: rules.into(),
     };
-    let policy = Policy { gates: vec![gate], pin: None, is_per_record: true };
+    let policy = Policy { gates: vec![gate], pin: None, retries: false, is_per_record: true };
     let history = History { policy, steps: steps.into() };
     let mut campaign = Campaign::at_level(FEATURE_LEVEL);
     let checked = campaign.check(&history);

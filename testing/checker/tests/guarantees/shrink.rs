@@ -39,6 +39,7 @@ fn simpler_histories(history: &History) -> Vec<History> {
         }
     }
     add(&|new| new.policy.pin = None);
+    add(&|new| new.policy.retries = false);
     add(&|new| new.policy.is_per_record = true);
     for (at, step) in history.steps.iter().enumerate() {
         for simpler in simpler_steps(step) {
@@ -66,6 +67,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
         Step::ApproveMany(ref names, vote) => {
             names.iter().map(|name| Step::Approve(*name, vote, Channel::Key)).collect()
         }
+        Step::Retry(name, Some(ref other)) => vec![Step::Retry(name, None), (**other).clone()],
         Step::Pull(name) => vec![Step::Claim(name)],
         _ => Vec::new(),
     }

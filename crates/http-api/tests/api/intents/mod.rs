@@ -8,6 +8,7 @@ pub(crate) mod dense;
 pub(crate) mod diffs;
 pub(crate) mod feeds;
 pub(crate) mod incidents;
+pub(crate) mod lookup_retries;
 pub(crate) mod minimal;
 pub(crate) mod names;
 pub(crate) mod profiles;

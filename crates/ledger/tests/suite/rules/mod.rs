@@ -5,6 +5,7 @@ mod lookups;
 mod model;
 mod order;
 pub(crate) mod release;
+mod retries;
 pub(crate) mod shadow;
 
 use ledger::*;

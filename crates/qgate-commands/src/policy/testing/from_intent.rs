@@ -248,7 +248,9 @@ impl Recorded {
     }
 
     fn was_judged_again(&self) -> bool {
-        self.view.summary.revision != 1 || self.event("policy_changed").is_some()
+        self.view.summary.revision != 1
+            || self.event("policy_changed").is_some()
+            || self.event("lookups_retried").is_some()
     }
 
     fn event(&self, kind: &str) -> Option<&api::AuditEvent> {

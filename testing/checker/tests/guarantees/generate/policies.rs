@@ -21,7 +21,27 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
     }
     let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));
     let pin = pin.filter(|_| level >= types::levels::LOOKUP_OPTIONS_LEVEL);
-    (Policy { gates, pin, is_per_record: dice.percent(50) }, main)
+    let mut policy = Policy { gates, pin, retries: false, is_per_record: dice.percent(50) };
+    if level >= types::levels::LOOKUP_OPTIONS_LEVEL {
+        policy.retries = dice.percent(40);
+        if main == Resource::Mandate && dice.percent(50) {
+            policy.gates.iter_mut().for_each(exempt_rollbacks);
+        }
+    }
+    (policy, main)
+}
+
+fn exempt_rollbacks(gate: &mut Gate) {
+    let of_rules = gate.rules.iter_mut().filter_map(|rule| match rule {
+        Rule::HoldWhen(test) | Rule::BlockWhen(test) => Some(test),
+        _ => None,
+    });
+    for test in of_rules.chain(&mut gate.when) {
+        if let Condition::AmountOver(limit) = *test {
+            // A rollback usually restores 40, which must be over the limit to show the exemption.
+            *test = Condition::UnlessRollback(limit / 2);
+        }
+    }
 }
 
 /// The first gate usually applies to everything, and later ones add demands for special cases.

@@ -28,7 +28,11 @@ impl Model {
             None if intent.phase == Phase::Allowed && view.phase == Phase::Held => {
                 NoNeedlessHold
                     .forbids(self.must_run(intent, view.has_read), "held again for no reason")?;
+                let is_unreviewed = release(intent).by != Authority::People;
                 self.ask_again(view);
+                if is_unreviewed {
+                    self.begin_retries(view);
+                }
             }
             None => {
                 let is_stalled = |one: &Intent| one.phase == Phase::Allowed && one.is_stalled;

@@ -23,6 +23,8 @@ pub(crate) struct Intent {
     pub(super) read_at: Moment,
     /// Whether a person was asked for a decision, so that policy alone need not allow it any more.
     pub(super) is_with_people: bool,
+    /// Until when its failed look-up is retried. It is `None` once a reviewer has acted.
+    pub(super) retried_until: Option<Seconds>,
     pub(super) votes: Vec<CastVote>,
     pub(super) revisers: Vec<Reviewer>,
     /// The people whose revision weakened its approval rule.
@@ -71,6 +73,7 @@ impl Intent {
             shown: Verdict::default(),
             read_at: now,
             is_with_people: false,
+            retried_until: None,
             votes: Vec::new(),
             revisers: Vec::new(),
             barred: Vec::new(),
@@ -98,6 +101,10 @@ impl Intent {
         self.shown.lookup.is_some()
     }
 
+    pub(crate) fn is_held_with_failed_lookup(&self) -> bool {
+        self.phase == Phase::Held && self.shown.lookup == Some(Lookup::Failed)
+    }
+
     pub(crate) fn has_standing_approval(&self) -> bool {
         self.release.as_ref().is_some_and(|release| release.by == Authority::StandingApproval)
     }
@@ -120,6 +127,7 @@ impl Intent {
     pub(super) fn hold(&mut self) {
         self.phase = Phase::Held;
         self.is_stalled = false;
+        self.retried_until = None;
         self.release = None;
         self.votes.clear();
     }

@@ -227,7 +227,10 @@ impl Model {
 fn evaluate(condition: Condition, request: &Request, lookup: Lookup) -> Option<bool> {
     let (amount, account) = (request.fields.amount, lookup.account());
     match condition {
-        Condition::AmountOver(limit) => is_greater(amount?, Amount::Number(limit)),
+        Condition::UnlessRollback(_) if request.undoes().is_some() => Some(false),
+        Condition::AmountOver(limit) | Condition::UnlessRollback(limit) => {
+            is_greater(amount?, Amount::Number(limit))
+        }
         Condition::DecimalOver(limit) => Some(amount?.value() > limit),
         Condition::AmountOverBalance => is_greater(amount?, account?.balance),
         Condition::BalanceOver(limit) => is_greater(account?.balance, Amount::Number(limit)),
@@ -324,6 +327,11 @@ impl Objection {
 
     pub(super) fn key(&self) -> &'static str {
         self.rule.map_or(if self.gate.is_some() { "when" } else { "no_policy" }, Rule::key)
+    }
+
+    /// Whether its rule is known to apply and to be broken.
+    pub(super) fn is_certain(&self) -> bool {
+        self.is_when_known && self.cause != Cause::Unknown
     }
 
     pub(super) fn is_shown_in(&self, view: &View) -> bool {

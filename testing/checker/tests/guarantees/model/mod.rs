@@ -11,6 +11,7 @@ mod claim;
 mod intent;
 mod judge;
 mod people;
+mod retry;
 mod review;
 mod standing;
 mod submit;
@@ -67,6 +68,7 @@ impl Model {
             Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,
+            Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
             Event::Claimed { order, view } => self.claimed(*order, view)?,
             Event::Stalled(name) => self.stalled(*name)?,
             Event::Ended(name, ending) => self.ended(*name, *ending),

@@ -31,6 +31,7 @@ impl Model {
 
     fn vote_accepted(&mut self, cast: CastVote, verdict: Verdict, view: &View) -> Check {
         self.intent(view.name).votes.push(cast);
+        self.intent(view.name).retried_until = None;
         let intent = &self.intents[&view.name];
         let is_blind = intent.awaits_preview || cast.vote.digest == NamedDigest::Outdated;
         WhatWasShown

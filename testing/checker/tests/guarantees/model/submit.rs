@@ -42,6 +42,7 @@ impl Model {
             intent.end_without_effect(Phase::Blocked, self.now);
         }
         self.intents.insert(name, intent);
+        self.begin_retries(view);
         if is_blocked || view.awaits_preview { Ok(()) } else { self.decided_alone(view) }
     }
 
@@ -104,6 +105,10 @@ impl Model {
             let replaces = has_changed && intent.shown.row.is_some();
             return WhatWasShown.forbids(replaces, "the preview of an allowed intent was replaced");
         }
+        // A preview that was not due is one that a reviewer asked for.
+        if !intent.awaits_preview || view.lookup.is_none() {
+            intent.retried_until = None;
+        }
         intent.awaits_preview = false;
         if has_changed || view.asks_again {
             intent.votes.clear();
@@ -118,7 +123,7 @@ impl Model {
     }
 
     /// The gate has allowed or held an intent, and no reviewer took part.
-    fn decided_alone(&mut self, view: &View) -> Check {
+    pub(super) fn decided_alone(&mut self, view: &View) -> Check {
         let intent = &self.intents[&view.name];
         let verdict = self.judge_with(intent, view.lookup);
         if view.phase == Phase::Held {

@@ -28,6 +28,11 @@ pub(crate) enum Event {
         row: Option<Fields>,
         view: View,
     },
+    /// An attempt to retry the look-up. If another step came in between, the gate may ignore it.
+    Retried {
+        was_interrupted: bool,
+        view: View,
+    },
     /// An attempt to claim an intent, with the values to write if it was granted.
     Claimed {
         order: Option<Fields>,

@@ -24,6 +24,8 @@ pub(crate) const ESCALATION: Seconds = 30;
 pub(crate) const EXPIRY: Seconds = 600;
 /// The expiry that [`Rule::ExpiresSoon`] sets.
 pub(crate) const SHORT_EXPIRY: Seconds = 90;
+/// How long the look-up is retried, if the policy asks for that.
+pub(crate) const RETRY: Seconds = 60;
 /// How long a claim lasts without a report.
 pub(crate) const LEASE: Seconds = 900;
 

@@ -10,6 +10,8 @@ pub(crate) struct Policy {
     pub(crate) gates: Vec<Gate>,
     /// What the look-up of the account pins.
     pub(crate) pin: Option<Field>,
+    /// Whether that look-up has `retry_for`.
+    pub(crate) retries: bool,
     /// Whether expressions use `record` instead of `payload`, which must make no difference.
     pub(crate) is_per_record: bool,
 }
@@ -43,6 +45,8 @@ pub(crate) enum Condition {
     AmountOverBalance,
     BalanceOver(u32),
     PayeeIs(usize),
+    /// `AmountOver` with an exemption for rollbacks.
+    UnlessRollback(u32),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -159,7 +163,7 @@ impl Gate {
 impl Condition {
     pub(crate) fn looks_up(self) -> Option<Field> {
         match self {
-            Self::AmountOver(_) | Self::DecimalOver(_) => None,
+            Self::AmountOver(_) | Self::DecimalOver(_) | Self::UnlessRollback(_) => None,
             Self::AmountOverBalance | Self::BalanceOver(_) => Some(Field::Balance),
             Self::PayeeIs(_) => Some(Field::Payee),
         }

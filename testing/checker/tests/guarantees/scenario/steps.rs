@@ -20,6 +20,8 @@ pub(crate) enum Step {
     End(Name, Ending),
     /// The executor reads the mandate. Unless that is due anyway, a reviewer asks for it first.
     Preview(Name),
+    /// The leader retries the look-up. The other step happens between the reading and its report.
+    Retry(Name, Option<Box<Step>>),
     /// The agent claims a payout, or the executor claims any other intent.
     Claim(Name),
     /// A worker asks for work while this is the only allowed payout.

@@ -1,6 +1,6 @@
 //! The calls of whoever makes the write: the agent, a worker or the executor.
 
-use gate::{ClaimRequest, Claimed, ReportRequest};
+use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
 use ledger::{AttemptEnd, DiffCounts, Reply, Resolve, RowsRead, TargetRow, TargetRows};
 use types::{Effect, IntentId, Operation};
 
@@ -47,6 +47,18 @@ impl System {
         let preview = answered(self.gate.preview(NS, id))?;
         let rows = answered(self.gate.preview_rows(NS, id, (preview.number, preview.rows?.chunks)));
         Some(json::parse_fields(&serde_json::from_str(rows[0].before.as_ref()?).ok()?))
+    }
+
+    pub(super) async fn retry(&mut self, name: Name, other: Option<&Step>) -> Option<()> {
+        let reading = answered(self.gate.read_for_retry(NS, self.intents.get(&name)?.id).await);
+        if let Some(other) = other {
+            self.events = Box::pin(self.perform(other)).await;
+        }
+        if let RetryReading::Ready(reading) = reading {
+            answered(self.gate.report_retry(NS, reading).await);
+        }
+        let view = View { has_read: true, ..self.view(name)? };
+        self.emit(Event::Retried { was_interrupted: other.is_some(), view })
     }
 
     pub(super) async fn claim(&mut self, name: Name) -> Option<()> {

@@ -94,6 +94,7 @@ impl System {
             Step::Revise(name, by, fields) => self.revise(name, by, fields).await,
             Step::End(name, ending) => self.end(name, ending).await,
             Step::Preview(name) => self.preview(name).await,
+            Step::Retry(name, ref other) => self.retry(name, other.as_deref()).await,
             Step::Claim(name) => self.claim(name).await,
             Step::Pull(name) => self.pull(name).await,
             Step::Report(name, attempt) => self.report(name, attempt).await,

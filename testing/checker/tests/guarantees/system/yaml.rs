@@ -34,7 +34,9 @@ impl fmt::Display for Policy {
             Some(Field::All) => ", pin: all",
         };
         writeln!(f, "lookups:")?;
-        writeln!(f, "  account: {{destination: accounts, path: '/{{{}}}'{pin}}}", self.account())?;
+        let retry = if self.retries { format!(", retry_for: {RETRY}s") } else { String::new() };
+        let key = self.account();
+        writeln!(f, "  account: {{destination: accounts, path: '/{{{key}}}'{pin}{retry}}}")?;
         writeln!(f, "gates:{}", if self.gates.is_empty() { " []" } else { "" })?;
         for gate in &self.gates {
             if gate.is_renamed {
@@ -130,6 +132,7 @@ impl Policy {
             Condition::DecimalOver(limit) => format!("decimal({amount}) > {limit}"),
             Condition::AmountOverBalance => format!("{amount} > lookup.account.balance"),
             Condition::BalanceOver(limit) => format!("lookup.account.balance > {limit}"),
+            Condition::UnlessRollback(limit) => format!("(!rollback && {amount} > {limit})"),
             Condition::PayeeIs(payee) => format!("lookup.account.payee.id == {payee}"),
         }
     }

@@ -1,0 +1,67 @@
+//! One retry of a held intent's look-ups: reading them, and having the ledger judge the answers.
+//!
+//! Invariant: a retry that fails again adds nothing to the log.
+
+use cluster_log::ProposeError;
+use ledger::{Command, RetryLookups, query};
+use types::{IntentId, NamespaceId};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+use crate::intents::stored::Answers;
+
+/// The result of reading the look-ups of a held intent again.
+pub enum RetryReading {
+    /// Nothing was read, because the intent is not retried or waits for its preview.
+    Skipped,
+    /// A look-up still fails.
+    Failed,
+    /// The look-ups have answered, or the retries are over. Pass this to [`Gate::report_retry`].
+    Ready(Box<RetryLookups>),
+}
+
+impl Gate {
+    /// Reads the look-ups of an intent again, if the ledger lists it for that.
+    ///
+    /// # Errors
+    /// [`GateError`] if this node does not lead, or cannot read its state.
+    pub async fn read_for_retry(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> Result<RetryReading, GateError> {
+        let now = self.log.leader_time().ok_or(ProposeError::NoLeader)?;
+        let (due, _) = self.look(|state, _| {
+            let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
+            let Some(retry) = query::lookup_retry(state, &head)? else { return Ok(None) };
+            let is_over = query::is_retry_over(state, &retry, &head, now)?;
+            let preview = query::preview(state, namespace, intent)?;
+            let is_due = is_over || preview.is_none_or(|row| row.wanted.is_none());
+            Ok(is_due.then_some((head.changed_index, is_over)))
+        })?;
+        let Some((based_on, is_over)) = due else { return Ok(RetryReading::Skipped) };
+        let facts = if is_over {
+            None
+        } else {
+            self.facts_again(namespace, intent, Answers::Retried).await?
+        };
+        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+        let set = in_force.engine.set();
+        if facts.as_ref().is_some_and(|facts| query::retry_span_ms(set, facts).is_some()) {
+            return Ok(RetryReading::Failed);
+        }
+        Ok(RetryReading::Ready(Box::new(RetryLookups { intent, based_on, facts })))
+    }
+
+    /// Has the ledger judge a reading. If the reading is outdated, the intent stays as it is.
+    ///
+    /// # Errors
+    /// [`GateError`] if the log does not answer.
+    pub async fn report_retry(
+        &self,
+        namespace: NamespaceId,
+        reading: Box<RetryLookups>,
+    ) -> Result<(), GateError> {
+        self.without_key(namespace, Command::RetryLookups(reading)).await.map(drop)
+    }
+}

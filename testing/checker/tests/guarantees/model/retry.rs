@@ -1,0 +1,59 @@
+//! When an intent whose look-up failed may be judged again without a reviewer, and when it must.
+
+use super::Guarantee::{Blocks, FailsClosed, FreshLookups, NoNeedlessHold, WhatWasShown};
+use super::judge::{Objection, Severity};
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+impl Model {
+    /// Notes that the gate has just judged an intent on which no reviewer has acted.
+    pub(super) fn begin_retries(&mut self, view: &View) {
+        let until = self.policy.retries.then_some(self.now.time + RETRY);
+        let intent = self.intent(view.name);
+        intent.retried_until = until.filter(|_| view.lookup.is_some() && can_be_retried(intent));
+    }
+
+    pub(super) fn retried(&mut self, was_interrupted: bool, view: &View) -> Check {
+        let (now, intent) = (self.now, &self.intents[&view.name]);
+        let is_retried = can_be_retried(intent) && intent.retried_until > Some(now.time);
+        let fresh = self.judge_with(intent, None);
+        let is_due =
+            |lookup| is_retried && !intent.awaits_preview && lookup != Some(Lookup::Failed);
+        if !view.asks_again {
+            let says_so = view.reasons.iter().any(|(_, rule)| rule == "lookup_retrying");
+            let is_untrue = says_so != is_retried && !was_interrupted;
+            WhatWasShown.forbids(is_untrue, "the reasons are wrong about retries")?;
+            let is_stuck = is_due(fresh.lookup) && !was_interrupted;
+            return NoNeedlessHold.forbids(is_stuck, "a look-up was not retried");
+        }
+        FailsClosed.forbids(!is_due(view.lookup), "a retry judged an intent that was not due")?;
+        let is_stale =
+            view.lookup.is_some_and(|read| read != self.bank.look_up(intent.request.account));
+        FreshLookups.forbids(is_stale, "a retry was judged by an old look-up")?;
+        let (must_block, is_blocked) = (fresh.has(Severity::Block), view.phase == Phase::Blocked);
+        Blocks.forbids(must_block && !is_blocked, "a retry did not block")?;
+        NoNeedlessHold.forbids(is_blocked && !must_block, "a retry blocked for no reason")?;
+        let needs_approval = intent.shown.objections.iter().any(Objection::is_certain);
+        let is_free = view.phase == Phase::Allowed && view.standing.is_none();
+        FailsClosed
+            .forbids(needs_approval && is_free, "a retry lifted the hold of another rule")?;
+
+        let is_unrelated = |one: &Objection| one.may_have_read().next().is_none();
+        let may_stay_held = needs_approval || intent.shown.objections.iter().any(is_unrelated);
+        self.intent(view.name).shown.objections.clear();
+        self.ask_again(view);
+        let intent = self.intent(view.name);
+        if is_blocked {
+            intent.end_without_effect(Phase::Blocked, now);
+            return Ok(());
+        }
+        intent.is_with_people = may_stay_held && fresh.objections.is_empty();
+        if view.awaits_preview { Ok(()) } else { self.decided_alone(view) }
+    }
+}
+
+fn can_be_retried(intent: &Intent) -> bool {
+    intent.is_held_with_failed_lookup()
+        && !intent.shown.has(Severity::Block)
+        && intent.shown.objections.iter().all(|one| one.rule != Some(Rule::RateLimit))
+}
