@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
+use crate::common::Diagnostic;
 use crate::destinations::MailServer;
 
 /// The active version of a set of documents.
@@ -54,6 +55,9 @@ pub struct SetApplied {
     pub digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
+    /// Warnings about look-ups that no destination can answer after the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Diagnostic>,
 }
 
 /// A destination, channel or sink that was created or replaced.
@@ -79,6 +83,9 @@ pub struct DocumentSaved {
     pub set_digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
+    /// Warnings about look-ups that no destination can answer after the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Diagnostic>,
 }
 
 /// A destination, channel or sink that was deleted.
@@ -95,6 +102,9 @@ pub struct DocumentDeleted {
     pub set_digest: String,
     /// Whether the set differs from the previous one.
     pub changed: bool,
+    /// Warnings about look-ups that no destination can answer after the change.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<Diagnostic>,
 }
 
 /// A set of channels that replaces the active one.

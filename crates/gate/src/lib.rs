@@ -32,6 +32,7 @@ pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
 pub use admin::recovery::RecoveryError;
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};
+pub use admin::warnings::lookup_warning;
 pub use audit::checkpoints::run_checkpoints;
 pub use audit::heads::NewestHead;
 pub use audit::hold_spans::run_hold_spans;

@@ -9,7 +9,7 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell};
 
 use crate::setting;
-use crate::setting::Kind;
+use crate::setting::{ChangeArgs, Kind};
 
 const KIND: Kind = Kind {
     route: "channels",
@@ -67,9 +67,8 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the channel, or `-` for standard input, e.g. ops.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the version that all channels share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Delete one channel.
@@ -78,9 +77,8 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the channel, e.g. ops
     name: String,
-    /// Make the change only if the version that all channels share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// List a channel's sent and pending notifications (deliveries), newest first.
@@ -106,10 +104,10 @@ pub(crate) async fn run(global: &Global, command: ChannelCommand) -> Outcome {
             setting::show(global, &KIND, &args.name, |channel: api::Channel| channel.document).await
         }
         ChannelCommand::Put(args) => {
-            setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
+            setting::put(global, &KIND, &args.name, &args.file, args.change).await
         }
         ChannelCommand::Delete(args) => {
-            setting::delete(global, &KIND, &args.name, args.if_version).await
+            setting::delete(global, &KIND, &args.name, args.change).await
         }
         ChannelCommand::Deliveries(args) => deliveries(global, args).await,
     }

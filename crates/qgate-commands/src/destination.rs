@@ -9,7 +9,7 @@ use qgate_terminal::output::{Column, cell, harmless, note};
 use yaml_reader::Problem;
 
 use crate::setting;
-use crate::setting::Kind;
+use crate::setting::{ChangeArgs, Kind};
 
 const KIND: Kind = Kind { route: "destinations", problems };
 
@@ -66,9 +66,8 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the destination, or `-` for standard input, e.g. crm.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the version that all destinations share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Delete one destination.
@@ -77,9 +76,8 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the destination, e.g. crm.contacts
     name: String,
-    /// Make the change only if the version that all destinations share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Runs `qgate destination …`.
@@ -90,10 +88,10 @@ pub(crate) async fn run(global: &Global, command: DestinationCommand) -> Outcome
         }
         DestinationCommand::Show(args) => setting::show(global, &KIND, &args.name, describe).await,
         DestinationCommand::Put(args) => {
-            setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
+            setting::put(global, &KIND, &args.name, &args.file, args.change).await
         }
         DestinationCommand::Delete(args) => {
-            setting::delete(global, &KIND, &args.name, args.if_version).await
+            setting::delete(global, &KIND, &args.name, args.change).await
         }
     }
 }

@@ -28,6 +28,7 @@ mod quota;
 #[cfg(test)]
 mod samples;
 mod setting;
+mod setting_dry_run;
 mod sink;
 mod verify;
 mod whoami;

@@ -7,6 +7,7 @@
 use std::io::Read;
 use std::path::Path;
 
+use clap::Args;
 use client::{Client, Method, NewerMember, Page, Request};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
@@ -14,11 +15,14 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{
     Column, cell, harmless, json as print_json, line, note, without_values,
 };
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use types::limits::SETTING_BYTES_MAX;
 use yaml_reader::Problem;
 
 use crate::policy::sources::shown;
+use crate::policy::warn;
+use crate::setting_dry_run::DryRun;
 
 const SAVED: &[Column<api::DocumentSaved>] = &[
     ("name", |row| cell(&row.name)),
@@ -42,6 +46,24 @@ pub(crate) struct Kind {
     pub(crate) route: &'static str,
     /// Every problem of a document.
     pub(crate) problems: fn(&str, &[u8]) -> Vec<Problem>,
+}
+
+// The options of `put` and `delete`. A doc comment would replace their help texts.
+#[derive(Debug, Clone, Copy, Args)]
+pub(crate) struct ChangeArgs {
+    /// Make the change only if the version that `list` prints is still this number, e.g. 3
+    #[arg(long, value_name = "N")]
+    if_version: Option<u64>,
+    /// Show the difference from the active definition, and change nothing
+    #[arg(long)]
+    dry_run: bool,
+}
+
+/// The part that the answers to all changes share.
+#[derive(Deserialize)]
+struct Warnings {
+    #[serde(default)]
+    warnings: Vec<api::Diagnostic>,
 }
 
 /// Lists the documents in force.
@@ -91,7 +113,7 @@ pub(crate) async fn put(
     kind: &Kind,
     name: &str,
     file: &Path,
-    if_version: Option<u64>,
+    ChangeArgs { if_version, dry_run }: ChangeArgs,
 ) -> Outcome {
     let yaml = read(file)?;
     let mut problems = (kind.problems)(name, &yaml);
@@ -103,6 +125,11 @@ pub(crate) async fn put(
         let count = problems.len();
         return Err(Failure::refused(format!("{count} problem(s); nothing was put"))
             .next("correct the lines above, then put it again"));
+    }
+    if dry_run {
+        return DryRun { route: kind.route, name, yaml: Some(&yaml), if_version }
+            .show(global)
+            .await;
     }
     let request = Request::new(Method::Put, &["v1", kind.route, name]).yaml(yaml);
     let sent = send(&global.client()?, global, kind, request, if_version, SAVED).await;
@@ -124,8 +151,11 @@ pub(crate) async fn delete(
     global: &Global,
     kind: &Kind,
     name: &str,
-    if_version: Option<u64>,
+    ChangeArgs { if_version, dry_run }: ChangeArgs,
 ) -> Outcome {
+    if dry_run {
+        return DryRun { route: kind.route, name, yaml: None, if_version }.show(global).await;
+    }
     let request = Request::delete(&["v1", kind.route, name]);
     send(&global.client()?, global, kind, request, if_version, DELETED).await
 }
@@ -143,6 +173,9 @@ async fn send<T: DeserializeOwned>(
     }
     let answer = client.fetch(request).await.map_err(|error| unknown(kind, error))?;
     global.output().answer(&answer, columns);
+    if let Ok(Warnings { warnings }) = Warnings::deserialize(&answer.body) {
+        warn(&warnings, &[]);
+    }
     Ok(Exit::Done)
 }
 

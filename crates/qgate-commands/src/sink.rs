@@ -8,7 +8,7 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell};
 
 use crate::setting;
-use crate::setting::Kind;
+use crate::setting::{ChangeArgs, Kind};
 
 const KIND: Kind = Kind {
     route: "sinks",
@@ -55,9 +55,8 @@ pub(crate) struct PutArgs {
     /// YAML file that defines the sink, or `-` for standard input, e.g. siem.yaml
     #[arg(value_name = "FILE")]
     file: PathBuf,
-    /// Make the change only if the version that all sinks share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Delete a sink and its saved position in the audit log.
@@ -66,9 +65,8 @@ pub(crate) struct PutArgs {
 pub(crate) struct DeleteArgs {
     /// Name of the sink, e.g. siem
     name: String,
-    /// Make the change only if the version that all sinks share is still this number, e.g. 3
-    #[arg(long, value_name = "N")]
-    if_version: Option<u64>,
+    #[command(flatten)]
+    change: ChangeArgs,
 }
 
 /// Runs `qgate sink …`.
@@ -79,10 +77,8 @@ pub(crate) async fn run(global: &Global, command: SinkCommand) -> Outcome {
             setting::show(global, &KIND, &args.name, |sink: api::Sink| sink.document).await
         }
         SinkCommand::Put(args) => {
-            setting::put(global, &KIND, &args.name, &args.file, args.if_version).await
+            setting::put(global, &KIND, &args.name, &args.file, args.change).await
         }
-        SinkCommand::Delete(args) => {
-            setting::delete(global, &KIND, &args.name, args.if_version).await
-        }
+        SinkCommand::Delete(args) => setting::delete(global, &KIND, &args.name, args.change).await,
     }
 }

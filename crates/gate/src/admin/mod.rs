@@ -7,4 +7,4 @@ pub(crate) mod freezes;
 mod history;
 pub(crate) mod recovery;
 pub(crate) mod settings;
-mod warnings;
+pub(crate) mod warnings;

@@ -45,6 +45,8 @@ pub struct NewSetting<T> {
     pub document: Option<T>,
     /// Whether the document is new.
     pub created: bool,
+    /// The look-ups that fail after the change.
+    pub warnings: Vec<Problem>,
 }
 
 /// A set that was activated.
@@ -54,6 +56,8 @@ pub struct NewSettings {
     pub answer: CommandReply,
     /// The names of its documents, sorted.
     pub names: Vec<String>,
+    /// The look-ups that fail after the change.
+    pub warnings: Vec<Problem>,
 }
 
 impl Gate {
@@ -67,7 +71,10 @@ impl Gate {
         caller: &Caller,
         change: SettingChange,
     ) -> Result<NewSetting<Destination>, GateError> {
-        self.change_setting(caller, change).await
+        let name = change.name.clone();
+        let applied = self.change_setting(caller, change).await?;
+        let warnings = self.destination_warnings(caller.namespace, Some(&name))?;
+        Ok(NewSetting { warnings, ..applied })
     }
 
     /// Puts or deletes one channel.
@@ -92,7 +99,8 @@ impl Gate {
         documents: Vec<(String, Vec<u8>)>,
         if_version: Option<u64>,
     ) -> Result<NewSettings, GateError> {
-        self.apply_set::<Destination>(caller, documents, if_version).await
+        let applied = self.apply_set::<Destination>(caller, documents, if_version).await?;
+        Ok(NewSettings { warnings: self.destination_warnings(caller.namespace, None)?, ..applied })
     }
 
     /// Replaces the complete set of channels, documents by name.
@@ -119,7 +127,7 @@ impl Gate {
         set.sort_by(|one, other| one.name().cmp(other.name()));
         let names = set.iter().map(|document| document.name().to_owned()).collect();
         let answer = self.command(caller, None, T::command(if_version, set)).await?;
-        Ok(NewSettings { answer, names })
+        Ok(NewSettings { answer, names, warnings: Vec::new() })
     }
 
     pub(crate) async fn change_setting<T: Setting>(
@@ -149,7 +157,12 @@ impl Gate {
             let answer = self.command(caller, None, T::command(if_version, set)).await?;
             let moved = matches!(answer.reply, Reply::Refused(Refusal::VersionMismatch { .. }));
             if !moved || change.if_version.is_some() {
-                return Ok(NewSetting { answer, document, created: !existed });
+                return Ok(NewSetting {
+                    answer,
+                    document,
+                    created: !existed,
+                    warnings: Vec::new(),
+                });
             }
         }
         Err(GateError::SettingsMoving)

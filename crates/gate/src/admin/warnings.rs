@@ -1,4 +1,4 @@
-//! Warnings about new policies that depend on the cluster: history that is lost, and look-ups
+//! Warnings about changes of policies and destinations: history that is lost, and look-ups
 //! that no destination can answer.
 
 use policy::PolicySet;
@@ -24,17 +24,40 @@ impl Gate {
         if in_force.engine.version() > 0 {
             warnings.extend(history::warnings(before, set));
         }
-        for lookup in &set.lookups {
-            let why = unreadable(lookup, in_force.destination(&lookup.destination));
-            warnings.extend(why.map(|why| {
-                let name = &lookup.name;
-                let message = format!("look-up `{name}` will fail and hold its intents: {why}");
-                let file = set.place(lookup.document, lookup.line).file;
-                Problem { file, line: lookup.line, column: 1, message, nearest: None }
-            }));
-        }
+        warnings.extend(set.lookups.iter().filter_map(|lookup| {
+            lookup_warning(set, lookup, in_force.destination(&lookup.destination))
+        }));
         Ok(warnings)
     }
+
+    /// The warnings about the look-ups in force after a change of one destination, or of all.
+    pub(crate) fn destination_warnings(
+        &self,
+        namespace: NamespaceId,
+        name: Option<&str>,
+    ) -> Result<Vec<Problem>, GateError> {
+        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+        let set = in_force.engine.set();
+        let affected =
+            set.lookups.iter().filter(|lookup| name.is_none_or(|name| lookup.destination == name));
+        let warnings = affected.filter_map(|lookup| {
+            lookup_warning(set, lookup, in_force.destination(&lookup.destination))
+        });
+        Ok(warnings.collect())
+    }
+}
+
+/// The warning for a look-up of the set whose destination is missing, or cannot answer it.
+#[must_use]
+pub fn lookup_warning(
+    set: &PolicySet,
+    lookup: &Lookup,
+    destination: Option<&Destination>,
+) -> Option<Problem> {
+    let (name, why) = (&lookup.name, unreadable(lookup, destination)?);
+    let message = format!("look-up `{name}` will fail and hold its intents: {why}");
+    let file = set.place(lookup.document, lookup.line).file;
+    Some(Problem { file, line: lookup.line, column: 1, message, nearest: None })
 }
 
 /// Why the destination cannot answer the look-up, if its kind shows that.

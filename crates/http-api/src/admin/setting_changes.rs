@@ -7,7 +7,7 @@ use api::{ChannelsRequest, DestinationsRequest, Field, field};
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::http::header::ETAG;
-use gate::{ErrorCode, GateError, NewSettings, SettingChange};
+use gate::{ErrorCode, GateError, NewSetting, NewSettings, SettingChange};
 use ledger::{Refusal, Reply};
 use serde::Serialize;
 use serde_json::Value;
@@ -21,7 +21,7 @@ use crate::request::body::{JsonBody, RawBody};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, Object, wrong_type};
 use crate::response::answer::Success;
-use crate::response::problem::Problem;
+use crate::response::problem::{Problem, places};
 use crate::response::refusals::{refused, unexpected};
 use crate::server::state::App;
 
@@ -70,12 +70,12 @@ pub(crate) async fn put_destination(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_destination(&call.caller, change).await?;
-    let saved = applied.document.map(|found| SavedDocument {
+    let saved = applied.document.as_ref().map(|found| SavedDocument {
         kind: found.connector.kind(),
-        promise: Some(promise(&found)),
+        promise: Some(promise(found)),
         digest: found.digest,
     });
-    one(&call, &applied.answer, applied.created, saved)
+    one(&call, &applied, saved)
 }
 
 /// `PUT /v1/channels/{name}`.
@@ -87,12 +87,12 @@ pub(crate) async fn put_channel(
     call.need(Role::may_administer, FORBIDDEN).await?;
     let change = change(&call, Some(body))?;
     let applied = app.gate.change_channel(&call.caller, change).await?;
-    let saved = applied.document.map(|found| SavedDocument {
+    let saved = applied.document.as_ref().map(|found| SavedDocument {
         kind: found.kind.name(),
         promise: None,
         digest: found.digest,
     });
-    one(&call, &applied.answer, applied.created, saved)
+    one(&call, &applied, saved)
 }
 
 /// `DELETE /v1/destinations/{name}`.
@@ -103,7 +103,7 @@ pub(crate) async fn delete_destination(
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_destination(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown_destination()),
-        applied => deleted(&call, &applied?.answer),
+        applied => deleted(&call, &applied?),
     }
 }
 
@@ -115,7 +115,7 @@ pub(crate) async fn delete_channel(
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_channel(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown_channel()),
-        applied => deleted(&call, &applied?.answer),
+        applied => deleted(&call, &applied?),
     }
 }
 
@@ -145,14 +145,13 @@ pub(crate) fn change(call: &Authed, body: Option<RawBody>) -> Result<SettingChan
 }
 
 /// The response to a put document.
-pub(crate) fn one(
+pub(crate) fn one<T>(
     call: &Authed,
-    committed: &gate::CommandReply,
-    created: bool,
+    applied: &NewSetting<T>,
     saved: Option<SavedDocument>,
 ) -> Result<Success, Problem> {
-    let status = if created { StatusCode::CREATED } else { StatusCode::OK };
-    answer(committed, status, |set| api::DocumentSaved {
+    let status = if applied.created { StatusCode::CREATED } else { StatusCode::OK };
+    answer(&applied.answer, &applied.warnings, status, |set| api::DocumentSaved {
         name: call.path("name").into(),
         kind: saved.map(|saved| saved.kind.into()),
         promise: saved.and_then(|saved| saved.promise).map(Into::into),
@@ -160,17 +159,19 @@ pub(crate) fn one(
         version: set.version,
         set_digest: set.digest,
         changed: set.changed,
+        warnings: set.warnings,
     })
 }
 
 /// The response to a deleted document.
-pub(crate) fn deleted(call: &Authed, committed: &gate::CommandReply) -> Result<Success, Problem> {
-    answer(committed, StatusCode::OK, |set| api::DocumentDeleted {
+pub(crate) fn deleted<T>(call: &Authed, applied: &NewSetting<T>) -> Result<Success, Problem> {
+    answer(&applied.answer, &applied.warnings, StatusCode::OK, |set| api::DocumentDeleted {
         name: call.path("name").into(),
         deleted: true,
         version: set.version,
         set_digest: set.digest,
         changed: set.changed,
+        warnings: set.warnings,
     })
 }
 
@@ -179,12 +180,13 @@ pub(crate) fn whole<T: Serialize>(
     applied: NewSettings,
     body: fn(Vec<String>, api::SetApplied) -> T,
 ) -> Result<Success, Problem> {
-    answer(&applied.answer, StatusCode::OK, |set| body(applied.names, set))
+    answer(&applied.answer, &applied.warnings, StatusCode::OK, |set| body(applied.names, set))
 }
 
 /// The response to a change, with a body that is made from the new version of the set.
 fn answer<T: Serialize>(
     committed: &gate::CommandReply,
+    warnings: &[yaml_reader::Problem],
     status: StatusCode,
     body: impl FnOnce(api::SetApplied) -> T,
 ) -> Result<Success, Problem> {
@@ -194,6 +196,7 @@ fn answer<T: Serialize>(
                 version: *version,
                 digest: digest.to_string(),
                 changed: *changed,
+                warnings: places(warnings),
             });
             Ok(Success::new(status, &body).committed(committed).header(ETAG, etag(*version)))
         }

@@ -78,12 +78,12 @@ pub(crate) async fn put_one(
 ) -> Result<Success, Problem> {
     call.need(Role::may_administer, FORBIDDEN).await?;
     let applied = app.gate.change_sink(&call.caller, change(&call, Some(body))?).await?;
-    let saved = applied.document.map(|sink| SavedDocument {
+    let saved = applied.document.as_ref().map(|sink| SavedDocument {
         kind: sink.target.kind(),
         promise: None,
         digest: sink.digest,
     });
-    setting_changes::one(&call, &applied.answer, applied.created, saved)
+    setting_changes::one(&call, &applied, saved)
 }
 
 /// `DELETE /v1/sinks/{name}`.
@@ -91,7 +91,7 @@ pub(crate) async fn delete(State(app): State<App>, mut call: Authed) -> Result<S
     call.need(Role::may_administer, FORBIDDEN).await?;
     match app.gate.change_sink(&call.caller, change(&call, None)?).await {
         Err(GateError::NotFound(_)) => Err(unknown()),
-        applied => deleted(&call, &applied?.answer),
+        applied => deleted(&call, &applied?),
     }
 }
 

@@ -55,10 +55,10 @@ pub(crate) async fn run(global: &Global, args: &DiffArgs) -> Outcome {
 }
 
 /// The text of each file, by its name.
-pub(super) type Files = BTreeMap<String, String>;
+pub(crate) type Files = BTreeMap<String, String>;
 
 /// The difference between two sets of files, each with its label, in the unified format.
-pub(super) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) -> String {
+pub(crate) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) -> String {
     let mut diff = String::new();
     for name in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
         let (before, after) = (old.get(name), new.get(name));
@@ -82,7 +82,7 @@ pub(super) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) ->
 }
 
 /// The files of a version. Version 0 is the state before any policy was applied.
-pub(super) async fn files(client: &Client, version: u64) -> Result<Files, Failure> {
+pub(crate) async fn files(client: &Client, version: u64) -> Result<Files, Failure> {
     let mut files = BTreeMap::new();
     if version == 0 {
         return Ok(files);

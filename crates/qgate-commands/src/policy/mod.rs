@@ -6,7 +6,7 @@
 mod backtest;
 mod changes;
 mod dry_run;
-mod history;
+pub(crate) mod history;
 mod init;
 mod lint;
 mod simulate;
