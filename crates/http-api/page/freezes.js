@@ -112,7 +112,9 @@ async function begin({ scope, match }, me) {
     });
     if (answer === undefined) return undefined;
     const { running, running_more: isMore } = answer;
-    if (running.length === 0) return "The freeze is active. Nothing that it covers will start.";
+    if (running.length === 0 && !isMore) {
+        return "The freeze is active. Nothing that it covers will start.";
+    }
     const link = ({ intent_id: id }) => el("li", null, el("a", { href: `#/intent/${id}` }, id));
     return [
         el("p", null, "The freeze is active. Already running: ",

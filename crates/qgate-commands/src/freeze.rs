@@ -132,8 +132,8 @@ fn say_running(freeze: &api::Freeze) {
         (count, more) => {
             let least = if more { "at least " } else { "" };
             note(&format!(
-                "nothing that it covers starts any more; {least}{count} were in flight, are \
-                 with workers, or are in doubt:"
+                "{least}{count} were in flight, are with workers, or are in doubt, and may still \
+                 reach their targets; nothing else that it covers starts any more:"
             ));
         }
     }

@@ -196,6 +196,18 @@ fn what_runs_under_a_freeze_is_what_started_and_what_workers_hold() {
 }
 
 #[test]
+fn a_freeze_lists_the_call_of_a_replaced_leader() {
+    let mut frozen = Frozen::of(false);
+    let intent = frozen.scene.allowed(1);
+    let order = frozen.scene.claim(intent).unwrap();
+    frozen.scene.node.take_over();
+    let row = frozen.freeze(phone());
+    assert!(row.settled_at.is_some());
+    let found = query::running_under(&frozen.scene.node.state, &row, None, 10, 10).unwrap();
+    assert_eq!(found, (vec![Running { execution: order.id, intent }], false));
+}
+
+#[test]
 fn an_earlier_attempt_in_doubt_runs_though_the_next_one_is_taken_back() {
     let mut frozen = Frozen { scene: Scene::of(true) };
     let intent = frozen.scene.allowed(1);
