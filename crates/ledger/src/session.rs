@@ -172,8 +172,10 @@ impl<R: Read> Session<R> {
     /// The first reply, if this request was answered before.
     fn remembered(&self, stamp: Stamp, envelope: &Envelope) -> Result<Option<Reply>, Fault> {
         let ledger = &self.recorder.ledger;
-        if !matches!(envelope.command, Command::Tick | Command::Bootstrap(_))
-            && let Some(bytes) = ledger.get(&inline::reply(&envelope.request))?
+        if !matches!(
+            envelope.command,
+            Command::Tick | Command::Bootstrap(_) | Command::Claim(_) | Command::ReportAttempt(_)
+        ) && let Some(bytes) = ledger.get(&inline::reply(&envelope.request))?
         {
             let row: ReplyRow = decode(&bytes, "kept reply")?;
             return Ok(Some(decode(&row.reply, "reply")?));

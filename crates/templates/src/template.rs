@@ -112,6 +112,10 @@ fn check_members(names: impl IntoIterator<Item = String>) -> Result<(), String> 
 /// # Errors
 /// What is wrong, and in which line.
 pub fn render(template: &str, place: TemplateKind, context: &Value) -> Result<String, String> {
+    // Most URLs and headers are plain text, and every tag begins with a brace.
+    if !template.contains('{') && template.len() <= place.bytes_max() {
+        return Ok(template.to_owned());
+    }
     rendered(template, &environment(place), place.bytes_max(), context)
 }
 

@@ -357,9 +357,9 @@ pub(super) async fn ready(
     namespace: &str,
     secrets: &Secrets,
 ) -> Result<(), SecretError> {
-    // What cannot be read fails when it is called.
-    let Ok(origin) = Origin::of(&target.url) else { return Ok(()) };
     for name in target.texts().flat_map(destination::secret_names) {
+        // What cannot be read fails when it is called.
+        let Ok(origin) = Origin::of(&target.url) else { return Ok(()) };
         secrets.reveal(name, namespace, origin.host()).await?;
     }
     Ok(())

@@ -122,7 +122,7 @@ pub(crate) fn claim(
     if turn::before_it(ledger, namespace, &head)?.is_some() {
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
-    let content = state::content(ledger, namespace, id, head.revision)?;
+    let content = state::shared_content(ledger, namespace, &head)?;
     let destination = serving(ledger, namespace, &content.proposal.destination)?;
     let Some(destination) = destination.filter(|found| found.has_connector()) else {
         return Ok(not_run(&head));

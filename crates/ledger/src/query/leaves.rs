@@ -19,6 +19,7 @@ use crate::audit::terms::{Term, leaves_of};
 use crate::query::audit::{LeafEntry, with_detail};
 use crate::query::state::{go_on, head, tree_size};
 use crate::read::{Direction, Fault, Read, missing};
+use crate::rows::Head;
 use crate::table;
 use crate::table::Table;
 
@@ -400,17 +401,14 @@ impl List {
 pub(crate) fn last_of_intent(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    intent: IntentId,
-) -> Result<Option<u64>, Fault> {
+    head: &Head,
+) -> Result<u64, Fault> {
     let mut from = table::prefix(namespace, Table::IntentLeaves);
-    from.extend_from_slice(&intent.0.to_be_bytes());
+    from.extend_from_slice(&head.id.0.to_be_bytes());
     let mut last = None;
     ledger.scan(&from, &table::end_of(&from), Direction::Descending, &mut |key, _| {
         last = table::last_u64(key);
         go_on(false)
     })?;
-    match last {
-        Some(last) => Ok(Some(last)),
-        None => Ok(head(ledger, namespace, intent)?.map(|head| head.first_leaf)),
-    }
+    Ok(last.unwrap_or(head.first_leaf))
 }

@@ -1,6 +1,7 @@
 //! The present state of the ledger: the rows of the cluster, of principals, intents and policies.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -242,6 +243,17 @@ pub fn content(
     revision: u32,
 ) -> Result<Content, Fault> {
     content_row(ledger, namespace, id, revision).map(|row| row.content)
+}
+
+/// The current content of an intent, decoded only once for all commands of a session.
+pub(crate) fn shared_content(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Rc<Content>, Fault> {
+    let key = inline::content(namespace, head.id, head.revision);
+    decoded::derived(ledger, &key, |bytes| Ok(decode::<ContentRow>(bytes, "content")?.content))?
+        .ok_or_else(|| missing("an intent's content"))
 }
 
 pub(crate) fn content_row(

@@ -381,8 +381,8 @@ impl<R: Read> Recorder<R> {
             return self.append(stamp, namespace, (actor, None), body, detail);
         };
         let head = state::expect_head(&self.ledger, namespace, id)?;
-        let content = state::content(&self.ledger, namespace, id, head.revision)?;
-        let previous = last_of_intent(&self.ledger, namespace, id)?;
+        let content = state::shared_content(&self.ledger, namespace, &head)?;
+        let previous = Some(last_of_intent(&self.ledger, namespace, &head)?);
         let terms = self.terms.of_intent(&head, &content);
         let about = About { intent: id, agent: head.agent, previous, terms };
         let by = (actor, Some(about));

@@ -3,6 +3,7 @@
 //! Invariant: this may hold an intent again or ask for more people, but it never allows one.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 
 use policy::{Facts, PolicySet};
 use types::{Digest, Outcome, Phase};
@@ -52,7 +53,7 @@ pub(crate) enum Claimant {
 struct Review<'r, R> {
     context: &'r Context<'r, R>,
     head: &'r Head,
-    content: Content,
+    content: Rc<Content>,
     has_release_checks: bool,
     /// Whether its look-ups are read again.
     reads_again: bool,
@@ -107,7 +108,7 @@ pub(super) fn before_claim(
 impl<'r, R: Read> Review<'r, R> {
     fn new(context: &'r Context<'r, R>, head: &'r Head) -> Result<Self, Fault> {
         let Context { ledger, namespace, .. } = *context;
-        let content = state::content(ledger, namespace, head.id, head.revision)?;
+        let content = state::shared_content(ledger, namespace, head)?;
         let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
         let destination = serving.as_ref().map(|serving| serving.digest);
         Ok(Self {
@@ -252,7 +253,7 @@ impl<'r, R: Read> Review<'r, R> {
         } else {
             None
         };
-        let mut done = verdict::ask_again(namespace, (head, &self.content), decision, rule);
+        let mut done = verdict::ask_again(namespace, (head, self.content.as_ref()), decision, rule);
         done.events.extend(verdict::evidence(head.id, Some(facts).filter(|_| has_other_lookups)));
         done.events.extend(retry.map(Event::from));
         if self.has_new_rows {

@@ -12,7 +12,7 @@ use super::row_map::RowMap;
 
 /// Tables with few rows that are read all the time; accounts, which a submit reads twice; and their
 /// chunks, the oldest of which is read whenever one is added.
-const TABLES: [Table; 15] = [
+const TABLES: [Table; 17] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
@@ -25,6 +25,8 @@ const TABLES: [Table; 15] = [
     Table::ApprovalWaits,
     Table::QuotaUse,
     Table::Freezes,
+    Table::Breakers,
+    Table::SecretWaits,
     Table::TwinIndex,
     Table::Accounts,
     Table::AccountChunks,
@@ -92,8 +94,8 @@ fn is_in(tables: &[Table], key: &[u8]) -> bool {
 }
 
 /// Whether a range is all freezes of a namespace. They are looked for with every intent, and there
-/// are hardly ever any: that is cached as an absent row under the start of the range.
-pub(super) fn is_usually_empty(from: &[u8], to: &[u8]) -> bool {
+/// are few of them, so the whole range is cached as one row under its start.
+pub(super) fn is_cached_range(from: &[u8], to: &[u8]) -> bool {
     from.len() == PREFIX && from[PREFIX - 1] == Table::Freezes as u8 && to == table::end_of(from)
 }
 

@@ -5,13 +5,15 @@
 //! its plain form first, so it is found even while a rewrite moves it to its encrypted form.
 
 use std::cell::RefCell;
+use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use ledger::PolicySet;
 use ledger::table;
 use ledger::{Direction, Fault, Read, Visit};
 use minicbor::Decode;
-use types::codec::decode;
+use minicbor::bytes::ByteVec;
+use types::codec::{decode, encode};
 use types::{Channel, Destination, NamespaceId};
 
 use crate::engine::{DB, DBRawIterator, ReadOptions, SnapshotWithThreadMode, family};
@@ -133,21 +135,27 @@ impl Read for Reader<'_> {
         visit: &mut Visit<'_>,
     ) -> Result<(), Fault> {
         let span = Span { from, to, direction };
-        match if hot::is_usually_empty(from, to) { self.cached(from) } else { None } {
-            None => Ok(self.scan_stored(span, visit)?),
-            Some(CachedRow::Row(_)) => Ok(()),
+        let cached = if hot::is_cached_range(from, to) { self.cached(from) } else { None };
+        let mut rows: Vec<(ByteVec, ByteVec)> = Vec::new();
+        match cached {
+            None => return Ok(self.scan_stored(span, visit)?),
+            Some(CachedRow::Row(None)) => {}
+            Some(CachedRow::Row(Some(bytes))) => rows = decode(&bytes, "cached range")?,
             Some(CachedRow::Nothing { writes }) => {
-                let mut is_empty = true;
-                self.scan_stored(span, &mut |key, value| {
-                    is_empty = false;
-                    visit(key, value)
+                let ascending = Span { direction: Direction::Ascending, ..span };
+                self.scan_stored(ascending, &mut |key, value| {
+                    rows.push((key.to_vec().into(), value.to_vec().into()));
+                    ControlFlow::Continue(())
                 })?;
-                if is_empty {
-                    self.generation.hot.keep(writes, from, None);
-                }
-                Ok(())
+                let bytes = (!rows.is_empty()).then(|| encode(&rows));
+                self.generation.hot.keep(writes, from, bytes.as_deref());
             }
         }
+        if direction == Direction::Descending {
+            rows.reverse();
+        }
+        _ = rows.iter().try_for_each(|(key, value)| visit(key, value));
+        Ok(())
     }
 
     fn compiled(&self, namespace: NamespaceId, version: u64) -> Result<Arc<PolicySet>, Fault> {
