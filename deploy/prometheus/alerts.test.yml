@@ -584,6 +584,20 @@ tests:
           - {labels: '{alertname="GateDestinationPaused"}', value: 1}
           - {labels: '{alertname="GateGone"}', value: 1}
 
+  - name: GateTargetUnreachable  # Only the node that makes the calls is named.
+    interval: 15s
+    input_series:
+      - {series: 'gate_destinations_paused{cluster="c", instance="a"}', values: 0x20 1x60}
+      - {series: 'gate_destinations_paused{cluster="c", instance="b"}', values: 0x20 1x60}
+      - {series: 'gate_targets_unreachable_total{cluster="c", instance="a"}', values: 0x20 3x60}
+      - {series: 'gate_targets_unreachable_total{cluster="c", instance="b"}', values: 0x80}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="GateTargetUnreachable"}', value: 1}
+          - {labels: '{alertname="GateGone"}', value: 1}
+
   - name: GateCallsFail  # A third fail or end in doubt.
     interval: 15s
     input_series:

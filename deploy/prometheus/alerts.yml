@@ -287,6 +287,13 @@ groups:
         annotations:
           summary: "{{ $value }} destinations of cluster {{ $labels.cluster }} have an open circuit breaker"
           description: "Their allowed intents wait; one call at a time is tried."
+      - alert: GateTargetUnreachable
+        expr: increase(gate_targets_unreachable_total[10m]) > 0 and gate_destinations_paused > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the target of a destination"
+          description: "Only the leader calls targets. `qgate cluster status` names the destination and the error."
       - alert: GateCallsFail
         expr: |
           sum by (cluster, kind) (rate(gate_executions_total{outcome=~"failed|in_doubt"}[15m]))

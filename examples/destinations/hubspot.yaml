@@ -1,5 +1,6 @@
 # Contacts of HubSpot, read and written in batches. README.md says what to set up.
 kind: rest
+if_unreachable: wait
 headers: { Authorization: "Bearer ${secret:hubspot}" }
 read:
   method: POST

@@ -1,5 +1,6 @@
 # Contacts of Salesforce, read and written as sObject Collections. README.md says what to set up.
 kind: rest
+if_unreachable: wait
 headers: { Authorization: "Bearer ${secret:salesforce}" }
 # Custom fields end with __c there: the names of agents, and those of Salesforce.
 names:

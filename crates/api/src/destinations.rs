@@ -143,6 +143,10 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order_by: Option<String>,
+    /// `wait` if intents wait for a target that cannot be reached. It is absent for the default.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub if_unreachable: Option<String>,
     /// What happens if writing a list of records is interrupted: nothing is written
     /// (`all_or_nothing`), the gate can continue (`resumable`), or the remaining records stay
     /// unwritten (`rest_is_left`).

@@ -13,7 +13,7 @@ use yaml_reader::{Fields, Node, Report};
 use super::read_only::{self, READ_ONLY};
 use super::{is_word, json_body, key_node, postgres, request, rest, smtp, text_of};
 
-const KEYS: [&str; 13] = [
+const KEYS: [&str; 14] = [
     "kind",
     "execute",
     "environment",
@@ -26,10 +26,11 @@ const KEYS: [&str; 13] = [
     QUOTA,
     "concurrency",
     "order_by",
+    "if_unreachable",
     READ_ONLY,
 ];
 /// Keys that say how the gate itself calls.
-const OF_CONNECTORS: [&str; 11] = [
+const OF_CONNECTORS: [&str; 12] = [
     "execute",
     "request",
     "idempotency",
@@ -40,6 +41,7 @@ const OF_CONNECTORS: [&str; 11] = [
     QUOTA,
     "concurrency",
     "order_by",
+    "if_unreachable",
     READ_ONLY,
 ];
 /// Keys of a read-only document, in addition to those of a request.
@@ -60,6 +62,7 @@ pub(super) struct Parts {
     pub(super) concurrency: u16,
     pub(super) order_by: Option<String>,
     pub(super) read_only: bool,
+    pub(super) waits_if_unreachable: bool,
 }
 
 impl Parts {
@@ -73,6 +76,9 @@ impl Parts {
         let execute = fields.get("execute").and_then(|node| read_execute(node, report));
         let concurrency = fields.get("concurrency").and_then(|node| read_concurrency(node, report));
         let order_by = fields.get("order_by").and_then(|node| read_order_by(node, report));
+        let if_unreachable = fields
+            .get("if_unreachable")
+            .and_then(|node| report.word(node, "if_unreachable", &["fail", "wait"]));
         read_only::check_flag(fields, report);
         Some(Self {
             connector: connector(report)?,
@@ -81,6 +87,7 @@ impl Parts {
             concurrency: concurrency.unwrap_or(DESTINATION_CONCURRENCY_DEFAULT),
             order_by,
             read_only: false,
+            waits_if_unreachable: if_unreachable == Some("wait"),
         })
     }
 }

@@ -44,6 +44,7 @@ pub fn destination(name: &str, source: &[u8]) -> Result<Destination, Vec<Problem
         source: source.to_vec(),
         order_by: parts.order_by,
         read_only: parts.read_only,
+        waits_if_unreachable: parts.waits_if_unreachable,
     })
 }
 

@@ -12,7 +12,7 @@ use super::destination::{
 };
 use super::{key_node, request};
 
-const KEYS: [&str; 15] = [
+const KEYS: [&str; 16] = [
     "kind",
     "execute",
     "environment",
@@ -24,6 +24,7 @@ const KEYS: [&str; 15] = [
     KEY_LIFETIME,
     "concurrency",
     "order_by",
+    "if_unreachable",
     "drift",
     "reads_late",
     "names",

@@ -11,7 +11,7 @@ use super::destination::Parts;
 use super::request::{read_template, read_timeout};
 use super::{key_node, secret, url};
 
-const KEYS: [&str; 13] = [
+const KEYS: [&str; 14] = [
     "kind",
     "execute",
     "environment",
@@ -25,6 +25,7 @@ const KEYS: [&str; 13] = [
     "timeout",
     "concurrency",
     "order_by",
+    "if_unreachable",
 ];
 
 /// Reads a document from its tree; all its problems are reported.

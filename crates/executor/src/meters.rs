@@ -27,6 +27,7 @@ pub(crate) struct ExecutorMeters {
     fence_rejections: Counter,
     without_secret: Gauge,
     secrets_unavailable: Counter,
+    unreachable: Counter,
 }
 
 /// How a call ended, as it is counted.
@@ -60,6 +61,7 @@ impl Default for ExecutorMeters {
             fence_rejections: telemetry::FENCE_REJECTIONS.counter(&[]),
             without_secret: telemetry::EXECUTIONS_WITHOUT_SECRET.gauge(&[]),
             secrets_unavailable: telemetry::SECRETS_UNAVAILABLE.counter(&["executor"]),
+            unreachable: telemetry::TARGETS_UNREACHABLE.counter(&[]),
         }
     }
 }
@@ -96,6 +98,11 @@ impl ExecutorMeters {
     /// A claim was refused, since another executor had started.
     pub(crate) fn fenced_off(&self) {
         self.fence_rejections.increment(1);
+    }
+
+    /// An attempt did not reach its target.
+    pub(crate) fn target_unreachable(&self) {
+        self.unreachable.increment(1);
     }
 
     /// A secret was unavailable.

@@ -18,6 +18,7 @@ use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase};
 use crate::admin::checks::DocumentChecks;
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueues;
+use crate::execution::command_batch::CommandBatch;
 use crate::fleet::quotas::Rates;
 use crate::fleet::traffic::Traffic;
 use crate::fleet::turns::Turns;
@@ -62,6 +63,7 @@ pub struct Gate {
     pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
     pub(crate) queues: ClaimQueues,
+    pub(crate) command_batch: CommandBatch,
     review_queues: Queues,
     equals: Equals,
     pool: LargeTaskPool,
@@ -89,6 +91,7 @@ impl Gate {
             proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),
             queues: ClaimQueues::default(),
+            command_batch: CommandBatch::default(),
             review_queues: Queues::default(),
             equals: Equals::default(),
             pool: LargeTaskPool::default(),

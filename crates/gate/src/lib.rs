@@ -39,10 +39,12 @@ pub use audit::hold_spans::run_hold_spans;
 pub use audit::results::shown_reason;
 pub use audit::sinks::SinkPart;
 pub use errors::{ErrorCode, GateError};
+pub use execution::command_batch::Collector;
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
 pub use execution::notify::{
     Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,
 };
+pub use execution::pending::{Obstacle, Pending};
 pub use execution::run::{Claimed, Work, woken};
 pub use execution::secrets::{GrantLease, GrantTokens, OAuthGrant};
 pub use execution::submit_claim::SubmitOrder;

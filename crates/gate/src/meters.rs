@@ -223,7 +223,7 @@ impl GateMeters {
             for (sum, (_, count)) in intents.iter_mut().zip(counts) {
                 *sum += count;
             }
-            paused += query::paused_destinations(state, namespace.id)?;
+            paused += query::paused_destinations(state, namespace.id)?.len() as u64;
         }
         let doubted_at = oldest_doubt(state, &namespaces)?;
         let leaves = query::tree_size(state)?;

@@ -308,8 +308,10 @@ pub enum Effect {
     PrincipalsChanged,
     /// Other policies or destinations are in force: caches of them are stale.
     SettingsChanged,
-    /// The executor has something to claim or to run.
-    Runnable,
+    /// The executor may have another step to take for this intent, or none any more.
+    WorkChanged(NamespaceId, IntentId),
+    /// A circuit breaker has opened or closed.
+    BreakerSwitched,
     /// An intent is allowed, and the executor does not run it by itself.
     Offered(IntentId),
     /// A notification is to be sent.

@@ -358,6 +358,9 @@ table! {
     /// Counts the times that this node's executor could not claim an intent because another
     /// executor had taken over.
     FENCE_REJECTIONS: Counter in Count, "gate_fence_rejections_total" [];
+    /// Counts the attempts in which this node could not reach the target of an `http`, `rest` or
+    /// `smtp` destination.
+    TARGETS_UNREACHABLE: Counter in Count, "gate_targets_unreachable_total" [];
     /// Counts the reads from destinations that this node made for policy look-ups.
     LOOKUP_READS: Counter in Count, "gate_lookup_reads_total" ["destination", "result"];
     /// Measures the duration of each read for a policy look-up, including the wait for a

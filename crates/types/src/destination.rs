@@ -47,6 +47,9 @@ pub struct Destination {
     /// Only look-ups use it. Its intents are treated as those of a resource without a connector.
     #[cbor(n(8), skip_if = "crate::codec::is_false")]
     pub read_only: bool,
+    /// An intent waits instead of failing if its target cannot be reached and nothing was done.
+    #[cbor(n(9), skip_if = "crate::codec::is_false")]
+    pub waits_if_unreachable: bool,
 }
 
 /// How an allowed intent is carried out.
@@ -372,6 +375,7 @@ mod tests {
             source: vec![],
             order_by: None,
             read_only: false,
+            waits_if_unreachable: false,
         }
     }
 
@@ -383,6 +387,15 @@ mod tests {
         assert_eq!(served("crm.deals"), Some("crm.*"), "of equal prefixes the one sorted first");
         assert_eq!(served("phone"), Some("*"));
         assert_eq!(serving(&all[1..], "phone"), None);
+    }
+
+    #[test]
+    fn waiting_is_stored_only_where_it_is_set() {
+        let waiting = Destination { waits_if_unreachable: true, ..worker("a") };
+        let [old, new] = [&worker("a"), &waiting].map(|one| minicbor::to_vec(one).unwrap());
+        assert_eq!((old[0], new[0]), (0x87, 0x8a));
+        assert_eq!(new[old.len()..], [0xf6, 0xf4, 0xf5]);
+        assert_eq!(minicbor::decode::<Destination>(&new).unwrap(), waiting);
     }
 
     #[test]

@@ -425,8 +425,6 @@ pub const TOKEN_PAUSE_MS_MIN: u64 = 5_000;
 pub const TOKEN_PAUSE_MS_MAX: u64 = 60_000;
 /// Claims of one intent by the executor; after the last one without an outcome it stays in doubt.
 pub const EXECUTOR_ATTEMPTS_MAX: u32 = 5;
-/// Intents that one executor runs concurrently.
-pub const EXECUTIONS_AT_A_TIME_MAX: usize = 256;
 /// Claims that one command marks as in doubt when another executor takes over.
 pub const TAKE_OVER_ROWS_MAX: usize = 1_000;
 /// Attempts to deliver one notification; after the last it failed.

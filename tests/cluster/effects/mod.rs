@@ -21,6 +21,7 @@ mod previews;
 mod proxied;
 mod revisions;
 mod rollbacks;
+mod scheduling;
 mod secrets;
 mod sinks;
 mod statements;

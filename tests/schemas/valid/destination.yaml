@@ -12,6 +12,7 @@ environment: prod
 execute: on_request
 concurrency: 4
 order_by: customer.id
+if_unreachable: wait
 ---
 kind: http
 read_only: true
@@ -56,6 +57,7 @@ environment: prod
 execute: on_request
 concurrency: 4
 order_by: customer.id
+if_unreachable: wait
 ---
 kind: postgres
 connect: {host: localhost, port: 5432, database: crm, user: gate, password: "${secret:token}", tls: off}
@@ -91,6 +93,7 @@ environment: prod
 execute: on_request
 concurrency: 4
 order_by: customer.id
+if_unreachable: wait
 ---
 {kind: smtp, server: {host: localhost, tls: off}, from: a@shop.example, to: b@shop.example, subject: Hi, text: Hi}
 ---

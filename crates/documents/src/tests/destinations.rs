@@ -60,6 +60,7 @@ fn the_example_is_read_word_for_word() {
         source: EXAMPLE.as_bytes().to_vec(),
         order_by: None,
         read_only: false,
+        waits_if_unreachable: false,
     };
     assert_eq!(found, expected);
 }

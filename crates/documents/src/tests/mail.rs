@@ -91,7 +91,7 @@ fn a_problem_names_line_and_column() {
             "2:38: a password is sent under TLS only: `tls` is starttls or implicit"]),
         (with("request: {}"),                     vec!["7:1: unknown key `request`; known are \
             `kind`, `execute`, `environment`, `server`, `from`, `each`, `to`, `subject`, `text`, \
-            `html`, `timeout`, `concurrency`, `order_by`"]),
+            `html`, `timeout`, `concurrency`, `order_by`, `if_unreachable`"]),
         (with("each: a..b"),                      vec![
             "7:7: expected a dot path such as `customer.id`"]),
         (with("html: ''"),                        vec![

@@ -11,15 +11,13 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use failpoints::Bug;
-use gate::{Claimed, Gate, GateError, Work};
+use gate::{Claimed, Gate, GateError, Pending, Work};
+use ledger::query::Step;
 use ledger::{AttemptEnd, OrderRow, Serving};
 use parking_lot::Mutex;
 use serde_json::Value;
 use types::levels::{CONDITIONAL_WRITES_LEVEL, SQL_EFFECTS_LEVEL};
-use types::{
-    AgentStatus, Connector, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
-    PostgresTarget,
-};
+use types::{Connector, Destination, ExecutionId, IntentId, LogIndex, NamespaceId, PostgresTarget};
 
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{self, Outcome};
@@ -27,7 +25,10 @@ use crate::context::Context;
 use crate::material::material;
 use crate::meters::ExecutorMeters;
 use crate::scheduler::breakers::{Health, HealthSignal};
+use crate::scheduler::guard::OfOrder;
 use crate::scheduler::in_flight::InFlight;
+use crate::scheduler::lanes::LaneId;
+use crate::scheduler::queues::Job;
 use crate::scheduler::report::{counted, log, not_started, reported};
 use crate::scheduler::spans;
 use crate::scheduler::waiting::Waiting;
@@ -60,7 +61,9 @@ pub(crate) struct LeaderTerm {
     health: Health,
     /// Calls that were started here and have no committed outcome: none is started twice.
     begun: Mutex<HashSet<ExecutionId>>,
-    in_flight: InFlight,
+    pub(super) in_flight: InFlight,
+    /// Calls that have succeeded since the scheduler last asked. Their reports wake it.
+    succeeded: Mutex<Vec<Job>>,
     /// Freezes are being settled.
     settling: AtomicBool,
 }
@@ -83,12 +86,12 @@ impl<'a> CallClaim<'a> {
 /// How an attempt leaves its intent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum AttemptResult {
-    /// Nothing more is to be done for it here now.
+    /// Its next step, if it has one, may follow at once.
     Done,
     /// It may be claimed again after a back-off; the number of the attempt that ended.
     Later(u32),
-    /// It may be claimed again once this freeze has ended.
-    Frozen(FreezeId),
+    /// It may be claimed again once its destination's secrets are available.
+    NoSecret,
 }
 
 impl LeaderTerm {
@@ -111,6 +114,7 @@ impl LeaderTerm {
             health: Health::default(),
             begun: Mutex::default(),
             in_flight: InFlight::default(),
+            succeeded: Mutex::default(),
             settling: AtomicBool::new(false),
         }
     }
@@ -121,7 +125,7 @@ impl LeaderTerm {
     }
 
     /// It still starts claims and calls.
-    fn begins(&self) -> bool {
+    pub(super) fn begins(&self) -> bool {
         !self.draining.load(Ordering::Acquire) && self.is_current()
     }
 
@@ -130,15 +134,45 @@ impl LeaderTerm {
         self.begun.lock().contains(&execution)
     }
 
-    /// Claims an intent, or a requested order for it that is waiting, and runs it.
-    pub(crate) async fn claim_and_run(
+    /// The calls that have succeeded since this was last called.
+    pub(crate) fn take_succeeded(&self) -> Vec<Job> {
+        std::mem::take(&mut *self.succeeded.lock())
+    }
+
+    /// Does what the ledger says is next for an intent.
+    pub(crate) async fn take_step(
         &self,
         namespace: NamespaceId,
-        intent: IntentId,
+        pending: &Pending,
+    ) -> AttemptResult {
+        match &pending.step {
+            None => AttemptResult::Done,
+            Some(Step::ReadRows) => self.read_rows(namespace, pending.head.id).await,
+            Some(Step::Call(order)) => {
+                self.run_open(namespace, order, pending.destination.as_deref()).await
+            }
+            Some(Step::Begin(order)) => {
+                self.claim_and_run(namespace, pending, Some(order.id)).await
+            }
+            Some(Step::Claim) => self.claim_and_run(namespace, pending, None).await,
+        }
+    }
+
+    /// Claims an intent, or a requested order for it that is waiting, and runs it.
+    async fn claim_and_run(
+        &self,
+        namespace: NamespaceId,
+        pending: &Pending,
         order: Option<ExecutionId>,
     ) -> AttemptResult {
-        if let Some(after) = self.held_back(namespace, intent).await {
-            return after;
+        let intent = pending.head.id;
+        match self.has_secrets(namespace, pending).await {
+            Ok(true) => {}
+            Ok(false) => return AttemptResult::NoSecret,
+            Err(error) => {
+                tracing::warn!(%intent, %error, "not claimed: its namespace cannot be read");
+                return AttemptResult::Later(0);
+            }
         }
         if !self.begins() {
             return AttemptResult::Later(0);
@@ -152,10 +186,14 @@ impl LeaderTerm {
         };
         match claimed {
             Ok(Claimed::Run(order, destination)) => self.run(namespace, &order, &destination).await,
-            Ok(Claimed::Nothing) => AttemptResult::Done,
+            // A refusal that changes nothing must not be repeated as fast as the log can take it.
+            Ok(Claimed::Nothing) => match self.gate.pending(self.epoch, namespace, intent) {
+                Ok(Some(now)) if now.head == pending.head => AttemptResult::Later(0),
+                _ => AttemptResult::Done,
+            },
             // Once they are stored it is claimed in the next round.
             Ok(Claimed::RowsFirst) => self.read_rows(namespace, intent).await,
-            Ok(Claimed::Frozen(freeze)) => AttemptResult::Frozen(freeze),
+            Ok(Claimed::Frozen(_)) => AttemptResult::Done,
             Ok(Claimed::EpochOver) => {
                 self.meters.fenced_off();
                 self.over.store(true, Ordering::Release);
@@ -170,17 +208,15 @@ impl LeaderTerm {
     }
 
     /// Runs an order whose claim's reply was lost.
-    pub(crate) async fn run_open(&self, namespace: NamespaceId, order: &OrderRow) -> AttemptResult {
+    async fn run_open(
+        &self,
+        namespace: NamespaceId,
+        order: &OrderRow,
+        serving: Option<&Destination>,
+    ) -> AttemptResult {
         let claimed = order.executor.map(|claim| claim.destination);
-        let serving = match self.serving(namespace, order.intent) {
-            Ok(serving) => serving,
-            Err(error) => {
-                tracing::warn!(execution = %order.id, %error, "an order cannot be read");
-                return AttemptResult::Later(0);
-            }
-        };
         match serving.filter(|destination| Some(destination.digest) == claimed) {
-            Some(destination) => self.run(namespace, order, &destination).await,
+            Some(destination) => self.run(namespace, order, destination).await,
             None => {
                 let why = "the destination's document changed before the call";
                 self.report(namespace, order, AttemptEnd::NotStarted, None, Some(why.into())).await;
@@ -189,49 +225,15 @@ impl LeaderTerm {
         }
     }
 
-    /// Why an intent is not claimed now, checked before anything enters the log: a retry costs
-    /// nothing.
-    async fn held_back(&self, namespace: NamespaceId, intent: IntentId) -> Option<AttemptResult> {
-        match self.gate.frozen_by(namespace, intent) {
-            Ok(None) => {}
-            Ok(Some(_)) if Bug::FreezeIgnored.is_planted() => {}
-            Ok(Some(freeze)) => {
-                tracing::debug!(%intent, %freeze, "not claimed: frozen");
-                return Some(AttemptResult::Frozen(freeze));
-            }
-            Err(error) => {
-                tracing::warn!(%intent, %error, "not claimed: freezes cannot be read");
-                return Some(AttemptResult::Later(NOT_READY));
-            }
-        }
-        match self.gate.submitter_stopped(namespace, intent) {
-            // The claim is refused, and leaves it to people.
-            Ok(None | Some(AgentStatus::Revoked)) => {}
-            Ok(Some(status)) => {
-                let status = status.name();
-                tracing::info!(%intent, status, "not claimed: submitter_inactive");
-                return Some(AttemptResult::Later(NOT_READY));
-            }
-            Err(error) => {
-                tracing::warn!(%intent, %error, "not claimed: its agent cannot be read");
-                return Some(AttemptResult::Later(NOT_READY));
-            }
-        }
-        match self.ready(namespace, intent).await {
-            Ok(true) => None,
-            Ok(false) => Some(AttemptResult::Later(NOT_READY)),
-            Err(error) => {
-                tracing::warn!(%intent, %error, "not claimed: its destination cannot be read");
-                Some(AttemptResult::Later(0))
-            }
-        }
-    }
-
     /// If a secret is unavailable here, the intent stays unclaimed, for another node or later.
-    async fn ready(&self, namespace: NamespaceId, intent: IntentId) -> Result<bool, GateError> {
-        let Some(serving) = self.serving(namespace, intent)? else { return Ok(true) };
-        let name = self.gate.namespace_name(namespace)?;
-        let key = (namespace, serving.name.clone());
+    async fn has_secrets(
+        &self,
+        namespace: NamespaceId,
+        pending: &Pending,
+    ) -> Result<bool, GateError> {
+        let Some(serving) = pending.destination.as_deref() else { return Ok(true) };
+        let (intent, name) = (pending.head.id, self.gate.namespace_name(namespace)?);
+        let key = LaneId::new(namespace, Some(serving));
         let ready = connectors::of(serving.writer()).ready(&name, &self.context.secrets).await;
         let report =
             self.gate.report_secrets(self.epoch, (namespace, intent), &serving.name, ready.is_ok());
@@ -241,9 +243,8 @@ impl LeaderTerm {
         match ready {
             Ok(()) => {
                 if self.waiting.has(&key, intent) {
-                    tracing::info!(destination = key.1, "its secrets are available again");
+                    tracing::info!(destination = serving.name, "its secrets are available again");
                 }
-                self.meters.without_secret(self.waiting.count());
                 Ok(true)
             }
             Err(error) => {
@@ -252,7 +253,6 @@ impl LeaderTerm {
                     let (code, destination) = (error.code(), &serving.name);
                     tracing::warn!(code, destination, %intent, %error, "secret unavailable");
                 }
-                self.meters.without_secret(self.waiting.count());
                 Ok(false)
             }
         }
@@ -289,6 +289,7 @@ impl LeaderTerm {
                 let wanted = OfOrder { leader_term: self, namespace, order };
                 let outcome =
                     spans::within(trace, self.call(&work, destination, by, &wanted)).await;
+                let outcome = self.wait_if_unreachable(outcome, destination);
                 signal = HealthSignal::of(&outcome);
                 reported(outcome, &self.gate, destination)
             }
@@ -296,6 +297,10 @@ impl LeaderTerm {
             Err(error) => not_started(&error.to_string()),
         };
         self.meters.ended(destination.connector.kind(), counted(ended), began.elapsed());
+        // Any other outcome may open the circuit breaker, which the next claim must see.
+        if ended == AttemptEnd::Succeeded {
+            self.succeeded.lock().push(Job { namespace, intent: order.intent });
+        }
         let reporting = async {
             if let Some(why) = &why {
                 log(ended, order, &destination.name, why);
@@ -308,10 +313,7 @@ impl LeaderTerm {
             self.begun.lock().remove(&order.id);
             self.in_flight.end(order.id);
         }
-        let by = (self.gate.as_ref(), self.epoch);
-        if let Err(error) = self.health.take_note(by, namespace, destination, signal).await {
-            tracing::debug!(%error, "the circuit breaker's state is not stored yet");
-        }
+        self.note_health(namespace, destination, signal).await;
         match ended {
             AttemptEnd::Succeeded | AttemptEnd::RuledOut | AttemptEnd::Drifted => {
                 AttemptResult::Done
@@ -321,6 +323,29 @@ impl LeaderTerm {
             AttemptEnd::Failed(_) | AttemptEnd::InDoubt => AttemptResult::Later(order.attempt),
             // The circuit breaker, or the missing secret, delays the next claim.
             AttemptEnd::NotStarted | AttemptEnd::Interrupted => AttemptResult::Later(0),
+        }
+    }
+
+    /// Counts a target that was not reached, and applies its destination's `if_unreachable`.
+    fn wait_if_unreachable(&self, outcome: Outcome, destination: &Destination) -> Outcome {
+        let Outcome::Unreachable { why, .. } = &outcome else { return outcome };
+        self.meters.target_unreachable();
+        if !destination.waits_if_unreachable {
+            return outcome;
+        }
+        Outcome::Unavailable { why: why.clone(), retry_after: Duration::ZERO }
+    }
+
+    /// Opens or closes a destination's circuit breaker, if this signal changes it.
+    pub(super) async fn note_health(
+        &self,
+        namespace: NamespaceId,
+        destination: &Destination,
+        signal: HealthSignal,
+    ) {
+        let by = (self.gate.as_ref(), self.epoch);
+        if let Err(error) = self.health.take_note(by, namespace, destination, signal).await {
+            tracing::debug!(%error, "the circuit breaker's state is not stored yet");
         }
     }
 
@@ -346,23 +371,25 @@ impl LeaderTerm {
     /// The connector of a destination. Triggers and cascades are not limited until the feature
     /// level lets a destination declare them.
     fn writer<'d>(&self, destination: &'d Destination) -> Cow<'d, Connector> {
-        let mut writer = Cow::Borrowed(destination.writer());
-        if self.gate.feature_level().is_ok_and(|level| level < SQL_EFFECTS_LEVEL)
-            && let Connector::Postgres(target) = writer.to_mut()
-        {
-            target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
+        let is_below = |needed| self.gate.feature_level().is_ok_and(|level| level < needed);
+        match destination.writer() {
+            Connector::Postgres(target) if is_below(SQL_EFFECTS_LEVEL) => {
+                let mut target = target.clone();
+                target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
+                Cow::Owned(Connector::Postgres(target))
+            }
+            // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
+            Connector::Rest(target) if is_below(CONDITIONAL_WRITES_LEVEL) => {
+                let mut target = target.clone();
+                target.ignores_etags = true;
+                Cow::Owned(Connector::Rest(target))
+            }
+            unchanged => Cow::Borrowed(unchanged),
         }
-        // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
-        if self.gate.feature_level().is_ok_and(|level| level < CONDITIONAL_WRITES_LEVEL)
-            && let Connector::Rest(target) = writer.to_mut()
-        {
-            target.ignores_etags = true;
-        }
-        writer
     }
 
     /// Whether no freeze covers a call, as of the state applied here.
-    fn is_free(&self, namespace: NamespaceId, order: &OrderRow) -> bool {
+    pub(super) fn is_free(&self, namespace: NamespaceId, order: &OrderRow) -> bool {
         let (intent, execution) = (order.intent, order.id);
         if Bug::FreezeIgnored.is_planted() || Bug::FreezeAnsweredEarly.is_planted() {
             return true;
@@ -438,40 +465,5 @@ impl LeaderTerm {
             }
             tokio::time::sleep(REPORT_AGAIN_AFTER).await;
         }
-    }
-}
-
-/// The call of an order: wanted while its executor runs and no freeze covers it.
-struct OfOrder<'a> {
-    leader_term: &'a LeaderTerm,
-    namespace: NamespaceId,
-    order: &'a OrderRow,
-}
-
-impl OfOrder<'_> {
-    /// While the lease is valid no other executor has started, whose doubt about this call somebody
-    /// may have resolved; and after the order's deadline somebody else may report its outcome.
-    fn is_ours(&self) -> bool {
-        let gate = &self.leader_term.gate;
-        gate.holds_lease() && gate.is_carried_out_by(self.namespace, self.order).unwrap_or(false)
-    }
-}
-
-impl CallGuard for OfOrder<'_> {
-    fn still(&self) -> bool {
-        self.leader_term.begins() && self.leader_term.is_free(self.namespace, self.order)
-    }
-
-    fn starts(&self) -> bool {
-        // A freeze that is settled from here on names it.
-        self.still() && self.is_ours() && self.leader_term.in_flight.start(self.order.id)
-    }
-
-    fn continues(&self) -> bool {
-        // A stopping node lets it complete within the drain time; one that may have lost its
-        // leadership does not.
-        let has_time = self.leader_term.last_steps_by.get().is_none_or(|by| Instant::now() < *by);
-        let is_ours = has_time && self.leader_term.is_current() && self.is_ours();
-        is_ours && self.leader_term.is_free(self.namespace, self.order)
     }
 }

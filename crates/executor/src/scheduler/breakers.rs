@@ -90,7 +90,7 @@ impl Health {
         destination: &Destination,
         signal: HealthSignal,
     ) -> Result<(), GateError> {
-        let is_open = gate.breaker(namespace, destination)?.is_some();
+        let is_open = gate.is_paused(namespace, destination)?;
         let retry_after = match signal {
             HealthSignal::Unavailable(_, retry_after) => retry_after,
             _ => Duration::ZERO,

@@ -1,122 +1,159 @@
-//! Lanes: each destination has a limit of concurrent calls, and waiting for one blocks no other.
+//! Slots: how many tasks each destination may run at a time. A *lane* is one destination's account.
 //!
-//! Waiting intents are checked in every round, so what is needed for that is cached: an intent's
-//! resource, and for one round the destination that serves it.
+//! A call cannot be interrupted, so hanging targets can fill the shared slots for minutes.
+//! Invariant: a destination that has work gets a few slots even then.
 
-use std::collections::HashMap;
+use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use gate::{Gate, GateError};
-use types::limits::EXECUTIONS_AT_A_TIME_MAX;
-use types::{IntentId, NamespaceId};
+use types::{Destination, LogTime, NamespaceId};
 
-/// Resources that are cached.
-const RESOURCES_MAX: usize = 16_384;
+/// The slots that any destination can take.
+const SHARED_SLOTS: usize = 256;
+/// The most slots that a destination gets while the shared ones are all taken.
+const RESERVED_SLOTS: usize = 16;
+/// All slots together.
+const SLOTS_MAX: usize = 1_024;
 
-/// Namespace and destination; the empty one where no destination serves the resource any more.
-type Share = (NamespaceId, String);
+/// A destination. The name is empty for intents that no destination serves any more.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) struct LaneId {
+    pub(super) namespace: NamespaceId,
+    pub(super) name: Arc<str>,
+}
 
-/// What runs, by destination.
+/// The destinations that have running or ready work.
 #[derive(Default)]
-pub(crate) struct Lanes {
-    running: HashMap<IntentId, (Share, bool)>,
-    taken: HashMap<Share, usize>,
-    /// The calls among them, without reads and claims that were open.
-    calls: HashMap<Share, usize>,
-    /// By intent its resource, and whether it has a key by which it waits for its turn: neither
-    /// ever changes.
-    resources: HashMap<IntentId, (String, bool)>,
-    /// By namespace and resource: the share, its limit of concurrent tasks, and that of new calls.
-    serving: HashMap<(NamespaceId, String), (Share, usize, usize)>,
+pub(super) struct Lanes {
+    lanes: BTreeMap<LaneId, Lane>,
+    running: usize,
+    /// The number of slots that have been taken so far.
+    turns: u64,
+}
+
+#[derive(Default)]
+pub(super) struct Lane {
+    concurrency: usize,
+    running: usize,
+    /// The running tasks that began with a claim.
+    claims: usize,
+    last_turn: u64,
+    /// Its circuit breaker was found open, and admits one call from this time on.
+    pub(super) probe_at: Option<LogTime>,
+}
+
+/// The right to run one task.
+pub(super) struct Slot {
+    pub(super) lane: LaneId,
+    pub(super) is_claim: bool,
+}
+
+impl LaneId {
+    pub(super) fn new(namespace: NamespaceId, destination: Option<&Destination>) -> Self {
+        Self { namespace, name: destination.map_or("", |found| found.name.as_str()).into() }
+    }
+}
+
+impl Lane {
+    pub(super) fn may_claim(&self, now: LogTime) -> bool {
+        self.probe_at.is_none_or(|at| at <= now && self.claims == 0)
+    }
 }
 
 impl Lanes {
-    /// Documents may have changed since the last round.
-    pub(crate) fn begin_round(&mut self) {
-        self.serving.clear();
-        if self.resources.len() > RESOURCES_MAX {
-            self.resources.clear();
-        }
+    /// Adds a lane, or updates its limit.
+    pub(super) fn open(&mut self, id: &LaneId, concurrency: u16) -> &mut Lane {
+        let lane = self.lanes.entry(id.clone()).or_default();
+        lane.concurrency = usize::from(concurrency.max(1));
+        lane
     }
 
-    pub(crate) fn runs(&self, intent: IntentId) -> bool {
-        self.running.contains_key(&intent)
-    }
-
-    /// No intent of any destination can start.
-    pub(crate) fn are_full(&self) -> bool {
-        self.running.len() >= EXECUTIONS_AT_A_TIME_MAX
-    }
-
-    /// Takes a slot for an intent; false if its destination has none, or if another one has its
-    /// turn. What is not new, an open claim or a read, needs no turn.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub(crate) fn enter(
-        &mut self,
-        gate: &Gate,
-        namespace: NamespaceId,
-        intent: IntentId,
-        is_new: bool,
-    ) -> Result<bool, GateError> {
-        let (resource, has_key) = match self.resources.get(&intent) {
-            Some(known) => known.clone(),
-            None => {
-                let Some(resource) = gate.resource(namespace, intent)? else { return Ok(false) };
-                let has_key = gate.waits_for_turn(namespace, intent)?.is_some();
-                self.resources.insert(intent, (resource.clone(), has_key));
-                (resource, has_key)
-            }
+    /// The work that gets the next slot: that of the lane which runs the fewest tasks, and among
+    /// those of the one that has waited longest.
+    pub(super) fn choose<T>(&self, ready: impl Fn(&LaneId, &Lane) -> Option<T>) -> Option<T> {
+        let limit = match self.running {
+            ..SHARED_SLOTS => usize::MAX,
+            SLOTS_MAX.. => 0,
+            _ => (SHARED_SLOTS / self.lanes.len()).clamp(1, RESERVED_SLOTS),
         };
-        if is_new && has_key && gate.waits_for_turn(namespace, intent)? == Some(true) {
-            return Ok(false);
-        }
-        let key = (namespace, resource);
-        let (share, at_a_time, calls_max) = match self.serving.get(&key) {
-            Some(known) => known.clone(),
-            None => {
-                // Where no destination serves it any more it is left to people, or released.
-                let found = match gate.serving(namespace, &key.1)? {
-                    Some(destination) => {
-                        let at_a_time = usize::from(destination.concurrency.max(1));
-                        // While the circuit breaker is open, one call tests whether the target
-                        // works again.
-                        let calls_max =
-                            gate.breaker(namespace, &destination)?.map_or(at_a_time, usize::from);
-                        ((namespace, destination.name.clone()), at_a_time, calls_max)
-                    }
-                    None => ((namespace, String::new()), 1, 1),
-                };
-                self.serving.insert(key, found.clone());
-                found
-            }
-        };
-        let taken = self.taken.entry(share.clone()).or_default();
-        let calls = self.calls.entry(share.clone()).or_default();
-        if *taken >= at_a_time || (is_new && *calls >= calls_max) {
-            return Ok(false);
-        }
-        *taken += 1;
-        *calls += usize::from(is_new);
-        self.running.insert(intent, (share, is_new));
-        Ok(true)
+        self.lanes
+            .iter()
+            .filter(|(_, lane)| lane.running < lane.concurrency.min(limit))
+            .filter_map(|(id, lane)| Some((lane, ready(id, lane)?)))
+            .min_by_key(|(lane, _)| (lane.running, lane.last_turn))
+            .map(|(_, work)| work)
     }
 
-    /// Releases the slot of an intent.
-    pub(crate) fn leave(&mut self, intent: IntentId) {
-        self.resources.remove(&intent);
-        let Some((share, is_new)) = self.running.remove(&intent) else { return };
-        if let Some(calls) = self.calls.get_mut(&share) {
-            *calls -= usize::from(is_new);
-            if *calls == 0 {
-                self.calls.remove(&share);
-            }
+    pub(super) fn take(&mut self, slot: &Slot) {
+        let lane = self.lanes.entry(slot.lane.clone()).or_default();
+        self.turns += 1;
+        self.running += 1;
+        lane.running += 1;
+        lane.claims += usize::from(slot.is_claim);
+        lane.last_turn = self.turns;
+    }
+
+    pub(super) fn give_back(&mut self, slot: &Slot) {
+        let lane = self.lanes.get_mut(&slot.lane).expect("a lane with a task is not closed");
+        self.running -= 1;
+        lane.running -= 1;
+        lane.claims -= usize::from(slot.is_claim);
+    }
+
+    /// Has every circuit breaker read again before its next claim.
+    pub(super) fn forget_pauses(&mut self) {
+        self.lanes.values_mut().for_each(|lane| lane.probe_at = None);
+    }
+
+    /// Removes the lanes that have neither running nor ready work.
+    pub(super) fn close_idle(&mut self, has_work: impl Fn(&LaneId) -> bool) {
+        self.lanes.retain(|id, lane| lane.running > 0 || has_work(id));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn lane(number: usize) -> LaneId {
+        LaneId { namespace: NamespaceId::DEFAULT, name: number.to_string().into() }
+    }
+
+    /// Gives out every free slot, to lanes whose work never runs out.
+    fn fill(lanes: &mut Lanes) -> Vec<Slot> {
+        let mut taken = Vec::new();
+        while let Some(slot) = lanes.choose(|id, _| Some(Slot { lane: id.clone(), is_claim: true }))
+        {
+            lanes.take(&slot);
+            taken.push(slot);
         }
-        if let Some(taken) = self.taken.get_mut(&share) {
-            *taken -= 1;
-            if *taken == 0 {
-                self.taken.remove(&share);
-            }
+        taken
+    }
+
+    #[test]
+    fn each_destination_gets_slots_beside_many_hanging_ones() {
+        let mut lanes = Lanes::default();
+        let mut got = Vec::new();
+        for number in 0..200 {
+            lanes.open(&lane(number), 256);
+            got.push(fill(&mut lanes).len());
         }
+        assert_eq!([got[0], got[1], got[15], got[31], got[99]], [256, 16, 16, 8, 2]);
+        assert_eq!(got.iter().sum::<usize>(), SLOTS_MAX);
+    }
+
+    #[test]
+    fn freed_slots_even_out_the_shares() {
+        let mut lanes = Lanes::default();
+        lanes.open(&lane(0), 256);
+        let first = fill(&mut lanes);
+        lanes.open(&lane(1), 256);
+        lanes.open(&lane(2), 4);
+        for slot in &first {
+            lanes.give_back(slot);
+            fill(&mut lanes);
+        }
+        let running: Vec<_> = lanes.lanes.values().map(|lane| lane.running).collect();
+        assert_eq!(running, [126, 126, 4]);
     }
 }

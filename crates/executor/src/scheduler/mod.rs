@@ -2,10 +2,14 @@
 
 pub(crate) mod attempt;
 pub(crate) mod breakers;
+mod dispatch;
+mod guard;
 pub(crate) mod in_flight;
 pub(crate) mod lanes;
 pub(crate) mod preview;
+mod queues;
 mod report;
+mod rounds;
 pub(crate) mod run;
 mod spans;
 pub(crate) mod tasks;

@@ -21,6 +21,7 @@ use crate::connectors::records::{Current, Fault, Fields, Record, place, records,
 use crate::connectors::retry::{RetryPolicy, pause};
 use crate::material::material;
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
+use crate::scheduler::breakers::HealthSignal;
 use crate::scheduler::spans;
 
 /// Why a reading was not completed.
@@ -74,10 +75,18 @@ impl LeaderTerm {
             Ok(rows) => Ok(rows),
             Err(Stopped::Void) => return Ok(AttemptResult::Later(NOT_READY)),
             Err(Stopped::Fault(fault)) => {
+                let is_down = matches!(fault, Fault::Down { .. });
                 let (why, may_pass) = reported(fault);
                 // People see the error, and can have it read again; what is allowed waits.
                 if may_pass && work.head.phase != types::Phase::Held {
                     tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
+                    let waiting = serving.as_deref().filter(|found| found.waits_if_unreachable);
+                    if let Some(destination) = waiting.filter(|_| is_down) {
+                        self.meters.target_unreachable();
+                        let signal =
+                            HealthSignal::Unavailable(connectors::short(why), Duration::ZERO);
+                        self.note_health(namespace, destination, signal).await;
+                    }
                     return Ok(AttemptResult::Later(NOT_READY));
                 }
                 Err(why)

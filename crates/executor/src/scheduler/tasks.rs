@@ -5,28 +5,28 @@ use std::time::Duration;
 
 use tokio::task::{Id, JoinError, JoinSet};
 use tokio::time::{Instant, timeout_at};
-use types::IntentId;
 
 use crate::scheduler::attempt::AttemptResult;
+use crate::scheduler::queues::Job;
 
 /// How the task of an intent ended.
-pub(crate) type TaskResult = (IntentId, Result<AttemptResult, JoinError>);
+pub(crate) type TaskResult = (Job, Result<AttemptResult, JoinError>);
 
 /// The running tasks.
 #[derive(Default)]
 pub(crate) struct Tasks {
     set: JoinSet<AttemptResult>,
-    intents: HashMap<Id, IntentId>,
+    intents: HashMap<Id, Job>,
 }
 
 impl Tasks {
     pub(crate) fn spawn(
         &mut self,
-        intent: IntentId,
+        job: Job,
         run: impl Future<Output = AttemptResult> + Send + 'static,
     ) {
         let id = self.set.spawn(run).id();
-        self.intents.insert(id, intent);
+        self.intents.insert(id, job);
     }
 
     /// The next one that ends; `None` while none is running.
@@ -80,11 +80,15 @@ mod tests {
 
     use super::*;
 
+    fn job(number: u64) -> Job {
+        Job { namespace: types::NamespaceId::DEFAULT, intent: types::IntentId(number) }
+    }
+
     #[tokio::test(start_paused = true)]
     async fn the_longest_call_ends_before_a_stop_does_and_no_call_holds_it_up_for_ever() {
         let mut tasks = Tasks::default();
         for (intent, call_ms) in (1..).zip([1, 60_000, CONNECTOR_TIMEOUT_MS_MAX.into()]) {
-            tasks.spawn(IntentId(intent), async move {
+            tasks.spawn(job(intent), async move {
                 tokio::time::sleep(Duration::from_millis(call_ms)).await;
                 AttemptResult::Done
             });
@@ -92,7 +96,7 @@ mod tests {
         let within = Duration::from_millis(EXECUTOR_DRAIN_MS_DEFAULT);
         assert_eq!(tasks.ended_within(within).await.len(), 3);
         assert!(tasks.is_empty());
-        tasks.spawn(IntentId(9), std::future::pending());
+        tasks.spawn(job(9), std::future::pending());
         let an_hour = Duration::from_secs(3_600);
         let ended = tokio::time::timeout(an_hour, tasks.ended_within(within)).await.unwrap();
         assert!(ended.is_empty() && tasks.len() == 1);
@@ -101,12 +105,12 @@ mod tests {
     #[tokio::test]
     async fn a_task_that_panics_gives_its_place_back() {
         let mut tasks = Tasks::default();
-        tasks.spawn(IntentId(1), async { panic!("a bug in a connector") });
+        tasks.spawn(job(1), async { panic!("a bug in a connector") });
         let (intent, after) = tasks.next().await.unwrap();
-        assert_eq!((intent, after.is_err()), (IntentId(1), true));
-        tasks.spawn(IntentId(2), async { AttemptResult::Done });
+        assert_eq!((intent, after.is_err()), (job(1), true));
+        tasks.spawn(job(2), async { AttemptResult::Done });
         let (intent, after) = tasks.next().await.unwrap();
-        assert_eq!((intent, after.unwrap()), (IntentId(2), AttemptResult::Done));
+        assert_eq!((intent, after.unwrap()), (job(2), AttemptResult::Done));
         assert!(tasks.next().await.is_none() && tasks.try_next().is_none());
         assert!(tasks.intents.is_empty());
     }

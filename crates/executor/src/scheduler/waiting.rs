@@ -6,12 +6,12 @@
 use std::collections::{HashMap, HashSet};
 
 use parking_lot::Mutex;
-use types::{IntentId, NamespaceId};
+use types::IntentId;
+
+use crate::scheduler::lanes::LaneId;
 
 /// Destinations that are remembered; with more, faults may be logged again.
 const DESTINATIONS_MAX: usize = 4_096;
-
-type Key = (NamespaceId, String);
 
 /// What waits, and what was logged of it.
 #[derive(Default)]
@@ -20,12 +20,12 @@ pub(crate) struct Waiting(Mutex<Inner>);
 #[derive(Default)]
 struct Inner {
     intents: HashSet<IntentId>,
-    reported: HashMap<Key, String>,
+    reported: HashMap<LaneId, String>,
 }
 
 impl Waiting {
     /// A secret of an intent's destination is unavailable. True if that is new and to be logged.
-    pub(crate) fn wants(&self, key: Key, intent: IntentId, fault: &str) -> bool {
+    pub(crate) fn wants(&self, key: LaneId, intent: IntentId, fault: &str) -> bool {
         let mut inner = self.0.lock();
         inner.intents.insert(intent);
         if inner.reported.get(&key).is_some_and(|reported| reported == fault) {
@@ -39,17 +39,20 @@ impl Waiting {
     }
 
     /// An intent has all secrets of its destination. True if they were unavailable before.
-    pub(crate) fn has(&self, key: &Key, intent: IntentId) -> bool {
+    pub(crate) fn has(&self, key: &LaneId, intent: IntentId) -> bool {
         let mut inner = self.0.lock();
         inner.intents.remove(&intent);
         inner.reported.remove(key).is_some()
     }
 
-    /// Forgets intents that are no longer runnable; returns how many wait.
-    pub(crate) fn keep(&self, is_runnable: impl Fn(IntentId) -> bool) -> usize {
-        let mut inner = self.0.lock();
-        inner.intents.retain(|intent| is_runnable(*intent));
-        inner.intents.len()
+    /// Whether a secret of this destination was unavailable when it was last tried.
+    pub(crate) fn lacks(&self, key: &LaneId) -> bool {
+        self.0.lock().reported.contains_key(key)
+    }
+
+    /// Forgets an intent that is no longer runnable.
+    pub(crate) fn forget(&self, intent: IntentId) {
+        self.0.lock().intents.remove(&intent);
     }
 
     pub(crate) fn count(&self) -> usize {
@@ -61,8 +64,8 @@ impl Waiting {
 mod tests {
     use super::*;
 
-    fn key(name: &str) -> Key {
-        (NamespaceId::DEFAULT, name.to_owned())
+    fn key(name: &str) -> LaneId {
+        LaneId { namespace: types::NamespaceId::DEFAULT, name: name.into() }
     }
 
     #[test]
@@ -80,6 +83,7 @@ mod tests {
         assert!(waiting.has(&key("phone"), IntentId(1)), "it is available again");
         assert!(!waiting.has(&key("phone"), IntentId(2)), "that was logged");
         assert!(told("phone", 2, "it is empty"), "and unavailable again");
-        assert_eq!(waiting.keep(|intent| intent == IntentId(3)), 1, "others ended meanwhile");
+        waiting.forget(IntentId(2));
+        assert_eq!(waiting.count(), 1, "others ended meanwhile");
     }
 }

@@ -10,7 +10,7 @@ use ledger::{
 };
 use types::levels::{
     BATCH_WILDCARDS_LEVEL, CONDITIONAL_WRITES_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL,
-    EXPIRY_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
+    EXPIRY_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL, UNREACHABLE_WAITS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
@@ -312,6 +312,9 @@ impl Setting for Destination {
         }
         if matches!(&self.connector, types::Connector::Rest(target) if target.ignores_etags) {
             return Some(("ignore_etags", CONDITIONAL_WRITES_LEVEL));
+        }
+        if self.waits_if_unreachable {
+            return Some(("if_unreachable", UNREACHABLE_WAITS_LEVEL));
         }
         let of_level_8 = self.read_only.then_some(("read_only", CONDITIONS_LEVEL));
         let of_level_9 = self.key_of_level_9().map(|key| (key, STATEMENTS_LEVEL));

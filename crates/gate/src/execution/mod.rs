@@ -1,8 +1,10 @@
 //! Execution by the executor and by workers, and notifications.
 
 pub(crate) mod claim_queues;
+pub(crate) mod command_batch;
 pub(crate) mod execute;
 pub(crate) mod notify;
+pub(crate) mod pending;
 pub(crate) mod run;
 pub(crate) mod secrets;
 pub(crate) mod submit_claim;

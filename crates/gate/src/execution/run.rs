@@ -1,4 +1,4 @@
-//! The executor's interface to the gate: its epoch, runnable intents, claims and reports.
+//! The executor's interface to the gate: its epoch, claims and reports.
 //!
 //! Nothing here calls a target. Invariant: a target is called only after the claim from this module
 //! is committed.
@@ -12,9 +12,7 @@ use ledger::{
 };
 use tokio::sync::broadcast;
 use types::levels::RESUMPTION_LEVEL;
-use types::{
-    AgentStatus, Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId, Phase,
-};
+use types::{Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -98,18 +96,6 @@ impl Gate {
         }
     }
 
-    /// Intents to claim, after `after` if given, at most `limit`.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn runnable(
-        &self,
-        after: Option<(NamespaceId, IntentId)>,
-        limit: usize,
-    ) -> Result<Vec<(NamespaceId, IntentId)>, GateError> {
-        Ok(self.look(|state, _| Ok(query::runnable(state, after, limit)?))?.0)
-    }
-
     /// The resource of an intent; `None` if it does not exist here.
     ///
     /// # Errors
@@ -127,40 +113,16 @@ impl Gate {
         Ok(resource)
     }
 
-    /// Whether an earlier intent with the same ordering key blocks this one; `None` if it has no
-    /// ordering key.
+    /// Whether the destination's circuit breaker is open.
     ///
     /// # Errors
     /// [`GateError::Fault`].
-    pub fn waits_for_turn(
-        &self,
-        namespace: NamespaceId,
-        intent: IntentId,
-    ) -> Result<Option<bool>, GateError> {
-        let (waits, _) = self.look(|state, _| {
-            let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            let before = query::before_it(state, namespace, &head)?;
-            Ok(head.order_key.map(|_| before.is_some()))
-        })?;
-        Ok(waits)
-    }
-
-    /// `None` if the destination's circuit breaker is closed, else whether a probe call is due.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn breaker(
+    pub fn is_paused(
         &self,
         namespace: NamespaceId,
         destination: &Destination,
-    ) -> Result<Option<bool>, GateError> {
-        let (found, _) = self.look(|state, progress| {
-            Ok((query::breaker(state, namespace, destination)?, progress.time))
-        })?;
-        let (row, applied) = found;
-        // The applied log time does not advance while nothing is written.
-        let now = self.log().leader_time().unwrap_or(applied);
-        Ok(row.map(|row| now >= row.probe_at))
+    ) -> Result<bool, GateError> {
+        Ok(self.look(|state, _| Ok(query::breaker(state, namespace, destination)?))?.0.is_some())
     }
 
     /// Opens the circuit breaker of a destination, with the fault, or closes it without one.
@@ -218,55 +180,6 @@ impl Gate {
         Ok(row.map(|row| row.name).unwrap_or_default())
     }
 
-    /// Orders of this epoch without an outcome, at most `limit`: the running ones, and some whose
-    /// outcome could not be reported.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn open_claims(
-        &self,
-        epoch: LogIndex,
-        limit: usize,
-    ) -> Result<Vec<(NamespaceId, OrderRow)>, GateError> {
-        let (orders, _) = self.look(|state, _| {
-            let mut orders = Vec::new();
-            for id in query::executor_claims(state, limit)? {
-                orders.extend(query::find_order(state, id)?);
-            }
-            Ok(orders)
-        })?;
-        let of_epoch = |order: &OrderRow| order.executor.is_some_and(|claim| claim.epoch == epoch);
-        Ok(orders.into_iter().filter(|(_, order)| of_epoch(order)).collect())
-    }
-
-    /// Requested orders that have not started, after `after` if given, at most `limit`.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn waiting_orders(
-        &self,
-        after: Option<ExecutionId>,
-        limit: usize,
-    ) -> Result<Vec<(ExecutionId, NamespaceId, IntentId)>, GateError> {
-        Ok(self.look(|state, _| Ok(query::waiting_orders(state, after, limit)?))?.0)
-    }
-
-    /// The status of an intent's agent if it is not active: its intents do not start then.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn submitter_stopped(
-        &self,
-        namespace: NamespaceId,
-        intent: IntentId,
-    ) -> Result<Option<AgentStatus>, GateError> {
-        let (status, _) = self.look(|state, _| {
-            let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            Ok(query::agent(state, namespace, head.agent)?.map(|agent| agent.status))
-        })?;
-        Ok(status.filter(|status| *status != AgentStatus::Active))
-    }
-
     /// An intent with all data that a connector needs; `None` if it does not exist here.
     ///
     /// # Errors
@@ -297,7 +210,7 @@ impl Gate {
     /// Claims an intent.
     ///
     /// # Errors
-    /// [`GateError`]; if the reply was lost, the claim may exist: see [`Gate::open_claims`].
+    /// [`GateError`]; if the reply was lost, the claim may exist: see [`Gate::pending`].
     pub async fn claim(
         &self,
         epoch: LogIndex,
@@ -332,7 +245,7 @@ impl Gate {
         for _ in 0..TRIES_MAX {
             let execution = order.unwrap_or_else(|| ExecutionId(self.ids.next()));
             let claim = Claim { intent, execution, epoch, facts: facts.take() };
-            let answer = self.without_key(namespace, Command::Claim(Box::new(claim))).await?;
+            let answer = self.send_in_batch(namespace, Command::Claim(Box::new(claim))).await?;
             match answer.reply {
                 Reply::Claimed(order, destination) => return Ok(Claimed::Run(order, destination)),
                 Reply::IdTaken => {}
@@ -363,7 +276,7 @@ impl Gate {
         why: Option<String>,
     ) -> Result<CommandReply, GateError> {
         let report = ReportAttempt { execution, ended, result, why };
-        self.without_key(namespace, Command::ReportAttempt(Box::new(report))).await
+        self.send_in_batch(namespace, Command::ReportAttempt(Box::new(report))).await
     }
 }
 

@@ -151,9 +151,11 @@ fn free_from(effect: &Effect) -> Option<IntentId> {
         Effect::FreezesChanged | Effect::PrincipalsChanged | Effect::SettingsChanged => {
             Some(IntentId(0))
         }
-        Effect::PhaseChanged(_) | Effect::FeedGrew(_) | Effect::Runnable | Effect::DeliveryDue => {
-            None
-        }
+        Effect::PhaseChanged(_)
+        | Effect::FeedGrew(_)
+        | Effect::WorkChanged(..)
+        | Effect::BreakerSwitched
+        | Effect::DeliveryDue => None,
     }
 }
 

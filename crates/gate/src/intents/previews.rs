@@ -35,14 +35,6 @@ pub enum Read {
 pub(crate) type Chunks = (u32, u32);
 
 impl Gate {
-    /// Intents whose targets must be read, at most `limit`.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn rows_wanted(&self, limit: usize) -> Result<Vec<(NamespaceId, IntentId)>, GateError> {
-        Ok(self.look(|state, _| Ok(query::rows_wanted(state, limit)?))?.0)
-    }
-
     /// The next reading of an intent's rows; `None` if the intent does not exist here.
     ///
     /// # Errors

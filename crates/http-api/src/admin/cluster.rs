@@ -5,6 +5,7 @@ use gate::Freshness;
 use ledger::query;
 use types::{LogIndex, NamespaceId, NodeId, Role};
 
+use crate::admin::paused;
 use crate::request::call::{Authed, bounded};
 use crate::response::answer::Success;
 use crate::response::problem::Problem;
@@ -38,6 +39,8 @@ pub(crate) async fn show(call: Authed) -> Result<Success, Problem> {
     }
     let all: Vec<_> = status.members.iter().map(|one| (one.node, seen(&status, one))).collect();
     warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
+    let paused = call.app.gate.read(freshness, |state, _| Ok(paused::warnings(state, &status)?));
+    warnings.extend(bounded(paused).await.iter().flat_map(|(all, _)| all).map(warning));
     Ok(Success::ok(&api::Cluster {
         cluster_id: status.cluster_id.clone(),
         node_id: status.node.0,

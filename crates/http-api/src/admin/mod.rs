@@ -7,6 +7,7 @@ pub(crate) mod cluster_changes;
 pub(crate) mod deliveries;
 pub(crate) mod freezes;
 pub(crate) mod namespaces;
+mod paused;
 pub(crate) mod policies;
 pub(crate) mod policy_changes;
 pub(crate) mod quotas;

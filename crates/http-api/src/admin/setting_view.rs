@@ -160,6 +160,7 @@ fn writable(destination: &Destination) -> api::CompiledDestination {
         kind: destination.connector.kind().into(),
         environment: destination.environment.clone(),
         order_by: destination.order_by.clone(),
+        if_unreachable: destination.waits_if_unreachable.then(|| "wait".into()),
         partial_failure: partial_failure(destination).map(Into::into),
         execute: destination.has_connector().then(|| destination.execute.name().into()),
         idempotency: idempotency(destination).map(Into::into),

@@ -8,6 +8,7 @@
 //! covers an intent, it does.
 
 use alloc::boxed::Box;
+use alloc::rc::Rc;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -89,7 +90,7 @@ pub(crate) fn freeze(
     Ok(Transition {
         reply: Reply::Freeze(Box::new(row.clone())),
         events: alloc::vec![Event::Frozen { row: Box::new(row), salt: command.salt }],
-        effects: alloc::vec![Effect::FreezesChanged, Effect::Runnable],
+        effects: alloc::vec![Effect::FreezesChanged],
     })
 }
 
@@ -182,7 +183,7 @@ pub(crate) fn unfreeze(
             row.namespace,
             Event::Unfrozen { row: Box::new(row.clone()), by: Some(by) }
         )],
-        effects: alloc::vec![Effect::FreezesChanged, Effect::Runnable],
+        effects: alloc::vec![Effect::FreezesChanged],
     })
 }
 
@@ -272,7 +273,7 @@ pub(crate) fn over(
     let Some(row) = find(ledger, home, id)?.filter(|row| !row.stands(now)) else { return Ok(()) };
     let event = Event::Unfrozen { row: Box::new(row.clone()), by: None };
     done.events.push(elsewhere(row.namespace, event));
-    done.effects.extend([Effect::FreezesChanged, Effect::Runnable]);
+    done.effects.push(Effect::FreezesChanged);
     Ok(())
 }
 
@@ -332,7 +333,7 @@ pub(crate) fn covers(
 struct Subject {
     namespace: NamespaceId,
     agent: AgentId,
-    content: Content,
+    content: Rc<Content>,
     /// The version of the destinations in force.
     version: Option<u64>,
     /// The one that its newest order was made under.
@@ -352,7 +353,7 @@ impl Subject {
         Ok(Self {
             namespace,
             agent: head.agent,
-            content: state::content(ledger, namespace, head.id, head.revision)?,
+            content: state::shared_content(ledger, namespace, head)?,
             version: settings::destinations_version(ledger, namespace)?,
             claimed: order.and_then(|order| order.executor?.version),
         })

@@ -7,6 +7,8 @@
 //! with a closed breaker.
 
 use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
 use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN, RETRY_AFTER_MS_MAX};
@@ -41,14 +43,14 @@ pub fn breaker(
     Ok(row.filter(|row| row.document == destination.digest))
 }
 
-/// How many circuit breakers of a namespace are open.
+/// The open circuit breakers of a namespace, each with the name of its destination.
 ///
 /// # Errors
 /// [`Fault`] if state cannot be read.
 pub fn paused_destinations(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-) -> Result<u64, Fault> {
+) -> Result<Vec<(String, BreakerRow)>, Fault> {
     let prefix = table::prefix(namespace, Table::Breakers);
     let mut has_any = false;
     ledger.scan(&prefix, &table::end_of(&prefix), Direction::Ascending, &mut |_, _| {
@@ -56,13 +58,14 @@ pub fn paused_destinations(
         go_on(false)
     })?;
     let head = if has_any { settings_head(ledger, namespace)?.destinations } else { None };
-    let Some(head) = head else { return Ok(0) };
-    let mut count = 0;
+    let Some(head) = head else { return Ok(Vec::new()) };
+    let mut paused = Vec::new();
     for destination in ledger.destinations(namespace, head.version)?.iter() {
         // A row may belong to a document that is not in force any more.
-        count += u64::from(breaker(ledger, namespace, destination)?.is_some());
+        let row = breaker(ledger, namespace, destination)?;
+        paused.extend(row.map(|row| (destination.name.clone(), row)));
     }
-    Ok(count)
+    Ok(paused)
 }
 
 fn row(
@@ -113,7 +116,7 @@ pub(crate) fn switch(
     Ok(Transition {
         reply: Reply::Done,
         events: alloc::vec![event],
-        effects: alloc::vec![Effect::Runnable],
+        effects: alloc::vec![Effect::BreakerSwitched],
     })
 }
 

@@ -166,7 +166,7 @@ pub(crate) fn ask(
             wanted,
             by: Some((person.id, person.name))
         }],
-        effects: alloc::vec![Effect::Runnable, Effect::PhaseChanged(id)],
+        effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }
 
@@ -243,7 +243,7 @@ pub(crate) fn end(
         measured: before.measured.clone(),
         is_voted_on: false,
     };
-    let effects = alloc::vec![Effect::PhaseChanged(head.id), Effect::Runnable];
+    let effects = alloc::vec![Effect::PhaseChanged(head.id)];
     let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {
         let event = Event::RowsRead { intent: head.id, row: Box::new(row), judgement: None };
         return Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects });

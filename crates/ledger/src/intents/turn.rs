@@ -75,8 +75,9 @@ impl<R: Read> Recorder<R> {
         let is_on_its_way = matches!(phase, Phase::Claimed | Phase::InDoubt);
         if !is_on_its_way && running(&self.ledger, namespace, key)? == Some(head.id) {
             self.ledger.delete(table::turn_taken(namespace, key));
-            self.effects.push(Effect::Runnable);
         }
+        // The next intent of the key may have its turn now.
+        self.effects.push(Effect::WorkChanged(namespace, head.id));
         Ok(())
     }
 }

@@ -7,6 +7,7 @@ use types::{FreezeId, IntentId, LogIndex, LogTime, NamespaceId, Phase};
 
 use crate::admin::freeze;
 use crate::command::freeze::Settled;
+use crate::query::holdups::has_freezes;
 use crate::query::intents;
 use crate::query::intents::IntentFilter;
 use crate::query::outward;
@@ -58,6 +59,9 @@ pub fn frozen_by(
     intent: IntentId,
     now: LogTime,
 ) -> Result<Option<FreezeRow>, Fault> {
+    if !has_freezes(ledger, namespace)? {
+        return Ok(None);
+    }
     match state::head(ledger, namespace, intent)? {
         Some(head) => freeze::covering(ledger, now, namespace, &head),
         None => Ok(None),

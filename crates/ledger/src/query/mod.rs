@@ -10,6 +10,7 @@ pub(crate) mod joins;
 pub(crate) mod leaves;
 pub(crate) mod links;
 pub(crate) mod outward;
+mod pending;
 pub(crate) mod previews;
 mod scan;
 pub(crate) mod sealed;
@@ -49,6 +50,7 @@ pub use crate::query::outward::{
     channel_deliveries, delivery, executor, executor_claims, node, pending_deliveries, runnable,
     serving, waiting_orders, webhook,
 };
+pub use crate::query::pending::{PendingCursor, PendingPage, Step, next_step, pending_page};
 pub use crate::query::previews::{
     all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows,
     previews, rolled_back_by, rows_wanted,

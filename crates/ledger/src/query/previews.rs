@@ -132,16 +132,21 @@ pub fn rolled_back_by(
     rollback::standing(ledger, namespace, head)
 }
 
-/// Intents whose targets are to be read, at most `limit`.
+/// Intents whose targets are to be read, after `after` if that is given, at most `limit`.
 ///
 /// # Errors
 /// See [`preview`].
 pub fn rows_wanted(
     ledger: &(impl Read + ?Sized),
+    after: Option<(NamespaceId, IntentId)>,
     limit: usize,
 ) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
     let prefix = table::prefix(NamespaceId::CLUSTER, Table::RowsWanted);
-    let keys = keys(ledger, &prefix, &table::end_of(&prefix), limit)?;
+    let from = match after {
+        Some((namespace, intent)) => table::end_of(&table::rows_wanted(namespace, intent)),
+        None => prefix.clone(),
+    };
+    let keys = keys(ledger, &from, &table::end_of(&prefix), limit)?;
     let parts = keys.iter().filter_map(|key| table::last_in_namespace(key));
     Ok(parts.map(|(namespace, id)| (namespace, IntentId(id))).collect())
 }

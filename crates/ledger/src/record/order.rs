@@ -45,7 +45,7 @@ impl<R: Read> Recorder<R> {
             Event::ReportedLate { order, ended, why } => {
                 self.put_order(namespace, order);
                 let head = state::expect_head(&self.ledger, namespace, order.intent)?;
-                let content = self.content(namespace, &head)?;
+                let content = state::shared_content(&self.ledger, namespace, &head)?;
                 let body = LeafBody::ReportedLate(Box::new(LeafLate {
                     execution: order.id,
                     fence: order.fence,
@@ -119,10 +119,10 @@ impl<R: Read> Recorder<R> {
         if order.waits() {
             let waiting = encode(&(namespace, order.intent));
             self.ledger.put(table::waiting_order(order.id), waiting);
-            self.effects.push(Effect::Runnable);
+            self.effects.push(Effect::WorkChanged(namespace, order.intent));
         } else if order.executor.is_some() {
             self.ledger.put(table::executor_claim(order.id), encode(&namespace));
-            self.effects.push(Effect::Runnable);
+            self.effects.push(Effect::WorkChanged(namespace, order.intent));
             self.take_turn(namespace, &state::expect_head(&self.ledger, namespace, order.intent)?);
         }
         let subject = order.id.0.to_be_bytes();
@@ -140,7 +140,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let Event::Reported { order, phase, effect, by } = event else { return Ok(()) };
         let mut head = state::expect_head(&self.ledger, namespace, order.intent)?;
-        let content = self.content(namespace, &head)?;
+        let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.effect = *effect;
         let by_gate = order.executor.is_some();
         let actor = if by_gate { EXECUTOR } else { "runner" };
@@ -177,7 +177,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let Event::GivenBack { intent, execution, why } = event else { return Ok(()) };
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
-        let content = self.content(namespace, &head)?;
+        let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.attempts = head.attempts.saturating_sub(1);
         self.change_phase(stamp, namespace, head, Phase::Allowed)?;
         self.end_claim(namespace, *execution, OrderStatus::GivenBack, None)?;
@@ -195,7 +195,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let Event::Resolved { intent, phase, effect, decided } = event else { return Ok(()) };
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
-        let content = self.content(namespace, &head)?;
+        let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.effect = *effect;
         head.decided = Some(decided.clone());
         self.tell(stamp, namespace, &head, *phase, &Attribution::by(decided))?;
@@ -216,7 +216,7 @@ impl<R: Read> Recorder<R> {
             return Ok(());
         };
         let head = state::expect_head(&self.ledger, namespace, *intent)?;
-        let content = self.content(namespace, &head)?;
+        let content = state::shared_content(&self.ledger, namespace, &head)?;
         let told = Attribution { actor: "system", reason: why.as_ref() };
         let mut is_news = true;
         if *is_interrupted
@@ -233,7 +233,7 @@ impl<R: Read> Recorder<R> {
         self.change_phase(stamp, namespace, head, Phase::InDoubt)?;
         if *repeats {
             self.ledger.put(table::runnable(namespace, *intent), []);
-            self.effects.push(Effect::Runnable);
+            self.effects.push(Effect::WorkChanged(namespace, *intent));
         }
         self.end_claim(namespace, *execution, OrderStatus::InDoubt, account.as_ref())?;
         let body = LeafBody::DoubtBegan {
@@ -265,6 +265,7 @@ impl<R: Read> Recorder<R> {
         }
         if order.waits() {
             self.ledger.delete(table::waiting_order(id));
+            self.effects.push(Effect::WorkChanged(namespace, order.intent));
         }
         self.put_order(namespace, &order);
         self.ledger.delete(table::executor_claim(id));

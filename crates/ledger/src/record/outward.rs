@@ -140,11 +140,12 @@ impl<R: Read> Recorder<R> {
         let key = || table::runnable(namespace, head.id);
         if phase == Phase::Allowed && head.runs_by.is_some() {
             self.ledger.put(key(), []);
-            self.effects.push(Effect::Runnable);
+            self.effects.push(Effect::WorkChanged(namespace, head.id));
         } else if (head.phase == Phase::Allowed && head.runs_by.is_some())
             || head.phase == Phase::InDoubt
         {
             self.ledger.delete(key());
+            self.effects.push(Effect::WorkChanged(namespace, head.id));
         }
         if phase == Phase::Allowed && head.runs_by.is_none() {
             self.effects.push(Effect::Offered(head.id));

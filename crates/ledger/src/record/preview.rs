@@ -77,7 +77,7 @@ impl<R: Read> Recorder<R> {
         let row = PreviewRow { wanted: Some(wanted), measured, ..before };
         self.ledger.put(table::preview(namespace, intent), encode(&row));
         self.ledger.put(table::rows_wanted(namespace, intent), []);
-        self.effects.push(Effect::Runnable);
+        self.effects.push(Effect::WorkChanged(namespace, intent));
         Ok(())
     }
 

@@ -294,6 +294,7 @@ impl Tally {
             Some(Stopped::OverQuota(_, retry_after)) => Some(*retry_after),
             _ => None,
         };
+        let is_unreachable = nothing_done && matches!(stopped, Some(Stopped::ForNow(_)));
         let has_more = match &stopped {
             Some(Stopped::Cancelled(_) | Stopped::NoSecret(_)) => true,
             // A target that did nothing at all may be down for long.
@@ -321,6 +322,9 @@ impl Tally {
         let is_open = terms.may_repeat && !terms.is_first && !not_written.is_empty();
         if !in_doubt.is_empty() || continues || is_open {
             return Outcome::Doubt { why, answer: Some(answer) };
+        }
+        if is_unreachable && written.is_empty() {
+            return Outcome::Unreachable { why, answer: Some(answer) };
         }
         let effect = if written.is_empty() { Effect::None } else { Effect::Partial };
         Outcome::Failed { effect, why, answer: Some(answer) }

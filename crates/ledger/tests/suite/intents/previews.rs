@@ -110,7 +110,7 @@ impl Scene {
     }
 
     fn wanted(&self) -> Vec<IntentId> {
-        let rows = query::rows_wanted(&self.node.state, 100).unwrap();
+        let rows = query::rows_wanted(&self.node.state, None, 100).unwrap();
         rows.into_iter().map(|(_, intent)| intent).collect()
     }
 }

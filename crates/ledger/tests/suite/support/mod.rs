@@ -4,6 +4,7 @@
 pub mod crm;
 pub mod decisions;
 mod effects;
+mod hints;
 pub mod phone;
 pub mod revising;
 mod settings;
@@ -89,7 +90,9 @@ impl Node {
         let index = LogIndex(self.entries.len() as u64);
         let mut session = Session::open(&self.state).unwrap();
         let replies = session.apply(index, self.entries.last().unwrap()).unwrap();
+        let hinted = session.take_effects();
         let writes = session.finish().unwrap();
+        hints::assert_new_work_is_hinted(&writes, &hinted);
         let first_leaf = query::tree_size(&self.state).unwrap();
         let held = query::held(&self.state, NS, (None, Direction::Descending), 8).unwrap();
         let rows = |state: &_, id| (query::head(state, NS, id), query::preview(state, NS, id));

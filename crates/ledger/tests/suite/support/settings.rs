@@ -24,6 +24,7 @@ pub fn http_destination(name: &str, honours_idempotency_key: bool) -> Destinatio
         source: b"kind: http".to_vec(),
         order_by: None,
         read_only: false,
+        waits_if_unreachable: false,
     }
 }
 
