@@ -119,8 +119,8 @@ impl Replica {
         config.address.incarnation = identity.incarnation;
         config.address.shall_vote = true;
         let listeners = Listeners::default();
-        let ahead = Ahead::of(config.node);
-        let machine = StateMachine::open(state.clone(), ahead.clone(), listeners.clone());
+        let raft_log = RaftLog::new(log.clone(), state.clone(), Ahead::of(config.node));
+        let machine = StateMachine::open(raft_log.clone(), listeners.clone());
         let peers = Arc::new(Peers::new(
             cluster_id.clone(),
             LocalNode { node: config.node, data: identity.incarnation },
@@ -130,7 +130,6 @@ impl Replica {
         let pace = Pace::new(config.snapshot_bytes_per_second);
         let held = HeldBytes::default();
         let damage = state.damage().clone();
-        let raft_log = RaftLog::new(log.clone(), state.clone(), ahead);
         let ends = raft_log.ends.clone();
         let stopping = watch::Sender::new(false);
         let network = Network {

@@ -7,6 +7,7 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
+use bytes::Bytes;
 use futures::{Stream, stream};
 use openraft::alias::{LogIdOf, VoteOf};
 use openraft::storage::{IOFlushed, LogState, RaftLogStorage};
@@ -23,12 +24,16 @@ use crate::raft::codec;
 use crate::raft::pacing::LogEnds;
 use crate::raft::types::{Entry, LogId, Payload, TypeConfig};
 
+/// Raft reads a thousand entries or more ahead of the one that is applied, whatever their size. It
+/// gets a larger batch than this as an empty one, and [`RaftLog::complete`] reads it when it is due.
+const READ_AHEAD_BYTES_MAX: usize = 64 * 1024;
+
 /// The log in the form that Raft needs. Clones share it.
 #[derive(Clone)]
 pub struct RaftLog {
     log: Arc<LogStore>,
-    state: Arc<StateStore>,
-    ahead: Ahead,
+    pub(super) state: Arc<StateStore>,
+    pub(super) ahead: Ahead,
     pub(crate) ends: LogEnds,
 }
 
@@ -37,6 +42,18 @@ impl RaftLog {
     #[must_use]
     pub fn new(log: Arc<LogStore>, state: Arc<StateStore>, ahead: Ahead) -> Self {
         Self { log, state, ahead, ends: LogEnds::default() }
+    }
+
+    /// Restores the batch that was left out of an entry to apply. No real batch is empty.
+    pub(super) fn complete(&self, entry: Entry) -> io::Result<Entry> {
+        if !matches!(&entry.payload, Payload::Normal(batch) if batch.0.is_empty()) {
+            return Ok(entry);
+        }
+        let index = entry.log_id.index;
+        let stored = self.entries(index..index + 1, REPLICATION_BYTES_MAX)?.pop();
+        stored.filter(|stored| stored.log_id == entry.log_id).ok_or_else(|| {
+            io::Error::other(format!("log entry {index} was removed before it was applied"))
+        })
     }
 
     fn meta<T>(
@@ -99,7 +116,12 @@ impl RaftLogReader<TypeConfig> for RaftLog {
                 read = entries.into_iter();
             }
             let next: Option<Entry> = read.next();
-            Ok(next.map(|entry| {
+            Ok(next.map(|mut entry| {
+                if let Payload::Normal(batch) = &mut entry.payload
+                    && batch.0.len() > READ_AHEAD_BYTES_MAX
+                {
+                    batch.0 = Bytes::new();
+                }
                 range.start = entry.log_id.index + 1;
                 (entry, (log, range, read))
             }))
@@ -208,5 +230,38 @@ impl RaftLogStorage<TypeConfig> for RaftLog {
         }
         let last_purged: LogId = log_id;
         Ok(self.log.purge_through(log_id.index, &codec::encode_log_id(&last_purged))?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use futures::TryStreamExt as _;
+    use openraft::entry::RaftEntry as _;
+    use openraft::impls::leader_id_adv::LeaderId;
+    use openraft::storage::RaftLogStorageExt as _;
+    use store::MasterKey;
+    use store::log::LogOptions;
+
+    use super::*;
+    use crate::raft::types::BatchBytes;
+
+    #[tokio::test]
+    async fn a_large_batch_stays_in_the_log_until_it_is_applied() {
+        let (dir, key) = (tempfile::tempdir().unwrap(), MasterKey::new([7; 32]));
+        let store = LogStore::open(dir.path(), &LogOptions::default(), &key).unwrap();
+        let state = StateStore::open(dir.path(), &key).unwrap();
+        let mut log = RaftLog::new(Arc::new(store), Arc::new(state), Ahead::of(types::NodeId(1)));
+        let entry = |index, bytes| {
+            let id = LogId { leader_id: LeaderId { term: 1, node_id: 2 }, index };
+            Entry::new(id, Payload::Normal(BatchBytes(vec![7; bytes].into())))
+        };
+        let (small, large) = (entry(0, READ_AHEAD_BYTES_MAX), entry(1, READ_AHEAD_BYTES_MAX + 1));
+        log.blocking_append([small.clone(), large.clone()]).await.unwrap();
+
+        let ahead: Vec<Entry> = log.entries_stream(0..2).await.try_collect().await.unwrap();
+        assert_eq!(ahead, [small.clone(), entry(1, 0)]);
+        let applied: Vec<_> = ahead.into_iter().map(|one| log.complete(one).unwrap()).collect();
+        assert_eq!(applied, [small, large]);
+        assert!(log.complete(entry(2, 0)).is_err());
     }
 }

@@ -27,6 +27,7 @@ use crate::raft::ahead::{Ahead, Speculation};
 use crate::raft::apply;
 use crate::raft::apply::{Applied, ApplyError, Chunk, Outcome};
 use crate::raft::codec;
+use crate::raft::log_store::RaftLog;
 use crate::raft::types::{Replies, TypeConfig};
 
 /// Number of entries whose hashes are kept: nodes compare at one that both have applied.
@@ -62,6 +63,7 @@ impl Default for Listeners {
 
 /// The only writer of the state.
 pub struct StateMachine {
+    log: RaftLog,
     state: Arc<StateStore>,
     applied: Applied,
     ahead: Ahead,
@@ -70,13 +72,15 @@ pub struct StateMachine {
 }
 
 impl StateMachine {
-    /// Continues where the state is. The log shares `ahead`.
+    /// Continues where the state of this log is.
     ///
     /// # Errors
     /// If the state cannot be read.
-    pub fn open(state: Arc<StateStore>, ahead: Ahead, listeners: Listeners) -> io::Result<Self> {
+    pub fn open(log: RaftLog, listeners: Listeners) -> io::Result<Self> {
+        let (state, ahead) = (log.state.clone(), log.ahead.clone());
         let applied = Applied::of(&state).map_err(io::Error::other)?;
-        let machine = Self { state, applied, ahead, listeners, meters: ApplyMeters::default() };
+        let machine =
+            Self { log, state, applied, ahead, listeners, meters: ApplyMeters::default() };
         machine.ahead.rest(&machine.applied);
         machine.publish(true);
         machine.note_hash()?;
@@ -185,7 +189,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     {
         let mut waiting = Waiting::default();
         while let Some((entry, responder)) = entries.try_next().await? {
-            let is_full = waiting.chunk.push(entry, responder.is_some());
+            let is_full = waiting.chunk.push(self.log.complete(entry)?, responder.is_some());
             waiting.responders.push(responder);
             if is_full {
                 self.apply_chunk(&mut waiting).await?;

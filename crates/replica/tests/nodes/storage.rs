@@ -20,9 +20,9 @@ impl StoreBuilder<TypeConfig, RaftLog, StateMachine, TempDir> for Directories {
                 .expect("log");
         let state =
             Arc::new(StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("state"));
-        let ahead = Ahead::of(types::NodeId(1));
-        let machine = StateMachine::open(state.clone(), ahead.clone(), Listeners::default());
-        Ok((dir, RaftLog::new(Arc::new(log), state, ahead), machine.expect("machine")))
+        let log = RaftLog::new(Arc::new(log), state, Ahead::of(types::NodeId(1)));
+        let machine = StateMachine::open(log.clone(), Listeners::default());
+        Ok((dir, log, machine.expect("machine")))
     }
 }
 
