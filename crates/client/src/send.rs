@@ -292,7 +292,7 @@ impl Client {
         loop {
             let began = Instant::now();
             let mut silent = Vec::with_capacity(self.endpoints.len());
-            let mut asked_to_wait = Duration::ZERO;
+            let (mut asked_to_wait, mut unfit) = (Duration::ZERO, 0);
             for endpoint in &self.endpoints {
                 let left = ends.saturating_duration_since(Instant::now());
                 if left.is_zero() {
@@ -311,6 +311,7 @@ impl Client {
                         let refusal = Refusal::of(&answer);
                         *may_have_happened |= refusal.details().outcome.as_deref() != Some("none");
                         unreported = Some(FailedAttempt::at(endpoint, refusal.summary()));
+                        unfit += usize::from(refusal.code.as_deref() == Some("out_of_service"));
                         unavailable = Some(refusal);
                     }
                     AttemptResult::Answered(answer) => return Ok(answer),
@@ -324,6 +325,8 @@ impl Client {
             }
             limit = next_limit(limit, began.elapsed(), silent.len() < self.endpoints.len());
             let pause = backoff.pause().max(asked_to_wait);
+            // Patience is for a node that works on the request, unlike one that is out of service.
+            let ends = if unfit == self.endpoints.len() { ends - request.patience } else { ends };
             let over = Instant::now() + pause >= ends;
             match unavailable {
                 Some(refusal) if over => return Err(Error::NoQuorum(Box::new(refusal))),

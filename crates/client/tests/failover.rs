@@ -141,6 +141,17 @@ async fn a_round_of_503_is_followed_by_another() {
 }
 
 #[tokio::test]
+async fn patience_does_not_prolong_retries_at_a_node_that_is_out_of_service() {
+    let refusal = Act::Answer(503, r#"{"error":"out_of_service","message":"damaged"}"#);
+    for (first, is_retried) in [(refusal, false), (AWAY, true)] {
+        let node = Scripted::start(vec![first, DONE]).await;
+        let request = Request::get(&["v1", "cluster"]).patience(Duration::from_secs(3_600));
+        let sent = client(vec![node.endpoint.clone()], 0).send(request).await;
+        assert_eq!(sent.is_ok(), is_retried);
+    }
+}
+
+#[tokio::test]
 async fn what_is_left_at_the_end_is_told_apart() {
     let away = Scripted::start(vec![AWAY]).await;
     let refuses =
