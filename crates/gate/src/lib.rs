@@ -39,7 +39,7 @@ pub use audit::hold_spans::run_hold_spans;
 pub use audit::results::shown_reason;
 pub use audit::sinks::SinkPart;
 pub use errors::{ErrorCode, GateError};
-pub use execution::command_batch::Collector;
+pub use execution::collector::Collector;
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
 pub use execution::notify::{
     Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,

@@ -28,8 +28,8 @@ use tokio::sync::watch;
 use types::{LogTime, NodeId};
 
 use crate::clock::{Clocks, Drift};
-use crate::mistakes::Mistakes;
 use crate::moves::Moves;
+use crate::outage::Outage;
 
 /// The ids of the nodes.
 pub(crate) const NODES: RangeInclusive<u64> = 1..=3;
@@ -75,7 +75,7 @@ pub(crate) struct Cluster {
     /// Whether refunds and their budgets are part of the workload.
     pub(crate) has_budgets: bool,
     pub(crate) moves: Moves,
-    pub(crate) mistakes: Mistakes,
+    pub(crate) outage: Outage,
 }
 
 /// All API keys.
@@ -248,7 +248,7 @@ impl Cluster {
             is_to_be_damaged,
             has_budgets,
             moves,
-            mistakes: Mistakes::default(),
+            outage: Outage::default(),
         }
     }
 

@@ -95,7 +95,7 @@ pub(crate) fn drive(
         let is_over = now >= lasts;
         let mut at = 0;
         while let Some(fault) = under_way.get(at) {
-            let is_kept = fault.nodes.iter().any(|node| cluster.mistakes.keeps_down(*node));
+            let is_kept = fault.nodes.iter().any(|node| cluster.outage.keeps_down(*node));
             if (is_over || fault.until <= now) && !is_kept && fault.kind != Kind::BitFlipped {
                 let fault = under_way.remove(at);
                 end(sim, cluster, &fault, &under_way);
@@ -152,7 +152,7 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
         match fault.kind {
             Kind::Killed => {
                 sim.crash(name(node));
-                cluster.mistakes.crashed(node);
+                cluster.outage.crashed(node);
                 cluster.count(|counts| counts.kills += 1);
             }
             Kind::CutOff => {
@@ -166,7 +166,7 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
             }
             Kind::PowerLost | Kind::Blackout => {
                 sim.crash(name(node));
-                cluster.mistakes.crashed(node);
+                cluster.outage.crashed(node);
                 let kept = |bytes| plan.random_range(0..=bytes);
                 let lost = disk::cut_power(&data_dir(node), kept).expect("files in memory");
                 tracing::info!(node, lost, "power lost");
@@ -237,7 +237,7 @@ fn end(sim: &mut Sim<'_>, cluster: &Cluster, fault: &Fault, others_under_way: &[
 
 fn start(sim: &mut Sim<'_>, cluster: &Cluster, node: u64) {
     cluster.starts(node);
-    cluster.mistakes.restarts(node);
+    cluster.outage.restarts(node);
     if cluster.moves.restart(node) {
         tracing::info!(node, port = cluster.moves.peer_port(node), "a node moves");
         cluster.count(|counts| counts.moves += 1);

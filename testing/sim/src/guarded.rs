@@ -12,9 +12,8 @@ use rand::RngExt as _;
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Keys};
-use crate::http::{Question, SimResponse};
+use crate::http::{AGAIN, Question, SimResponse};
 use crate::jobs;
-use crate::workload::AGAIN;
 
 /// Smaller seeds have no guarded calls: they are the recorded runs of the other planted bugs.
 const FIRST_SEED: u64 = 3_000;

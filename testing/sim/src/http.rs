@@ -13,7 +13,9 @@ use rand::rngs::StdRng;
 use serde_json::Value;
 
 use crate::cluster::{HTTP_PORT, NODES};
-use crate::workload::AGAIN;
+
+/// Back-off before a request is sent again.
+pub(crate) const AGAIN: Duration = Duration::from_millis(50);
 
 /// Time-out for an answer.
 const WAIT: Duration = Duration::from_secs(15);

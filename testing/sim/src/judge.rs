@@ -17,9 +17,9 @@ use checker::{budgets, changes, freezes, guarded};
 use serde_json::{Value, json};
 
 use crate::cluster::{Cluster, Keys, TARGET};
-use crate::http::{self, SimResponse};
+use crate::http::{self, AGAIN, SimResponse};
 use crate::notes::EXPIRE_AFTER_MS;
-use crate::workload::{AGAIN, checkpoint, now};
+use crate::workload::{checkpoint, now};
 
 /// Longer than any run.
 const WINDOW_SECONDS: u64 = 86_400;

@@ -20,6 +20,7 @@ mod mistakes;
 mod moves;
 mod node;
 mod notes;
+mod outage;
 mod refunds;
 mod shorten;
 mod trace;

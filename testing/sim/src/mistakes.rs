@@ -4,7 +4,6 @@
 //! must be refused. Later the operator demotes one node at arbitrary moments and promotes it again.
 //! Invariant: the run ends only when that node is a voter again.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use rand::RngExt as _;
@@ -13,37 +12,13 @@ use serde_json::json;
 
 use crate::cluster::{Cluster, NODES, now};
 use crate::damage;
-use crate::http;
-use crate::workload::AGAIN;
+use crate::http::{self, AGAIN};
 
 /// Smaller seeds have no mistakes: they are the recorded runs of other planted bugs.
 const FIRST_SEED: u64 = 5_000;
 
 /// Until then all three nodes are voters, so the right answer to each mistake is known.
 const DEMOTIONS_FROM: Duration = Duration::from_secs(40);
-
-/// What the operator and the faults know about each other.
-#[derive(Default)]
-pub(crate) struct Mistakes {
-    /// The node that crashed last, until it restarts.
-    down: Cell<Option<u64>>,
-    kept_down: Cell<Option<u64>>,
-}
-
-impl Mistakes {
-    pub(crate) fn crashed(&self, node: u64) {
-        self.down.set(Some(node));
-    }
-
-    pub(crate) fn restarts(&self, node: u64) {
-        self.down.set(self.down.get().filter(|down| *down != node));
-    }
-
-    /// Whether a node must stay down, because a pending mistake would be valid if it came back.
-    pub(crate) fn keeps_down(&self, node: u64) -> bool {
-        self.kept_down.get() == Some(node)
-    }
-}
 
 /// No other choice of a run divides the seed by 11, so mistakes meet all of them. The exception is
 /// a run that may lose a node for good, which two voters would not survive.
@@ -60,7 +35,7 @@ pub(crate) async fn run(cluster: &Cluster) {
     }
     while now() < DEMOTIONS_FROM {
         tokio::time::sleep(Duration::from_millis(numbers.random_range(1..1_000))).await;
-        if let Some(down) = cluster.mistakes.down.get() {
+        if let Some(down) = cluster.outage.down.get() {
             name_another_node(cluster, down, &mut numbers).await;
         }
     }
@@ -82,9 +57,9 @@ async fn name_another_node(cluster: &Cluster, down: u64, numbers: &mut StdRng) {
     let asked = others[numbers.random_range(0..others.len())];
     let node = others[numbers.random_range(0..others.len())];
     let verb = if numbers.random_bool(0.5) { "remove" } else { "demote" };
-    cluster.mistakes.kept_down.set(Some(down));
+    cluster.outage.kept_down.set(Some(down));
     let status = change(cluster, asked, verb, node).await;
-    cluster.mistakes.kept_down.set(None);
+    cluster.outage.kept_down.set(None);
     assert_ne!(status, Some(200), "`{verb} {node}` was accepted while node {down} was down");
     cluster.count(|counts| counts.refused_changes += u64::from(status == Some(409)));
 }

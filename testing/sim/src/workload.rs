@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::encryption::Operator;
-use crate::http::{self, SimResponse};
+use crate::http::{self, AGAIN, SimResponse};
 use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, refunds};
 
 /// The host of all clients.
@@ -32,8 +32,6 @@ const LEADS: u64 = 8;
 const TURNS: u64 = 2;
 /// The shortest delay between two reads of a client; some seeds have up to four times as much.
 const READ_EVERY: Duration = Duration::from_millis(50);
-/// Back-off before a request is sent again.
-pub(crate) const AGAIN: Duration = Duration::from_millis(50);
 
 /// Starts all clients, and the target. All clients are on one host: the network between them is not
 /// a part of the run.

@@ -1,6 +1,7 @@
 //! Execution by the executor and by workers, and notifications.
 
 pub(crate) mod claim_queues;
+pub(crate) mod collector;
 pub(crate) mod command_batch;
 pub(crate) mod execute;
 pub(crate) mod notify;

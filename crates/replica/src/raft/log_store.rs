@@ -25,7 +25,7 @@ use crate::raft::pacing::LogEnds;
 use crate::raft::types::{Entry, LogId, Payload, TypeConfig};
 
 /// Raft reads a thousand entries or more ahead of the one that is applied, whatever their size. It
-/// gets a larger batch than this as an empty one, and [`RaftLog::complete`] reads it when it is due.
+/// gets a larger batch than this as an empty one, and [`RaftLog::complete`] reads it later.
 const READ_AHEAD_BYTES_MAX: usize = 64 * 1024;
 
 /// The log in the form that Raft needs. Clones share it.
