@@ -343,10 +343,10 @@ fn the_first_admins_key_is_on_the_disk_and_the_next_start_says_where() {
                 .then_some(())
         };
         until("the stored key is accepted", opens);
+        assert!(process.stop(Signal::TERM).success());
         let said = fs::read_to_string(home.path().join("out")).unwrap();
         assert!(said.contains("data/admin.key"), "start {start}: {said}");
         assert_eq!(said.contains("shown once"), start == 1, "start {start}: {said}");
-        assert!(process.stop(Signal::TERM).success());
     }
 }
 

@@ -132,7 +132,7 @@ async fn under_a_low_hard_limit_excess_clients_get_503_and_the_node_keeps_workin
     assert_eq!(status.code(), Code::Unavailable, "{status}");
     assert!(status.message().contains("limit of connections"), "{status}");
 
-    let log = crowded.node.log();
-    assert!(log.contains("open files is only 1024") && log.contains("connection limit"), "{log}");
+    crowded.node.wait_for_log("open files is only 1024");
+    crowded.node.wait_for_log("connection limit");
     crowded.keeps_working().await;
 }

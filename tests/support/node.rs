@@ -11,7 +11,7 @@ use rustix::process::{Signal, kill_process};
 use serde_json::{Value, json};
 
 use super::ports::base_port;
-use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate};
+use super::{DEADLINE, LOOK_EVERY, Process, client_settings, pid, qgate, until};
 
 /// Allows calls and webhooks to targets on loopback.
 pub const LOOPBACK: &str =
@@ -166,6 +166,11 @@ impl Node {
     pub fn log(&self) -> String {
         let read = |start| fs::read_to_string(log_path(&self.home, start)).unwrap();
         (1..=self.starts).map(read).collect()
+    }
+
+    /// Waits until its log contains this text. A node writes its log in the background.
+    pub fn wait_for_log(&self, text: &str) {
+        until(&format!("the node logs `{text}`"), || self.log().contains(text).then_some(()));
     }
 
     /// Puts a document of a destination or a channel.

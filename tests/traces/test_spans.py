@@ -86,6 +86,7 @@ def test_every_end_of_a_hold_and_of_a_call_is_shown(shop, collector, url):
         assert hold.attributes["gate.intent.phase"] == "expired"
         execution = collector.span("gate.execute", trace=failed)
         assert (execution.is_error, execution.attributes["error.type"]) == (True, "failed")
+        gate.stop()  # Flushes the log.
         [line] = [line for line in node_log(gate).splitlines() if "execution failed" in line]
         assert failed in line
     assert [span.name for span in collector.spans.items].count("gate.hold") == 2

@@ -162,7 +162,7 @@ async fn a_node_calls_its_own_machine_only_where_its_configuration_says_so() {
     let why = order["result"]["error"].as_str().unwrap();
     assert!(why.contains("nothing was sent") && why.contains("configuration"), "{why}");
     assert!(!order.to_string().contains("127.0.0.1"), "addresses are for the log: {order}");
-    assert!(node.log().contains("127.0.0.1 is a loopback address"), "{}", node.log());
+    node.wait_for_log("127.0.0.1 is a loopback address");
     node.submit("phone.calls", json!({ "lead_id": "1" })).await;
     node.stop();
     target.nothing_more().await;

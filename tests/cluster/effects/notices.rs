@@ -189,7 +189,7 @@ async fn why_nothing_was_delivered_shows_no_file_and_no_name_of_a_secret() {
     let trail = node.agent.get(&["v1", "intents", &id, "audit"]).await.unwrap().body.to_string();
     for private in ["crm.key", "hook_signing"] {
         assert!(!trail.contains(private), "{trail}");
-        assert!(node.log().contains(private), "whoever runs the node must find it");
+        node.wait_for_log(private);
     }
     assert_eq!(node.metric("gate_secrets_unavailable_total{by=\"notifier\"}"), 1.0);
     let attempts = "gate_delivery_attempts_total{receiver=\"channel\",outcome=";

@@ -47,6 +47,7 @@ async fn a_secret_is_waited_for_before_anything_is_claimed() {
     })
     .await;
     assert_eq!(node.metric("gate_executions_without_secret"), 1.0);
+    node.wait_for_log("secret_unavailable");
     assert_eq!(node.log().matches("secret_unavailable").count(), 1, "{}", node.log());
     let intent = node.agent.intent(&id).await.unwrap().body;
     assert_eq!((&intent["phase"], &intent["status"]), (&json!("allowed"), &json!("approved")));

@@ -11,7 +11,7 @@ use crate::support::history::Faults;
 use crate::support::load::{Load, listed, send_again};
 use crate::support::node::eventually;
 use crate::support::regions::{NODES, Regions, warns};
-use crate::support::{digits, shown};
+use crate::support::{digits, shown, until};
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs root: creates network namespaces"]
@@ -40,11 +40,12 @@ async fn a_node_that_cannot_reach_the_leader_writes_and_reads_through_the_third(
     })
     .await;
     let detour = format!("node {leader} is reached only through node {third}");
-    assert!(regions.log(cut).contains(&detour), "{}", regions.log(cut));
+    until(&detour, || regions.log(cut).contains(&detour).then_some(()));
 
     regions.hosts[&cut].heal();
     regions.whole().await;
-    assert!(regions.log(cut).contains(&format!("node {leader} is reached directly again")));
+    let direct = format!("node {leader} is reached directly again");
+    until(&direct, || regions.log(cut).contains(&direct).then_some(()));
     agent.submit(&other, None).await.expect("it writes directly");
 }
 
