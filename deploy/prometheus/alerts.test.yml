@@ -289,6 +289,18 @@ tests:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateQuorumSlow"}', value: 1}
 
+  - name: GateClockOff
+    interval: 15s
+    input_series:
+      - {series: 'gate_clock_median_offset_seconds{cluster="c", instance="a"}', values: -0.4x40}
+      - {series: 'gate_clock_median_offset_seconds{cluster="c", instance="b"}', values: 0.1x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="GateClockOff"}', value: 1}
+          - {labels: '{alertname="GateGone"}', value: 1}
+
   - name: GateLogTimeOff
     interval: 15s
     input_series:
@@ -312,18 +324,6 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="GateRetentionPaused"}', value: 1}
-          - {labels: '{alertname="GateGone"}', value: 1}
-
-  - name: GateClockOff
-    interval: 15s
-    input_series:
-      - {series: 'gate_clock_median_offset_seconds{cluster="c", instance="a"}', values: -0.4x40}
-      - {series: 'gate_clock_median_offset_seconds{cluster="c", instance="b"}', values: 0.1x40}
-    promql_expr_test:
-      - expr: count by (alertname) (ALERTS{alertstate="firing"})
-        eval_time: 5m
-        exp_samples:
-          - {labels: '{alertname="GateClockOff"}', value: 1}
           - {labels: '{alertname="GateGone"}', value: 1}
 
   - name: GateStateDiffers

@@ -74,6 +74,7 @@ def test_request_types_have_the_members_that_the_parser_reads(shared_gate: Gate)
         "intents": [{"id": intent, "digest": "a"}],
         "outcome": "failed",
         "until": "2100-01-01T00:00:00Z",
+        "time": "2100-01-01T00:00:00Z",
         "like": intent,
         "to": agent,
         "resources": [],
