@@ -152,17 +152,18 @@ pub(super) fn has_blob(text: &str) -> bool {
     text.len() >= BLOB_BYTES_MIN && pieces.any(|piece| is_blob(piece) && !is_image(piece))
 }
 
-/// Whether a text has a PDF document, or the `data:` URI of an archive, anywhere in it. The words
+/// Whether a text contains a PDF document, or an archive in base64 or in a `data:` URI. The words
 /// in such files are compressed, so a search of the text does not find them.
 pub fn has_document(text: &str) -> bool {
     /// `%PDF-` in base64, and at the start of a percent-encoded `data:` URI.
     const PDF_MARKS: [&str; 2] = ["JVBERi0", ",%25PDF-"];
+    // A shorter text is more likely an id that begins like an archive by chance.
     let is_archive = |data: &str| {
-        data.as_bytes().get(..20).and_then(from_base64).is_some_and(|start| is_packed(&start))
+        data.as_bytes().get(..60).and_then(from_base64).is_some_and(|start| is_packed(&start))
     };
     text.starts_with("%PDF-")
         || PDF_MARKS.iter().any(|mark| text.contains(mark))
-        || text.split(";base64,").skip(1).any(is_archive)
+        || text.split(";base64,").any(is_archive)
 }
 
 /// Whether a text is nothing but an image in base64, by its signature.

@@ -1,5 +1,6 @@
 //! Parses [`BlockIfTerms`] and extracts its facts.
 
+use payloads::reading::encoded::has_document;
 use payloads::text::fold::{self, Folder};
 use payloads::text::html;
 use payloads::text::path::Path;
@@ -35,7 +36,8 @@ pub(super) fn facts(
     view: &View<'_>,
     named: bool,
 ) -> Finding {
-    let mut search = Search { folded, folder: Folder::default(), hits: Hits::default() };
+    let mut search =
+        Search { folded, folder: Folder::default(), hits: Hits::default(), document: None };
     let mut first = None;
     match &view.content {
         Content::Absent => return Finding::Silent,
@@ -61,7 +63,9 @@ pub(super) fn facts(
             let message = "the payload's text cannot be read, so its terms cannot be checked";
             Finding::Failed(message.into())
         }
-        None => Finding::Silent,
+        None => search.document.filter(|_| !named).map_or(Finding::Silent, |path| {
+            Finding::Failed(format!("`{path}` holds a file, so its terms cannot be checked"))
+        }),
     }
 }
 
@@ -77,6 +81,8 @@ struct Search<'a> {
     folded: &'a FoldedTerms,
     folder: Folder,
     hits: Hits,
+    /// The path of the first file whose text cannot be searched.
+    document: Option<String>,
 }
 
 impl Search<'_> {
@@ -91,6 +97,8 @@ impl Search<'_> {
         if let Some(index) = found {
             self.hits.add(path, text);
             *first = Some(first.map_or(index, |first| first.min(index)));
+        } else if self.document.is_none() && has_document(text) {
+            self.document = Some(path.shown());
         }
     }
 }
@@ -103,6 +111,22 @@ mod tests {
     use crate::common::{Ask, gate, named, refused, says, says_of_counts};
 
     const FOUND: &str = "Payload contains blocked term: \"refund guaranteed\"";
+
+    #[test]
+    fn an_attached_document_is_held() {
+        let engine = gate("block_if_terms: [confidential]");
+        for (content, is_held) in [
+            ("JVBERi0xLjcKJeLjz9MKMSAwIG9iago8", true),
+            ("UEsDBBQABgAIAAAAIQDfpNJsWgEAACAF", true),
+            ("iVBORw0KGgoAAAANSUhEUgAAAAEAAAAB", false),
+            ("See the PDF", false),
+        ] {
+            let content = content.repeat(2);
+            let payload = format!(r#"{{"to": "a@example.com", "attachment": "{content}"}}"#);
+            let finding = Ask::under(&engine).json(&payload).finding(&engine);
+            assert_eq!(matches!(finding, Finding::Failed(_)), is_held, "{content}: {finding:?}");
+        }
+    }
 
     #[test]
     #[rustfmt::skip]
