@@ -6,6 +6,7 @@
 //! Invariant: of one key at most one intent has the turn.
 
 use types::codec::{decode, encode};
+use types::levels::RELEASE_CHECKS_LEVEL;
 use types::{Digest, IntentId, NamespaceId, Phase};
 
 use crate::query::state;
@@ -67,17 +68,28 @@ impl<R: Read> Recorder<R> {
         phase: Phase,
     ) -> Result<(), Fault> {
         let Some(key) = &head.order_key else { return Ok(()) };
-        if phase == Phase::Allowed && head.runs_by.is_some() {
-            self.ledger.put(table::turn(namespace, key, Some(head.first_leaf)), encode(&head.id));
-        } else {
-            self.ledger.delete(table::turn(namespace, key, Some(head.first_leaf)));
-        }
+        // A restore puts intents in doubt that have not had their turn here.
+        let is_restored = (head.phase, phase) == (Phase::Allowed, Phase::InDoubt)
+            && state::feature_level(&self.ledger)? >= RELEASE_CHECKS_LEVEL;
+        let waits = (phase == Phase::Allowed || is_restored) && head.runs_by.is_some();
+        self.set_waiting(namespace, head, waits);
         let is_on_its_way = matches!(phase, Phase::Claimed | Phase::InDoubt);
         if !is_on_its_way && running(&self.ledger, namespace, key)? == Some(head.id) {
             self.ledger.delete(table::turn_taken(namespace, key));
         }
+        Ok(())
+    }
+
+    /// Adds an intent to the list of its key, where later intents wait behind it, or removes it.
+    pub(crate) fn set_waiting(&mut self, namespace: NamespaceId, head: &Head, waits: bool) {
+        let Some(key) = &head.order_key else { return };
+        let place = table::turn(namespace, key, Some(head.first_leaf));
+        if waits {
+            self.ledger.put(place, encode(&head.id));
+        } else {
+            self.ledger.delete(place);
+        }
         // The next intent of the key may have its turn now.
         self.effects.push(Effect::WorkChanged(namespace, head.id));
-        Ok(())
     }
 }

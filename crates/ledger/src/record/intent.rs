@@ -217,10 +217,13 @@ impl<R: Read> Recorder<R> {
         self.count_phase(namespace, head.phase, -1)?;
         self.count_phase(namespace, phase, 1)?;
         self.list_runnable(namespace, &head, phase);
+        let leaves_hold = head.phase == Phase::Held && phase != Phase::Held;
+        if leaves_hold {
+            self.unlist_retry(namespace, &head)?;
+        }
         self.change_turn(namespace, &head, phase)?;
-        if head.phase == Phase::Held && phase != Phase::Held {
+        if leaves_hold {
             self.want_no_rows(namespace, id)?;
-            self.unlist_retry(&head)?;
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
         self.follow_in_shadow((namespace, stamp.time), &mut head, phase)?;

@@ -118,7 +118,7 @@ impl<R: Read> Recorder<R> {
         // A reading in flight is refused later.
         self.want_no_rows(namespace, id)?;
         self.replace_preview(namespace, id, None)?;
-        self.unlist_retry(&old)?;
+        self.unlist_retry(namespace, &old)?;
 
         let mut head = revision.head.clone();
         mark(&mut head, stamp, Phase::Held);

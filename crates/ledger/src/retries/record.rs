@@ -35,6 +35,8 @@ impl<R: Read> Recorder<R> {
             RetryEvent::Began(retry) => {
                 let head = state::expect_head(&self.ledger, namespace, retry.intent)?;
                 self.ledger.put_encoded(key(&head), retry);
+                // An outage must not reorder writes that need no reviewer.
+                self.set_waiting(namespace, &head, retry.may_allow);
                 Ok(())
             }
             RetryEvent::Ended(intent) => self.end_retries(stamp, namespace, *intent),
@@ -57,7 +59,7 @@ impl<R: Read> Recorder<R> {
         intent: IntentId,
     ) -> Result<(), Fault> {
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
-        if !self.unlist_retry(&head)? {
+        if !self.unlist_retry(namespace, &head)? {
             return Ok(());
         }
         self.keep_first_answer(stamp.time, namespace, &head)?;
@@ -70,11 +72,16 @@ impl<R: Read> Recorder<R> {
     }
 
     /// Removes an intent from the list, and returns whether it was there.
-    pub(crate) fn unlist_retry(&mut self, head: &Head) -> Result<bool, Fault> {
+    pub(crate) fn unlist_retry(
+        &mut self,
+        namespace: NamespaceId,
+        head: &Head,
+    ) -> Result<bool, Fault> {
         // Deleting a row that does not exist would change the write hash of older logs.
         let is_listed = self.ledger.get(&key(head))?.is_some();
         if is_listed {
             self.ledger.delete(key(head));
+            self.set_waiting(namespace, head, false);
         }
         Ok(is_listed)
     }
@@ -88,7 +95,7 @@ impl<R: Read> Recorder<R> {
         approval: &ApprovalState,
     ) -> Result<(), Fault> {
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
-        self.unlist_retry(&head)?;
+        self.unlist_retry(namespace, &head)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
         let mut row = state::content_row(&self.ledger, namespace, intent, head.revision)?;
         row.content.decision = decision.clone();

@@ -38,7 +38,8 @@ impl Model {
                 let is_stalled = |one: &Intent| one.phase == Phase::Allowed && one.is_stalled;
                 let may_wait = self.may_start(intent).is_err()
                     || self.has_earlier_in_queue(intent)
-                    || self.queue(intent).any(is_stalled);
+                    || self.queue(intent).any(is_stalled)
+                    || self.earlier_in_queue(intent).any(Intent::is_held_with_failed_lookup);
                 NoNeedlessHold.forbids(!may_wait, "a claim was refused")?;
             }
         }
@@ -170,8 +171,12 @@ impl Model {
     }
 
     fn has_earlier_in_queue(&self, intent: &Intent) -> bool {
-        self.queue(intent)
-            .any(|other| other.phase == Phase::Allowed && other.submitted_at < intent.submitted_at)
+        self.earlier_in_queue(intent)
+            .any(|other| other.phase == Phase::Allowed || self.waits_only_for_retry(other))
+    }
+
+    fn earlier_in_queue(&self, intent: &Intent) -> impl Iterator<Item = &Intent> {
+        self.queue(intent).filter(|other| other.submitted_at < intent.submitted_at)
     }
 
     pub(super) fn stalled(&mut self, name: Name) -> Check {

@@ -13,6 +13,12 @@ impl Model {
         intent.retried_until = until.filter(|_| view.lookup.is_some() && can_be_retried(intent));
     }
 
+    pub(super) fn waits_only_for_retry(&self, intent: &Intent) -> bool {
+        intent.retried_until > Some(self.now.time)
+            && can_be_retried(intent)
+            && !may_need_reviewer(intent)
+    }
+
     pub(super) fn retried(&mut self, was_interrupted: bool, view: &View) -> Check {
         let (now, intent) = (self.now, &self.intents[&view.name]);
         let is_retried = can_be_retried(intent) && intent.retried_until > Some(now.time);
@@ -38,8 +44,7 @@ impl Model {
         FailsClosed
             .forbids(needs_approval && is_free, "a retry lifted the hold of another rule")?;
 
-        let is_unrelated = |one: &Objection| one.may_have_read().next().is_none();
-        let may_stay_held = needs_approval || intent.shown.objections.iter().any(is_unrelated);
+        let may_stay_held = may_need_reviewer(intent);
         self.intent(view.name).shown.objections.clear();
         self.ask_again(view);
         let intent = self.intent(view.name);
@@ -56,4 +61,10 @@ fn can_be_retried(intent: &Intent) -> bool {
     intent.is_held_with_failed_lookup()
         && !intent.shown.has(Severity::Block)
         && intent.shown.objections.iter().all(|one| one.rule != Some(Rule::RateLimit))
+}
+
+/// Whether a rule objects for another reason than the failed look-up.
+fn may_need_reviewer(intent: &Intent) -> bool {
+    let mut objections = intent.shown.objections.iter();
+    objections.any(|one| one.is_certain() || one.may_have_read().next().is_none())
 }
