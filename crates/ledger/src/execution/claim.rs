@@ -340,7 +340,9 @@ pub(crate) fn report_attempt(
         AttemptEnd::Failed(effect) if effect != Done::None || !order.follows_a_doubt() => {
             (OrderStatus::Failed, Phase::Failed, Some(effect))
         }
-        AttemptEnd::NotStarted if head.phase == Phase::Claimed => {
+        AttemptEnd::NotStarted
+            if head.phase == Phase::Claimed || waits_again(ledger, namespace, &head, &order)? =>
+        {
             let events = not_started(ledger, stamp, namespace, &order, command.why.clone())?;
             return Ok(Transition { reply: Reply::Order(Box::new(order)), events, effects });
         }
@@ -391,6 +393,22 @@ pub(crate) fn report_attempt(
     let order = Box::new(reported);
     let event = Event::Reported { order, phase, effect, by: None };
     Ok(Transition { reply, events: alloc::vec![elsewhere(namespace, event)], effects })
+}
+
+/// Whether a former leader's report that it sent nothing ends the doubt that the take-over began.
+/// Writes that wait for their target are often claimed when leadership moves to its region.
+fn waits_again(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    order: &OrderRow,
+) -> Result<bool, Stop> {
+    if order.follows_a_doubt() || order.interruption.is_some() || order.account.is_some() {
+        return Ok(false);
+    }
+    let content = state::shared_content(ledger, namespace, head)?;
+    let destination = serving(ledger, namespace, &content.proposal.destination)?;
+    Ok(destination.is_some_and(|found| found.waits_if_unreachable))
 }
 
 /// A late report on an attempt in doubt, without which the intent has continued: it changes nothing

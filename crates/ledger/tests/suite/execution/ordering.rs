@@ -80,3 +80,27 @@ fn what_runs_on_request_goes_in_the_order_of_requests() {
     assert!(matches!(done, Reply::Order(_)), "{done:?}");
     assert_eq!(scene.begin(&orders[1]), "claimed");
 }
+
+#[test]
+fn a_write_that_a_former_leader_never_sent_waits_in_its_place() {
+    for (waits_if_unreachable, was_sent, phase) in
+        [(true, false, "allowed"), (true, true, "in_doubt"), (false, false, "in_doubt")]
+    {
+        let mut scene = Scene::of(true);
+        let (digest, order_by) = (Digest::of(b"waits"), Some("region".into()));
+        let phone = http_destination("phone", true);
+        let phone = Destination { digest, order_by, waits_if_unreachable, ..phone };
+        scene.node.send(Some(support::ADMIN), ledger::Command::RaiseFeatureLevel(16));
+        scene.node.apply_destinations(vec![phone]);
+        let [first, second] = [1, 2].map(|lead| allowed(&mut scene, lead, "eu"));
+        let mut order = scene.claim(first).unwrap();
+        if was_sent {
+            scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
+            order = scene.claim(first).unwrap();
+        }
+        scene.epoch = scene.node.take_over();
+        scene.node.report_attempt(order.id, AttemptEnd::NotStarted);
+        assert_eq!((scene.phase(first), waits_for(&scene, second)), (phase, Some(first)));
+        scene.claim(first).unwrap();
+    }
+}
