@@ -63,6 +63,7 @@ const TABLE: &[Arrows] = &[
     arrows("backoff", &[], IMPURE),
     arrows("sse", &[], IMPURE),
     arrows("platform", &[], &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("bucket", &[], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("expression", &[], IMPURE),
     arrows("policy", &["types"], IMPURE),
     arrows("payloads", &["expression", "policy", "types"], IMPURE),

@@ -1,0 +1,1 @@
+//! Object storage: an S3-compatible bucket or a directory.
