@@ -10,6 +10,7 @@ mod fields;
 mod layout;
 mod template;
 mod titles;
+mod updates;
 
 use core::cmp::Reverse;
 
@@ -142,6 +143,9 @@ impl Description {
             omitted_chars: 0,
         });
         let key_fields = amount.chain(picker.into_fields()).collect();
+        // A message leaves the gate, and its `key_fields` may have been chosen to keep ids out.
+        let nameable = payload.filter(|_| audience != Audience::Message || !has_named);
+        let title = title.or_else(|| updates::title(proposal, nameable?, &layout, &declared));
         let title = title.unwrap_or_else(|| titles::default(proposal, payload, &layout, &declared));
         let mut view = layout.view();
         let is_destructive = view.marks.iter().any(|mark| mark.kind == MarkKind::Destructive)

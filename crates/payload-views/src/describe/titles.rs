@@ -17,7 +17,7 @@ use super::layout::{Kind, Layout, money_verb};
 use crate::declared::Declared;
 
 /// Things that a title names; it counts the others.
-const NAMED_MAX: usize = 3;
+pub(super) const NAMED_MAX: usize = 3;
 /// Characters of a value that the title of a plain call shows.
 const SHORT_CHARS_MAX: usize = 40;
 
@@ -76,7 +76,7 @@ pub(super) fn plain(text: &str) -> String {
 }
 
 /// The same for a value, in quotes if it could be taken for words of the title.
-fn quoted(value: &Value) -> String {
+pub(super) fn quoted(value: &Value) -> String {
     let text = plain(&text_of(value));
     if value.is_string() && (text.is_empty() || text.contains(' ')) {
         return format!("“{}”", text.replace('”', "\\u{201d}"));
@@ -280,7 +280,7 @@ fn in_full(text: &str) -> Option<String> {
 }
 
 /// Such as `a, b, c and 4 other tables`.
-fn listed(mut names: impl Iterator<Item = String>, thing: &str) -> String {
+pub(super) fn listed(mut names: impl Iterator<Item = String>, thing: &str) -> String {
     let mut words: Vec<String> = names.by_ref().take(NAMED_MAX).collect();
     match names.count() {
         0 => {}

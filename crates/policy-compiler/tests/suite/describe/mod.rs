@@ -1,6 +1,7 @@
 //! Titles, key fields, views and marks of payloads.
 
 mod meanings;
+mod updates;
 
 use payload_views::describe::{Audience, Described, Description, MarkKind};
 use payloads::Payload;
@@ -107,7 +108,7 @@ fn each_kind_has_its_view_and_a_title_that_says_no_more_than_the_payload() {
         ("mail", json!({"emails": [{"to": "a", "subject": "s"}, {"to": "b", "subject": "s"}]}),
          "mail", "Send 2 emails"),
         ("crm", json!({"records": [{"id": 1, "set": {"a": 1}}]}), "records",
-         "Update 1 record in crm"),
+         "Update a of record 1 in crm"),
         ("crm", json!({"delete": [{"id": 1}, {"id": 2}]}), "records",
          "Call crm with 2 records in delete"),
         ("users.lock", json!({"user_id": 7, "why": {"a": 1}}), "fields",
