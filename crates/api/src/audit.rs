@@ -60,6 +60,11 @@ pub struct AuditEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub resource: Option<String>,
+    /// With `titles=true`, the title of the intent as it was at this event. It is absent once
+    /// the payloads of a page exceed the limit for lists.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub title: Option<String>,
     /// The id of the agent that submitted the intent.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

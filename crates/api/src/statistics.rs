@@ -193,6 +193,10 @@ pub struct PolicyRule {
     /// The line number in `file`, counted from 1.
     #[schema(required)]
     pub line: Option<u32>,
+    /// The rule's `message` in the policy, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub message: Option<String>,
     /// The lines of the rule. A text of more than 1,000 characters is cut and ends in an ellipsis.
     #[schema(required)]
     pub source: Option<String>,

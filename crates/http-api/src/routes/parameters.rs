@@ -172,6 +172,7 @@ fn filter(name: &str, operation: &str) -> Meaning {
             "The length of each interval, such as `15m`. The default is the fewest whole hours \
              that divide the period into at most 2,500 intervals.",
         ),
+        ("titles", _) => (bool::schema(), "Adds the title of its intent to each entry."),
         ("unmatched", _) => (
             bool::schema(),
             "Also lists the parts of the policies that matched none of the latest intents.",

@@ -31,6 +31,7 @@ fn entry((entry, joined): &(LeafEntry, JoinedFields)) -> api::AuditEntry {
         reason: gate::shown_reason(leaf, detail).map(Into::into),
         metadata: metadata(&leaf.body),
         resource: intent.map(|intent| intent.resource.clone()),
+        title: None,
         agent_id: intent.map(|intent| intent.agent.to_string()),
         agent: intent.and_then(|intent| joined.names.get(&intent.agent)).cloned(),
         submitted_at: intent.map(|intent| iso(intent.submitted_at)),

@@ -9,6 +9,7 @@ use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::audit::entries::entry_rows;
 use crate::audit::proofs::cluster;
 use crate::audit::query::{Page, Question};
+use crate::audit::titles::titled_rows;
 use crate::compat::trail::audit_rows;
 use crate::intents::read::intent_id;
 use crate::operation::{Operation, READ, get};
@@ -20,9 +21,9 @@ use crate::response::times::iso;
 
 /// Query parameters for audit leaves.
 #[rustfmt::skip]
-const ENTRIES: [&str; 17] = [
+const ENTRIES: [&str; 18] = [
     "limit", "after", "cursor", "order", "since", "until", "agent", "resource", "destination",
-    "gate", "phase", "kind", "actor", "intent", "min_records", "consistency", "min_index",
+    "gate", "phase", "kind", "actor", "intent", "min_records", "titles", "consistency", "min_index",
 ];
 
 /// Query parameters of the trail of one intent.
@@ -83,10 +84,15 @@ pub(crate) async fn trail(call: Authed) -> Answered<api::AuditTrail> {
 async fn entries(call: Authed) -> Answered<api::AuditEntries> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let question = Question::of(&call)?;
+    let has_titles = call.query_flag("titles")?;
     let page = call.answer_aside(move |state, reader, progress| {
         let Page { found, size, cursor } = question.page(state, reader, limit)?;
         Ok(api::AuditEntries {
-            entries: entry_rows(&found.entries),
+            entries: if has_titles {
+                titled_rows(state, reader, &found.entries)?
+            } else {
+                entry_rows(&found.entries)
+            },
             count: found.entries.len(),
             next: found.next.filter(|_| question.continues_by_leaf()),
             cursor,

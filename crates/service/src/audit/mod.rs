@@ -12,3 +12,4 @@ pub(crate) mod query;
 pub(crate) mod redactions;
 pub(crate) mod stream;
 pub(crate) mod tiles;
+mod titles;

@@ -49,6 +49,8 @@ struct RuleGroup<'s> {
     /// The encoded settings of each rule.
     settings: BTreeSet<Vec<u8>>,
     can_stop: bool,
+    /// The message of each rule. One names the group only if all have it.
+    messages: BTreeSet<Option<String>>,
 }
 
 impl Catalog {
@@ -123,6 +125,7 @@ pub(super) fn unlisted_rule(gate: Option<&str>, key: &str) -> api::PolicyRule {
         can_stop: true,
         file: None,
         line: None,
+        message: None,
         source: None,
     }
 }
@@ -189,6 +192,12 @@ impl<'s> Scope<'s> {
                 can_stop: group.can_stop,
                 file: Some(file.into()),
                 line: Some(line),
+                message: group
+                    .messages
+                    .first()
+                    .filter(|_| group.messages.len() == 1)
+                    .cloned()
+                    .flatten(),
                 source: (key != AWAITING_REVIEW).then(|| excerpt(lines, line, next)),
             }
         });
@@ -211,11 +220,12 @@ impl<'s> Scope<'s> {
     fn groups(&self) -> BTreeMap<(u32, &'static str), RuleGroup<'s>> {
         let mut groups: BTreeMap<_, RuleGroup<'s>> = BTreeMap::new();
         let mut add = |environment: Option<&'s str>, rules: &[Rule]| {
-            for Rule { line, kind, .. } in rules {
+            for Rule { line, kind, message } in rules {
                 // An environment repeats the rules that it keeps, which stay those of the base.
                 let new = || RuleGroup { environment, ..RuleGroup::default() };
                 let group = groups.entry((*line, kind.key())).or_insert_with(new);
                 group.settings.insert(settings(kind));
+                group.messages.insert(message.clone());
                 group.can_stop |= can_stop(kind);
             }
         };

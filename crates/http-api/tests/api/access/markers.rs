@@ -51,7 +51,7 @@ gates:
 
 /// Requests with options, or for other intents, than those of the table.
 const MORE: [&str; 13] = [
-    "/v1/audit/entries?limit=1000",
+    "/v1/audit/entries?limit=1000&titles=true",
     "/v1/audit/entries?kind=rejected&order=newest",
     "/v1/audit/entries?intent=<rejected.id>",
     "/v1/audit/stream?from=0",

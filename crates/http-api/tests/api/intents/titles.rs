@@ -61,10 +61,28 @@ async fn nothing_of_an_erased_payload_is_left_in_a_title() {
     let path = format!("/v1/intents/{}", api.submit(refund()).await);
     api.post(&format!("{path}/reject"), &api.reviewer, json!({})).await.is(200);
     api.post(&format!("{path}/redact"), &api.admin, json!({ "reason": "asked" })).await.is(200);
-    for path in [&path, "/v1/intents"] {
+    for path in [&path, "/v1/intents", "/v1/audit/entries?titles=true"] {
         let shown = api.get(path, &api.auditor).await.is(200).body.to_string();
         assert!(shown.contains("with a payload that was erased") && !shown.contains("cus_9"));
     }
+}
+
+#[tokio::test]
+async fn an_audit_entry_has_the_title_of_its_revision_on_request() {
+    let api = TestApi::policed(&[("g", &gates(""))]).await;
+    let path = format!("/v1/intents/{}", api.submit(refund()).await);
+    let digest = api.get(&path, &api.reviewer).await.body["approval_digest"].take();
+    let payload = json!({ "customer": "cus_9", "amount": 5 });
+    let revision = json!({ "payload": payload, "digest": digest, "reason": "too much" });
+    api.post(&format!("{path}/revise"), &api.reviewer, revision).await.is(200);
+    let titles = async |wanted: bool| {
+        let path =
+            format!("/v1/audit/entries?kind=intent_submitted,intent_revised&titles={wanted}");
+        let page = api.get(&path, &api.auditor).await.is(200).body;
+        json!([page["entries"][0]["title"], page["entries"][1]["title"]])
+    };
+    assert_eq!(titles(true).await, json!(["Refund 61234 to cus_9", "Refund 5 to cus_9"]));
+    assert_eq!(titles(false).await, json!([null, null]));
 }
 
 #[tokio::test]
