@@ -2,16 +2,16 @@
 //!
 //! Invariant: no tool is called, and a list that cannot be read to its end is an error.
 
+use calls::json::Object;
+use calls::names::{is_tool_name, resource_of};
 use futures::future::LocalBoxFuture;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
 use crate::error::Error;
 use crate::limits::{QUEUE_MESSAGES_MAX, TOOL_PAGES_MAX, TOOLS_MAX};
-use crate::names::{is_tool_name, resource_of};
 use crate::tasks::Tasks;
 use crate::upstream::{Peer, Server, Upstream};
-use crate::wire::json::Object;
 
 /// A tool as its server lists it.
 #[derive(Debug)]

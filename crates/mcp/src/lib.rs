@@ -1,7 +1,7 @@
 //! The gate in front of an agent's tools: a proxy for MCP servers, and a hook for Claude Code.
 //!
 //! `serve` accepts messages, `proxy` decides what becomes of them, `upstream` reaches the server
-//! and `gate` the gate. `users` verifies the tokens of clients, and `credentials` gets those for
+//! and `calls` the gate. `users` verifies the tokens of clients, and `credentials` gets those for
 //! the server. JSON is relayed as it came (docs/development/decisions).
 //! Invariant: a tool that is not named as reading runs only under an order of the gate, with the
 //! arguments of that order.
@@ -9,7 +9,6 @@
 mod catalog;
 mod credentials;
 mod error;
-mod gate;
 mod hook;
 mod limits;
 mod listener;
@@ -23,10 +22,10 @@ mod upstream;
 mod users;
 mod wire;
 
+pub use calls::Keep;
 pub use catalog::{Tool, list_tools};
 pub use credentials::{Grant, SignInSettings, UpstreamOAuth};
 pub use error::Error;
-pub use gate::Keep;
 pub use hook::{HookSettings, serve_hook};
 pub use listener::Listener;
 pub use names::{Patterns, is_plain_name};

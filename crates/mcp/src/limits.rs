@@ -2,20 +2,16 @@
 
 use std::time::Duration;
 
+pub(crate) use calls::limits::{CALLS_MAX, ORDER_LIFE, WATCHED_MAX};
+
 /// Bytes of a client's message: what the gate accepts in a request.
 pub(crate) const CLIENT_MESSAGE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Bytes of a server's message.
 pub(crate) const SERVER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Bytes of HTTP request bodies that are held at a time.
 pub(crate) const BODIES_BYTES_MAX: usize = 256 * 1024 * 1024;
-/// Bytes of a result that is stored at the gate; of a larger one only the outcome is.
-pub(crate) const RESULT_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Bytes of the results that a proxy keeps in memory because the gate must not store them.
 pub(crate) const KEPT_BYTES_MAX: usize = 64 * 1024 * 1024;
-/// Characters of revised arguments that a model is shown.
-pub(crate) const REVISED_CHARS_MAX: usize = 4_000;
-/// Bytes of a tool's name.
-pub(crate) const TOOL_NAME_BYTES_MAX: usize = 256;
 /// Characters of a description that the hook sends as the reason; escaped, they fit a context.
 pub(crate) const REASON_CHARS_MAX: usize = 2_000;
 /// Bytes of a request id.
@@ -28,8 +24,6 @@ pub(crate) const CAPABILITIES_BYTES_MAX: usize = 8 * 1024;
 pub(crate) const CONNECTIONS_MAX: usize = 1_024;
 /// Requests in flight on standard input, or to one child process.
 pub(crate) const REQUESTS_MAX: usize = 1_024;
-/// Gated calls at a time.
-pub(crate) const CALLS_MAX: usize = 1_024;
 /// Approved calls that are carried out at a time.
 pub(crate) const APPROVED_CALLS_MAX: usize = 8;
 /// Calls in doubt whose late answer is awaited at a time.
@@ -40,8 +34,6 @@ pub(crate) const CALL_CLIENTS_MAX: usize = 16;
 pub(crate) const CALL_REQUESTS_MAX: usize = 16;
 /// Intents that are read at a time when a proxy or hook starts.
 pub(crate) const READS_MAX: usize = 8;
-/// Open calls that are remembered, and allowed intents that are watched.
-pub(crate) const WATCHED_MAX: usize = 10_000;
 /// Sessions with a child process each.
 pub(crate) const SESSIONS_MAX: usize = 64;
 /// Such sessions of one user.
@@ -91,8 +83,6 @@ pub(crate) const SESSION_IDLE: Duration = Duration::from_secs(30 * 60);
 pub(crate) const EXIT_WAIT: Duration = Duration::from_secs(2);
 /// How long running calls may take to finish at shutdown, and then again their reports.
 pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(10);
-/// How long an order lasts at the gate.
-pub(crate) const ORDER_LIFE: Duration = Duration::from_secs(15 * 60);
 /// How long a server's question waits for the client's answer.
 pub(crate) const INPUT_WAIT: Duration = Duration::from_secs(10 * 60);
 /// How long a client waits for a call that runs elsewhere before it is told so.

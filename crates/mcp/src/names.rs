@@ -1,15 +1,6 @@
-//! Names of tools: patterns over them, and the resources that they become.
-//!
-//! Invariant: different tools have different resources, and a resource names its tool.
+//! Names of tools, and patterns over them.
 
 use std::str::FromStr;
-
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-
-use crate::limits::TOOL_NAME_BYTES_MAX;
-
-/// All but the characters that MCP recommends for the name of a tool.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-').remove(b'.');
 
 /// Names of tools, in which `*` stands for any characters. Case matters.
 #[derive(Debug, Clone, Default)]
@@ -52,26 +43,6 @@ pub fn is_plain_name(text: &str) -> bool {
     (1..=64).contains(&text.len()) && text.bytes().all(is_plain)
 }
 
-/// Whether a tool may have this name. Servers could trim or cut others to another tool's name.
-pub(crate) fn is_tool_name(tool: &str) -> bool {
-    (1..=TOOL_NAME_BYTES_MAX).contains(&tool.len())
-        && tool.trim() == tool
-        && !tool.contains(char::is_control)
-}
-
-/// The resource of a tool; unusual characters are percent-encoded.
-pub(crate) fn resource_of(prefix: &str, tool: &str) -> String {
-    format!("{prefix}.{}", utf8_percent_encode(tool, ESCAPED))
-}
-
-/// The tool of a resource, if [`resource_of`] would spell it so: what policy judged under another
-/// spelling must not run.
-pub(crate) fn tool_of(prefix: &str, resource: &str) -> Option<String> {
-    let encoded = resource.strip_prefix(prefix)?.strip_prefix('.')?;
-    let tool = percent_decode_str(encoded).decode_utf8().ok()?.into_owned();
-    (is_tool_name(&tool) && resource_of(prefix, &tool) == resource).then_some(tool)
-}
-
 fn matches(pattern: &str, text: &str) -> bool {
     let Some((first, rest)) = pattern.split_once('*') else { return pattern == text };
     let (middle, last) = rest.rsplit_once('*').unwrap_or(("", rest));
@@ -103,20 +74,5 @@ mod tests {
             assert_eq!(found, expected, "{patterns} {tool}");
         }
         assert!("Read|Glob".parse::<Patterns>().is_err());
-    }
-
-    #[test]
-    fn a_resource_names_its_tool_in_one_spelling() {
-        for (tool, resource) in [
-            ("write_file", "mcp.files.write_file"),
-            ("admin.tools-2", "mcp.files.admin.tools-2"),
-            ("a b/é*%", "mcp.files.a%20b%2F%C3%A9%2A%25"),
-        ] {
-            assert_eq!(resource_of("mcp.files", tool), resource);
-            assert_eq!(tool_of("mcp.files", resource).as_deref(), Some(tool));
-        }
-        for other in ["mcp.files2.x", "mcp.files.", "mcp.files.%77rite", "mcp.files.a%00"] {
-            assert_eq!(tool_of("mcp.files", other), None, "{other}");
-        }
     }
 }

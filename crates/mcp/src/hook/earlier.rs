@@ -4,15 +4,15 @@
 
 use std::time::Duration;
 
+use calls::json::Object;
+use calls::{Fingerprint, Gate, Intent};
 use client::Error;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
 use super::input::{LABEL, has_label};
-use crate::gate::{Fingerprint, Gate, Intent};
 use crate::limits::READS_MAX;
-use crate::wire::json::Object;
 
 #[derive(Default)]
 pub(super) struct Earlier(OnceCell<Vec<(String, Fingerprint)>>);

@@ -5,10 +5,10 @@
 
 use std::path::{Component, Path, PathBuf};
 
+use calls::json::{Object, Raw, raw};
 use serde_json::{Value, json};
 
 use crate::limits::REASON_CHARS_MAX;
-use crate::wire::json::{Object, Raw, raw};
 
 pub(super) const LABEL: &str = "description";
 const LABELLED_TOOLS: [&str; 5] = ["Bash", "PowerShell", "Monitor", "Agent", "Task"];

@@ -13,6 +13,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use calls::json::{Object, raw};
+use calls::names::is_tool_name;
+use calls::{
+    Claim, Gate, Intent, Keep, Nonces, Order, Outcome, Phase, Submission, Submitted, not_asked,
+    revision,
+};
 use client::{Client, Error};
 use futures::future::LocalBoxFuture;
 use hyper::body::Incoming;
@@ -22,16 +28,11 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
-use crate::gate::{
-    Claim, Gate, Intent, Keep, Nonces, Order, Outcome, Phase, Submission, Submitted, not_asked,
-    revision,
-};
 use crate::limits::CALLS_MAX;
 use crate::listener::{Admission, Listener, response};
-use crate::names::{Patterns, is_tool_name};
+use crate::names::Patterns;
 use crate::refused::Refused;
 use crate::tasks::Tasks;
-use crate::wire::json::{Object, raw};
 use crate::wire::reply::Reply;
 use earlier::Earlier;
 use uses::Uses;
@@ -208,6 +209,9 @@ impl Hook {
                     claims: true,
                     user: None,
                     trace: None,
+                    run: None,
+                    action: None,
+                    repeats: None,
                 };
                 self.gate.submit(call).await?
             }

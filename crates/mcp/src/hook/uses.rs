@@ -5,6 +5,8 @@
 
 use std::collections::HashMap;
 
+use calls::json::{Object, raw};
+use calls::{Effect, Fingerprint, Order, Outcome};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -12,10 +14,8 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
 use super::{GATE_WAIT, call_key, input, unusable};
-use crate::gate::{Effect, Fingerprint, Order, Outcome};
 use crate::limits::{CALLS_MAX, ORDER_LIFE};
 use crate::tasks::Tasks;
-use crate::wire::json::{Object, raw};
 
 const INTERRUPTED: &str = "The call was interrupted: Claude Code went on without reporting it.";
 const IN_BACKGROUND: &str =

@@ -9,6 +9,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::Object;
+use calls::{Change, Claim, Intent, Phase};
 use client::{Backoff, Error};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::task::JoinSet;
@@ -18,11 +20,9 @@ use super::caller::Caller;
 use super::identity::Relation;
 use super::state::{Definition, Due, Stage, State};
 use super::{run, tools};
-use crate::gate::{Change, Claim, Intent, Phase};
 use crate::limits::{APPROVED_CALLS_MAX, READS_MAX, TAKEOVER_WAIT};
 use crate::upstream::{Peer, Upstream};
 use crate::users::{User, UserId};
-use crate::wire::json::Object;
 
 /// The longest pause before an intent that could not start is tried again.
 const RETRY_MAX: Duration = Duration::from_secs(30);

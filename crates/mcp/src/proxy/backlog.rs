@@ -7,9 +7,9 @@ use std::collections::HashMap;
 
 use super::caller::{ClientId, RequestKey};
 use super::identity::Relation;
-use crate::gate::{Fingerprint, Intent, Phase};
 use crate::limits::{CALL_CLIENTS_MAX, CALL_REQUESTS_MAX, WATCHED_MAX};
 use crate::users::UserId;
+use calls::{Fingerprint, Intent, Phase};
 
 /// By intent.
 #[derive(Default)]

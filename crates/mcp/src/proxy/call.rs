@@ -3,6 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::names::resource_of;
+use calls::{Claim, Intent, Phase, is_intent_id, not_asked};
 use client::Error;
 use tokio::time::{Instant, sleep};
 
@@ -12,9 +14,7 @@ use super::state::{Stage, State};
 use super::submit::submit;
 use super::turns::Turn;
 use super::{approved, results, run, tasks, withdraw};
-use crate::gate::{Claim, Intent, Phase, is_intent_id, not_asked};
 use crate::limits::{RESULT_WAIT_MAX, RUNNING_WAIT, SETTLE_WAIT};
-use crate::names::resource_of;
 use crate::wire::message::INVALID_PARAMS;
 
 /// How often a doubt that the gate may settle is read again.

@@ -5,6 +5,8 @@
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
+use calls::json::Object;
+use calls::{Intent, Phase};
 use hyper::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
 use serde_json::Value;
@@ -12,12 +14,10 @@ use tokio::sync::{mpsc, oneshot, watch};
 use traces::TraceContext;
 
 use super::spans::CallSpan;
-use crate::gate::{Intent, Phase};
 use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT};
 use crate::upstream::{Peer, Request, Sender};
 use crate::users::UserId;
 use crate::wire::headers::{self, SESSION};
-use crate::wire::json::Object;
 use crate::wire::message::{self, INTERNAL_ERROR, META_CLIENT};
 use crate::wire::reply::{Body, Reply, received};
 use crate::wire::sse::{Event, JsonEvent as _};

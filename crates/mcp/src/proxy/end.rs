@@ -2,14 +2,14 @@
 //!
 //! Invariant: whatever the server said about a call reaches the model.
 
+use calls::json::Object;
+use calls::{Effect, Keep, Order, Outcome, Phase, failed, in_doubt, revision};
 use hyper::StatusCode;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
 use super::results;
 use super::state::State;
-use crate::gate::{Effect, Keep, Order, Outcome, Phase, failed, in_doubt, revision};
-use crate::wire::json::Object;
 use crate::wire::message::{self, HEADER_MISMATCH, PARSE_ERROR, UNSUPPORTED_VERSION};
 use crate::wire::sse::Event;
 

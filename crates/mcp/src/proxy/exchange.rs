@@ -4,6 +4,8 @@
 
 use std::sync::Arc;
 
+use calls::json::Object;
+use calls::{Effect, Order};
 use futures::stream::{self, BoxStream};
 use futures::{FutureExt as _, StreamExt as _};
 use hyper::{HeaderMap, StatusCode};
@@ -12,10 +14,8 @@ use tokio::time::timeout;
 
 use super::end::End;
 use super::state::{Stage, State};
-use crate::gate::{Effect, Order};
 use crate::limits::LATE_WAIT;
 use crate::upstream::{Request, SendError, Upstream};
-use crate::wire::json::Object;
 use crate::wire::message;
 use crate::wire::reply::Body;
 use crate::wire::sse::{Event, JsonEvent as _};

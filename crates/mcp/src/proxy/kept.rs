@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
+use calls::json::Object;
 use serde_json::Value;
 
 use crate::limits::{KEPT_BYTES_MAX, WATCHED_MAX};
-use crate::wire::json::Object;
 
 /// The newest results, each with its intent, oldest first.
 #[derive(Default)]

@@ -24,17 +24,17 @@ mod withdraw;
 
 use std::sync::Arc;
 
+use calls::json::Object;
+use calls::{Gate, is_intent_id};
 use hyper::{HeaderMap, Method};
 use serde_json::Value;
 use tokio::time::timeout;
 
 use crate::error::Error;
-use crate::gate::{Gate, is_intent_id};
 use crate::limits::DRAIN_WAIT;
 use crate::tasks::Tasks;
 use crate::upstream::{Peer, Request, Sender, Server, Upstream};
 use crate::users::{User, UserSettings};
-use crate::wire::json::Object;
 use crate::wire::message::{CALL, CANCELLED, TASKS_EXTENSION, answers, replaced_id};
 use crate::wire::reply::Reply;
 use caller::{Caller, ClientId, RequestKey};
@@ -63,7 +63,7 @@ impl Proxy {
             keep: settings.keep,
             origin_keys: &identity::KEYS,
             lease: Some(settings.lease),
-            nonces: crate::gate::Nonces::default(),
+            nonces: calls::Nonces::default(),
         };
         let state = Arc::new(State::new(settings, gate, identity, connect(server)?));
         let calls = Tasks::default();

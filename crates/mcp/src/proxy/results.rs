@@ -3,12 +3,12 @@
 //! Invariant: all but a success have `isError`. That is true, and clients then do not check them
 //! against the tool's `outputSchema`.
 
+use calls::json::{Object, Raw, raw};
+use calls::{Intent, Phase};
 use client::Error;
 use serde_json::{Value, json};
 
 use super::state::State;
-use crate::gate::{Intent, Phase};
-use crate::wire::json::{Object, Raw, raw};
 
 /// The member of `_meta` that names the intent for programs.
 const META_INTENT: &str = "quorum-gate/intent";

@@ -7,6 +7,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::{Object, Raw};
+use calls::names::resource_of;
+use calls::{Effect, Order, Outcome, Phase};
 use hyper::StatusCode;
 use serde_json::{Value, json};
 use tokio::sync::oneshot;
@@ -20,12 +23,9 @@ use super::exchange::{Exchange, Step};
 use super::spans::{self, CallSpan};
 use super::state::{Stage, State, Suspended};
 use super::tools;
-use crate::gate::{Effect, Order, Outcome, Phase};
 use crate::limits::{CALLS_MAX, EXIT_WAIT, INPUT_WAIT};
-use crate::names::resource_of;
 use crate::upstream::{Peer, Request, SendError, Sender, Upstream};
 use crate::wire::headers::{self, PARAM};
-use crate::wire::json::{Object, Raw};
 use crate::wire::message::{
     self, CALL, CANCELLED, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, own_id,
 };

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use calls::Keep;
 use client::Client;
 
-use crate::gate::Keep;
 use crate::names::Patterns;
 
 /// How a proxy treats the tools of its server.

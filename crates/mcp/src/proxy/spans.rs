@@ -2,12 +2,12 @@
 //!
 //! Invariant: a span has ids, the resource and the phase, but no arguments and no results.
 
+use calls::Phase;
+use calls::json::Object;
 use hyper::HeaderMap;
 use traces::{Span, SpanKind, TRACEPARENT, TraceContext};
 
-use crate::gate::Phase;
 use crate::wire::headers;
-use crate::wire::json::Object;
 
 /// A span about one intent. It ends when it is dropped, with the last phase that it was told.
 pub(super) struct CallSpan {

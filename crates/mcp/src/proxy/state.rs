@@ -5,6 +5,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::Object;
+use calls::{Fingerprint, Gate, Intent, Phase};
 use client::Error;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -17,12 +19,10 @@ use super::identity::{Identity, Relation};
 use super::kept::Kept;
 use super::settings::{ProxySettings, RunOn};
 use super::turns::Turns;
-use crate::gate::{Fingerprint, Gate, Intent, Phase};
 use crate::limits::{CALLS_MAX, LATE_ANSWERS_MAX, TAKEOVER_WAIT, WATCHED_MAX};
 use crate::tasks::Tasks;
 use crate::upstream::{Peer, Upstream};
 use crate::users::UserId;
-use crate::wire::json::Object;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {

@@ -4,6 +4,8 @@
 
 use std::time::Duration;
 
+use calls::json::{Object, raw};
+use calls::{Fingerprint, Intent, Phase, Submission, Submitted, not_asked};
 use client::Error;
 use tokio::time::timeout;
 
@@ -12,9 +14,7 @@ use super::caller::Caller;
 use super::identity::Relation;
 use super::state::State;
 use super::turns::Turn;
-use crate::gate::{Fingerprint, Intent, Phase, Submission, Submitted, not_asked};
 use crate::limits::BACKLOG_WAIT;
-use crate::wire::json::{Object, raw};
 
 /// The member of `_meta` in which a client sends the context of a call.
 const META_CONTEXT: &str = "quorum-gate/context";
@@ -48,6 +48,9 @@ pub(super) async fn submit(
                 claims: may_start && !caller.is_cancelled(),
                 user: caller.peer.user_id(),
                 trace: caller.trace(),
+                run: None,
+                action: None,
+                repeats: None,
             };
             state.gate.submit(call).await.map_err(not_asked)?
         }

@@ -5,6 +5,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::Object;
+use calls::{Intent, Phase};
 use client::Error;
 use serde_json::json;
 
@@ -12,10 +14,8 @@ use super::call::{self, INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
 use super::state::{Stage, State};
 use super::{results, run, withdraw};
-use crate::gate::{Intent, Phase};
 use crate::limits::RESULT_WAIT_MAX;
 use crate::upstream::Peer;
-use crate::wire::json::Object;
 use crate::wire::message::{INTERNAL_ERROR, INVALID_PARAMS, METHOD_NOT_FOUND};
 
 /// How often clients are asked to poll, in milliseconds.

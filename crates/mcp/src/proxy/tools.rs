@@ -1,14 +1,14 @@
 //! The server's list of tools: the result tool is added to it, and definitions are learned from it.
 
+use calls::json::{Object, Raw, raw};
+use calls::names::is_tool_name;
 use serde_json::{Value, json};
 
 use super::state::{Definition, State};
 use crate::limits::{RESULT_WAIT_MAX, TOOL_PAGES_MAX, TOOLS_MAX};
-use crate::names::is_tool_name;
 use crate::upstream::{Peer, Request, Upstream};
 use crate::users::UserId;
 use crate::wire::headers::{self, PARAM};
-use crate::wire::json::{Object, Raw, raw};
 use crate::wire::message::Invalid;
 
 /// One page of `tools/list`, as clients get it.

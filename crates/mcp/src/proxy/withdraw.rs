@@ -5,15 +5,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::Object;
+use calls::{Intent, Phase};
 use client::{Backoff, Error};
 use tokio::time::{Instant, sleep};
 
 use super::caller::ClientId;
 use super::results;
 use super::state::{Stage, State};
-use crate::gate::{Intent, Phase};
 use crate::limits::ORDER_LIFE;
-use crate::wire::json::Object;
 
 pub(super) const REASON: &str = "withdrawn by the MCP client";
 

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use calls::json::raw;
 use futures::future::LocalBoxFuture;
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue, WWW_AUTHENTICATE};
@@ -17,7 +18,6 @@ use crate::upstream::{Request, Sender, Server, Upstream};
 use crate::users::User;
 use crate::wire::headers;
 use crate::wire::ids::RequestIds;
-use crate::wire::json::raw;
 use crate::wire::message::{self, INVALID_REQUEST, Invalid, Message};
 use crate::wire::reply::{Body, Reply};
 

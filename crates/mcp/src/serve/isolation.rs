@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use calls::is_intent_id;
+use calls::json::Object;
 use futures::StreamExt as _;
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use hyper::header::HeaderValue;
@@ -20,11 +22,9 @@ use sha2::{Digest as _, Sha256};
 use subtle::ConstantTimeEq as _;
 use tokio::time::sleep;
 
-use crate::gate::is_intent_id;
 use crate::limits::{SERVER_MESSAGE_BYTES_MAX, SERVER_TASKS_MAX};
 use crate::users::{User, UserId};
 use crate::wire::headers::{self, LAST_EVENT, SESSION};
-use crate::wire::json::Object;
 use crate::wire::message::{CANCELLED, INVALID_PARAMS, INVALID_REQUEST, LISTEN, Message};
 use crate::wire::reply::{Body, Reply};
 use crate::wire::sse::{Decoder, Event};

@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use calls::json::Object;
 use client::Backoff;
 use futures::StreamExt as _;
 use futures::future::LocalBoxFuture;
@@ -24,7 +25,6 @@ use crate::proxy::{Proxy, ProxySettings};
 use crate::upstream::{Peer, Request, Sender, Server, Upstream};
 use crate::wire::headers::{self, SESSION};
 use crate::wire::ids::RequestIds;
-use crate::wire::json::Object;
 use crate::wire::lines::Line;
 use crate::wire::message::{
     self, CALL, CANCELLED, INITIALIZE, INITIALIZED, INTERNAL_ERROR, INVALID_REQUEST, Invalid,

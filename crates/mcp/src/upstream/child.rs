@@ -5,6 +5,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use calls::json::Object;
 use futures::StreamExt as _;
 use hyper::StatusCode;
 use parking_lot::Mutex;
@@ -19,7 +20,6 @@ use super::{Request, SendError, Sender};
 use crate::error::Error;
 use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT, REQUESTS_MAX, SERVER_MESSAGE_BYTES_MAX};
 use crate::tasks::Tasks;
-use crate::wire::json::Object;
 use crate::wire::lines::{Line, Lines};
 use crate::wire::message::{CANCELLED, LISTEN, Message, own_id, replaced_id};
 use crate::wire::reply::{Body, Reply, received};

@@ -10,6 +10,7 @@ mod sessions;
 use std::sync::Arc;
 use std::time::Duration;
 
+use calls::json::Object;
 use futures::StreamExt as _;
 use futures::stream;
 use hyper::header::HeaderValue;
@@ -27,7 +28,6 @@ use crate::error::Error;
 use crate::limits::{REQUEST_WAIT, RESUMES_MAX};
 use crate::users::User;
 use crate::wire::headers::{self, LAST_EVENT, SESSION, VERSION};
-use crate::wire::json::Object;
 use crate::wire::message::{self, INTERNAL_ERROR, Message};
 use crate::wire::reply::{Body, Events, Reply};
 use crate::wire::sse::{Event, JsonEvent as _};

@@ -1,5 +1,6 @@
 //! The context in which the proxy sends requests of its own: a client's, or one that it opens.
 
+use calls::json::Object;
 use hyper::{HeaderMap, Method};
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -8,7 +9,6 @@ use super::{Request, Sender, Upstream};
 use crate::limits::{CAPABILITIES_BYTES_MAX, EXIT_WAIT, REQUEST_WAIT};
 use crate::users::{User, UserId};
 use crate::wire::headers::{self, SESSION, VERSION};
-use crate::wire::json::Object;
 use crate::wire::message::{
     INITIALIZE, INITIALIZED, META_CAPABILITIES, META_CLIENT, META_VERSION, Message,
     TASKS_EXTENSION, own_id,

@@ -6,6 +6,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use calls::json::Object;
 use futures::future::join_all;
 use futures::{StreamExt as _, stream};
 use hyper::{HeaderMap, Method, StatusCode};
@@ -21,7 +22,6 @@ use crate::limits::{QUEUE_MESSAGES_MAX, SESSION_IDLE, SESSIONS_MAX, USER_SESSION
 use crate::tasks::Tasks;
 use crate::users::UserId;
 use crate::wire::headers::{self, SESSION};
-use crate::wire::json::Object;
 use crate::wire::message::{
     self, INITIALIZE, INTERNAL_ERROR, INVALID_PARAMS, INVALID_REQUEST, METHOD_NOT_FOUND,
 };

@@ -6,9 +6,7 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-/// The name of a user, as intents have it in `on_behalf_of`.
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
-pub(crate) struct UserId(Arc<str>);
+pub(crate) use calls::UserId;
 
 #[derive(Debug, Clone)]
 pub(crate) struct User {
@@ -22,16 +20,6 @@ pub(crate) struct User {
 pub(crate) struct ClientToken {
     secret: Arc<str>,
     pub(crate) expires_at: SystemTime,
-}
-
-impl UserId {
-    pub(crate) fn new(name: &str) -> Self {
-        Self(name.into())
-    }
-
-    pub(crate) fn as_str(&self) -> &str {
-        &self.0
-    }
 }
 
 impl ClientToken {

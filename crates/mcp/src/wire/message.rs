@@ -2,13 +2,13 @@
 //!
 //! Invariant: a message that a server could read as another method or tool is refused.
 
+use calls::json::Object;
+use calls::names::is_tool_name;
 use hyper::StatusCode;
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
 use crate::limits::ID_BYTES_MAX;
-use crate::names::is_tool_name;
-use crate::wire::json::Object;
 
 pub(crate) const PARSE_ERROR: i64 = -32700;
 pub(crate) const INVALID_REQUEST: i64 = -32600;

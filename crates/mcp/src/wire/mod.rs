@@ -1,8 +1,7 @@
-//! What is sent between clients and servers: JSON, messages, lines, events and headers.
+//! What is sent between clients and servers: messages, lines, events and headers.
 
 pub(crate) mod headers;
 pub(crate) mod ids;
-pub(crate) mod json;
 pub(crate) mod lines;
 pub(crate) mod message;
 pub(crate) mod reply;

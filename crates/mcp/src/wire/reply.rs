@@ -1,12 +1,12 @@
 //! What comes back for a message, in the terms of HTTP whatever the transport is.
 
+use calls::json::Object;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use hyper::{HeaderMap, StatusCode};
 use serde_json::Value;
 use tokio::sync::mpsc;
 
-use crate::wire::json::Object;
 use crate::wire::message::{self, Invalid};
 use crate::wire::sse::{Event, JsonEvent as _};
 

@@ -2,7 +2,7 @@
 
 pub(crate) use sse::{Decoder, Event};
 
-use crate::wire::json::Object;
+use calls::json::Object;
 
 /// Access to the data of an event as a message.
 pub(crate) trait JsonEvent {

@@ -6,24 +6,35 @@ use client::Error;
 use serde_json::Value;
 
 use crate::limits::REVISED_CHARS_MAX;
-use crate::users::UserId;
+use crate::user::UserId;
 
 /// Reasons of a decision that a model is told.
 const REASONS_SHOWN: usize = 20;
 /// `int_` and 16 digits.
 const INTENT_ID_BYTES: usize = 20;
 
+/// The state of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub enum Phase {
+    /// It awaits approval.
     Held,
+    /// It may start.
     Allowed,
+    /// It is running.
     Claimed,
+    /// Its outcome is unknown.
     InDoubt,
+    /// It was carried out.
     Succeeded,
+    /// It was attempted, and failed.
     Failed,
+    /// Policy forbids it.
     Blocked,
+    /// A reviewer has rejected it.
     Rejected,
+    /// It was withdrawn.
     Cancelled,
+    /// It was not approved or started in time.
     Expired,
     /// Not a phase at the gate: the call was refused, and the intent is the earlier one.
     Duplicate,
@@ -43,54 +54,63 @@ static PHASES: [(Phase, api::Phase); 10] = [
 ];
 
 impl Phase {
-    pub(crate) fn from_api(found: &api::Phase) -> Option<Self> {
+    /// Returns `None` for a phase that calls do not have.
+    pub fn from_api(found: &api::Phase) -> Option<Self> {
         PHASES.iter().find(|(_, known)| known == found).map(|(phase, _)| *phase)
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    /// Its name in the HTTP interface.
+    pub fn name(self) -> &'static str {
         let at_gate = PHASES.iter().find(|(phase, _)| *phase == self);
         at_gate.map_or("duplicate", |(_, phase)| phase.as_str())
     }
 
     /// Whether it moves on without anybody resolving it.
-    pub(crate) fn is_pending(self) -> bool {
+    pub fn is_pending(self) -> bool {
         matches!(self, Self::Held | Self::Allowed | Self::Claimed)
     }
 
     /// Whether it has not started yet, and still can.
-    pub(crate) fn is_waiting(self) -> bool {
+    pub fn is_waiting(self) -> bool {
         matches!(self, Self::Held | Self::Allowed)
     }
 
     /// Whether an equal call joins it.
-    pub(crate) fn is_open(self) -> bool {
+    pub fn is_open(self) -> bool {
         self.is_pending() || self == Self::InDoubt
     }
 }
 
+/// A call, as the gate knows it.
 #[derive(Debug, Clone)]
-pub(crate) struct Intent {
+pub struct Intent {
     /// Empty if the call is a duplicate of one that its user may not see.
-    pub(crate) id: String,
-    pub(crate) tool: String,
-    pub(crate) phase: Phase,
+    pub id: String,
+    /// The end of its resource.
+    pub tool: String,
+    /// Its state when it was read.
+    pub phase: Phase,
     /// The verified user for whom it was submitted.
-    pub(crate) user: Option<UserId>,
-    pub(crate) created_at: String,
-    pub(crate) changed_at: String,
+    pub user: Option<UserId>,
+    /// When it was submitted.
+    pub created_at: String,
+    /// When it last changed.
+    pub changed_at: String,
     /// Whether people decided it, not policy alone.
-    pub(crate) is_reviewed: bool,
+    pub is_reviewed: bool,
     /// What a model is told if a reviewer changed its arguments.
-    pub(crate) revision: Option<String>,
+    pub revision: Option<String>,
     /// Its metadata, which says where the call was made.
-    pub(crate) origin: Value,
+    pub origin: Value,
     /// The place in the audit log at which the agent last made the call.
-    pub(crate) position: u64,
+    pub position: u64,
     /// Whether the submit that it answers created it.
-    pub(crate) is_new: bool,
+    pub is_new: bool,
     /// Why it cannot start though it is allowed.
-    pub(crate) held_back: Option<String>,
-    pub(super) execution: Option<String>,
+    pub held_back: Option<String>,
+    /// Whether it cannot be decided until the gate has read its target.
+    pub awaits_preview: bool,
+    pub(crate) execution: Option<String>,
     expires_at: String,
     rules: String,
     /// In the words of whoever rejected or cancelled it.
@@ -98,13 +118,13 @@ pub(crate) struct Intent {
     /// Whether the reviewer who rejected it asks for a corrected call.
     changes_requested: bool,
     /// What a reviewer said of an equal call. A model that was not waiting learns it only so.
-    pub(super) rejected_before: Option<api::RejectedBefore>,
+    pub(crate) rejected_before: Option<api::RejectedBefore>,
     changed_nothing: bool,
 }
 
 impl Intent {
     /// An intent of which only the phase and the reasons are known.
-    pub(super) fn new(id: String, tool: String, phase: Phase, rules: String) -> Self {
+    pub(crate) fn new(id: String, tool: String, phase: Phase, rules: String) -> Self {
         Self {
             id,
             tool,
@@ -118,6 +138,7 @@ impl Intent {
             position: 0,
             is_new: false,
             held_back: None,
+            awaits_preview: false,
             execution: None,
             expires_at: String::new(),
             rules,
@@ -128,7 +149,7 @@ impl Intent {
         }
     }
 
-    pub(super) fn from_submit(tool: String, phase: Phase, answer: api::SubmitAnswer) -> Self {
+    pub(crate) fn from_submit(tool: String, phase: Phase, answer: api::SubmitAnswer) -> Self {
         let api::SubmitAnswer { intent, notes, order, .. } = answer;
         let created = intent.created.as_ref();
         let created_at = created.map(|new| new.created_at.clone()).unwrap_or_default();
@@ -144,13 +165,14 @@ impl Intent {
                 .map(|order| revision(&order.payload)),
             position: created.map_or(0, |new| new.audit_leaf),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
+            awaits_preview: created.is_some_and(|new| awaits_preview(&new.reasons)),
             expires_at: intent.expires_at,
             rejected_before: notes.rejected_before,
             ..Self::new(intent.intent_id, tool, phase, rules)
         }
     }
 
-    pub(super) fn from_read(
+    pub(crate) fn from_read(
         tool: String,
         phase: Phase,
         intent: api::Intent,
@@ -167,6 +189,7 @@ impl Intent {
             origin,
             position: position(&intent.audit_trail),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
+            awaits_preview: awaits_preview(&intent.reasons),
             execution: intent.execution_id,
             expires_at: summary.expires_at,
             remark: remark(intent.decided.and_then(|decided| decided.reason)),
@@ -178,7 +201,7 @@ impl Intent {
     }
 
     /// Its state for a model. While it is pending, the caller adds how to learn more.
-    pub(crate) fn described(&self) -> String {
+    pub fn described(&self) -> String {
         let Self { id, remark, expires_at, .. } = self;
         let earlier_rejection =
             self.rejected_before.clone().map(earlier_rejection).unwrap_or_default();
@@ -228,7 +251,7 @@ impl Intent {
 }
 
 /// What a model is told about a call that failed with an unknown effect.
-pub(crate) fn failed(id: &str) -> String {
+pub fn failed(id: &str) -> String {
     format!(
         "The call {id} failed. It may have changed something: unless the error rules that out, \
          check what it did before you correct or repeat it."
@@ -236,7 +259,7 @@ pub(crate) fn failed(id: &str) -> String {
 }
 
 /// What a model is told about a call whose arguments a reviewer replaced with these.
-pub(crate) fn revision(arguments: &impl ToString) -> String {
+pub fn revision(arguments: &impl ToString) -> String {
     let all = arguments.to_string();
     let rest = if all.chars().nth(REVISED_CHARS_MAX).is_some() { " (shortened)" } else { "" };
     format!(
@@ -246,7 +269,7 @@ pub(crate) fn revision(arguments: &impl ToString) -> String {
 }
 
 /// What a model is told about a call whose outcome was lost.
-pub(crate) fn in_doubt(id: &str) -> String {
+pub fn in_doubt(id: &str) -> String {
     format!(
         "The call {id} is in doubt. It may have changed something, so an equal call is not sent \
          until a reviewer has resolved it. Tell the user."
@@ -255,7 +278,7 @@ pub(crate) fn in_doubt(id: &str) -> String {
 
 /// Logs that the gate gave no decision or no order, and returns what the model is told.
 #[expect(clippy::needless_pass_by_value, reason = "it is passed to `map_err`")]
-pub(crate) fn not_asked(error: Error) -> String {
+pub fn not_asked(error: Error) -> String {
     tracing::warn!(%error, "a call was refused: the gate did not allow it");
     let next = match &error {
         Error::Refused(refusal) if matches!(refusal.status, 400 | 413) => "Correct the arguments.",
@@ -266,13 +289,17 @@ pub(crate) fn not_asked(error: Error) -> String {
 }
 
 /// Whether a text has the form of an intent's id.
-pub(crate) fn is_intent_id(text: &str) -> bool {
+pub fn is_intent_id(text: &str) -> bool {
     let digits = text.strip_prefix("int_").unwrap_or_default();
     digits.len() == 16 && digits.bytes().all(|digit| digit.is_ascii_hexdigit())
 }
 
-pub(super) fn verified_user(intent: &api::IntentSummary) -> Option<UserId> {
+pub(crate) fn verified_user(intent: &api::IntentSummary) -> Option<UserId> {
     intent.on_behalf_of.as_deref().filter(|_| intent.on_behalf_of_verified).map(UserId::new)
+}
+
+fn awaits_preview(reasons: &[api::Reason]) -> bool {
+    reasons.iter().any(|reason| reason.rule == "preview_pending")
 }
 
 fn without_ids(text: &str) -> String {

@@ -10,9 +10,9 @@ use serde_json::value::RawValue;
 use tokio::time::{Instant, sleep, sleep_until};
 use traces::TraceContext;
 
-use super::{Gate, not_a_gate, parse};
+use crate::gate::{Gate, not_a_gate, parse};
+use crate::json::{Object, Raw, raw};
 use crate::limits::{ORDER_LIFE, RESULT_BYTES_MAX};
-use crate::wire::json::{Object, Raw, raw};
 
 /// What the gate stores of a call that has run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -23,14 +23,16 @@ pub enum Keep {
     Outcome,
 }
 
-pub(crate) struct Order {
-    pub(crate) intent: String,
+/// The right to make one call.
+pub struct Order {
+    /// The intent's id.
+    pub intent: String,
     /// As approved.
-    pub(crate) arguments: Value,
+    pub arguments: Value,
     /// Whether a reviewer changed them.
-    pub(crate) is_revised: bool,
+    pub is_revised: bool,
     /// The context that is stored with its intent.
-    pub(crate) trace: Option<TraceContext>,
+    pub trace: Option<TraceContext>,
     id: String,
     /// With the order's token, which stays valid if the agent is suspended meanwhile.
     client: Client,
@@ -41,8 +43,10 @@ pub(crate) struct Order {
 
 /// What a call changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Effect {
+pub enum Effect {
+    /// The call succeeded.
     Done,
+    /// The call is known to have changed nothing.
     Nothing,
     /// In doubt: an equal call is not carried out until a person resolves it.
     Unknown,
@@ -51,26 +55,31 @@ pub(crate) enum Effect {
 }
 
 /// What is reported. In `result`, `value` and `error` are the tool's words, and `message` is ours.
-pub(crate) struct Outcome {
-    pub(crate) effect: Effect,
-    pub(crate) result: Object,
+pub struct Outcome {
+    /// What the call changed.
+    pub effect: Effect,
+    /// What the gate stores.
+    pub result: Object,
 }
 
 impl Outcome {
-    pub(crate) fn new(effect: Effect, member: &str, value: &RawValue) -> Self {
+    /// An outcome whose result has one member.
+    pub fn new(effect: Effect, member: &str, value: &RawValue) -> Self {
         Self { effect, result: Object::default().with(member, value) }
     }
 
-    pub(crate) fn not_done(why: &str) -> Self {
+    /// A call that changed nothing.
+    pub fn not_done(why: &str) -> Self {
         Self::new(Effect::Nothing, "message", &raw(why))
     }
 
-    pub(crate) fn unknown(why: &str) -> Self {
+    /// A call that is in doubt.
+    pub fn unknown(why: &str) -> Self {
         Self::new(Effect::Unknown, "message", &raw(why))
     }
 
     /// A call that has ended, of which nobody can say what it changed.
-    pub(crate) fn unconfirmed(why: &str) -> Self {
+    pub fn unconfirmed(why: &str) -> Self {
         Self::new(Effect::Failed, "message", &raw(why))
     }
 
@@ -85,7 +94,7 @@ impl Outcome {
 }
 
 impl Order {
-    pub(super) fn of(
+    pub(crate) fn of(
         gate: &Gate,
         intent: &str,
         claimed: &api::ClaimedOrder,
@@ -111,7 +120,7 @@ impl Order {
 
     /// The approved arguments; in the caller's spelling if they are its own, since the gate sorts
     /// keys and some tools depend on their order.
-    pub(crate) fn arguments_like(&self, asked: Option<&RawValue>) -> Raw {
+    pub fn arguments_like(&self, asked: Option<&RawValue>) -> Raw {
         let is_approved = |asked: &&RawValue| {
             serde_json::from_str::<Value>(asked.get()).is_ok_and(|asked| asked == self.arguments)
         };
@@ -119,7 +128,7 @@ impl Order {
     }
 
     /// Sends one heartbeat, and returns whether the order is still open.
-    pub(super) async fn renew(&self) -> Result<bool, Error> {
+    pub(crate) async fn renew(&self) -> Result<bool, Error> {
         match self.client.post(&["v1", "executions", &self.id, "heartbeat"], &api::Empty {}).await {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 401 | 409) => Ok(false),
             answer => answer.map(|_| true),
@@ -128,7 +137,7 @@ impl Order {
 
     /// Sends heartbeats, and returns when the order is over. While the gate does not answer the
     /// call continues: a late report settles the doubt.
-    pub(crate) async fn over(&self) {
+    pub async fn over(&self) {
         let beats = async {
             loop {
                 sleep(self.lease / 4).await;
@@ -144,7 +153,7 @@ impl Order {
     }
 
     /// Reports, and returns whether the gate has answered.
-    pub(crate) async fn report(&self, outcome: &Outcome) -> bool {
+    pub async fn report(&self, outcome: &Outcome) -> bool {
         let (status, effect) = match outcome.effect {
             Effect::Done => (api::OrderStatus::Succeeded, None),
             Effect::Nothing => (api::OrderStatus::Failed, Some(api::Effect::None)),
@@ -174,7 +183,7 @@ impl Order {
     }
 
     /// Repeats a report until the gate answers, at most as long as an order lasts.
-    pub(crate) async fn report_again(&self, outcome: &Outcome) {
+    pub async fn report_again(&self, outcome: &Outcome) {
         let (mut backoff, ends) = (Backoff::default(), Instant::now() + ORDER_LIFE);
         while Instant::now() < ends && !self.report(outcome).await {
             sleep(backoff.pause()).await;
@@ -193,6 +202,6 @@ fn forms(result: &Object) -> impl Iterator<Item = Object> {
 }
 
 /// A stored result as it was before [`forms`].
-pub(super) fn unpacked(stored: Value) -> Value {
+pub(crate) fn unpacked(stored: Value) -> Value {
     stored["json"].as_str().and_then(|text| serde_json::from_str(text).ok()).unwrap_or(stored)
 }

@@ -4,16 +4,18 @@ use client::{Error, Request};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use super::{Gate, Phase, parse};
+use crate::gate::{Gate, parse};
+use crate::intent::Phase;
 use crate::limits::WATCHED_MAX;
-use crate::users::UserId;
+use crate::user::UserId;
 
 /// Equal for two calls of one tool whose arguments differ at most in order and in labels.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Fingerprint([u8; 32]);
+pub struct Fingerprint([u8; 32]);
 
 impl Fingerprint {
-    pub(crate) fn new(tool: &str, mut arguments: Value, is_label: impl Fn(&str) -> bool) -> Self {
+    /// Leaves out the arguments that are labels.
+    pub fn new(tool: &str, mut arguments: Value, is_label: impl Fn(&str) -> bool) -> Self {
         if let Some(members) = arguments.as_object_mut() {
             members.retain(|name, _| !is_label(name));
         }
@@ -22,7 +24,7 @@ impl Fingerprint {
     }
 
     /// Equal only to that of the same user's call.
-    pub(crate) fn for_user(self, user: Option<&UserId>) -> Self {
+    pub fn for_user(self, user: Option<&UserId>) -> Self {
         let Some(user) = user else { return self };
         Self(Sha256::new_with_prefix(self.0).chain_update(user.as_str()).finalize().into())
     }
@@ -30,7 +32,7 @@ impl Fingerprint {
 
 impl Gate {
     /// The ids and phases of the open intents for the wanted tools.
-    pub(crate) async fn open(
+    pub async fn open(
         &self,
         is_wanted: impl Fn(&str) -> bool,
     ) -> Result<Vec<(String, Phase)>, Error> {
@@ -59,7 +61,7 @@ impl Gate {
     }
 
     /// The arguments that the agent sent, which are those that it repeats after a revision.
-    pub(crate) async fn asked(&self, id: &str) -> Result<Value, Error> {
+    pub async fn asked(&self, id: &str) -> Result<Value, Error> {
         let request = Request::get(&["v1", "intents", id, "revisions", "1"]);
         parse(&self.client.fetch::<api::Revision>(request).await?.data.payload)
     }

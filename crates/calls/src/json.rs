@@ -10,60 +10,66 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::{RawValue, to_raw_value};
 
 /// Any JSON value, as it was written.
-pub(crate) type Raw = Box<RawValue>;
+pub type Raw = Box<RawValue>;
 
 /// The members of an object, in their order.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Object(Vec<(String, Raw)>);
+pub struct Object(Vec<(String, Raw)>);
 
 impl Object {
-    pub(crate) fn parse(text: &str) -> Result<Self, serde_json::Error> {
+    /// Parses an object, and refuses a key that occurs twice.
+    pub fn parse(text: &str) -> Result<Self, serde_json::Error> {
         serde_json::from_str(text)
     }
 
     /// The members of a value; none if it is not an object.
-    pub(crate) fn of(value: &impl Serialize) -> Self {
+    pub fn of(value: &impl Serialize) -> Self {
         Self::parse(raw(value).get()).unwrap_or_default()
     }
 
-    pub(crate) fn keys(&self) -> impl Iterator<Item = &str> {
+    /// The names of its members.
+    pub fn keys(&self) -> impl Iterator<Item = &str> {
         self.0.iter().map(|(key, _)| key.as_str())
     }
 
-    pub(crate) fn is_empty(&self) -> bool {
+    /// Whether it has no members.
+    pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// A member that is present and not null.
-    pub(crate) fn raw(&self, key: &str) -> Option<&RawValue> {
+    pub fn raw(&self, key: &str) -> Option<&RawValue> {
         let (_, value) = self.0.iter().find(|(name, _)| name == key)?;
         (value.get() != "null").then_some(value)
     }
 
-    pub(crate) fn has(&self, key: &str) -> bool {
+    /// Whether a member is present and not null.
+    pub fn has(&self, key: &str) -> bool {
         self.raw(key).is_some()
     }
 
     /// A member, if it has this type.
-    pub(crate) fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
+    pub fn get<T: DeserializeOwned>(&self, key: &str) -> Option<T> {
         serde_json::from_str(self.raw(key)?.get()).ok()
     }
 
-    pub(crate) fn text(&self, key: &str) -> Option<String> {
+    /// A member, if it is a string.
+    pub fn text(&self, key: &str) -> Option<String> {
         self.get(key)
     }
 
-    pub(crate) fn is(&self, key: &str, text: &str) -> bool {
+    /// Whether a member is this string.
+    pub fn is(&self, key: &str, text: &str) -> bool {
         self.text(key).is_some_and(|found| found == text)
     }
 
     /// A member that is an object; else an empty one.
-    pub(crate) fn object(&self, key: &str) -> Self {
+    pub fn object(&self, key: &str) -> Self {
         self.get(key).unwrap_or_default()
     }
 
     /// Replaces a member in its place, or appends it.
-    pub(crate) fn with(mut self, key: &str, value: &(impl Serialize + ?Sized)) -> Self {
+    pub fn with(mut self, key: &str, value: &(impl Serialize + ?Sized)) -> Self {
         match self.0.iter_mut().find(|(name, _)| name == key) {
             Some((_, old)) => *old = raw(value),
             None => self.0.push((key.to_owned(), raw(value))),
@@ -71,24 +77,26 @@ impl Object {
         self
     }
 
-    pub(crate) fn without(mut self, key: &str) -> Self {
+    /// Removes a member.
+    pub fn without(mut self, key: &str) -> Self {
         self.0.retain(|(name, _)| name != key);
         self
     }
 
     /// Only these members.
-    pub(crate) fn only(&self, keys: &[&str]) -> Self {
+    pub fn only(&self, keys: &[&str]) -> Self {
         Self(self.0.iter().filter(|(key, _)| keys.contains(&key.as_str())).cloned().collect())
     }
 
     /// Changes a member that is an object, or creates it.
-    pub(crate) fn editing(self, key: &str, edit: impl FnOnce(Self) -> Self) -> Self {
+    pub fn editing(self, key: &str, edit: impl FnOnce(Self) -> Self) -> Self {
         let edited = edit(self.object(key));
         self.with(key, &edited)
     }
 }
 
-pub(crate) fn raw(value: &(impl Serialize + ?Sized)) -> Raw {
+/// Serialises a value.
+pub fn raw(value: &(impl Serialize + ?Sized)) -> Raw {
     to_raw_value(value).expect("our values have string keys only")
 }
 

@@ -3,11 +3,6 @@
 //! Invariant: only intents below the caller's prefix are read or claimed, and an answer that is
 //! not understood is an error.
 
-mod intent;
-mod nonces;
-mod open;
-mod order;
-
 use std::time::Duration;
 
 use client::{Client, Error, ReleasedForm, Request};
@@ -15,57 +10,77 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use traces::{TRACEPARENT, TraceContext};
 
-pub(crate) use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
-pub(crate) use nonces::Nonces;
-pub(crate) use open::Fingerprint;
-pub use order::Keep;
-pub(crate) use order::{Effect, Order, Outcome};
-
+use crate::intent::{self, Intent, Phase};
+use crate::json::Object;
 use crate::names::{resource_of, tool_of};
-use crate::users::UserId;
-use crate::wire::json::Object;
+use crate::nonces::Nonces;
+use crate::order::{self, Keep, Order, Outcome};
+use crate::user::UserId;
 
 const TRIGGER: &str = "write";
 /// How long one request for changes waits.
 const CHANGES_WAIT: Duration = Duration::from_secs(30);
 
+/// The gate, as one agent uses it.
 #[derive(Clone)]
-pub(crate) struct Gate {
-    pub(crate) client: Client,
-    /// Of resources, without the dot before the tool.
-    pub(crate) prefix: String,
-    pub(crate) expires_in: Duration,
-    pub(crate) keep: Keep,
+pub struct Gate {
+    /// It has the agent's API key.
+    pub client: Client,
+    /// Of resources, without the dot before the tool. If it is empty, a tool is a whole resource.
+    pub prefix: String,
+    /// How long a call may wait for its approval and its start.
+    pub expires_in: Duration,
+    /// What is stored of a call that has run.
+    pub keep: Keep,
     /// The keys of metadata that its own intents have. No rule reads them.
-    pub(crate) origin_keys: &'static [&'static str],
+    pub origin_keys: &'static [&'static str],
     /// That of its orders. Without a lease, an order lasts 15 minutes.
-    pub(crate) lease: Option<Duration>,
-    pub(crate) nonces: Nonces,
+    pub lease: Option<Duration>,
+    /// The claims that got no answer.
+    pub nonces: Nonces,
 }
 
 /// A call that is to be submitted.
-pub(crate) struct Submission<'s> {
-    pub(crate) tool: &'s str,
-    pub(crate) arguments: &'s RawValue,
+pub struct Submission<'s> {
+    /// The end of its resource.
+    pub tool: &'s str,
+    /// Its payload.
+    pub arguments: &'s RawValue,
     /// Its `Idempotency-Key`.
-    pub(crate) key: String,
+    pub key: String,
     /// Metadata that reviewers see, and that an equal call must share.
-    pub(crate) origin: &'s Value,
+    pub origin: &'s Value,
     /// An equal call may have another.
-    pub(crate) context: Option<&'s RawValue>,
+    pub context: Option<&'s RawValue>,
     /// Whether it starts at once if policy allows it.
-    pub(crate) claims: bool,
+    pub claims: bool,
     /// The verified user who makes it. An equal call must have the same.
-    pub(crate) user: Option<&'s UserId>,
+    pub user: Option<&'s UserId>,
     /// An equal call may have another.
-    pub(crate) trace: Option<TraceContext>,
+    pub trace: Option<TraceContext>,
+    /// The run that it belongs to. An equal call may have another.
+    pub run: Option<&'s str>,
+    /// Its label, if that is not its resource.
+    pub action: Option<&'s str>,
+    /// Without this, a call that equals one that has ended is a new call.
+    pub repeats: Option<Repeats<'s>>,
+}
+
+/// Which calls the gate refuses after an equal one has run.
+#[derive(Clone, Copy)]
+pub struct Repeats<'r> {
+    /// How long a call without a key is refused.
+    pub window: Duration,
+    /// A call with a key is refused only if the equal call had the same key.
+    pub key: Option<&'r str>,
 }
 
 /// The intent of a call, with its order if the submit has claimed it.
-pub(crate) type Submitted = (Intent, Option<Box<Order>>);
+pub type Submitted = (Intent, Option<Box<Order>>);
 
 /// The answer to a request for an order.
-pub(crate) enum Claim {
+pub enum Claim {
+    /// The caller may make the call.
     Granted(Box<Order>),
     /// Somebody else carries it out, or it is no longer allowed: the intent says which.
     Gone,
@@ -74,17 +89,20 @@ pub(crate) enum Claim {
 }
 
 /// One intent that changed its phase.
-pub(crate) struct Change {
-    pub(crate) id: String,
-    pub(crate) phase: Option<Phase>,
+pub struct Change {
+    /// The intent's id.
+    pub id: String,
+    /// `None` for a phase that calls do not have.
+    pub phase: Option<Phase>,
 }
 
 impl Gate {
     /// Submits a call, or joins the equal one that is open. An older gate returns no order.
-    pub(crate) async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
+    pub async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
         let intent = api::IntentFields {
             resource: Some(resource_of(&self.prefix, call.tool)),
             trigger: Some(TRIGGER.to_owned()),
+            action: call.action.map(str::to_owned),
             join: Some(true),
             expires_in: Some(seconds(self.expires_in)),
             metadata: Some(call.origin.clone()),
@@ -95,13 +113,22 @@ impl Gate {
         // The caller's JSON is added afterwards, so that it keeps its bytes.
         let body = Object::of(&api::SubmitRequest { intent, payload: None }.released_form());
         let mut body = body.with("payload", call.arguments);
-        let nonce = call.claims.then(|| self.nonces.take(&body.to_string()));
+        let repeat_key = call.repeats.and_then(|repeats| repeats.key);
+        let nonce = call.claims.then(|| self.nonces.take(&format!("{body}{repeat_key:?}")));
         if let Some(context) = call.context {
             body = body.with("context", context);
         }
         let mut request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.to_string())
             .idempotency_key(call.key.clone());
+        if let Some(repeats) = call.repeats {
+            request = request
+                .query("repeat_window", seconds(repeats.window))
+                .query_if("repeat_key", repeat_key);
+        }
+        if let Some(run) = call.run {
+            request = request.run(run);
+        }
         if let Some(trace) = call.trace {
             request = request.header(TRACEPARENT, trace.to_string());
         }
@@ -154,12 +181,12 @@ impl Gate {
     }
 
     /// Reads an intent, and waits so long for a decision. `None` if it is not one of the caller's.
-    pub(crate) async fn read(&self, id: &str, wait: Duration) -> Result<Option<Intent>, Error> {
+    pub async fn read(&self, id: &str, wait: Duration) -> Result<Option<Intent>, Error> {
         self.fetch(id, waiting(Request::get(&["v1", "intents", id]), wait)).await
     }
 
     /// Reads an intent again after its next step, or after this time.
-    pub(crate) async fn follow(&self, intent: &Intent, wait: Duration) -> Result<Intent, Error> {
+    pub async fn follow(&self, intent: &Intent, wait: Duration) -> Result<Intent, Error> {
         let mut request = waiting(Request::get(&["v1", "intents", &intent.id]), wait);
         if intent.phase != Phase::Held && !wait.is_zero() {
             request = request.query("until", "done");
@@ -172,7 +199,7 @@ impl Gate {
     }
 
     /// Asks for the order of an allowed intent.
-    pub(crate) async fn claim(&self, id: &str) -> Result<Claim, Error> {
+    pub async fn claim(&self, id: &str) -> Result<Claim, Error> {
         let body = api::ExecuteRequest { mode: None, lease: self.lease.map(seconds) };
         // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
         let request = Request::post(&["v1", "intents", id, "execute"], &body);
@@ -210,7 +237,7 @@ impl Gate {
     }
 
     /// What was reported for an intent that has ended.
-    pub(crate) async fn result(&self, intent: &Intent) -> Result<Value, Error> {
+    pub async fn result(&self, intent: &Intent) -> Result<Value, Error> {
         let Some(id) = &intent.execution else { return Ok(Value::Null) };
         let request = Request::get(&["v1", "executions", id]);
         let order: api::Order = self.client.fetch(request).await?.data;
@@ -218,13 +245,13 @@ impl Gate {
     }
 
     /// Whether the gate itself carries an intent out, and not its caller.
-    pub(crate) async fn is_run_by_gate(&self, intent: &Intent) -> Result<bool, Error> {
+    pub async fn is_run_by_gate(&self, intent: &Intent) -> Result<bool, Error> {
         let Some(id) = &intent.execution else { return Ok(false) };
         Ok(self.client.get(&["v1", "executions", id]).await?.read::<api::Order>()?.run_by == "gate")
     }
 
     /// Withdraws an intent. One that has started or ended stays as it is.
-    pub(crate) async fn cancel(&self, id: &str, reason: &str) -> Result<(), Error> {
+    pub async fn cancel(&self, id: &str, reason: &str) -> Result<(), Error> {
         let body = api::OptionalReason { reason: Some(reason.to_owned()) };
         match self.client.post(&["v1", "intents", id, "cancel"], &body).await {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => Ok(()),
@@ -233,7 +260,7 @@ impl Gate {
     }
 
     /// Waits for changes after a cursor, and returns them with the next; without one, only that.
-    pub(crate) async fn changes(&self, after: Option<u64>) -> Result<(Vec<Change>, u64), Error> {
+    pub async fn changes(&self, after: Option<u64>) -> Result<(Vec<Change>, u64), Error> {
         let request = Request::get(&["v1", "changes"]);
         let request = match after {
             Some(after) => waiting(request.query("after", after.to_string()), CHANGES_WAIT),
@@ -282,7 +309,7 @@ impl Gate {
 
     /// Only of an intent as [`Gate::submit`] makes it: with another trigger, a named policy or
     /// metadata, other rules may have judged it.
-    fn tool_in(&self, intent: &api::IntentSummary, metadata: &Value) -> Option<String> {
+    pub(crate) fn tool_in(&self, intent: &api::IntentSummary, metadata: &Value) -> Option<String> {
         let mut metadata = metadata.as_object().into_iter().flat_map(|all| all.keys());
         let is_origin = metadata.all(|key| self.origin_keys.contains(&key.as_str()));
         let is_plain = intent.policy_id.is_none() && is_origin;
@@ -304,10 +331,10 @@ fn phase(found: &api::Phase) -> Result<Phase, Error> {
     Phase::from_api(found).ok_or_else(|| not_a_gate("an intent without a known `phase`"))
 }
 
-fn parse(json: &RawValue) -> Result<Value, Error> {
+pub(crate) fn parse(json: &RawValue) -> Result<Value, Error> {
     serde_json::from_str(json.get()).map_err(|error| not_a_gate(&error.to_string()))
 }
 
-fn not_a_gate(what: &str) -> Error {
+pub(crate) fn not_a_gate(what: &str) -> Error {
     Error::NotAGate { endpoint: "the gate".into(), what: what.to_owned() }
 }

@@ -14,17 +14,17 @@ use crate::limits::CALLS_MAX;
 
 /// The unanswered nonces, oldest first.
 #[derive(Clone, Default)]
-pub(crate) struct Nonces(Arc<Mutex<VecDeque<Nonce>>>);
+pub struct Nonces(Arc<Mutex<VecDeque<Nonce>>>);
 
-pub(super) struct Nonce {
+pub(crate) struct Nonce {
     /// The digest of the call that it is for.
     call: [u8; 32],
-    pub(super) value: String,
+    pub(crate) value: String,
 }
 
 impl Nonces {
     /// The nonce of an equal call that got no answer, or else a new one.
-    pub(super) fn take(&self, call: &str) -> Nonce {
+    pub(crate) fn take(&self, call: &str) -> Nonce {
         let call: [u8; 32] = Sha256::digest(call).into();
         let mut unanswered = self.0.lock();
         let earlier = unanswered.iter().position(|nonce| nonce.call == call);
@@ -33,7 +33,7 @@ impl Nonces {
     }
 
     /// Keeps the nonce of a submit whose order, if there is one, was not used.
-    pub(super) fn keep(&self, nonce: Nonce) {
+    pub(crate) fn keep(&self, nonce: Nonce) {
         let mut unanswered = self.0.lock();
         if unanswered.len() >= CALLS_MAX {
             unanswered.pop_front();

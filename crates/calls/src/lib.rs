@@ -1,0 +1,20 @@
+//! Submits, claims and reports calls for `qgate mcp`, `qgate hook` and `qgate proxy`.
+//!
+//! It uses only the gate's public HTTP interface.
+
+mod gate;
+mod intent;
+pub mod json;
+pub mod limits;
+pub mod names;
+mod nonces;
+mod open;
+mod order;
+mod user;
+
+pub use gate::{Change, Claim, Gate, Repeats, Submission, Submitted};
+pub use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
+pub use nonces::Nonces;
+pub use open::Fingerprint;
+pub use order::{Effect, Keep, Order, Outcome};
+pub use user::UserId;
