@@ -59,6 +59,23 @@ fn an_intent_that_lost_its_dedup_window_does_not_run_in_that_of_another() {
     assert_eq!(phases(&[Rule::Dedup], &steps.concat()), [Phase::Allowed, Phase::Claimed]);
 }
 
+#[test]
+fn the_dedup_window_of_an_allowed_payload_outlasts_its_revision() {
+    let with_amount = |amount| Fields { amount: Some(Amount::Number(amount)), ..Fields::PLAIN };
+    let payout = |name| submit(name, Resource::Payout, with_amount(150));
+    let steps = [
+        payout(1),
+        Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::HoldAlways) },
+        Claim(1),
+        Step::Revise(1, Reviewer::Ann, with_amount(60)),
+        payout(2),
+        Step::Wait(65),
+        payout(3),
+    ];
+    let phases = phases_when(Some(Condition::AmountOver(100)), &[Rule::Dedup], &steps);
+    assert_eq!(phases, [Phase::Held; 2], "the second payout is a duplicate");
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request = Request { agent: 0, resource, account: 0, fields, extra: None };
     Step::Submit(name, request, SubmitMode::Plain)
@@ -69,10 +86,14 @@ fn approve(name: Name) -> Step {
 }
 
 fn phases(rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
+    phases_when(None, rules, steps)
+}
+
+fn phases_when(when: Option<Condition>, rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
     let gate = Gate {
         id: 0,
         resource: None,
-        when: None,
+        when,
         is_shadow: false,
         is_renamed: false,
         is_restricted: false,

@@ -35,7 +35,11 @@ pub(crate) struct Intent {
     pub(super) windows: Vec<usize>,
     /// Those of them that ran out, and that another intent had when this one last moved on.
     pub(super) lost_windows: Vec<usize>,
-    /// When it was last allowed or claimed, which starts its dedup windows and its lease.
+    /// The windows of allowed payloads that revisions replaced, and when each began. They run to
+    /// their end, because the agent may have acted.
+    pub(super) replaced_windows: Vec<(usize, Moment)>,
+    /// When it was last allowed, or claimed or revised after that. This starts its dedup windows
+    /// and its lease.
     pub(super) timer: Option<Moment>,
     pub(super) ended_at: Option<Moment>,
     /// The executor began with it in its turn, which it may keep while it is allowed.
@@ -84,6 +88,7 @@ impl Intent {
             release: None,
             windows: Vec::new(),
             lost_windows: Vec::new(),
+            replaced_windows: Vec::new(),
             timer: None,
             ended_at: None,
             is_stalled: false,
@@ -136,6 +141,18 @@ impl Intent {
         self.retried_until = None;
         self.release = None;
         self.votes.clear();
+    }
+
+    /// Opens the dedup windows of a revised payload.
+    pub(super) fn replace_windows(&mut self, now: Moment) {
+        let old = std::mem::replace(&mut self.windows, self.shown.gates_with(Rule::Dedup));
+        if let Some(since) = self.timer {
+            let held = old.into_iter().filter(|gate| !self.lost_windows.contains(gate));
+            self.replaced_windows.extend(held.map(|gate| (gate, since)));
+            self.replaced_windows.retain(|(gate, _)| !self.windows.contains(gate));
+            self.timer = Some(now);
+        }
+        self.lost_windows.clear();
     }
 
     pub(super) fn end(&mut self, phase: Phase, now: Moment) {

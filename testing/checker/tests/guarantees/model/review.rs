@@ -86,9 +86,9 @@ impl Model {
         intent.revisers.push(by);
         self.ask_again(view);
 
+        let now = self.now;
         let intent = self.intent(view.name);
-        intent.windows = intent.shown.gates_with(Rule::Dedup);
-        intent.lost_windows.clear();
+        intent.replace_windows(now);
         if intent.shown.quorum.is_weaker_than(old.quorum) {
             intent.barred.push(by);
         }

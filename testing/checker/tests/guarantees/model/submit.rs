@@ -90,11 +90,12 @@ impl Model {
         let is_left_to_agent = first.phase == Phase::Allowed && !first.is_run_by_gate();
         let is_open = (first.phase.is_open() && !is_left_to_agent)
             || first.timer.is_some_and(|at| self.is_in_window(at));
-        is_open
+        let is_current =
+            is_open && first.windows.contains(&gate) && !first.lost_windows.contains(&gate);
+        let mut replaced = first.replaced_windows.iter();
+        (is_current || replaced.any(|(old, since)| *old == gate && self.is_in_window(*since)))
             && first.request.resource == second.request.resource
             && first.request.account == second.request.account
-            && first.windows.contains(&gate)
-            && !first.lost_windows.contains(&gate)
     }
 
     pub(super) fn previewed(&mut self, row: Option<Fields>, view: &View) -> Check {
