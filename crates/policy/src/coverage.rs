@@ -59,10 +59,17 @@ impl PolicySet {
     /// Names and patterns that include every resource that a scope can judge.
     #[must_use]
     pub fn resources_of(&self, scope: ScopeRef) -> Vec<&str> {
+        let own = self.patterns(scope);
+        if own.is_empty() { alloc::vec!["*"] } else { own }
+    }
+
+    /// The resources that a scope names. The default and a named policy name none.
+    #[must_use]
+    pub fn patterns(&self, scope: ScopeRef) -> Vec<&str> {
         match (self.gate(scope), scope) {
             (Some(gate), _) => gate.resources().collect(),
             (None, ScopeRef::Resource(_)) => self.name(scope).into_iter().collect(),
-            (None, _) => alloc::vec!["*"],
+            (None, _) => Vec::new(),
         }
     }
 }

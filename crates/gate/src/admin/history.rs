@@ -213,12 +213,7 @@ impl History<'_> {
     }
 
     fn resources(&self) -> Vec<&str> {
-        match self.scope {
-            ScopeRef::Resource(_) => vec![self.owner()],
-            scope => {
-                self.set.gate(scope).map(|gate| gate.resources().collect()).unwrap_or_default()
-            }
-        }
+        self.set.patterns(self.scope)
     }
 
     fn warning(&self, message: String) -> Problem {

@@ -1,8 +1,8 @@
 //! Finds the meanings that a rule reads, and that a change of policies declares differently.
 
 use policy::PolicySet;
+use policy::coverage::overlap;
 use policy::resources::ResourceDeclaration;
-use types::glob;
 
 /// A change of policies.
 pub(super) struct Redeclared<'s> {
@@ -16,7 +16,7 @@ impl Redeclared<'_> {
     pub(super) fn read_by(&self, expressions: &[String], resources: &[&str]) -> Option<String> {
         let declared = self.before.declarations.iter().chain(&self.after.declarations);
         let declared = declared.map(|one| one.resource.as_str()).filter(|name| {
-            resources.is_empty() || resources.iter().any(|pattern| glob::matches(pattern, name))
+            resources.is_empty() || resources.iter().any(|pattern| overlap(pattern, name))
         });
         let source = expressions.join(" ");
         declared.chain(resources.iter().copied()).find_map(|name| {

@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::meanings::is_named_minor;
 use super::place::Place;
 use super::session::Session;
-use super::variables::{descendants, overlap, patterns};
+use super::variables::{descendants, overlap};
 
 pub(super) fn check(session: &mut Session<'_>) {
     let set = session.set;
@@ -80,13 +80,13 @@ fn words(text: &str) -> impl Iterator<Item = &str> {
 
 /// Whether only wider patterns or the default judge a resource, without looking at its values.
 fn is_left_out(set: &PolicySet, resource: &str) -> bool {
-    let covers = |scope: &ScopeRef| patterns(set, *scope).iter().any(|it| overlap(it, resource));
+    let covers = |scope: &ScopeRef| set.patterns(*scope).iter().any(|it| overlap(it, resource));
     let mut scopes: Vec<ScopeRef> = set.scopes().filter(covers).collect();
     if scopes.is_empty() {
-        scopes.extend(set.scopes().filter(|scope| patterns(set, *scope).is_empty()));
+        scopes.extend(set.scopes().filter(|scope| set.patterns(*scope).is_empty()));
     }
     let is_meant = |scope: &ScopeRef| {
-        patterns(set, *scope).iter().any(|it| *it == resource || !it.contains('*'))
+        set.patterns(*scope).iter().any(|it| *it == resource || !it.contains('*'))
             || set.gate(*scope).is_some_and(|gate| gate.when.is_some())
             || set.rules_of(*scope).any(|rule| {
                 matches!(

@@ -9,7 +9,7 @@ use types::glob;
 
 use super::place::Place;
 use super::session::Session;
-use super::variables::{overlap, patterns};
+use super::variables::overlap;
 
 /// Characters that mean something in lists, regular expressions or the patterns of other tools.
 const FOREIGN: [char; 11] = [',', ';', '|', '?', '[', '{', '(', '^', '$', '\\', '%'];
@@ -31,14 +31,14 @@ pub(super) fn check(session: &mut Session<'_>) {
     let can_hold = |scope: &ScopeRef| set.rules_of(*scope).any(|rule| holds(&rule.kind));
     let names = Names {
         set,
-        guarded: scopes.iter().flat_map(|scope| patterns(set, *scope)).collect(),
+        guarded: scopes.iter().flat_map(|scope| set.patterns(*scope)).collect(),
         declared: set.declarations.iter().map(|one| one.resource.as_str()).collect(),
         words: set.declarations.iter().flat_map(|one| words(&one.resource)).collect(),
-        holding: set.scopes().filter(can_hold).flat_map(|scope| patterns(set, scope)).collect(),
+        holding: set.scopes().filter(can_hold).flat_map(|scope| set.patterns(scope)).collect(),
     };
     for scope in scopes {
         let Some(list) = set.list(scope) else { continue };
-        let (own, at) = (patterns(set, scope), |line| Place { document: list.document, line });
+        let (own, at) = (set.patterns(scope), |line| Place { document: list.document, line });
         for pattern in &own {
             names.check(session, at(list.line), pattern);
         }
@@ -68,7 +68,7 @@ pub(super) fn check(session: &mut Session<'_>) {
         }
     }
     let covers_all = |scope: ScopeRef| {
-        patterns(set, scope).contains(&"*") && set.gate(scope).is_none_or(|it| it.trigger.is_none())
+        set.patterns(scope).contains(&"*") && set.gate(scope).is_none_or(|it| it.trigger.is_none())
     };
     if let Some(default) = set.default_policy.as_ref().filter(|_| set.scopes().any(covers_all)) {
         let place = Place { document: default.document, line: default.line };

@@ -16,7 +16,7 @@ use super::paths::{self, Reach};
 use super::place::Place;
 use super::schema;
 use super::session::Session;
-use super::variables::{Context, descendants, patterns};
+use super::variables::{Context, descendants};
 
 const AMOUNT: &[Type] = &[Type::Number, Type::Text];
 const KEY: &[Type] = &[Type::Text, Type::Number, Type::Bool, Type::Timestamp, Type::Duration];
@@ -54,7 +54,7 @@ pub(super) fn check(session: &mut Session<'_>) {
     }
     for scope in session.scopes() {
         let Some(list) = set.list(scope) else { continue };
-        let context = session.shapes.context(&patterns(set, scope));
+        let context = session.shapes.context(&set.patterns(scope));
         let mut checker = Checker {
             session,
             has_one_record: context.meanings.contains("amount")

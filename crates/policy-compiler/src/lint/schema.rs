@@ -11,6 +11,8 @@ use expression::{Number, Value as Operand};
 use regex::Regex;
 use serde_json::Value;
 
+use crate::schema::outline;
+
 /// References can nest far deeper than a document does.
 const DEPTH_MAX: usize = 24;
 
@@ -94,7 +96,7 @@ impl<'v> Reader<'v> {
             return known.clone();
         }
         self.references.insert(reference, Shape::any());
-        let target = reference.strip_prefix('#').and_then(|pointer| self.root.pointer(pointer));
+        let target = outline::reference(&reference.into()).and_then(|at| self.root.pointer(&at));
         let shape = target.map_or_else(Shape::any, |schema| self.read(schema));
         self.references.insert(reference, shape.clone());
         shape

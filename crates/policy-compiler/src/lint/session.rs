@@ -9,7 +9,7 @@ use types::limits::POLICY_PROBLEMS_MAX;
 use yaml_reader::Problem;
 
 use super::place::{FieldUse, Place};
-use super::variables::{Context, Shapes, patterns};
+use super::variables::{Context, Shapes};
 
 /// Silences the warnings about its own line, or about the next one if it stands alone.
 const IGNORE: &str = "# lint: ignore";
@@ -60,7 +60,7 @@ impl<'s> Session<'s> {
 
     pub(super) fn is_too_large(&self) -> bool {
         let (set, scopes) = (self.set, self.scopes());
-        let resources = scopes.iter().flat_map(|scope| patterns(set, *scope)).count();
+        let resources = scopes.iter().flat_map(|scope| set.patterns(*scope)).count();
         resources + set.declarations.len() > RESOURCES_MAX
             || scopes.iter().flat_map(|scope| set.rules_of(*scope)).count() > RULES_MAX
     }

@@ -14,10 +14,10 @@ use payloads::reading::statements::sql;
 use payloads::shell::Command;
 use payloads::text::amount::CODES;
 use payloads::text::mailbox::{Address, is_domain};
+use policy::PolicySet;
 pub(super) use policy::coverage::overlap;
 use policy::declared::Lookup;
 use policy::resources::{MEANING_VARIABLES, OPERATIONS, ResourceDeclaration};
-use policy::{PolicySet, ScopeRef};
 use serde_json::Value;
 use types::{LookupSource, glob};
 
@@ -61,15 +61,6 @@ pub(super) struct Context {
     pub(super) lookups: BTreeSet<String>,
 }
 
-/// The resources of a scope. The default and a named policy have none of their own.
-pub(super) fn patterns(set: &PolicySet, scope: ScopeRef) -> Vec<&str> {
-    match (set.gate(scope), scope) {
-        (Some(gate), _) => gate.resources().collect(),
-        (None, ScopeRef::Resource(_)) => set.name(scope).into_iter().collect(),
-        (None, _) => Vec::new(),
-    }
-}
-
 impl<'s> Shapes<'s> {
     pub(super) fn new(set: &'s PolicySet) -> Self {
         let lists = set.named_lists.iter().map(|list| {
@@ -83,7 +74,7 @@ impl<'s> Shapes<'s> {
             origins.insert(&*one.resource, Rc::new(Origins::new(one, &payload)));
             payloads.insert(&*one.resource, payload);
         }
-        let named = set.scopes().flat_map(|scope| patterns(set, scope));
+        let named = set.scopes().flat_map(|scope| set.patterns(scope));
         let undeclared =
             named.filter(|name| !name.contains('*') && set.declaration(name).is_none());
         Self {

@@ -5,7 +5,7 @@
 mod cost;
 mod exact;
 mod messages;
-mod outline;
+pub(crate) mod outline;
 
 use expression::Number;
 use jsonschema::{PatternOptions, Retrieve, Uri, ValidationError, Validator};

@@ -132,7 +132,7 @@ pub(super) fn subschemas<'s>(keyword: &str, value: &'s Value) -> Vec<(Option<Str
 }
 
 /// The JSON pointer in the value of a `$ref`.
-pub(super) fn reference(value: &Value) -> Option<String> {
+pub(crate) fn reference(value: &Value) -> Option<String> {
     let fragment = value.as_str()?.strip_prefix('#')?;
     Some(percent_decode_str(fragment).decode_utf8().ok()?.into_owned())
 }
