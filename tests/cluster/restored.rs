@@ -236,6 +236,10 @@ async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
     let keys = checks.find(|check| check["check"] == "keys").expect("the check of keys");
     assert_eq!(keys["result"], "pass", "{keys}");
 
+    submit(&agent, &call("during the precaution"), Verdict::Held).await;
+    site.done(&["cluster", "end-precaution"]);
+    submit(&agent, &call("after the precaution"), Verdict::Allowed).await;
+
     // An outsider sees that the log continues from the backup, and that its end was lost.
     let sound = site.audited("kept.txt").expect("it continues from there");
     assert!(sound.contains("restored from a copy at leaf"), "{sound}");

@@ -237,6 +237,7 @@ def test_service(gate: Gate) -> None:
     now = time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime())
     gate.post("/v1/cluster/confirm-time", {"time": now})
     gate.post("/v1/cluster/backup", {}, volatile="path")
+    gate.post("/v1/cluster/end-precaution", {})
     gate.post("/v1/cluster/rotate-storage-keys", {})
 
 

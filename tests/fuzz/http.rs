@@ -140,6 +140,7 @@ async fn open() -> (TestApi, Vec<Reader>) {
     add("POST", "/v1/cluster/backup", admin, text(json!({})));
     add("POST", "/v1/cluster/confirm-time", admin, text(json!({ "time": "2026-11-27T18:00:00Z" })));
     add("POST", "/v1/cluster/rotate-storage-keys", admin, text(json!({})));
+    add("POST", "/v1/cluster/end-precaution", admin, text(json!({})));
     add("POST", "/v1/cluster/join-token", admin, text(json!({ "valid_seconds": 60 })));
     add("POST", "/v1/namespaces", admin, text(json!({ "name": "sales" })));
     let destination = fixture("settings/phone.yaml");

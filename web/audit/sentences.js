@@ -37,6 +37,7 @@ const CLUSTER_CHANGES = {
     confirm_time: "a correction of log time",
     promote: "a promotion", demote: "a demotion", transfer_leader: "a change of leader",
     back_up: "a backup", rotate_storage_keys: "new storage keys",
+    end_precaution: "the end of the precaution after a restore",
     recover_admin: "a new admin key through access to a node",
 };
 

@@ -62,6 +62,8 @@ pub const RELEASE_CHECKS_LEVEL: u32 = 16;
 pub const LOOKUP_OPTIONS_LEVEL: u32 = 16;
 /// An operator can confirm a jump of log time, and retention waits after one that is unconfirmed.
 pub const TIME_JUMPS_LEVEL: u32 = 16;
+/// A restored cluster holds intents with keys or budgets, until an operator ends that precaution.
+pub const PRECAUTION_LEVEL: u32 = 16;
 /// Someone with access to a node can create a new admin.
 pub const ADMIN_RECOVERY_LEVEL: u32 = 16;
 /// A `rest` destination sends strong `ETag`s in `If-Match`, unless it declares `ignore_etags`.

@@ -9,7 +9,7 @@ use std::time::Duration;
 use cluster_keys::join_token;
 use cluster_log::{Backup, Change, ChangeError};
 use ledger::{ChangeCluster, Command, NewNode, Reply, RequestKey, query};
-use types::levels::ENCRYPTION_LEVEL;
+use types::levels::{ENCRYPTION_LEVEL, PRECAUTION_LEVEL};
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
 use types::{LogIndex, LogTime, NodeId};
 
@@ -141,6 +141,20 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         self.need_level(ENCRYPTION_LEVEL, "rotating the storage keys").await?;
         let command = Command::ChangeCluster(ChangeCluster::RotateStorageKeys);
+        self.command(caller, request_key, command).await
+    }
+
+    /// Ends the precaution by which a restored cluster holds intents that may repeat lost ones.
+    ///
+    /// # Errors
+    /// [`GateError`] below feature level 16; refusals of the ledger are answers.
+    pub async fn end_precaution(
+        &self,
+        caller: &Caller,
+        request_key: Option<RequestKey>,
+    ) -> Result<CommandReply, GateError> {
+        self.need_level(PRECAUTION_LEVEL, "ending the precaution").await?;
+        let command = Command::ChangeCluster(ChangeCluster::EndPrecaution);
         self.command(caller, request_key, command).await
     }
 

@@ -38,6 +38,7 @@ pub(crate) fn change(
         ChangeCluster::Demote(node) => asked(ClusterChange::Demote, Some(node)),
         ChangeCluster::TransferLeader(node) => asked(ClusterChange::TransferLeader, node),
         ChangeCluster::ConfirmTime(_) => asked(ClusterChange::ConfirmTime, None),
+        ChangeCluster::EndPrecaution => asked(ClusterChange::EndPrecaution, None),
         ChangeCluster::BackUp(node) => asked(ClusterChange::BackUp, Some(node)),
         ChangeCluster::RotateStorageKeys => asked(ClusterChange::RotateStorageKeys, None),
         ChangeCluster::Remove(node) => {

@@ -1,8 +1,14 @@
 //! What a restored cluster holds and keeps, since it lacks what happened after its copy was made.
+//!
+//! Invariant: an intent is held for as long as a lost key, dedup window or booking could have
+//! stopped it, unless an operator has ended this precaution.
 
-use policy::PolicySet;
-use types::levels::RESTORE_WORDING_LEVEL;
-use types::limits::{PRUNING_REST_MS, WINDOW_MS_MAX};
+use alloc::format;
+
+use policy::budgets::shown_time;
+use policy::{PolicySet, RuleKind};
+use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
+use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, PRUNING_REST_MS, REQUEST_KEY_KEPT_MS};
 use types::{LogTime, Outcome};
 
 use crate::decoded;
@@ -10,7 +16,8 @@ use crate::intents::judge::Judged;
 use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::rows::ClusterRow;
+use crate::release::Context;
+use crate::rows::{ClusterRow, Decision, Head};
 use crate::table::{Meta, inline};
 
 /// Why an intent is held that may repeat an action from the lost time.
@@ -23,32 +30,101 @@ pub(crate) fn payloads_stay_until(ledger: &impl Read) -> Result<Option<LogTime>,
     Ok(until.map(|until| until.plus_ms(PRUNING_REST_MS)))
 }
 
-/// Holds an intent that opens windows while a window from the lost time may still be open.
-pub(crate) fn mind_unknown_windows(
-    ledger: &impl Read,
-    now: LogTime,
+/// Why an intent is being judged.
+#[derive(Clone, Copy)]
+pub(crate) enum Occasion<'o> {
+    /// It is new. A key can be in the request's header and in its body.
+    Submit { has_header_key: bool, has_body_key: bool },
+    /// A reviewer has replaced its payload.
+    Revision,
+    /// Its preview or its look-ups have arrived, so policy may allow it now.
+    Reading { head: &'o Head, earlier: &'o Decision },
+}
+
+/// Holds an intent whose judgement may depend on what happened in the lost time.
+pub(crate) fn take_precaution(
+    context: &Context<'_, impl Read>,
     set: &PolicySet,
+    occasion: Occasion<'_>,
     judged: &mut Judged,
 ) -> Result<(), Fault> {
+    let Context { ledger, namespace, stamp } = *context;
     let cluster = decoded::row::<ClusterRow>(ledger, &inline::meta(Meta::Cluster), "cluster")?;
-    let Some(until) = cluster.and_then(|row| row.unknown_until) else {
-        return Ok(());
+    let Some(cluster) = cluster else { return Ok(()) };
+    let Some(restored_at) = cluster.unknown_until else { return Ok(()) };
+    let level = state::feature_level(ledger)?;
+    let has_windows = match occasion {
+        Occasion::Reading { head, .. } => head.has_windows,
+        _ => !judged.windows.is_empty(),
     };
-    // Most restored clusters were restored long ago.
-    let may_be_open = |window_ms| now < until.plus_ms(window_ms);
-    if may_be_open(WINDOW_MS_MAX) && may_be_open(set.longest_window_ms()) {
-        // It is stored, so all nodes must agree on it.
-        let restored = if state::feature_level(ledger)? < RESTORE_WORDING_LEVEL {
-            "began anew"
-        } else {
-            "was restored"
-        };
-        let message = alloc::format!(
-            "The cluster {restored} from a copy, and this may have been done shortly before: look \
-             at its target, then decide"
-        );
+    let windows_end = has_windows.then(|| restored_at.plus_ms(set.longest_window_ms()));
+    let is_ahead = |end: &LogTime| stamp.time < *end;
+    let message = match occasion {
+        // Messages are stored, so all nodes must agree on them.
+        _ if level < PRECAUTION_LEVEL => windows_end.filter(is_ahead).map(|_| {
+            let restored =
+                if level < RESTORE_WORDING_LEVEL { "began anew" } else { "was restored" };
+            format!(
+                "The cluster {restored} from a copy, and this may have been done shortly before: \
+                 look at its target, then decide"
+            )
+        }),
+        Occasion::Reading { head, .. } if head.submitted_at < restored_at => Some(
+            "The cluster was restored from a copy, and the old cluster may have carried this out \
+             already. Check its target before you decide"
+                .into(),
+        ),
+        Occasion::Reading { earlier, .. }
+            if let Some(held) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) =>
+        {
+            Some(held.message.clone())
+        }
+        _ if cluster.has_ended_precaution => None,
+        // A temporary namespace is for trials, and has no destinations.
+        _ if state::namespace(ledger, namespace)?.is_some_and(|row| row.expires_at.is_some()) => {
+            None
+        }
+        _ => {
+            let keys_end = occasion.key_lifetime_ms().map(|ms| restored_at.plus_ms(ms));
+            let end = windows_end.max(keys_end).max(bookings_end(set, judged, restored_at));
+            end.filter(is_ahead).map(|end| {
+                format!(
+                    "The cluster was restored from a copy that lacks the latest writes, so this \
+                     may repeat one or exceed a limit. Check its target before you decide. Such \
+                     intents are held until {}, or until an operator runs `qgate cluster \
+                     end-precaution`",
+                    shown_time(end)
+                )
+            })
+        }
+    };
+    if let Some(message) = message {
         judged.outcome = judged.outcome.max(Outcome::Hold);
         judged.reasons.push(preview::reason(UNKNOWN_WINDOWS, message));
     }
     Ok(())
+}
+
+impl Occasion<'_> {
+    fn key_lifetime_ms(self) -> Option<u64> {
+        match self {
+            Self::Submit { has_body_key: true, .. } => Some(IDEMPOTENCY_KEY_KEPT_MS),
+            Self::Submit { has_header_key: true, .. } => Some(REQUEST_KEY_KEPT_MS),
+            _ => None,
+        }
+    }
+}
+
+/// When the last lost booking stops counting in the budgets and order rules of an intent.
+fn bookings_end(set: &PolicySet, judged: &Judged, restored_at: LogTime) -> Option<LogTime> {
+    let rules = judged.grounds.as_ref()?.stakes.iter().filter_map(|stake| stake.rule(set));
+    let ends = rules.filter_map(|rule| match &rule.kind {
+        RuleKind::Budget(budget) => {
+            let span = budget.window.at(restored_at);
+            Some(span.booked_at.plus_ms(span.keeps_ms))
+        }
+        RuleKind::Order(order) => Some(restored_at.plus_ms(order.within_ms)),
+        _ => None,
+    });
+    ends.max()
 }

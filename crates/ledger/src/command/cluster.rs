@@ -37,6 +37,9 @@ pub enum ChangeCluster {
     /// Moves log time forward to this time; from feature level 16 on.
     #[n(8)]
     ConfirmTime(#[n(0)] LogTime),
+    /// Ends the precaution after a restore; from feature level 16 on.
+    #[n(9)]
+    EndPrecaution,
 }
 
 /// A joining node, and the data directory that it will keep.
@@ -75,6 +78,9 @@ pub enum ClusterChange {
     /// Creates an admin for someone with access to a node.
     #[n(6)]
     RecoverAdmin,
+    /// Ends the precaution after a restore.
+    #[n(7)]
+    EndPrecaution,
 }
 
 impl ClusterChange {
@@ -89,6 +95,7 @@ impl ClusterChange {
             Self::RotateStorageKeys => "rotate_storage_keys",
             Self::ConfirmTime => "confirm_time",
             Self::RecoverAdmin => "recover_admin",
+            Self::EndPrecaution => "end_precaution",
         }
     }
 }

@@ -17,7 +17,7 @@ use types::{
 };
 
 use crate::admin::settings;
-use crate::admin::unknown_time::mind_unknown_windows;
+use crate::admin::unknown_time::{Occasion, take_precaution};
 use crate::command::Envelope;
 use crate::command::preview::{EndReading, KeepRows, Reading};
 use crate::credential::{current, principal_who};
@@ -330,9 +330,8 @@ impl Judged {
         let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
         let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
         judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-        if head.has_windows {
-            mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;
-        }
+        let occasion = Occasion::Reading { head, earlier: &content.decision };
+        take_precaution(context, &policy.set, occasion, &mut judged)?;
         let decision = Decision {
             outcome: judged.outcome,
             reasons: judged.reasons,

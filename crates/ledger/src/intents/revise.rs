@@ -12,7 +12,7 @@ use types::limits::REVISIONS_MAX;
 use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::admin::settings;
-use crate::admin::unknown_time::mind_unknown_windows;
+use crate::admin::unknown_time::{Occasion, take_precaution};
 use crate::command::Envelope;
 use crate::command::revise::{Revise, RevisionFault};
 use crate::credential::principal_who;
@@ -30,6 +30,7 @@ use crate::people::rejections;
 use crate::people::viewer::{Sight, Viewer, head_for};
 use crate::query::state;
 use crate::read::Read;
+use crate::release::Context;
 use crate::reply::{Effect, OpenIntent, Refusal, Reply};
 use crate::rows::{ApprovalState, Content, Decision, Head};
 use crate::rules::verdict;
@@ -82,9 +83,8 @@ pub(crate) fn revise(
     if let Some(why) = fault(&head, &before, &judged) {
         return Err(Refusal::NotRevised { id, why }.into());
     }
-    if !judged.windows.is_empty() {
-        mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;
-    }
+    let context = Context { ledger, namespace, stamp };
+    take_precaution(&context, &policy.set, Occasion::Revision, &mut judged)?;
     let serving = settings::serving(ledger, namespace, &proposal.destination)?;
     let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);
     let standing = before.decision.clone();

@@ -18,7 +18,7 @@ use types::{
 };
 
 use crate::admin::settings;
-use crate::admin::unknown_time::{UNKNOWN_WINDOWS, mind_unknown_windows};
+use crate::admin::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
@@ -128,7 +128,7 @@ fn admitted(
         return Ok(done);
     }
     let facts = &command.facts;
-    let mut judged = judgement(ledger, stamp, namespace, (command, agent), policy)?;
+    let mut judged = judgement(ledger, stamp, envelope, (command, agent), policy)?;
     if judged.outcome == Outcome::Duplicate
         && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
     {
@@ -200,11 +200,11 @@ fn evidence(command: &Submit) -> Option<Event> {
 fn judgement(
     ledger: &impl Read,
     stamp: Stamp,
-    namespace: NamespaceId,
+    envelope: &Envelope,
     (command, agent): (&Submit, &AgentRow),
     policy: &PolicyInForce,
 ) -> Result<Judged, Stop> {
-    let facts = &command.facts;
+    let (namespace, facts) = (envelope.namespace, &command.facts);
     let mut judged = match command.proposal.undoes {
         None => judge(ledger, namespace, agent, stamp.time, policy, facts)?,
         // It opens no window and matches none.
@@ -221,9 +221,11 @@ fn judgement(
         let gates = policy.set.restricting_gates(&command.proposal.destination, None);
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
-    if !judged.windows.is_empty() {
-        mind_unknown_windows(ledger, stamp.time, &policy.set, &mut judged)?;
-    }
+    let occasion = Occasion::Submit {
+        has_header_key: envelope.request_key.is_some(),
+        has_body_key: command.proposal.idempotency_key.is_some(),
+    };
+    take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
     judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
     for (at, reason) in scope_reasons(agent, command).into_iter().enumerate() {
         judged.reasons.insert(at, reason);

@@ -41,6 +41,9 @@ impl<R: Read> Recorder<R> {
             }
             Event::ClusterChangeRequested { change, node, by } => {
                 self.ledger.chores().rotation |= *change == ClusterChange::RotateStorageKeys;
+                if *change == ClusterChange::EndPrecaution {
+                    self.end_precaution()?;
+                }
                 (Some(*by), LeafBody::ClusterChangeRequested { change: *change, node: *node })
             }
             Event::JoinTokenIssued { expires_at, by } => {

@@ -226,7 +226,8 @@ impl<R: Read> Recorder<R> {
             return Ok(());
         };
         let (id, created_at) = (cluster_id.clone(), stamp.time);
-        let cluster = ClusterRow { id, created_at, unknown_until: None };
+        let cluster =
+            ClusterRow { id, created_at, unknown_until: None, has_ended_precaution: false };
         self.ledger.put(table::meta(Meta::Cluster), encode(&cluster));
         self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
         self.put_namespace(&NamespaceRow {

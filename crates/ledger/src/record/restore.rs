@@ -62,7 +62,12 @@ impl<R: Read> Recorder<R> {
         self.remove_nodes(stamp)?;
         self.put_new_node(stamp, node)?;
         let unknown_until = Some(stamp.time);
-        let row = ClusterRow { id: cluster_id.clone(), created_at: stamp.time, unknown_until };
+        let row = ClusterRow {
+            id: cluster_id.clone(),
+            created_at: stamp.time,
+            unknown_until,
+            has_ended_precaution: false,
+        };
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
         let lineage = Lineage {
             cluster_id: old.id,
@@ -83,6 +88,13 @@ impl<R: Read> Recorder<R> {
         };
         let body = LeafBody::Restored(Box::new(LeafRestore::Lineage(lineage)));
         self.leaf(stamp, namespace, None, None, body, &detail)
+    }
+
+    pub(super) fn end_precaution(&mut self) -> Result<(), Fault> {
+        let row = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
+        let row = ClusterRow { has_ended_precaution: true, ..row };
+        self.ledger.put(table::meta(Meta::Cluster), encode(&row));
+        Ok(())
     }
 
     /// Members of the old cluster are not members of the new one, and no id is used twice.

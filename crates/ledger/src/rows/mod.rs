@@ -49,6 +49,9 @@ pub struct ClusterRow {
     /// copy.
     #[n(2)]
     pub unknown_until: Option<LogTime>,
+    /// Whether an operator has ended the precaution after that restore.
+    #[cbor(n(3), skip_if = "types::codec::is_false")]
+    pub has_ended_precaution: bool,
 }
 
 /// A principal.

@@ -100,6 +100,10 @@ pub(crate) enum ClusterCommand {
     /// is due by then expires, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster confirm-time 2026-11-27T18:00:00Z")]
     ConfirmTime(ConfirmTimeArgs),
+    /// Stop holding intents as a precaution after a restore. From then on, a retry can repeat a
+    /// lost write, and budgets do not count the lost writes.
+    #[command(after_help = "Example: qgate cluster end-precaution")]
+    EndPrecaution,
     /// Enable new features by raising the cluster's feature level. Every node must support the new
     /// level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
@@ -184,6 +188,11 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
         }
         ClusterCommand::Remove(args) => {
             change(global, "remove", &api::NodeRequest { node: args.node }).await
+        }
+        ClusterCommand::EndPrecaution => {
+            let exit = change(global, "end-precaution", &api::Empty {}).await?;
+            note("intents that are held already still need a decision");
+            Ok(exit)
         }
         ClusterCommand::ConfirmTime(args) => {
             change(global, "confirm-time", &api::ConfirmTimeRequest { time: args.time }).await

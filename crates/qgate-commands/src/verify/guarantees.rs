@@ -62,8 +62,8 @@ pub(super) async fn keys(trial: &Trial) -> Finding {
     Ok(format!("{count} submits at once made one intent, for each of three kinds of key"))
 }
 
-/// A restored cluster holds every intent that opens a dedup window until one such window has
-/// passed, because the intent may repeat a lost one. This one is new, so a reviewer approves it.
+/// Below feature level 16, a restored cluster holds intents with a dedup window even in a temporary
+/// namespace, because they may repeat lost ones. This one is new, so a reviewer approves it.
 async fn release_if_restored(trial: &Trial, id: &str) -> Result<(), NotPassed> {
     let reviewer = &trial.via(0).reviewers[0];
     let shown = reviewer.intent(id).await?;

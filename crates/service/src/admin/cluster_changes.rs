@@ -56,6 +56,8 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Write a backup on this node"),
         post("rotateStorageKeys", "/v1/cluster/rotate-storage-keys", OPERATE, rotate_storage_keys)
             .summary("Make every node encrypt its data with new keys"),
+        post("endPrecaution", "/v1/cluster/end-precaution", OPERATE, end_precaution)
+            .summary("Stop holding intents as a precaution after a restore"),
         post("createJoinToken", "/v1/cluster/join-token", OPERATE, join_token)
             .summary("Issue a join token"),
     ]
@@ -162,6 +164,13 @@ async fn rotate_storage_keys(
     }
     let answer = call.app.gate.rotate_storage_keys(&call.caller, key).await?;
     changed(&call.app, "rotate_storage_keys", None, &ChangedCluster { index: answer.index, answer })
+}
+
+async fn end_precaution(call: Authed, body: Json<api::Empty>) -> Answered<api::ClusterChanged> {
+    let key = request_key(&call, &body.0)?;
+    body.read(&[])?;
+    let answer = call.app.gate.end_precaution(&call.caller, key).await?;
+    changed(&call.app, "end_precaution", None, &ChangedCluster { index: answer.index, answer })
 }
 
 async fn join_token(

@@ -171,6 +171,22 @@ fn policy_goes_by_what_the_target_holds_and_not_by_the_agents_word() {
 }
 
 #[test]
+fn a_preview_after_a_restore_releases_nothing_that_may_have_run() {
+    let mut scene = Scene::new();
+    let older = scene.submit("leads", &[json!("")]);
+    crate::admin::precaution::restore(&mut scene.node, levels::PRECAUTION_LEVEL);
+    scene.epoch = scene.node.take_over();
+    let payload = payload(&[json!("")], &json!(""));
+    let retry = json!({"resource": "leads", "payload": payload, "idempotency_key": "lost"});
+    let retry = accepted(&scene.node.submit(scene.agent, &retry));
+    let unrelated = scene.submit("leads", &[json!("")]);
+    for (intent, phase) in [(older, "held"), (retry, "held"), (unrelated, "allowed")] {
+        assert_eq!(scene.read(intent, ""), "Done");
+        assert_eq!(scene.stands(intent).0, phase);
+    }
+}
+
+#[test]
 fn what_policy_allows_at_once_is_written_only_over_rows_that_are_kept() {
     let mut scene = Scene::new();
     let intent = scene.submit("crm", &[json!("1")]);
