@@ -64,11 +64,15 @@ def test_on_off_on_ends_as_on(shop, gate, restarts):
 @pytest.mark.routes("http", "url")
 def test_a_call_does_not_wait_for_those_of_another_client(shop, gate):
     client = shop.connect()
-    hold(client, "undecided")
+    first = hold(client, "undecided")
     other = HttpClient(client.process, shop.stateless)
     intent = intent_in(other.call("held_write", {"set": 1}, _meta={"quorum-gate/client": "other"}))
     gate.approve(intent)
     gate.reaches(intent, "succeeded")
+    runs = [gate.intent(one)["run"] for one in (first, hold(client, "second"), intent)]
+    assert runs[0] == runs[1] != runs[2]
+    named = intent_in(client.call("held_write", {"set": 2}, _meta={"quorum-gate/run": "chat 7"}))
+    assert gate.intent(named)["run"] == "chat 7"
 
 
 @pytest.mark.routes("child", "handshake")

@@ -92,6 +92,7 @@ def test_an_approval_is_for_its_session_and_directory(processes, gate):
 
     intent = intent_in(denial(reset("a", "/scratch")))
     assert gate.intent(intent)["metadata"] == {"session_id": "a", "cwd": "/scratch"}
+    assert gate.intent(intent)["run"] == "a"
     gate.approve(intent)
     for elsewhere in [("b", "/scratch"), ("a", "/prod")]:
         assert intent_in(denial(reset(*elsewhere))) != intent

@@ -209,7 +209,7 @@ impl Hook {
                     claims: true,
                     user: None,
                     trace: None,
-                    run: None,
+                    run: origin["session_id"].as_str(),
                     action: None,
                     repeats: None,
                 };

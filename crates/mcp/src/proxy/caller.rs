@@ -3,7 +3,8 @@
 //! Invariant: a caller gets one response, with its own id, and cannot hold up the call.
 
 use std::collections::HashMap;
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::hash::{BuildHasher as _, DefaultHasher, Hash as _, Hasher as _, RandomState};
+use std::sync::LazyLock;
 
 use calls::json::Object;
 use calls::{Intent, Phase};
@@ -223,6 +224,13 @@ impl Cancels {
 }
 
 impl ClientId {
+    /// The run of its calls. The id of a session can act as a credential, so it is not shown.
+    pub(super) fn run(self) -> String {
+        // With random keys, the clients on the standard input of two proxies get different runs.
+        static KEYS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
+        format!("mcp-{:016x}", KEYS.hash_one(self))
+    }
+
     pub(super) fn new(request: &Request) -> Self {
         let (meta, mut hasher) = (request.message.params.object("_meta"), DefaultHasher::new());
         request.user.as_ref().map(|user| &user.id).hash(&mut hasher);

@@ -16,6 +16,8 @@ pub struct ProxySettings {
     pub name: String,
     /// Names where the server writes and for whom, in place of what its command or URL says.
     pub scope: Option<String>,
+    /// The run of calls that name none. Without it, each client has a run of its own.
+    pub run: Option<String>,
     /// The agent's key, with which the server's set-up is digested.
     pub key: String,
     /// Arguments that only describe a call. A repeat may word them differently.

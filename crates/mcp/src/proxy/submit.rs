@@ -18,6 +18,8 @@ use crate::limits::BACKLOG_WAIT;
 
 /// The member of `_meta` in which a client sends the context of a call.
 const META_CONTEXT: &str = "quorum-gate/context";
+/// The member of `_meta` in which a client names its conversation.
+const META_RUN: &str = "quorum-gate/run";
 
 /// The intent of a call, or what the model is told instead.
 pub(super) async fn submit(
@@ -39,6 +41,8 @@ pub(super) async fn submit(
         Some(intent) => return Err(barred(&intent)),
         None => {
             let (none, meta) = (raw(&Object::default()), caller.params.object("_meta"));
+            let named = meta.text(META_RUN).or_else(|| state.settings.run.clone());
+            let run = named.unwrap_or_else(|| caller.client.run());
             let call = Submission {
                 tool,
                 arguments: caller.params.raw("arguments").unwrap_or(&none),
@@ -48,7 +52,7 @@ pub(super) async fn submit(
                 claims: may_start && !caller.is_cancelled(),
                 user: caller.peer.user_id(),
                 trace: caller.trace(),
-                run: None,
+                run: Some(&run),
                 action: None,
                 repeats: None,
             };

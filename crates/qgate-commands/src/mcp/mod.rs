@@ -44,6 +44,10 @@ pub(crate) struct McpArgs {
     /// the server's start command and environment variables, or from its URL
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     scope: Option<String>,
+    /// Run by which the calls can be found and undone, e.g. ticket-4711. The default is a new run
+    /// for each client session
+    #[arg(long, env = "QGATE_RUN", value_name = "TEXT")]
+    run: Option<String>,
     #[command(flatten)]
     calls: CallArgs,
     /// Whether a held tool call runs as soon as it is approved, or only when the agent then repeats
@@ -129,6 +133,7 @@ pub(crate) async fn run(global: &Global, args: McpArgs) -> Outcome {
         client: agent(global)?,
         name: args.name,
         scope: args.scope,
+        run: args.run.filter(|run| !run.is_empty()),
         key: global.connection()?.values.key.clone().unwrap_or_default(),
         labels: args.label.into_iter().collect(),
         run_on: args.run_on,
