@@ -28,6 +28,10 @@ pub struct ClaimRequest {
     /// The names or patterns of the resources that the worker serves.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub destinations: Option<Vec<String>>,
+    /// Claims only the rollbacks of calls that were reported with one of these names in
+    /// `undo.function`. No other claim gets such a rollback.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub restores: Option<Vec<String>>,
     /// How long to wait for an intent, up to `60s`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub wait: Option<String>,
@@ -161,13 +165,27 @@ pub struct ReportRequest {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime)]
     pub executed_at: Option<String>,
+    /// What a worker needs to undo a successful write.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub undo: Option<KeptStates>,
+}
+
+/// What the caller read at the target right before and right after its write.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct KeptStates {
+    /// The name under which a worker claims the rollback.
+    pub function: String,
+    /// The state that a rollback restores, up to 1 MiB.
+    pub before: Value,
+    /// The state that the target must still have at a rollback, up to 1 MiB.
+    pub after: Value,
 }
 
 impl ReportRequest {
     /// Returns a report that has only a status.
     #[must_use]
     pub fn new(status: OrderStatus) -> Self {
-        Self { status, effect: None, result: None, executed_at: None }
+        Self { status, effect: None, result: None, executed_at: None, undo: None }
     }
 }
 

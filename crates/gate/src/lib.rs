@@ -57,6 +57,7 @@ pub use intents::batch::{Judged, NotJudged, Piece};
 pub use intents::candidate::{SubmitRequest, agent_view};
 pub use intents::describe::{describe, judging_policies};
 pub use intents::equals::{Equals, approved_since, has_effect};
+pub use intents::guarded_rollback::is_guarded_rollback;
 pub use intents::lookups::{LookupReader, Lookups};
 pub use intents::previews::{Read, count_changes};
 pub use intents::retries::RetryReading;

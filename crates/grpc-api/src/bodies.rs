@@ -96,6 +96,7 @@ pub(crate) fn report(message: &ReportRequest) -> Result<RequestBody<'_>, Status>
         status: message.status.as_str().into(),
         effect: said(&message.effect).map(Into::into),
         executed_at: iso(message.executed_at),
+        undo: None,
         result: None,
     };
     RequestBody::new(&request, &["effect", "result", "executed_at"])?

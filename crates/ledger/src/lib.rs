@@ -99,6 +99,7 @@ pub use event::retention::{Justification, RetentionEvent};
 pub use execution::submit_claim::USUAL_MODE;
 pub use identities::{Delegated, Identities, Vote};
 pub use intents::exclusions::Exclusions;
+pub use intents::guarded_rollback::RESTORE_MODE;
 pub use intents::involved::{Exclusion, Involved};
 pub use intents::origin::{Rejection, VoteChannel, VoteOrigin};
 pub use intents::preview::{PENDING as PREVIEW_PENDING, comes_first as needs_preview};
@@ -134,7 +135,7 @@ pub use rows::cluster::NodeRow;
 pub use rows::freeze::{FreezeRow, Running};
 pub use rows::link::{Factor, LinkMark, LinkRow};
 pub use rows::namespace::Removal;
-pub use rows::order::{ExecutorClaim, Lease, OrderReport, OrderRow, OrderStatus};
+pub use rows::order::{ExecutorClaim, KeptStates, Lease, OrderReport, OrderRow, OrderStatus};
 pub use rows::outward::{
     DeliveryOutcome, DeliveryRow, DeliveryStatus, ExecutorRow, PostedMessage, Receiver, SetHead,
     SettingsHead, WebhookRow,

@@ -116,6 +116,7 @@ async fn claim(global: &Global, args: ClaimArgs) -> Outcome {
     let wait = args.wait.unwrap_or_default();
     let body = api::ClaimRequest {
         destinations: Some(args.destinations),
+        restores: None,
         wait: Some(format!("{}ms", wait.as_millis())),
         lease: args.lease,
     };
@@ -142,6 +143,7 @@ async fn report(global: &Global, args: ReportArgs) -> Outcome {
         effect: args.effect.as_deref().map(Into::into),
         result,
         executed_at: None,
+        undo: None,
     };
     let request =
         Request::post(&["v1", "executions", &args.order.id, "report"], &body.released_form());

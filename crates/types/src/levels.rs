@@ -79,6 +79,8 @@ pub const PRIVACY_LEVEL: u32 = 16;
 pub const UUID_KEYS_LEVEL: u32 = 16;
 /// `require_approval_if_clears` can have `except`.
 pub const CLEAR_EXCEPTIONS_LEVEL: u32 = 16;
+/// A report can keep the states around a guarded call, and a worker can restore the earlier one.
+pub const GUARDED_ROLLBACKS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

@@ -6,6 +6,7 @@ mod backtests;
 mod descriptions;
 mod oauth;
 mod rules;
+mod states;
 mod statistics;
 
 pub use access::*;
@@ -13,6 +14,7 @@ pub use backtests::*;
 pub use descriptions::*;
 pub use oauth::*;
 pub use rules::*;
+pub use states::*;
 pub use statistics::*;
 
 /// Bytes of an HTTP body, and of a gRPC message.

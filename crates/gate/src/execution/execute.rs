@@ -1,9 +1,10 @@
 //! Execution orders: issued with a token that is stored encrypted and valid for one report.
 
 use ledger::{
-    ClaimOrder, Command, Heartbeat, IssueOrder, OrderRow, Reply, ReportOrder, RequestKey, Resolve,
+    ClaimOrder, Command, Heartbeat, IssueOrder, KeptStates, OrderRow, Reply, ReportOrder,
+    RequestKey, Resolve,
 };
-use types::levels::GUARDED_CALLS_LEVEL;
+use types::levels::{GUARDED_CALLS_LEVEL, GUARDED_ROLLBACKS_LEVEL};
 use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
 
 use crate::errors::GateError;
@@ -49,6 +50,8 @@ pub struct ReportRequest {
     pub executed_at: Option<u64>,
     /// Why the outcome is unknown, if it is.
     pub doubt: Option<String>,
+    /// What a rollback of the write needs.
+    pub states: Option<Box<KeptStates>>,
 }
 
 impl Gate {
@@ -212,12 +215,20 @@ impl Gate {
         report: ReportRequest,
         token: Option<Digest>,
     ) -> Result<Command, GateError> {
-        let ReportRequest { execution, succeeded, effect, result, executed_at, doubt } = report;
+        let ReportRequest { execution, succeeded, effect, result, executed_at, doubt, states } =
+            report;
+        let mut states = states.filter(|_| succeeded);
+        // Refusing the report would leave the write in doubt.
+        if states.is_some()
+            && self.level_for(GUARDED_ROLLBACKS_LEVEL).await? < GUARDED_ROLLBACKS_LEVEL
+        {
+            states = None;
+        }
         if doubt.is_some() {
             self.need_level(GUARDED_CALLS_LEVEL, "the status `in_doubt`").await?;
         }
         let report =
-            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt };
+            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt, states };
         Ok(Command::ReportOrder(Box::new(report)))
     }
 }

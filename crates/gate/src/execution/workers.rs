@@ -11,11 +11,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::query::ClaimFilter;
-use ledger::{Effect, Refusal, Reply, RequestKey, query};
+use ledger::{Effect, RESTORE_MODE, Refusal, Reply, RequestKey, query};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::Instant;
 use types::IntentId;
+use types::levels::GUARDED_ROLLBACKS_LEVEL;
 
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueue;
@@ -39,6 +40,8 @@ pub struct ClaimRequest {
     pub destinations: Vec<String>,
     /// Lease without a heartbeat, in milliseconds.
     pub lease_ms: u64,
+    /// If there are any, it claims only the rollbacks of these guarded functions.
+    pub restores: Vec<String>,
 }
 
 impl Gate {
@@ -55,8 +58,14 @@ impl Gate {
         request_key: Option<RequestKey>,
         over: impl Future<Output = ()>,
     ) -> Result<Option<IssuedOrder>, GateError> {
+        let mode = if request.restores.is_empty() {
+            MODE
+        } else {
+            self.need_level(GUARDED_ROLLBACKS_LEVEL, "`restores`").await?;
+            RESTORE_MODE
+        };
         let lease = Holder::Worker { lease_ms: request.lease_ms };
-        let claim = |intent| self.hand_out(caller, (intent, MODE.into()), lease, request_key);
+        let claim = |intent| self.hand_out(caller, (intent, mode.into()), lease, request_key);
         if let Some(key) = &request_key
             && self.look(|state, _| Ok(query::knows_request(state, caller.namespace, key)?))?.0
         {
@@ -69,6 +78,7 @@ impl Gate {
         let queue = self.queues.at(ClaimFilter {
             namespace: caller.namespace,
             destinations: request.destinations,
+            restores: request.restores,
             allowed: caller.agent.allowed_destinations.clone(),
         });
         let mut over = pin!(over);

@@ -18,6 +18,7 @@ use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, Tr
 use crate::errors::GateError;
 use crate::ids::salt;
 use crate::intents::engines::InForce;
+use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::sameness::by_value;
 use crate::people::caller::Caller;
 
@@ -65,6 +66,7 @@ impl Candidate {
         let SubmitRequest { context, body_as_sent, body_bytes, .. } = request;
         let namespace = caller.namespace;
         let bytes = payload.canonical_bytes().map(Cow::into_owned);
+        let payload = judged_payload(&proposal, bytes.as_deref()).unwrap_or(payload);
         proposal.payload_kind = payload.kind();
         proposal.payload_type = payload.payload_type();
         proposal.payload_digest = bytes.as_deref().map(Digest::of);

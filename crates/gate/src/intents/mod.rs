@@ -5,6 +5,7 @@ pub(crate) mod candidate;
 pub(crate) mod describe;
 pub(crate) mod engines;
 pub(crate) mod equals;
+pub(crate) mod guarded_rollback;
 pub(crate) mod holdups;
 pub(crate) mod lookups;
 pub(crate) mod newest_held;

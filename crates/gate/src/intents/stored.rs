@@ -17,6 +17,7 @@ use crate::handle::Gate;
 use crate::intents::candidate::agent_view;
 use crate::intents::describe::judging_policies;
 use crate::intents::engines::InForce;
+use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::previews::{Chunks, with_rows};
 
 /// All that the facts of a stored intent are made from, apart from its look-ups.
@@ -111,7 +112,8 @@ impl Material {
 
     /// Adds the payload as it was submitted.
     pub(crate) fn add_payload(&mut self, bytes: Option<&[u8]>) {
-        self.payload = stored_payload(self.proposal.payload_kind, bytes);
+        self.payload = judged_payload(&self.proposal, bytes)
+            .unwrap_or_else(|| stored_payload(self.proposal.payload_kind, bytes));
     }
 
     /// Puts the target's rows into the payload.

@@ -1,11 +1,14 @@
 //! Commands of workers. The rules of [`crate::Command`] hold.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::Facts;
 use types::{Digest, Effect, ExecutionId, IntentId};
+
+use crate::rows::order::KeptStates;
 
 /// See [`crate::Command::ClaimOrder`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -99,4 +102,7 @@ pub struct ReportOrder {
     /// Why the worker does not know the outcome, if it does not; from feature level 5 on.
     #[n(6)]
     pub doubt: Option<String>,
+    /// What a rollback of a successful write needs; from feature level 16 on.
+    #[n(7)]
+    pub states: Option<Box<KeptStates>>,
 }

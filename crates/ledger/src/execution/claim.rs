@@ -26,7 +26,7 @@ use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
 use crate::intents::expired::{expired, too_late};
-use crate::intents::{preview, turn};
+use crate::intents::{guarded_rollback, preview, turn};
 use crate::query::{state, windows};
 use crate::read::{Direction, Read};
 use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
@@ -127,6 +127,9 @@ pub(crate) fn claim(
     let Some(destination) = destination.filter(|found| found.has_connector()) else {
         return Ok(not_run(&head));
     };
+    if guarded_rollback::restored_by(ledger, namespace, &content.proposal)?.is_some() {
+        return Ok(not_run(&head));
+    }
     let mut evidence = None;
     if again {
         let may = repeats(ledger, namespace, &head, &destination)?;
@@ -388,6 +391,7 @@ pub(crate) fn report_attempt(
         executed_at: None,
         result: command.result.clone(),
         digest: Digest::of_parts(&[command.result.as_deref().unwrap_or_default().as_bytes()]),
+        states: None,
     });
     let reply = Reply::Order(Box::new(reported.clone()));
     let order = Box::new(reported);

@@ -21,6 +21,7 @@ use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::{claim, doubt};
 use crate::intents::expired::too_late;
+use crate::intents::guarded_rollback::{self, RESTORE_MODE};
 use crate::people::viewer::head_for;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
@@ -72,6 +73,9 @@ pub(crate) fn hand_out(
     if head.phase != Phase::Allowed {
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
+    let is_worker = lease.is_some() && command.lease_ms.is_none();
+    let restores = is_worker && command.mode == RESTORE_MODE;
+    guarded_rollback::check_claim(ledger, namespace, head, caller.role, restores)?;
     submitter_acts(ledger, namespace, head)?;
     freeze::not_frozen(ledger, stamp.time, namespace, head)?;
     let intent = Stored { head, facts: command.facts.as_ref() };
@@ -87,9 +91,10 @@ pub(crate) fn hand_out(
     if state::find_order(ledger, command.execution)?.is_some() {
         return Ok(Transition::reply(Reply::IdTaken));
     }
-    let order = match connector(ledger, namespace, head)? {
-        // A worker's claim. An agent that asks for a lease cannot know that a connector runs it.
-        Some(_) if lease.is_some() && command.lease_ms.is_none() => {
+    let served = if restores { None } else { connector(ledger, namespace, head)? };
+    let order = match served {
+        // An agent that asks for a lease cannot know that a connector runs it.
+        Some(_) if is_worker => {
             return Err(Refusal::RunByGate { id: command.execution }.into());
         }
         Some((executor, destination)) => {
@@ -201,6 +206,7 @@ pub(crate) fn report(
         executed_at: command.executed_at,
         result: command.result.clone(),
         digest,
+        states: command.states.clone(),
     });
     Ok(Transition {
         reply: Reply::Order(Box::new(reported.clone())),

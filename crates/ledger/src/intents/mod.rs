@@ -6,6 +6,7 @@ pub(crate) mod exclusions;
 pub(crate) mod expire;
 pub(crate) mod expired;
 pub(crate) mod guard;
+pub(crate) mod guarded_rollback;
 pub(crate) mod invalid_statement;
 pub(crate) mod involved;
 pub(crate) mod join;

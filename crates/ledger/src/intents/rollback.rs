@@ -7,7 +7,7 @@
 use types::{IntentId, LogTime, NamespaceId, Phase, Role};
 
 use crate::command::retention::RetentionRefusal;
-use crate::intents::preview;
+use crate::intents::{guarded_rollback, preview};
 use crate::people::viewer::head_for;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -41,6 +41,9 @@ pub(crate) fn check(
     }
     if let Some(gone) = state::content(ledger, namespace, first, head.revision)?.redacted {
         return Err(RetentionRefusal::Redacted { id: first, at: gone.at }.into());
+    }
+    if guarded_rollback::check(ledger, namespace, &head)? {
+        return Ok(());
     }
     let kept = preview::row(ledger, namespace, first)?;
     if kept.is_none_or(|row| row.rows.is_none()) {

@@ -13,6 +13,7 @@ use crate::admin::freeze;
 use crate::command::RequestKey;
 use crate::credential::submitter_acts;
 use crate::execution::workers::is_among;
+use crate::intents::guarded_rollback;
 use crate::query::outward::serving;
 use crate::query::state::{content, go_on, head, phase_byte};
 use crate::query::windows::window_holder;
@@ -30,6 +31,8 @@ pub struct ClaimFilter {
     pub destinations: Vec<String>,
     /// Those that the worker is registered for; none means all.
     pub allowed: Vec<String>,
+    /// If there are any, it seeks only the rollbacks of these guarded functions.
+    pub restores: Vec<String>,
 }
 
 /// The result of one search.
@@ -72,7 +75,9 @@ pub fn offer(
         if !is_sought(ledger, sought, &head)? {
             continue;
         }
-        if may_begin(&ledger, namespace, &head, now)? {
+        let has_turn = sought.restores.is_empty()
+            || guarded_rollback::running(&ledger, namespace, &head)?.is_none();
+        if has_turn && may_begin(&ledger, namespace, &head, now)? {
             return Ok(Offer { intent: Some(id), more: true, ..found });
         }
         found.held_back.get_or_insert(id);
@@ -103,8 +108,11 @@ fn is_sought(
     if !is_among(&sought.destinations, destination) || !is_among(&sought.allowed, destination) {
         return Ok(false);
     }
+    if let Some(states) = guarded_rollback::restored_by(ledger, sought.namespace, &proposal)? {
+        return Ok(sought.restores.contains(&states.function));
+    }
     let serving = serving(ledger, sought.namespace, destination)?;
-    Ok(!serving.is_some_and(|found| found.has_connector()))
+    Ok(sought.restores.is_empty() && !serving.is_some_and(|found| found.has_connector()))
 }
 
 /// Whether the claim would be accepted; the claim itself checks the policies.

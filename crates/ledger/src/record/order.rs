@@ -11,6 +11,7 @@ use crate::audit::leaf::{LeafDetail, LeafLate};
 use crate::event::Event;
 use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
+use crate::intents::guarded_rollback::RESTORE_MODE;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, commit_reason, detail_of};
@@ -71,6 +72,9 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, order.intent)?;
         head.attempts = order.attempt;
         head.execution = Some(order.id);
+        if order.mode == RESTORE_MODE {
+            self.begin_restore(namespace, &head)?;
+        }
         self.change_phase(stamp, namespace, head, Phase::Claimed)?;
         self.ledger.put(table::order_namespace(order.id), encode(&namespace));
         self.put_open_order(namespace, order, None)?;
@@ -148,6 +152,10 @@ impl<R: Read> Recorder<R> {
         self.change_phase(stamp, namespace, head, *phase)?;
         self.put_order(namespace, order);
         self.ledger.delete(table::executor_claim(order.id));
+        if order.mode == RESTORE_MODE {
+            // Workers look again at the later rollbacks, which have waited for this one.
+            self.effects.push(Effect::Offered(order.intent));
+        }
         let result = order.report.as_ref().and_then(|report| report.result.as_ref());
         // Nothing less ends a doubt of the executor's as a failure without effect.
         let rules_out = by_gate && order.follows_a_doubt() && *effect == Some(types::Effect::None);

@@ -203,12 +203,14 @@ pub(crate) fn strip_head(head: &mut Head) {
 /// Whether an order has texts of a target or a worker.
 pub(crate) fn order_has_words(order: &OrderRow) -> bool {
     let report = order.report.as_ref();
-    order.account.is_some() || report.is_some_and(|report| report.result.is_some())
+    order.account.is_some()
+        || report.is_some_and(|report| report.result.is_some() || report.states.is_some())
 }
 
 /// An order without the texts of its target or its worker.
 pub(crate) fn order_without_words(order: OrderRow) -> OrderRow {
-    let without = |report| OrderReport { result: None, digest: Digest([0; 32]), ..report };
+    let without =
+        |report| OrderReport { result: None, states: None, digest: Digest([0; 32]), ..report };
     let report = order.report.map(without);
     OrderRow { report, account: None, ..order }
 }

@@ -1,5 +1,6 @@
 //! Durable rows of execution orders. The rules of [`crate::rows`] hold.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -218,4 +219,21 @@ pub struct OrderReport {
     /// Digest of the report, which tells a repeat from a contradiction.
     #[n(3)]
     pub digest: Digest,
+    /// What a rollback of the write needs; from feature level 16 on.
+    #[n(4)]
+    pub states: Option<Box<KeptStates>>,
+}
+
+/// What a caller read at its target right before and right after its write.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct KeptStates {
+    /// The name under which a worker claims the rollback.
+    #[n(0)]
+    pub function: String,
+    /// The earlier state, as canonical JSON text.
+    #[n(1)]
+    pub before: String,
+    /// The later state, as canonical JSON text.
+    #[n(2)]
+    pub after: String,
 }

@@ -7,8 +7,9 @@
 use api::legacy::aliases::{IGNORED_IN_EXECUTIONS, OF_REPORTS};
 use api::{ExecuteRequest, Field, OrderStatus, ResolveRequest, field};
 use gate::{ErrorCode, ReportRequest};
-use ledger::{Refusal, Reply, Resolve, USUAL_MODE, query};
+use ledger::{KeptStates, Refusal, Reply, Resolve, USUAL_MODE, query};
 use serde_json::Value;
+use types::limits::{KEPT_STATE_BYTES_MAX, STRING_BYTES_MAX};
 use types::{Effect, ExecutionId, Phase, Role};
 
 use crate::access::permission::{Permission, Scope};
@@ -216,7 +217,28 @@ fn read_report(execution: ExecutionId, body: Value) -> Result<ReportRequest, Pro
     fields.nothing_misspelled()?;
     let doubt = is_in_doubt.then(|| why_in_doubt(result.as_ref()));
     let result = result.as_ref().map(payloads::json::canonical);
-    Ok(ReportRequest { execution, succeeded, effect, result, executed_at, doubt })
+    let states = read_states(&mut fields)?;
+    Ok(ReportRequest { execution, succeeded, effect, result, executed_at, doubt, states })
+}
+
+/// An `undo` of another form is ignored, like the unknown field that it is to older gates.
+fn read_states(fields: &mut Fields) -> Result<Option<Box<KeptStates>>, Problem> {
+    let field = field!(api::ReportRequest, undo);
+    let sent = fields.value(field).unwrap_or_default();
+    let state = |name: &str| sent.get(name).map(payloads::json::canonical);
+    let (Some(function), Some(before), Some(after)) =
+        (sent["function"].as_str(), state("before"), state("after"))
+    else {
+        return Ok(None);
+    };
+    if function.len() > STRING_BYTES_MAX || before.len().max(after.len()) > KEPT_STATE_BYTES_MAX {
+        let message = format!(
+            "`function` can have {STRING_BYTES_MAX} bytes, and each state \
+             {KEPT_STATE_BYTES_MAX}; report again without `undo`"
+        );
+        return Err(Problem::invalid(field, message));
+    }
+    Ok(Some(Box::new(KeptStates { function: function.to_owned(), before, after })))
 }
 
 /// The reason for people and channels; the whole result stays with the order.

@@ -152,7 +152,11 @@ fn read_claim(body: Value) -> Result<(ClaimRequest, Duration), Problem> {
     let expected = "expected a span up to 60s, such as 30s";
     let wait = fields.span(field!(api::ClaimRequest, wait), wait_ms, expected)?;
     let lease = read_lease(&mut fields, field!(api::ClaimRequest, lease))?;
+    let restores = fields.strings(field!(api::ClaimRequest, restores))?;
     fields.nothing_else(&[])?;
     let lease_ms = lease.unwrap_or(LEASE_MS_DEFAULT);
-    Ok((ClaimRequest { destinations, lease_ms }, Duration::from_millis(wait.unwrap_or(0))))
+    Ok((
+        ClaimRequest { destinations, lease_ms, restores },
+        Duration::from_millis(wait.unwrap_or(0)),
+    ))
 }

@@ -12,6 +12,7 @@ const LIMITS: &str = concat!(
     include_str!("../../../../types/src/limits/backtests.rs"),
     include_str!("../../../../types/src/limits/oauth.rs"),
     include_str!("../../../../types/src/limits/rules.rs"),
+    include_str!("../../../../types/src/limits/states.rs"),
     include_str!("../../../../types/src/limits/statistics.rs"),
 );
 const PAGE: &str = include_str!("../../../../../docs/reference/limits.md");

@@ -198,6 +198,7 @@ fn assert_nothing_reaches_it(node: &mut Node, tenant: Tenant, intent: IntentId) 
         result: None,
         executed_at: None,
         doubt: None,
+        states: None,
     };
     let unknown = Refusal::UnknownExecution { id: order.execution };
     assert_eq!(node.send(None, Command::ReportOrder(Box::new(report))), Reply::Refused(unknown));

@@ -407,6 +407,7 @@ fn however_an_intent_ended_nothing_of_it_is_left() {
                 result: Some(json!({ "error": WORD }).to_string()),
                 executed_at: None,
                 doubt: None,
+                states: None,
             };
             scene.node.send(None, Command::ReportOrder(Box::new(report)));
             intent

@@ -28,6 +28,7 @@ fn on_request_the_executor_gets_an_order_that_no_token_opens() {
             result: None,
             executed_at: None,
             doubt: None,
+            states: None,
         }))
     };
     let by_token = scene.node.send(None, report(Some(Digest([0; 32]))));

@@ -71,6 +71,7 @@ impl Setting {
             result,
             executed_at: None,
             doubt: None,
+            states: None,
         };
         self.node.send(key, Command::ReportOrder(Box::new(command)))
     }

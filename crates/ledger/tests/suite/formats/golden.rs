@@ -149,6 +149,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 result: Some("{}".into()),
                 executed_at: Some(1),
                 doubt: None,
+                states: None,
             })),
         ),
         (
@@ -200,22 +201,19 @@ fn nodes() -> Node {
 
 /// An order that ends in doubt and is resolved, and one that is reported.
 fn executed(node: &mut Node, agent: KeyId, person: KeyId, intent: IntentId) {
-    let issue = |execution| {
-        Command::IssueOrder(Box::new(IssueOrder {
-            intent,
-            execution,
-            mode: "runner_exec".into(),
-            token_hash: Digest([7; 32]),
-            token_sealed: vec![1, 2],
-            facts: None,
-            lease_ms: None,
-        }))
-    };
-    node.send(Some(agent), issue(ExecutionId(8_000)));
+    let issue = Command::IssueOrder(Box::new(IssueOrder {
+        intent,
+        execution: ExecutionId(8_000),
+        mode: "runner_exec".into(),
+        token_hash: Digest([7; 32]),
+        token_sealed: vec![1, 2],
+        facts: None,
+        lease_ms: None,
+    }));
+    node.send(Some(agent), issue);
     node.wait_ms(15 * 60_000);
     node.tick();
-    let reason = String::from("looked");
-    let resolve = Resolve { intent, succeeded: true, effect: None, reason };
+    let resolve = Resolve { intent, succeeded: true, effect: None, reason: "looked".into() };
     node.send(Some(person), Command::Resolve(resolve));
     let report = ReportOrder {
         execution: ExecutionId(8_000),
@@ -225,6 +223,7 @@ fn executed(node: &mut Node, agent: KeyId, person: KeyId, intent: IntentId) {
         result: Some("{}".into()),
         executed_at: Some(1),
         doubt: None,
+        states: None,
     };
     node.send(None, Command::ReportOrder(Box::new(report)));
 }

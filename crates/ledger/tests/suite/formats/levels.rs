@@ -142,6 +142,7 @@ fn revised(gates: &str) -> Node {
         result: None,
         executed_at: None,
         doubt: Some("it raised".into()),
+        states: None,
     };
     node.send(Some(agent), Command::ReportOrder(Box::new(report)));
     assert_eq!(node.head(intent).phase, Phase::InDoubt);

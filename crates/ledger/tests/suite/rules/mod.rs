@@ -88,8 +88,16 @@ impl Scene {
         let execution = self.node.order_for(self.worker, intent, 60_000).id;
         let (succeeded, token, result, executed_at, doubt) =
             (effect.is_none(), None, None, None, None);
-        let report =
-            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt };
+        let report = ReportOrder {
+            execution,
+            token,
+            succeeded,
+            effect,
+            result,
+            executed_at,
+            doubt,
+            states: None,
+        };
         self.node.send(Some(self.worker), Command::ReportOrder(report.into()));
         assert_eq!(self.phase(intent), if succeeded { "succeeded" } else { "failed" });
     }

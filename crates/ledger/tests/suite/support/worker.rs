@@ -64,8 +64,16 @@ impl Node {
         succeeded: bool,
     ) -> Reply {
         let (effect, result, executed_at) = (None, None, None);
-        let report =
-            ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt: None };
+        let report = ReportOrder {
+            execution,
+            token,
+            succeeded,
+            effect,
+            result,
+            executed_at,
+            doubt: None,
+            states: None,
+        };
         self.send(key, Command::ReportOrder(Box::new(report)))
     }
 
@@ -73,7 +81,8 @@ impl Node {
     pub fn offered(&self, destinations: &[&str], allowed: &[&str]) -> Option<IntentId> {
         let owned = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
         let (destinations, allowed) = (owned(destinations), owned(allowed));
-        let sought = query::ClaimFilter { namespace: NS, destinations, allowed };
+        let sought =
+            query::ClaimFilter { namespace: NS, destinations, allowed, restores: Vec::new() };
         query::offer(&self.state, &sought, IntentId(0), self.now).unwrap().intent
     }
 }

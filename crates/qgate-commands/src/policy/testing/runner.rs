@@ -305,6 +305,7 @@ impl<'a> Runner<'a> {
             result: None,
             executed_at: None,
             doubt: (ending == Ending::InDoubt).then(|| "the test reported `in_doubt`".into()),
+            states: None,
         };
         let reply = self.sandbox.send(Some(agent.id), Command::ReportOrder(Box::new(report)))?;
         self.observe(intent, &reply)

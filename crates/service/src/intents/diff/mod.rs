@@ -8,6 +8,7 @@ pub(crate) mod cache;
 mod page;
 mod records;
 mod selection;
+mod states;
 mod totals;
 mod version;
 

@@ -154,6 +154,13 @@ impl Source {
             return cached.visit(wanted, each);
         }
         let payload = self.payload.as_deref().unwrap_or_default();
+        if gate::is_guarded_rollback(&self.content.proposal, payload) {
+            let (record, rest) = super::states::as_update(payload);
+            if wanted.contains(&0) {
+                each(0, self.update(&record, None));
+            }
+            return Ok((1, rest));
+        }
         let is_json_object = payload.trim_ascii_start().starts_with(b"{");
         let records = is_json_object.then(|| serde_json::from_slice(payload).ok());
         let Records { records } = records.flatten().unwrap_or_default();

@@ -87,7 +87,7 @@ impl System {
         // Workers with the same filter share a queue, which retries by the wall clock.
         let unique = format!("other.{}", self.log.state.read().applied.index.0);
         let destinations = vec![Resource::Payout.to_string(), unique];
-        let request = ClaimRequest { destinations, lease_ms: LEASE * 1_000 };
+        let request = ClaimRequest { destinations, restores: Vec::new(), lease_ms: LEASE * 1_000 };
         let order = self.gate.claim_order(&self.principals.worker, request, None, async {}).await;
         self.claimed(name, answered(order).is_some_and(|order| order.token.is_some()))
     }
@@ -124,6 +124,7 @@ impl System {
                 _ => return None,
             };
             let report = ReportRequest {
+                states: None,
                 execution,
                 succeeded,
                 effect,
