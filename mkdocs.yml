@@ -67,6 +67,7 @@ nav:
           - guides/agents/arguments.md
           - guides/agents/failures.md
           - guides/agents/identity.md
+          - guides/agents/undo.md
           - guides/agents/chat.md
           - guides/agents/typescript.md
           - guides/agents/mcp.md

@@ -9,3 +9,4 @@ gates:
       - block_if_terms: [forbidden]
       - require_approval_when: payload.absent > 1
       - require_approval_when: { if: payload.amount > 0, message: Ask first. }
+  - { name: capped, resource: "capped.*", policies: [block_when: payload.amount > 100] }

@@ -61,6 +61,7 @@ class Player:
         self.dev, self.options = dev, options
         self.agent = qg.Gate(dev.endpoints, dev.register(f"agent-{uuid.uuid4().hex}"))
         self.writes, self.ids, self.started = [], {}, {}
+        self.state = 70
 
     def call(self, step):
         self._check(step, *self._invoke(step, step["call"]))
@@ -112,8 +113,43 @@ class Player:
         if "result" in step:
             assert self.agent.execution(raw["execution_id"])["result"] == step["result"]
 
-    def _invoke(self, step, arguments):
+    def list(self, step):
+        found = [intent.id for intent in self.agent.intents(**step["list"])]
+        assert found == [self.ids[name] for name in step["intents"]]
+
+    def edit(self, step):
+        self.state = step["edit"]
+
+    def roll_back(self, step):
+        path = f"/v1/intents/{self.ids[step['roll_back']]}/rollback"
+        if "refused" in step:
+            with pytest.raises(qg.Refused) as refusal:
+                self.agent.request("POST", path, {})
+            assert refusal.value.code == step["refused"]
+        else:
+            self._name(step["intent"], self.agent.request("POST", path, {})["intentId"])
+
+    def work(self, step):
+        self.dev.admin.work(qg.rollbacks_of(self._guarded(step)), limit=step["work"])
+        assert self.state == step["state"]
+
+    def _undo(self, step):
+        def read(arguments):
+            if self.state == step.get("unreadable"):
+                raise Outage
+            return {arguments["text"]: self.state}
+
+        def restore(arguments, state):
+            if "fails" in step:
+                raise FAILURES[step["fails"]]()
+            self.state = step.get("stores", state[arguments["text"]])
+
+        return qg.Undo(read, restore)
+
+    def _guarded(self, step):
         options = {"action": "write", "scope": "default"} | self.options | step.get("guard", {})
+        if options.get("undo"):
+            options["undo"] = self._undo(step)
         if options.get("not_done"):
             options["not_done"] = Declined
         if "not_done_if" in options:
@@ -125,12 +161,21 @@ class Player:
             self.writes.append([text, amount])
             if "fails" in step:
                 raise FAILURES[step["fails"]]()
+            self.state = amount
             return amount
 
-        with qg.call_context(step.get("surrounding")), qg.record_outcomes() as outcomes:
+        return write
+
+    def _invoke(self, step, arguments):
+        write, resource = self._guarded(step), step.get("resource", self.options["resource"])
+        with (
+            qg.in_run(step.get("run")),
+            qg.call_context(step.get("surrounding")),
+            qg.record_outcomes() as outcomes,
+        ):
             try:
                 if "resume" in step:
-                    named = self.ids[step["resume"]], step.get("resource", options["resource"])
+                    named = self.ids[step["resume"]], resource
                     return self.agent.resume(*named, lambda given: write(**given)), None, outcomes
                 return write(**arguments), None, outcomes
             except Exception as error:

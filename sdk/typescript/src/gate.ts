@@ -83,11 +83,14 @@ export class Gate extends Client {
    * If the intent is approved, `perform` runs with its payload. Otherwise this returns the recorded
    * result, or throws `Held` or the error that the call ended with. It never submits an intent, and
    * it does not check the call's scope. To withdraw a call, use `cancel`.
+   *
+   * The write can be undone only if you pass the guard's `undo` and `scope`.
    */
   async resume<Result, Args extends object = JsonObject>(
     intentId: string,
     resource: string,
     perform: Perform<Args, Result>,
+    { undo, scope }: Pick<CallOptions<Args, Result>, "undo" | "scope"> = {},
   ): Promise<Outcome<Result>> {
     const intent = await this.intent(intentId);
     if (intent.raw.resource !== resource) {
@@ -95,7 +98,7 @@ export class Gate extends Client {
     }
     const args = ((await submittedPayload(this, intent)) ?? {}) as Args;
     const call = new Call<Args, Result>(
-      { resource, hold: "throw", timeoutMs: 0, join: true },
+      { resource, action: intent.raw.action, undo, scope, hold: "throw", timeoutMs: 0, join: true },
       args,
     );
     call.resumes = intentId;

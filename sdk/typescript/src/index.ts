@@ -5,7 +5,9 @@ export type { FailureOptions } from "./calls/failures.js";
 export type { Guarded, GuardOptions } from "./calls/guard.js";
 export type { Outcome } from "./calls/outcome.js";
 export type { Execution } from "./calls/run.js";
+export { type Rollbacks, rollbacksOf, type Undo } from "./calls/undo.js";
 export type { WorkOptions } from "./calls/worker.js";
+export type { IntentFilters } from "./client/bodies.js";
 export type { Report, SubmitOptions } from "./client/client.js";
 export type { Intent, Order, Phase, Simulation } from "./client/models.js";
 export type { Logger } from "./client/settings.js";
@@ -32,5 +34,6 @@ export {
 } from "./errors.js";
 export { Gate, type GateOptions } from "./gate.js";
 export type { Json, JsonObject } from "./json.js";
+export { inRun } from "./runs.js";
 export { verifyWebhook } from "./webhook.js";
 export type * as wire from "./wire/index.js";

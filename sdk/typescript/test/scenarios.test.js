@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as sdk from "quorum-gate-sdk";
-import { CONTRACT, newAgent, startGate } from "./support/gate.js";
+import { collect, CONTRACT, newAgent, startGate } from "./support/gate.js";
 
 const read = (name) => JSON.parse(readFileSync(new URL(name, CONTRACT), "utf8"));
 const dev = await startGate();
@@ -21,6 +21,7 @@ const FAILURES = {
 /** Has a method for each kind of step. */
 class Player {
   writes = [];
+  #state = 70;
   #ids = {};
   #started = {};
 
@@ -39,8 +40,9 @@ class Player {
   }
 
   async resume({ resume, resource = this.options.resource, ...step }) {
-    const write = ({ text, amount }) => this.writes.push([text, amount]) && amount;
-    const resumed = this.agent.gate.resume(this.#ids[resume], resource, write);
+    const write = ({ text, amount }) => this.writes.push([text, amount]) && (this.#state = amount);
+    const options = { scope: "default", undo: this.#undo(step) };
+    const resumed = this.agent.gate.resume(this.#ids[resume], resource, write, options);
     this.#check(step, await resumed.catch((error) => ({ error })));
   }
 
@@ -92,21 +94,65 @@ class Player {
     }
   }
 
-  async #invoke(step, args) {
+  async list({ list, intents }) {
+    const found = (await collect(this.agent.gate.intents(list))).map(({ id }) => id);
+    assert.deepEqual(
+      found,
+      intents.map((name) => this.#ids[name]),
+    );
+  }
+
+  edit({ edit }) {
+    this.#state = edit;
+  }
+
+  async roll_back({ roll_back, intent, refused }) {
+    const path = `/v1/intents/${this.#ids[roll_back]}/rollback`;
+    const answer = this.agent.gate.request("POST", path, { body: {} });
+    if (refused) await assert.rejects(answer, { code: refused });
+    else this.#name(intent, (await answer).intentId);
+  }
+
+  async work(step) {
+    await dev.admin.work(sdk.rollbacksOf(this.#guarded(step).write), { limit: step.work });
+    assert.equal(this.#state, step.state);
+  }
+
+  #undo({ unreadable, fails, stores }) {
+    const read = async ({ text }) => {
+      if (this.#state === unreadable) throw new Outage();
+      return { [text]: this.#state };
+    };
+    const restore = async ({ text }, state) => {
+      if (fails) throw FAILURES[fails]();
+      this.#state = stores ?? state[text];
+    };
+    return this.options.undo && { read, restore };
+  }
+
+  #guarded(step) {
     const options = translate({
       action: "write",
       scope: "default",
       ...this.options,
       ...step.guard,
+      undo: this.#undo(step),
     });
     const write = this.agent.gate.guard(options, ({ text, amount }) => {
       this.writes.push([text, amount]);
       if (step.fails) throw FAILURES[step.fails]();
-      return amount;
+      return (this.#state = amount);
     });
+    return { options, write };
+  }
+
+  async #invoke(step, args) {
+    const { options, write } = this.#guarded(step);
     const call = async () =>
       options.hold === "tell" ? { value: await write(args) } : write.run(args);
-    return sdk.callContext(step.surrounding ?? {}, call).catch((error) => ({ error }));
+    return sdk
+      .callContext(step.surrounding ?? {}, () => sdk.inRun(step.run, call))
+      .catch((error) => ({ error }));
   }
 
   #check(step, { value, error, intentId, isReplay }) {

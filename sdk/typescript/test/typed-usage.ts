@@ -5,7 +5,7 @@ import { ToolNode } from "@langchain/langgraph/prebuilt";
 import { Agent, run } from "@openai/agents";
 import { generateText, type LanguageModel, tool } from "ai";
 import { createAgent } from "langchain";
-import { Blocked, Gate, Held, Rejected, Unavailable } from "quorum-gate-sdk";
+import { Blocked, Gate, Held, Rejected, rollbacksOf, Unavailable } from "quorum-gate-sdk";
 import { guardTools } from "quorum-gate-sdk/ai-sdk";
 import { type GateInterrupt, guardTool } from "quorum-gate-sdk/langgraph";
 import { guardedTool, waitForDecisions } from "quorum-gate-sdk/openai-agents";
@@ -74,3 +74,13 @@ const agentTool = guardedTool(
   definition,
 );
 await waitForDecisions(gate, await run(new Agent({ name: "support", tools: [agentTool] }), ""));
+
+declare function writeScore(args: { id: string; score: number }): number;
+const setScore = gate.guard(
+  {
+    resource: "crm.contacts",
+    undo: { read: ({ id }) => id.length, restore: ({ id }, score: number) => id.repeat(score) },
+  },
+  writeScore,
+);
+await gate.work(rollbacksOf(setScore));

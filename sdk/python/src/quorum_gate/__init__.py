@@ -7,6 +7,8 @@ def update_contacts(records: list[dict]) -> int: ...
 """
 
 from ._context import call_context
+from ._rollbacks import rollbacks_of
+from ._runs import in_run
 from ._transaction import Transaction
 from .call import Call, Hold, call_options
 from .client import AsyncGate, BaseGate, Gate
@@ -33,6 +35,7 @@ from .errors import (
 from .guard import Guard, guard_of
 from .models import Intent, Order, Simulation
 from .outcomes import Outcome, record_outcomes
+from .undo import Undo
 from .webhook import InvalidSignature, verify_webhook
 
 __all__ = [
@@ -65,10 +68,13 @@ __all__ = [
     "Simulation",
     "Transaction",
     "Unavailable",
+    "Undo",
     "Unencodable",
     "call_context",
     "call_options",
     "guard_of",
+    "in_run",
     "record_outcomes",
+    "rollbacks_of",
     "verify_webhook",
 ]

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import hashlib
 import math
 import re
 import time
@@ -12,16 +11,26 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import Any, Literal
 
-from ._bodies import duration, given, intent_body, submit_members, user_members
+from ._bodies import (
+    duration,
+    given,
+    intent_body,
+    intent_path,
+    segment,
+    submit_members,
+    user_members,
+)
 from ._calls.claims import Claim, Claims
 from ._http import Malformed
 from ._json import dump, encode
 from ._recent import Recent
+from ._runs import current_run, run_headers
 from ._settings import Settings, check_seconds
 from ._transport import (
     Request,
     Response,
     Transport,
+    header_key,
     is_temporary,
     random_key,
     read_object,
@@ -45,15 +54,6 @@ from .models import (
 )
 
 _POLL_SECONDS = 20
-
-
-def header_key(key: str) -> str:
-    """A caller's key as an `Idempotency-Key`, which takes 1 to 255 visible ASCII characters."""
-    if not isinstance(key, str) or not key:
-        raise Misconfigured("a key must be a text that is not empty")
-    if re.fullmatch(r"[!-~]{1,255}", key):
-        return key
-    return "sha256:" + hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()
 
 
 class Api:
@@ -98,10 +98,16 @@ class Api:
         body = intent_body(resource, payload, trigger, policy, metadata, record_count, context)
         body |= user_members(on_behalf_of, on_behalf_of_verified)
         body |= submit_members(action, expires_in, join)
-        return (await self.send_submit(body, random_key() if key is None else header_key(key)))[0]
+        sent_key = random_key() if key is None else header_key(key)
+        return (await self.send_submit(body, sent_key, run=current_run()))[0]
 
     async def send_submit(
-        self, body: dict[str, Any], key: str, claim: Claim | None = None, refuse_twins: bool = False
+        self,
+        body: dict[str, Any],
+        key: str,
+        claim: Claim | None = None,
+        refuse_twins: bool = False,
+        run: str | None = None,
     ) -> tuple[Intent, bool, bool]:
         """The intent, whether it is an earlier one without an order, and whether it was joined."""
 
@@ -115,7 +121,9 @@ class Api:
             return intent, not has_order and (response.is_replay or has_joined), has_joined
 
         path = "/v1/intents?twins=refuse" if refuse_twins else "/v1/intents"
-        request = Request("POST", path, dump(body), key=key, may_look_up=True)
+        request = Request(
+            "POST", path, dump(body), key=key, may_look_up=True, headers=run_headers(run)
+        )
         try:
             intent, is_earlier, has_joined = await self.transport.send(
                 request if claim is None else claim.add_to(request), read
@@ -141,6 +149,7 @@ class Api:
 
         body, ndjson = b"\n".join([*lines, b""]), "application/x-ndjson"
         request = Request("POST", "/v1/intents/batch", body, content_type=ndjson, may_look_up=True)
+        request = replace(request, headers=run_headers(current_run()))
         items = await self.transport.send(request, read)
         for index, item in enumerate(items):
             if isinstance(item, Intent) and item.raw.get("idempotency_replayed"):
@@ -168,10 +177,12 @@ class Api:
 
     async def intent(self, intent_id: str) -> Intent:
         """The intent as it is now, with its payload."""
-        return await self._read_intent(Request("GET", _intent_path(intent_id)), intent_id)
+        return await self._read_intent(Request("GET", intent_path(intent_id)), intent_id)
 
-    async def intents(self, *, phase: str | None = None) -> AsyncGenerator[Intent, None]:
-        """The intents that this key may read, newest first."""
+    async def intents(
+        self, /, *, phase: str | None = None, **filters: str
+    ) -> AsyncGenerator[Intent, None]:
+        """The readable intents, newest first, by filters of `GET /v1/intents` such as `run`."""
 
         def read(response: Response) -> tuple[list[Intent], Any]:
             body = response.json()
@@ -180,7 +191,7 @@ class Api:
 
         before = None
         while True:
-            query = {"phase": phase, "limit": 1000, "before": before}
+            query = {**filters, "phase": phase, "limit": 1000, "before": before}
             page, before = await self.transport.send(
                 Request("GET", "/v1/intents", None, query), read
             )
@@ -212,7 +223,7 @@ class Api:
         while intent.phase in pending and (left := deadline - time.monotonic()) > 0:
             wait = min(left, _POLL_SECONDS)
             query = {"wait": duration(wait), "until": "done" if until == "done" else None}
-            request = Request("GET", _intent_path(intent_id), None, query, wait=wait)
+            request = Request("GET", intent_path(intent_id), None, query, wait=wait)
             intent = await self._read_intent(request, intent_id)
         return intent
 
@@ -293,7 +304,7 @@ class Api:
             return order
 
         # A random key: whoever repeats a claim's key gets its order, and would write again.
-        path, body = _intent_path(intent_id, "/execute"), dump({"lease": duration(lease)})
+        path, body = intent_path(intent_id, "/execute"), dump({"lease": duration(lease)})
         request = Request("POST", path, body, key=random_key(), may_look_up=True)
         try:
             return await self.transport.send(request, read)
@@ -301,11 +312,18 @@ class Api:
             raise self._specific(error, intent_id) from None
 
     async def claim(
-        self, destinations: Sequence[str] | None = None, *, wait: float = 0, lease: float = 60
+        self,
+        destinations: Sequence[str] | None = None,
+        *,
+        wait: float = 0,
+        lease: float = 60,
+        restores: Sequence[str] | None = None,
     ) -> Order | None:
         """For workers: claims the oldest allowed intent, if there is one within `wait` seconds."""
         named = [destinations] if isinstance(destinations, str) else destinations
-        body = given(destinations=named, wait=duration(wait), lease=duration(lease))
+        body = given(
+            destinations=named, restores=restores, wait=duration(wait), lease=duration(lease)
+        )
         path = "/v1/executions/claim"
         request = Request("POST", path, dump(body), key=random_key(), wait=wait, may_look_up=True)
         return await self.transport.send(
@@ -323,9 +341,11 @@ class Api:
         *,
         result: Mapping[str, Any] | None = None,
         effect: Literal["none", "partial", "unknown"] | None = None,
+        undo: Mapping[str, Any] | None = None,
     ) -> None:
         """Ends an order. A failure's `effect` is unknown unless you say otherwise."""
-        await self._on_order(order, "report", given(status=status, result=result, effect=effect))
+        body = given(status=status, result=result, effect=effect, undo=undo)
+        await self._on_order(order, "report", body)
 
     async def execution(self, execution_id: str) -> dict[str, Any]:
         """An order as the gate has it now, with its `status` and `result`."""
@@ -336,7 +356,7 @@ class Api:
                 raise Malformed("the answer is about another order")
             return body
 
-        path = f"/v1/executions/{_segment(execution_id)}"
+        path = f"/v1/executions/{segment(execution_id)}"
         return await self.transport.send(Request("GET", path), read)
 
     async def changes(self, *, after: int | None = None) -> AsyncGenerator[dict[str, Any], None]:
@@ -427,7 +447,7 @@ class Api:
         return await self.transport.send(request, read)
 
     async def _act(self, intent_id: str, verb: str, **members: Any) -> Intent:
-        path, body = _intent_path(intent_id, f"/{verb}"), dump(given(**members))
+        path, body = intent_path(intent_id, f"/{verb}"), dump(given(**members))
         is_judged = verb in ("approve", "revise")
         request = Request("POST", path, body, key=random_key(), may_look_up=is_judged)
         await self.transport.send(request, Response.json)
@@ -439,7 +459,7 @@ class Api:
                 raise Malformed("the answer is about another order")
 
         # Without a key: the gate answers a repeated heartbeat or an equal report like the first.
-        path = f"/v1/executions/{_segment(order.id)}/{verb}"
+        path = f"/v1/executions/{segment(order.id)}/{verb}"
         request = Request("POST", path, dump(body), token=order.token, urgent=True)
         await self.transport.send(request, read)
 
@@ -475,13 +495,3 @@ _REFUSALS: dict[str, type[GateError]] = {
     "window_held": Duplicate,
     "frozen": Frozen,
 }
-
-
-def _intent_path(intent_id: str, rest: str = "") -> str:
-    return f"/v1/intents/{_segment(intent_id)}{rest}"
-
-
-def _segment(text: str) -> str:
-    if not isinstance(text, str) or not IDENTIFIER.fullmatch(text):
-        raise Misconfigured("expected an id such as int_2c2846cac3071a90")
-    return text

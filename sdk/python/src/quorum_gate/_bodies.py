@@ -1,4 +1,4 @@
-"""The members of request bodies, as the gate spells them."""
+"""The paths and bodies of requests, as the gate spells them."""
 
 from __future__ import annotations
 
@@ -9,6 +9,8 @@ from typing import Any
 from ._context import merge
 from ._json import encode
 from ._settings import check_seconds
+from .errors import Misconfigured
+from .models import IDENTIFIER
 
 
 def intent_body(
@@ -46,3 +48,13 @@ def given(**members: Any) -> dict[str, Any]:
 
 def duration(seconds: float) -> str:
     return f"{math.ceil(check_seconds('a duration', seconds) * 1000)}ms"
+
+
+def intent_path(intent_id: str, rest: str = "") -> str:
+    return f"/v1/intents/{segment(intent_id)}{rest}"
+
+
+def segment(text: str) -> str:
+    if not isinstance(text, str) or not IDENTIFIER.fullmatch(text):
+        raise Misconfigured("expected an id such as int_2c2846cac3071a90")
+    return text

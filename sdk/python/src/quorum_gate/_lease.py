@@ -32,7 +32,8 @@ ARGUMENTS_CHANGED = "arguments_changed"
 class Report:
     status: Literal["succeeded", "failed", "in_doubt"]
     result: dict[str, Any] = field(repr=False)
-    effect: Literal["none"] | None = None
+    effect: Literal["none", "partial", "unknown"] | None = None
+    undo: dict[str, Any] | None = field(default=None, repr=False)
 
     @property
     def is_retryable(self) -> bool:
@@ -181,6 +182,7 @@ class Lease:
                         report.status,
                         result=result | self.remarks,
                         effect=report.effect,
+                        undo=report.undo,
                     )
                     return
                 except Unavailable:
@@ -190,6 +192,10 @@ class Lease:
                     if result is plain or not is_about_result:
                         log.warning("%s was not reported: %s", self.order.intent_id, error)
                         return
-                    result = plain
+                    if report.undo is None:
+                        result = plain
+                    else:
+                        log.warning("%s cannot be undone: %s", self.order.intent_id, error)
+                        report = replace(report, undo=None)
         finally:
             self._heartbeats.cancel()

@@ -6,25 +6,27 @@ import concurrent.futures
 import inspect
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, contextmanager
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
 from ._calls import altered, tracing
-from ._calls.steps import take_step
+from ._calls.steps import current_thread, take_step
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
 from ._json import encode, same
-from ._lease import ARGUMENTS_CHANGED, Lease, Report, log
+from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._origin import changed
+from ._runs import current_run, in_run
 from ._transaction import Uncommitted, defer, uncommitted
 from ._values.secrets import masked_in
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import AlreadyDone, Duplicate, GateError, InDoubt, KeyReused, NotDone
 from .models import Order, Simulation
 from .outcomes import Outcome, record, with_note
+from .undo import Capture
 
 # How long an interrupted or cancelled caller stays for its report.
 _FAREWELL_SECONDS = 2.0
@@ -48,6 +50,7 @@ class Write:
     """Applies the changes of `perform` to the caller's objects, and puts those into its result."""
     was_disturbed: Callable[[], bool] = lambda: False
     """Whether an argument that could not be copied has changed while `perform` ran."""
+    capture: Capture | None = None
 
 
 def snapshot(call: Call) -> Call:
@@ -63,6 +66,7 @@ def snapshot(call: Call) -> Call:
         origin=changed(call.origin, secrets=secrets) if secrets else call.origin,
         metadata=encode(call.metadata, "metadata"),
         context=with_surrounding(call.context),
+        run=call.run or current_run(current_thread()),
         join=False if is_inside else call.join,
     )
 
@@ -147,6 +151,12 @@ def refuse_lazy(value: object) -> None:
         f"the write returned a {type(value).__name__}: guard the async function itself, "
         "and return lists instead of generators"
     )
+
+
+@contextmanager
+def _scope_in_run(options: Options, run: str) -> Iterator[None]:
+    with scope(options), in_run(run):
+        yield
 
 
 class _Run:
@@ -260,7 +270,8 @@ class _Run:
         self._note_revision(approved)
         submitted = None if self._revised is None else self.attempt.submitted
         running = current_scope().running | {self._call.resource}
-        return scope(Options(running=running, permit=self._permit, submitted=submitted))
+        options = Options(running=running, permit=self._permit, submitted=submitted)
+        return _scope_in_run(options, self._call.run) if self._call.run else scope(options)
 
     def returned(self, value: object) -> None:
         self._has_returned = True
@@ -268,10 +279,18 @@ class _Run:
         self._value = value
         permit = self._permit if self._call.origin.intent_id else None
         self._report = Report.of_value(value, (permit or self._call).keep_result, self._failures())
+        if (capture := self._capture()) and self._report.status == "succeeded":
+            self._report = replace(self._report, undo=capture.states)
 
     def raised(self, error: Exception) -> None:
         failures = None if self._has_returned else self._failures()
         self._error, self._report = error, Report.of_error(error, failures)
+        capture, report = self._capture(), self._report
+        if capture and capture.has_stopped_write and report.effect == "none":
+            self._report = replace(report, result={**report.result, RETRYABLE: True})
+
+    def _capture(self) -> Capture | None:
+        return (self._permit or self._write).capture
 
     def _failures(self) -> Failures:
         declared = self._call.failures.within(self._write.failures)

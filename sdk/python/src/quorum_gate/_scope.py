@@ -77,6 +77,11 @@ class Surroundings:
         # As they are now: a function may count its own calls in a variable around it.
         self._enclosed = [_fixed(value) for value in _closure(layers[-1]).values()]
 
+    def conversation(self, named: Mapping[str, Any]) -> str | None:
+        """The conversation that a framework's context among the arguments names."""
+        contexts = (one for name, one in named.items() if self._parameters.is_injected(name, one))
+        return next(filter(None, map(_conversation_name, contexts)), None)
+
     def of_call(self, named: Mapping[str, Any], has_key: bool) -> tuple[Any, ...]:
         """For the arguments that are not in the payload."""
         found: list[tuple[str, object]] = [(n, _fixed(v)) for n, v in self._bound.items()]
@@ -421,8 +426,14 @@ def _fixed(value: object) -> Any:
 
 
 def _conversation(context: object) -> object:
+    if (name := _conversation_name(context)) is not None:
+        return name
+    return {"data": data} if (data := data_of(context)) else token_of(context)
+
+
+def _conversation_name(context: object) -> str | None:
     for read in _CONVERSATIONS:
         with suppress(AttributeError, LookupError, TypeError, ValueError, RuntimeError):
             if (found := read(context)) is not None:
                 return str(found)
-    return {"data": data} if (data := data_of(context)) else token_of(context)
+    return None

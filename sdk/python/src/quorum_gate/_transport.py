@@ -6,9 +6,11 @@ Invariant: every attempt of a request has the same bytes and the same `Idempoten
 from __future__ import annotations
 
 import asyncio
+import hashlib
 import json
 import os
 import random
+import re
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import AsyncExitStack
@@ -20,7 +22,7 @@ from . import _io
 from ._calls import tracing
 from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed, Proxy
 from ._settings import Settings, default_context
-from .errors import KeyReused, Refused, Unavailable, Unencodable
+from .errors import KeyReused, Misconfigured, Refused, Unavailable, Unencodable
 
 T = TypeVar("T")
 
@@ -34,6 +36,15 @@ _LOOKUP_ATTEMPT_SECONDS = 6.5
 _BACKOFF_SECONDS_MAX = 2.0
 # The gate sends an event at least every five seconds.
 _STREAM_SILENCE_SECONDS = 15.0
+
+
+def header_key(key: str) -> str:
+    """A caller's key as an `Idempotency-Key`, which takes 1 to 255 visible ASCII characters."""
+    if not isinstance(key, str) or not key:
+        raise Misconfigured("a key must be a text that is not empty")
+    if re.fullmatch(r"[!-~]{1,255}", key):
+        return key
+    return "sha256:" + hashlib.sha256(key.encode(errors="surrogatepass")).hexdigest()
 
 
 def random_key() -> str:

@@ -11,6 +11,7 @@ from . import _io
 from ._api import Api
 from ._failures import Failures
 from ._lease import Lease, Report, log
+from ._rollbacks import Rollbacks
 from ._run import refuse_lazy, run_span
 from ._settings import check_seconds
 from .errors import NotDone, Refused, Unavailable
@@ -52,11 +53,12 @@ class Worker:
         return self.handled
 
     async def arun(self) -> int:
+        handle = self.handle.restore if isinstance(self.handle, Rollbacks) else self.handle
         while self._continues():
             if lease := await _io.wait_on(self._claim()):
                 try:
                     with run_span(lease.order):
-                        value = self.handle(lease.order)
+                        value = handle(lease.order)
                         value = await value if inspect.isawaitable(value) else value
                         report = self._returned(value)
                 except BaseException as error:
@@ -73,8 +75,11 @@ class Worker:
 
     async def _claim(self) -> Lease | None:
         api, seconds = self.api(), check_seconds("lease", self.lease, 5, 900)
+        restores = sorted(self.handle.guards) if isinstance(self.handle, Rollbacks) else None
         try:
-            order = await api.claim(self.destinations, wait=_CLAIM_SECONDS, lease=seconds)
+            order = await api.claim(
+                self.destinations, wait=_CLAIM_SECONDS, lease=seconds, restores=restores
+            )
             if order is None:
                 return None
             lease = Lease(api, order, seconds)
@@ -89,6 +94,8 @@ class Worker:
         return lease
 
     def _returned(self, value: object) -> Report:
+        if isinstance(value, Report):
+            return value
         refuse_lazy(value)
         return Report.of_value(value, keep=True, failures=self.failures).as_final()
 

@@ -10,13 +10,14 @@ from contextvars import ContextVar
 from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any, Literal
 
-from ._api import header_key
 from ._context import Context, check_context, merge
 from ._failures import NONE_DECLARED, ErrorTypes, Failures, ResultTest
 from ._origin import Origin, changed
 from ._settings import check_seconds
+from ._transport import header_key
 from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
+from .undo import Capture
 
 Hold = Literal["wait", "raise", "tell"]
 _HOLDS = ("wait", "raise", "tell")
@@ -54,6 +55,7 @@ class Call:
             windows are released, and a repeat runs the write again, also under the same key.
         atomic: whether that is true of every error. Default: as the adapter or the gate says.
         not_done_if: says of a result whether it is such a failure. It is returned unchanged.
+        run: the conversation or job by which people find the call. Default: see `in_run`.
         origin: set by guards and adapters.
     """
 
@@ -78,6 +80,7 @@ class Call:
     not_done: ErrorTypes = ()
     atomic: bool | None = None
     not_done_if: ResultTest | None = None
+    run: str | None = field(default=None, compare=False)
     origin: Origin = field(default_factory=Origin, repr=False)
 
     def __post_init__(self) -> None:
@@ -189,6 +192,7 @@ class Permit:
         self.failures = NONE_DECLARED
         """What the guard that took it declares."""
         self.keep_result = True
+        self.capture: Capture | None = None
         self._unused = [True]
 
     def take(self) -> bool:

@@ -25,12 +25,14 @@ from ._calls.submit import submit as submit_call
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
 from ._origin import Origin
+from ._runs import keeping_run
 from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
 from ._worker import Flag, Worker
 from .call import Call, Hold, current_scope
 from .errors import GateError, Misconfigured
 from .guard import Guard
 from .models import Intent, Order
+from .undo import Undo
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
@@ -58,6 +60,7 @@ class _GuardOptions(TypedDict, total=False):
     not_done: ErrorTypes
     atomic: bool | None
     not_done_if: ResultTest | None
+    undo: Undo | None
 
 
 class BaseGate:
@@ -164,6 +167,7 @@ class BaseGate:
         not_done: ErrorTypes = (),
         atomic: bool | None = None,
         not_done_if: ResultTest | None = None,
+        undo: Undo | None = None,
     ) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
         """Decorates a sync or async function or method, so that it runs only as the gate allows.
 
@@ -185,6 +189,7 @@ class BaseGate:
             context: your claim about the call for rules and reviewers, which may differ in a retry:
                 a mapping, a function of the arguments, or the names of parameters, as `["reason"]`.
                 Such parameters are sent as context instead of in the payload.
+            undo: reads and restores the state that the function changes. See `rollbacks_of`.
 
         The other options are those of `Call`.
         """
@@ -207,7 +212,7 @@ class BaseGate:
             not_done_if=not_done_if,
         )
         return lambda function: Guard(
-            self, function, template, key, payload, exclude, scope, context
+            self, function, template, key, payload, exclude, scope, context, undo
         ).wrap()
 
     def run(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
@@ -318,10 +323,6 @@ class BaseGate:
         return (mine.endpoints, mine.api_key) == (theirs.endpoints, theirs.api_key)
 
 
-async def _call(gate: BaseGate, method: Callable[..., Awaitable[T]], args: Any, kwargs: Any) -> T:
-    return await method(gate._api(), *args, **kwargs)
-
-
 class _Stream:
     """An async generator that runs on the I/O thread, item by item."""
 
@@ -342,7 +343,7 @@ def _blocking(
 ) -> Callable[Concatenate[BaseGate, P], T]:
     @functools.wraps(method)
     def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return _io.block_on(_call(self, method, args, kwargs))
+        return _io.block_on(keeping_run(lambda: method(self._api(), *args, **kwargs)))
 
     return call
 
@@ -352,7 +353,7 @@ def _awaitable(
 ) -> Callable[Concatenate[BaseGate, P], Coroutine[Any, Any, T]]:
     @functools.wraps(method)
     async def call(self: BaseGate, /, *args: P.args, **kwargs: P.kwargs) -> T:
-        return await _io.wait_on(_call(self, method, args, kwargs))
+        return await _io.wait_on(keeping_run(lambda: method(self._api(), *args, **kwargs)))
 
     return call
 

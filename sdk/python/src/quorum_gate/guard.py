@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import functools
+import hashlib
 import inspect
 import warnings
-from collections.abc import Callable, Collection, Mapping
-from contextlib import AbstractContextManager, suppress
+from collections.abc import Callable, Collection, Iterator, Mapping
+from contextlib import contextmanager, suppress
 from dataclasses import replace
 from typing import Any, Protocol
 
@@ -17,6 +18,7 @@ from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import SCALARS, encode, same
 from ._origin import changed, data_of, name_of
+from ._runs import current_run
 from ._scope import CREDENTIAL, Settings, SettingsReader, Surroundings, kind_fields, without_objects
 from ._values.copies import Copies
 from ._values.parameters import Parameters, Snapshot
@@ -24,6 +26,7 @@ from ._values.restore import Mismatch
 from ._values.secrets import masked_in
 from .call import Call, Options, Permit, current_scope, scope
 from .errors import GateError, Misconfigured, NotDone
+from .undo import Capture, Undo
 
 _ATTRIBUTE = "__quorum_gate_guard__"
 
@@ -52,6 +55,7 @@ class Guard:
         template: its resource, trigger and options, as a call without arguments.
         has_key: whether it names its calls itself.
         context_names: the parameters that it sends as context.
+        undo: how its writes are undone, if they can be.
     """
 
     def __init__(
@@ -64,6 +68,7 @@ class Guard:
         exclude: Collection[str],
         scope: str | Callable[..., str] | None = None,
         context: ContextSource | Collection[str] | None = None,
+        undo: Undo | None = None,
     ) -> None:
         if isinstance(function, staticmethod | classmethod | type) or not callable(function):
             raise Misconfigured("guard a function: put @gate.guard directly above its def")
@@ -92,8 +97,22 @@ class Guard:
         self._keyed_fields = kind_fields(function) - {"owner"}
         self._fields = kind_fields(function, with_closure=False)
         self.is_async = _is_async(function)
+        if not isinstance(undo, Undo | None):
+            raise Misconfigured("undo must be Undo(read, restore)")
+        if undo is not None and _is_async(undo.read) and not self.is_async:
+            raise Misconfigured("a function that is not async cannot have an async read")
+        self.undo = undo
         if payload is None:
             _warn_of_credentials(function, excluded)
+
+    @property
+    def undo_name(self) -> str:
+        """The name under which a worker claims its rollbacks."""
+        name = f"{self.template.resource}:{self.template.action}"
+        # Guards that differ only in a fixed scope write to different places.
+        if isinstance(self._scope, str) and "{" not in self._scope:
+            return f"{name}:{hashlib.sha256(self._scope.encode()).hexdigest()[:8]}"
+        return name
 
     def call(self, /, *args: Any, **kwargs: Any) -> Call:
         """The call that the function makes for these arguments, for `Gate.check`."""
@@ -112,8 +131,8 @@ class Guard:
                 if hold == "tell":
                     return _run.tell(error)
                 raise
-            with _without_permit():
-                return function(*args, **kwargs)
+            with _under_permit() as approved:
+                return _captured(write.capture, approved, lambda: function(*args, **kwargs))
 
         async def guarded_async(*args: Any, **kwargs: Any) -> Any:
             hold = current_scope().hold or self.template.hold
@@ -125,8 +144,8 @@ class Guard:
                 if hold == "tell":
                     return _run.tell(error)
                 raise
-            with _without_permit():
-                return await function(*args, **kwargs)
+            with _under_permit() as approved:
+                return await _captured(write.capture, approved, lambda: function(*args, **kwargs))
 
         wrapper = functools.wraps(function)(guarded_async if self.is_async else guarded)
         setattr(wrapper, _ATTRIBUTE, self)
@@ -145,12 +164,14 @@ class Guard:
             find_moved=invocation.find_moved,
             give_back=invocation.copies.give_back,
             was_disturbed=invocation.was_disturbed,
+            capture=invocation.capture,
         )
         if options.permit and self._is_claimed(
             options.permit, invocation.call, invocation.snapshot
         ):
             options.permit.failures = invocation.call.failures
             options.permit.keep_result = invocation.call.keep_result
+            options.permit.capture = invocation.capture
             return None, write
         return invocation.place(), write
 
@@ -204,6 +225,7 @@ class _Invocation:
     def __init__(self, guard: Guard, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
         self.call, self.snapshot, self._named = guard._prepare(args, kwargs)
         self.copies = Copies()
+        self.capture = Capture(guard.undo_name, guard.undo, guard.is_async) if guard.undo else None
         self._guard, self._args, self._kwargs = guard, args, kwargs
         self._settings: Settings = {}
         self._changed_by_caller: list[str] = []
@@ -218,12 +240,14 @@ class _Invocation:
             generated = tuple(options.find_generated(snapshot.values))
             origin = changed(origin, generated=generated, secrets=masked_in(snapshot.values))
         call = options.apply(call, guard._own_context(self._named, self._args, self._kwargs))
+        hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
+        if run := current_run(guard._surroundings.conversation(hidden)):
+            call = changed(call, run=run)
         if guard._scope is not None:
             text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
             origin = changed(origin, owner=(), run=(), settings={}, fields=frozenset())
             self.call = replace(call, scope=text, origin=origin)
             return self.call
-        hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
         hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
         self._objects = {
             name: value
@@ -262,7 +286,7 @@ class _Invocation:
             self._shared = self._read_shared()
         except Exception as error:
             raise NotDone(f"what was approved does not fit the function: {error}") from error
-        return self._guard._function(*args, **kwargs)
+        return _captured(self.capture, approved, lambda: self._guard._function(*args, **kwargs))
 
     def was_disturbed(self) -> bool:
         # The function may have used up what payload= reads, such as a file that it has moved.
@@ -354,5 +378,16 @@ def _is_async(function: Callable[..., Any]) -> bool:
     return any(map(inspect.iscoroutinefunction, (function, type(function).__call__)))
 
 
-def _without_permit() -> AbstractContextManager[None]:
-    return scope(Options(running=current_scope().running))
+@contextmanager
+def _under_permit() -> Iterator[Mapping[str, Any]]:
+    """Gives the approved payload, and hides the permit from the guards inside."""
+    options = current_scope()
+    assert options.permit is not None, "the guard has taken it"
+    with scope(Options(running=options.running)):
+        yield options.permit.approved
+
+
+def _captured(
+    capture: Capture | None, approved: Mapping[str, Any], write: Callable[[], Any]
+) -> Any:
+    return write() if capture is None else capture.around(approved, write)

@@ -154,6 +154,7 @@ function invocation(args: unknown, config: Config, position: number | undefined)
     args,
     // Without a thread, the id of its first message is all that identifies a conversation.
     conversation: hasThread ? `thread ${thread}` : `message ${messages[0]?.id ?? randomUUID()}`,
+    run: hasThread ? String(thread) : messages[0]?.id,
     // Some providers number their calls from 0 in each turn.
     identity: [messages[turn]?.id ?? task ?? turn, id ?? randomUUID(), ...repeat],
     signal: config.signal,

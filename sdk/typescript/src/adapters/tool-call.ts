@@ -62,6 +62,8 @@ export interface Invocation {
   /** Whether the model is told to repeat the call if it is held, whatever `hold` says. */
   isTold?: boolean;
   conversation: string;
+  /** The name of the conversation for people, if it is another. */
+  run?: string | undefined;
   /** Tells the call from others in the conversation, and survives a resume. */
   identity: readonly unknown[] | undefined;
   /** The intent that the paused state names. */
@@ -230,7 +232,13 @@ export class GuardedTool {
         .digest("hex");
     // A denied call must not submit again if an equal call has used its intent.
     const join = invocation.isDenied ? true : this.#options.join;
-    const origin = { conversation, callId, pausedFor, readDenial: invocation.readDenial };
+    const origin = {
+      conversation,
+      run: invocation.run,
+      callId,
+      pausedFor,
+      readDenial: invocation.readDenial,
+    };
     return (form) => new Call({ ...this.#options, hold, signal, join }, form, origin);
   }
 }

@@ -7,11 +7,14 @@ import { type Context, withSurrounding } from "../context.js";
 import { Misconfigured, Unencodable } from "../errors.js";
 import { isPlainObject, type Json, snapshot } from "../json.js";
 import { type OptionNames, refuseUnknownOptions } from "../options.js";
+import { currentRun } from "../runs.js";
 import type { Abortable } from "../waiting.js";
 import type { SubmitRequest } from "../wire/index.js";
 import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from "./failures.js";
 import { isInsideWrite } from "./nesting.js";
 import { isSchema, type Schema } from "./revision.js";
+import { graphConfig } from "./steps.js";
+import { checkUndo, type Undo } from "./undo.js";
 
 /** The member of an intent's metadata that tells calls with equal payloads apart. */
 const MEMBER = "quorum_gate";
@@ -50,6 +53,8 @@ export interface CallOptions<Args, Result>
   leaseMs?: number;
   /** Checks a reviewer's revision. Without it, a revision must keep the shape of the arguments. */
   schema?: Schema;
+  /** Reads and restores the state that the function changes. See `rollbacksOf`. */
+  undo?: Undo<Args>;
 }
 
 export const CALL_OPTIONS: OptionNames<CallOptions<never, never>> = {
@@ -64,12 +69,15 @@ export const CALL_OPTIONS: OptionNames<CallOptions<never, never>> = {
   keepResult: true,
   leaseMs: true,
   schema: true,
+  undo: true,
   signal: true,
 };
 
 /** What an adapter knows about a call. */
 export interface ToolOrigin {
   conversation: string;
+  /** The name of the conversation for people, if it is another. */
+  run?: string | undefined;
   /** Tells the call from others in the conversation, and survives a resume. */
   callId: string | undefined;
   /** The intent that the paused state names. */
@@ -92,6 +100,7 @@ export class Call<Args extends object = object, Result = unknown> {
   readonly leaseMs: number;
   readonly deadline: number;
   readonly isToolCall: boolean;
+  readonly run: string | undefined;
   /** The intent that `Gate.resume` continues, so that the call submits nothing. */
   resumes: string | undefined;
   /** Names a call without a key across the resumes of a graph. */
@@ -112,6 +121,7 @@ export class Call<Args extends object = object, Result = unknown> {
     this.deadline = performance.now() + (options.timeoutMs ?? Infinity);
     this.isToolCall = origin !== undefined;
     this.#origin = origin;
+    this.run = currentRun(origin?.run ?? origin?.conversation ?? graphConfig()?.thread_id);
     this.#key = this.#readText("key");
     this.#scope = this.#readText("scope");
     const { context: source, resource } = options;
@@ -220,4 +230,5 @@ export function checkCallOptions(options: Omit<CallOptions<never, never>, "conte
     throw new Misconfigured("schema must be a Standard Schema, such as one of Zod");
   }
   checkFailureOptions(options);
+  checkUndo(options);
 }

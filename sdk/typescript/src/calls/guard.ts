@@ -9,6 +9,7 @@ import { runOnCopy } from "./changes.js";
 import { type Outcome, withNote } from "./outcome.js";
 import type { Perform, Runner } from "./run.js";
 import { submit } from "./submit.js";
+import { guardOptions } from "./undo.js";
 
 export interface GuardOptions<Args, Result> extends Omit<CallOptions<Args, Result>, "hold"> {
   /**
@@ -90,6 +91,7 @@ export function guard<Args extends object, Result>(
     }
   }
   Object.defineProperty(guarded, "name", { value: perform.name });
+  guardOptions.set(guarded, options);
   return Object.assign(guarded, methods);
 }
 

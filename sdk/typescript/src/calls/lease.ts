@@ -111,7 +111,11 @@ export class Lease {
 
   async #report(report: Report): Promise<void> {
     const deadline = performance.now() + ORDER_MS;
-    const plain = { ...report, result: { omitted: "the gate refused the result" } };
+    const plain = {
+      ...report,
+      undo: undefined,
+      result: { omitted: "the gate refused the result" },
+    };
     while (performance.now() < deadline) {
       try {
         const body = { ...report, result: { ...report.result, ...this.remarks } };
@@ -126,7 +130,12 @@ export class Lease {
           );
           return;
         }
-        report = plain;
+        if (report.undo) {
+          this.#client.transport.logger.warn(
+            `${this.order.intentId} cannot be undone: ${String(error)}`,
+          );
+        }
+        report = report.undo ? { ...report, undo: undefined } : plain;
       }
     }
   }

@@ -6,6 +6,7 @@ import type { Client, Report } from "../client/client.js";
 import type { Intent, Order } from "../client/models.js";
 import { AlreadyDone, Duplicate, InDoubt, NotDone } from "../errors.js";
 import { canonical, isPlainObject, type Json, same, snapshot } from "../json.js";
+import { inRun } from "../runs.js";
 import { inSpan } from "../tracing.js";
 import { Attempt } from "./attempt.js";
 import type { AnyCall, Call } from "./call.js";
@@ -16,6 +17,7 @@ import { asWrite, isInsideWrite } from "./nesting.js";
 import { type Outcome, outcomeOf } from "./outcome.js";
 import { revisedArguments } from "./revision.js";
 import { resumableTask, type Step, takeStep } from "./steps.js";
+import { readState, undoName } from "./undo.js";
 
 /** What a guarded function is told about its write. */
 export interface Execution {
@@ -35,6 +37,12 @@ export interface Runner extends Client {
   readonly memory: Memory;
   /** @internal */
   readonly failureOptions: FailureOptions;
+}
+
+interface Written<Result> {
+  report: Report;
+  value?: Result;
+  error?: { thrown: unknown };
 }
 
 /** Runs one call. `record` makes what the gate keeps of the result. */
@@ -73,7 +81,9 @@ export function run<Args extends object, Result>(
       );
     }
     const failures = new Failures(call.options, gate.failureOptions, gate.transport.logger);
-    const { value, error, report } = await write(call, begun, failures, perform, record);
+    const { value, error, report } = await inRun(call.run, () =>
+      withStates(gate, call, begun.order, () => write(call, begun, failures, perform, record)),
+    );
     reported = report.status;
     await begun.finish(report);
     if (report.status !== "succeeded") step?.release();
@@ -105,6 +115,33 @@ export function refuseLazy(value: unknown): void {
   }
 }
 
+/** Reads the states around a write whose call has an `undo`. Never throws. */
+async function withStates<Result>(
+  gate: Runner,
+  { options }: AnyCall,
+  { intentId, payload }: Order,
+  makeWrite: () => Promise<Written<Result>>,
+): Promise<Written<Result>> {
+  if (!options.undo) return makeWrite();
+  // The write may change the payload that it was given.
+  const args = structuredClone(payload);
+  let before: Json;
+  try {
+    before = await readState(options.undo, args);
+  } catch (thrown) {
+    return { error: { thrown }, report: declaredFailure((thrown as NotDone).detail) };
+  }
+  const written = await makeWrite();
+  if (written.report.status !== "succeeded") return written;
+  try {
+    const after = await readState(options.undo, args);
+    written.report.undo = { function: undoName(options), before, after };
+  } catch (error) {
+    gate.transport.logger.warn(`${intentId} has written, but ${(error as NotDone).detail}`);
+  }
+  return written;
+}
+
 /** Never throws, so that every claim gets its report. */
 async function write<Args extends object, Result>(
   call: Call<Args, Result>,
@@ -112,7 +149,7 @@ async function write<Args extends object, Result>(
   failures: Failures,
   perform: Perform<Args, Result>,
   record: (result: Result) => unknown,
-): Promise<{ report: Report; value?: Result; error?: { thrown: unknown } }> {
+): Promise<Written<Result>> {
   const { resource, signal, keepResult = true } = call.options;
   let hasReturned = false;
   try {

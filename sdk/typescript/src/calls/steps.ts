@@ -26,10 +26,15 @@ const CONFIG = Symbol.for("lc:child_config");
 
 const runs = new WeakMap<object, Map<string, Set<number>>>();
 
+/** The configuration of the graph that the caller runs in, if any. */
+export function graphConfig(): Configurable | undefined {
+  const storage = (globalThis as Record<symbol, Storage | undefined>)[STORAGE];
+  return storage?.getStore()?.extra?.[CONFIG]?.configurable;
+}
+
 /** The running task, if it can be resumed. A resume has the same `name`, but another `run`. */
 export function resumableTask(): { name: string; run: object } | undefined {
-  const storage = (globalThis as Record<symbol, Storage | undefined>)[STORAGE];
-  const config = storage?.getStore()?.extra?.[CONFIG]?.configurable;
+  const config = graphConfig();
   if (!config?.__pregel_checkpointer || !config.__pregel_scratchpad) return undefined;
   const name = JSON.stringify([String(config.thread_id), config.checkpoint_ns]);
   return { name, run: config.__pregel_scratchpad };

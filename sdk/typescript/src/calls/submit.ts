@@ -10,6 +10,7 @@ import { duration } from "../client/settings.js";
 import { randomKey, type Request } from "../client/transport.js";
 import { GateError, Refused, Unavailable } from "../errors.js";
 import { canonical, isPlainObject, same } from "../json.js";
+import { runHeaders } from "../runs.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
@@ -39,6 +40,7 @@ export async function submit(
 ): Promise<Submitted> {
   if (call.resumes) return { intent: await client.intent(call.resumes), hasJoined: false };
   const { body, key } = call.request(client.transport.access.apiKey);
+  options = { ...options, headers: { ...options.headers, ...runHeaders(call.run) } };
   const paused = await pausedIntent(client, call);
   let submitted: Submitted = paused
     ? { intent: paused, hasJoined: false }

@@ -10,6 +10,7 @@ import { inSpan } from "../tracing.js";
 import { describeError, Failures } from "./failures.js";
 import { Lease, reportOfError, reportOfValue } from "./lease.js";
 import { refuseLazy, type Runner } from "./run.js";
+import { Rollbacks } from "./undo.js";
 
 /** How long a claim waits for an order, and so how soon an idle worker stops. */
 const CLAIM_MS = 2_000;
@@ -26,18 +27,19 @@ export interface WorkOptions {
 }
 
 /** `lost` aborts when the gate says that the order is over: stop as soon as you can. */
-export type Handle = (order: Order, lost: AbortSignal) => unknown;
+export type Handle = ((order: Order, lost: AbortSignal) => unknown) | Rollbacks;
 
 export async function work(gate: Runner, handle: Handle, options: WorkOptions): Promise<number> {
   const { destinations, leaseMs = 30_000, limit = Infinity, signal } = options;
   refuseUnknownOptions(options, { destinations, leaseMs, limit, signal }, "work");
   const { logger } = gate.transport;
   checkMs("leaseMs", leaseMs, 5_000, 900_000);
+  const restores = handle instanceof Rollbacks ? handle.names : undefined;
   let handled = 0;
   while (handled < limit && !signal?.aborted) {
     // The signal does not cut off a claim that is on its way, or that claim would become a doubt.
     const order = await gate
-      .claim({ destinations, leaseMs, waitMs: CLAIM_MS })
+      .claim({ destinations, restores, leaseMs, waitMs: CLAIM_MS })
       .catch((error: unknown) => {
         if (!(error instanceof Unavailable)) throw error;
         logger.warn(`The worker claims again. ${error.summary}`);
@@ -62,6 +64,10 @@ async function carryOut(gate: Runner, { order, lost }: Lease, handle: Handle): P
   const attributes = () => ({ "gate.resource": order.resource, "gate.intent.id": order.intentId });
   try {
     refuseRounded(order);
+    if (handle instanceof Rollbacks) {
+      const restore = () => handle.restore(order, lost);
+      return await inSpan("gate.run", attributes, restore, order.raw.traceparent);
+    }
     const value = await inSpan(
       "gate.run",
       attributes,

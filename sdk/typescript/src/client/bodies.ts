@@ -1,9 +1,26 @@
-// The body of a submit, as the gate spells it.
+// The body of a submit and the filters of a list, as the gate spells them.
 
 import { type Context, mergeContexts } from "../context.js";
 import { encode } from "../json.js";
 import type { OptionNames } from "../options.js";
 import type { SubmitRequest } from "../wire/index.js";
+
+/** The filters of `GET /v1/intents`, which must all match. */
+export type IntentFilters = Partial<
+  Record<
+    | "agent"
+    | "resource"
+    | "since"
+    | "until"
+    | "run"
+    | "subject"
+    | "record"
+    | "outcome"
+    | "search"
+    | "approver",
+    string
+  >
+>;
 
 /** What describes a write, in addition to its resource and its payload. */
 export interface IntentOptions {

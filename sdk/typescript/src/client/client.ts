@@ -11,6 +11,7 @@ import {
 } from "../errors.js";
 import { encode, type JsonObject } from "../json.js";
 import { refuseUnknownOptions } from "../options.js";
+import { runHeaders } from "../runs.js";
 import type { Abortable } from "../waiting.js";
 import type * as wire from "../wire/index.js";
 import {
@@ -25,7 +26,7 @@ import {
   refusal,
 } from "./answers.js";
 import { followAudit } from "./audit-stream.js";
-import { INTENT_OPTIONS, intentBody, type IntentOptions } from "./bodies.js";
+import { INTENT_OPTIONS, intentBody, type IntentFilters, type IntentOptions } from "./bodies.js";
 import {
   Intent,
   intentUrl,
@@ -79,6 +80,8 @@ export interface Report {
   result?: Readonly<Record<string, unknown>>;
   /** For a failure, the default is `unknown`. */
   effect?: Effect;
+  /** The states around a successful write, with which a worker can undo it. */
+  undo?: { function: string; before: unknown; after: unknown };
 }
 
 export interface RequestOptions extends Abortable {
@@ -107,7 +110,7 @@ export class Client {
     refuseUnknownOptions(options, { ...INTENT_OPTIONS, key, join, signal }, "submit");
     const body = { ...intentBody(resource, payload, options), join: join || undefined };
     const request = { key: key === undefined ? randomKey() : headerKey(key), signal };
-    return (await this.sendSubmit(body, request)).intent;
+    return (await this.sendSubmit(body, { ...request, headers: runHeaders() })).intent;
   }
 
   /**
@@ -122,7 +125,7 @@ export class Client {
     const lines = intents.map((intent) =>
       stringify({ ...intent, request_key: intent.request_key ?? randomKey() }),
     );
-    const headers = { "content-type": "application/x-ndjson" };
+    const headers = { "content-type": "application/x-ndjson", ...runHeaders() };
     const request = { method: "POST", path: "/v1/intents/batch", headers, signal, mayLookUp: true };
     const items = await this.transport.send(
       { ...request, body: `${lines.join("\n")}\n` },
@@ -158,13 +161,14 @@ export class Client {
   }
 
   /** The intents that this API key may read, newest first. */
-  async *intents({ phase, signal }: { phase?: Phase } & Abortable = {}): AsyncGenerator<
-    Intent,
-    void
-  > {
+  async *intents({
+    signal,
+    ...filters
+  }: IntentFilters & { phase?: Phase } & Abortable = {}): AsyncGenerator<Intent, void> {
     let before: Query[string];
     do {
-      const request = { method: "GET", path: "/v1/intents", query: { phase, before, limit: 1000 } };
+      const query = { ...filters, before, limit: 1000 };
+      const request = { method: "GET", path: "/v1/intents", query };
       const page = await this.transport.send({ ...request, signal }, ({ json, endpoint }) => {
         const body = json();
         const intents = member(body, "intents", "array").map((row) => new Intent(row, endpoint));
@@ -283,11 +287,12 @@ export class Client {
 
   /** For workers: claims the oldest allowed intent, if there is one within `waitMs`. */
   async claim(
-    options: LeaseOptions & { destinations?: string[]; waitMs?: number } = {},
+    options: LeaseOptions & { destinations?: string[]; restores?: string[]; waitMs?: number } = {},
   ): Promise<Order | undefined> {
-    const { destinations, waitMs = 0, leaseMs = 60_000, signal } = options;
+    const { destinations, restores, waitMs = 0, leaseMs = 60_000, signal } = options;
     const body = stringify({
       destinations,
+      restores,
       wait: duration(waitMs),
       lease: duration(leaseMs),
     } satisfies wire.ClaimRequest);
@@ -305,13 +310,13 @@ export class Client {
   /** Ends an order. */
   async report(
     order: Order,
-    { status, result, effect }: Report,
+    { status, result, effect, undo }: Report,
     { signal }: Abortable = {},
   ): Promise<void> {
     await this.sendOnOrder(
       order,
       "report",
-      { status, result, effect } satisfies wire.ReportRequest,
+      { status, result, effect, undo } satisfies wire.ReportRequest,
       { signal },
     );
   }

@@ -12,6 +12,7 @@ export type SubmitRequest = components["schemas"]["SubmitRequest"];
 interface components {
     schemas: {
         ClaimRequest: {
+            restores?: string[] | null;
             destinations?: string[] | null;
             lease?: string | null;
             wait?: string | null;
@@ -30,6 +31,7 @@ interface components {
             mode?: string | null;
         };
         ReportRequest: {
+            undo?: unknown;
             effect?: string | null;
             executed_at?: string | null;
             result?: Record<string, unknown>;

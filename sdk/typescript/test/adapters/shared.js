@@ -43,6 +43,12 @@ export function testAdapter(dev, framework) {
     );
   });
 
+  test("the conversation is the run, however odd its id", async () => {
+    const { start, intents } = await setUp(ALLOW);
+    await start(`a\n${"🙂".repeat(20_000)}`);
+    assert.equal((await intents())[0].raw.run, `a\n${"🙂".repeat(254)}`);
+  });
+
   test("equal calls in one turn each write", async () => {
     const { start, writes } = await setUp(ALLOW);
     await start("c1", [ARGS, ARGS, ARGS]);

@@ -41,7 +41,7 @@ class Claim:
         headers = {"Gate-Claim": self.nonce, "Gate-Lease": duration(self.lease)}
         # The caller of a guarded function never sees the intent, and so cannot miss a member.
         headers["Prefer"] = "return=minimal"
-        return changed(request, headers=headers, on_send=self._note_sent)
+        return changed(request, headers={**request.headers, **headers}, on_send=self._note_sent)
 
     def answered(self, intent: Intent, order: object) -> bool:
         """Takes the `order` of an answer, and returns whether there was one."""

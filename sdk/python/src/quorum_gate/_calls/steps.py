@@ -59,6 +59,11 @@ def take_step(call: Call) -> Step | None:
         return steps[-1]
 
 
+def current_thread() -> object:
+    """The id of the LangGraph thread that the caller runs in, if any."""
+    return _configurable().get("thread_id")
+
+
 def _configurable() -> Mapping[str, Any]:
     module = sys.modules.get("langchain_core.runnables.config")
     variable = getattr(module, "var_child_runnable_config", None)

@@ -12,11 +12,11 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from .._api import Api, header_key
+from .._api import Api
 from .._bodies import intent_body, submit_members
 from .._lease import RETRYABLE
 from .._origin import MEMBER, seal
-from .._transport import random_key
+from .._transport import header_key, random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Misconfigured, Refused
 from ..models import OPEN_PHASES, Intent
@@ -192,7 +192,7 @@ class _Submit:
         if (metadata := self._metadata(form)) is not None:
             body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join is not False)
-        answer = await self.api.send_submit(body, self.key, self.claim, refuse_twins)
+        answer = await self.api.send_submit(body, self.key, self.claim, refuse_twins, call.run)
         intent, is_earlier, has_joined = answer
         return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 

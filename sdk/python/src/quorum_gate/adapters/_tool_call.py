@@ -27,6 +27,7 @@ from .._context import Context, ContextSource, check_source, merge, names_in, re
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode, same
 from .._origin import Origin
+from .._runs import current_run, in_run
 from .._values.fields import Path
 from .._values.secrets import masked_in
 from ..call import Call, Cancellation, Options, current_scope, scope
@@ -149,6 +150,8 @@ class ToolCall:
         name: str,
         origin: Origin,
         find_generated: Callable[[Mapping[str, Any]], Iterable[Path]] | None = None,
+        *,
+        conversation: object,
     ) -> None:
         self._route = route
         self._schema = schema
@@ -163,6 +166,7 @@ class ToolCall:
             key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
             hold="wait" if hold == "wait" else "raise",
             action=name,
+            run=current_run(conversation),
             origin=replace(
                 origin,
                 known=(*origin.known, name),
@@ -292,7 +296,7 @@ class ToolCall:
                 context=self._context(),
                 find_generated=self._find_generated,
             )
-        with scope(options), record_outcomes() as self._outcomes:
+        with scope(options), in_run(call.run), record_outcomes() as self._outcomes:
             yield
 
     def _with_context(self) -> Call:

@@ -163,10 +163,12 @@ class GuardedTool(BaseTool):
         if self._run_id is not None:
             run = [self._run_id() if callable(self._run_id) else self._run_id]
             origin = Origin(known=(encode(run, "run_id"),))
+            conversation: object = run[0]
         else:
             run = [get_execution_uuid() or uuid.uuid4().hex, get_current_task_id() or ""]
             # A new kickoff may be the restart of one that crashed.
             origin = Origin(presumed=(run,))
+            conversation = get_execution_uuid()
         schema = Schema(self.args_schema.model_json_schema())
         payload = schema.of_validated(kwargs)
         route, generated = self._route, generated_in(kwargs)
@@ -192,7 +194,15 @@ class GuardedTool(BaseTool):
         with history.running(equal, identity, route.template.join) as entry:
             identity, is_repeat = entry.full_identity, entry.has_succeeded
             call = ToolCall(
-                route, schema, payload, identity, self._hold, self.name, origin, lambda _: generated
+                route,
+                schema,
+                payload,
+                identity,
+                self._hold,
+                self.name,
+                origin,
+                lambda _: generated,
+                conversation=conversation,
             )
             has_key = route.guard is not None and route.guard.has_key
             yield call, is_repeat and not has_key and not route.template.join

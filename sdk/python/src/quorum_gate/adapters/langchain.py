@@ -278,8 +278,16 @@ class _Run:
         sent = self._request.tool_call["args"]
         identity = ["langchain", str(self._thread_id), turn, self._id, self._name, sent]
         origin = self._origin(turns)
+        first_turn = turns[0].id if turns else None
         self._call = ToolCall(
-            self._route, self._schema, self._payload, identity, self._hold, self._name, origin
+            self._route,
+            self._schema,
+            self._payload,
+            identity,
+            self._hold,
+            self._name,
+            origin,
+            conversation=first_turn if self._thread_id is None else self._thread_id,
         )
         if self._hold == "suspend":
             context, config = copy_context(), self._request.runtime.config

@@ -395,7 +395,17 @@ class _Gated:
         if self._scope is not None:
             scope = read_scope(self._scope, context)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
-        call = ToolCall(self._route, self._schema, payload, identity, self._hold, self.name, origin)
+        session = next(iter(current_sessions()), token_of(context.usage))
+        call = ToolCall(
+            self._route,
+            self._schema,
+            payload,
+            identity,
+            self._hold,
+            self.name,
+            origin,
+            conversation=session if run is None else run,
+        )
         return call, payload
 
     def _bind(

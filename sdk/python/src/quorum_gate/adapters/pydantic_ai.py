@@ -184,7 +184,17 @@ class _GateToolset(WrapperToolset[Any]):
         # A resumed run has a new `run_id`, but the conversation's id and the history stay.
         identity = ["pydantic-ai", ctx.conversation_id, len(uses), ctx.tool_call_id, name, sent]
         generated = functools.partial(schema.generated, sent=sent)
-        call = ToolCall(route, schema, payload, identity, hold, name, origin, generated)
+        call = ToolCall(
+            route,
+            schema,
+            payload,
+            identity,
+            hold,
+            name,
+            origin,
+            generated,
+            conversation=ctx.conversation_id,
+        )
         return call, payload, tuple(generated(payload))
 
     async def _call_gated(

@@ -48,6 +48,7 @@ class Request:
     bearer: str
     key: str | None
     content: bytes
+    run: str = ""
     role: str = ""
     id: str = ""
     body: Json = field(default_factory=dict)
@@ -141,7 +142,7 @@ class Ledger:
             "revision": 0,
             "execution_id": None,
             "effect": None,
-        }
+        } | ({"run": request.run} if request.run else {})
         intent = _Intent(view, submitted, self._now() + _seconds(body.get("expiresIn", "1h")))
         self._intents[view["intentId"]] = intent
         _set_payload(intent, body.get("payload"))
@@ -179,8 +180,11 @@ class Ledger:
 
     def _list(self, request: Request) -> Json:
         views = [intent.view for intent in reversed(self._intents.values())]
-        phase = request.query.get("phase")
-        return {"intents": [view for view in views if phase in (None, view["phase"])], "next": None}
+        for name in request.query.keys() - {"limit"}:
+            if name not in ("phase", "run"):
+                raise Problem(400, "not_in_fake", f"the fake lacks {name}=: use the fixture qgate")
+            views = [view for view in views if view.get(name) == request.query[name]]
+        return {"intents": views, "next": None}
 
     def _feed(self, request: Request) -> Json:
         after = int(request.query.get("after", len(self._changes)))

@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
-from urllib.parse import parse_qsl, urlsplit
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 from ._ledger import Ledger, Problem, Request, Rule
 from .base import LocalGate
@@ -87,6 +87,7 @@ class _Handler(BaseHTTPRequestHandler):
             bearer=self.headers.get("Authorization", "").removeprefix("Bearer "),
             key=self.headers.get("Idempotency-Key"),
             content=content,
+            run=unquote(self.headers.get("Gate-Run", "")),
         )
         try:
             status, body, is_replay = self.server.ledger.answer(request)
