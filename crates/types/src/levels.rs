@@ -81,6 +81,8 @@ pub const UUID_KEYS_LEVEL: u32 = 16;
 pub const CLEAR_EXCEPTIONS_LEVEL: u32 = 16;
 /// A report can keep the states around a guarded call, and a worker can restore the earlier one.
 pub const GUARDED_ROLLBACKS_LEVEL: u32 = 16;
+/// The commands in `shell` have their files, hosts, HTTP method, SQL and environment.
+pub const SHELL_TARGETS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

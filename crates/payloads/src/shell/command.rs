@@ -1,10 +1,12 @@
 //! One command of a command line, and the map that conditions see of it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::wrappers;
+use super::state::State;
+use super::{network, wrappers};
 
 /// A program with its arguments and its surroundings.
 #[derive(Debug, Default)]
@@ -35,10 +37,18 @@ pub struct Command {
     pub is_wrapper: bool,
     /// One of its words may become any number of arguments.
     pub(crate) is_open_ended: bool,
+    /// The directory and the variables of its shell.
+    pub(super) state: State,
+    /// Each `NAME=value` before it, or before one of its wrappers.
+    pub(super) assignments: Arc<Vec<Arc<str>>>,
+    /// The other machines that it runs on.
+    pub(super) machines: Arc<BTreeSet<String>>,
+    /// The files that a program like `xargs` adds to its arguments.
+    pub(super) supplied: Option<Arc<Vec<String>>>,
 }
 
 impl Command {
-    /// The command as expressions see it.
+    /// The command as expressions see it, without `files` and `sql`.
     pub fn to_json(&self) -> Value {
         let operands = self.operands();
         let words = core::iter::once(&self.program).chain(&self.args);
@@ -59,7 +69,27 @@ impl Command {
             "repeated": self.is_repeated,
             "literal": self.is_literal,
             "resolved": self.is_resolved,
+            "environment": self.environment().collect::<Vec<_>>(),
+            "hosts": network::hosts(self),
+            "remote": !self.machines.is_empty(),
+            "method": network::method(self),
         })
+    }
+
+    /// Each `NAME=value` that the line puts into its environment.
+    pub(super) fn environment(&self) -> impl Iterator<Item = &str> {
+        self.state.exported.iter().chain(self.assignments.iter()).map(|text| &**text)
+    }
+
+    /// The values that the line gives to the environment variables in a list that spaces separate.
+    pub(super) fn variables(&self, names: &str) -> Vec<&str> {
+        let all = self.environment().filter_map(|assignment| assignment.split_once('='));
+        all.filter(|(name, _)| wrappers::has(names, name)).map(|(_, value)| value).collect()
+    }
+
+    /// Whether anything is on its standard input.
+    pub(super) fn has_input(&self) -> bool {
+        !(self.input.is_empty() && self.reads.is_empty() && self.piped_from.is_empty())
     }
 
     /// The options without values. `-rf` may be one option or two, so it is listed both ways.
@@ -94,7 +124,8 @@ impl Command {
     pub fn bytes(&self) -> usize {
         let lists = [&self.args, &self.reads, &self.writes, &self.piped_from, &self.via];
         let items = lists.into_iter().flatten().map(|item| item.len() + size_of::<Value>());
-        self.program.len() + self.input.len() + items.sum::<usize>()
+        let environment = self.environment().count() * size_of::<Arc<str>>();
+        self.program.len() + self.input.len() + environment + items.sum::<usize>()
     }
 }
 

@@ -1,21 +1,37 @@
 //! Command lines as the programs that they run: the variable `shell` of conditions.
 //!
 //! `quoting` takes the data out of a line, `walk` follows the parser's tree of the rest, and
-//! `wrappers` knows the programs that run other programs.
+//! `wrappers` knows the programs that run other programs. `state` follows `cd` and assignments,
+//! and `files`, `network` and `databases` say what a command acts on.
 //! Invariant: a line that cannot be parsed within the limits is an error, never a shorter list.
 
 mod command;
+mod databases;
+mod files;
 pub mod marks;
+mod network;
+mod options;
+mod paths;
 mod quoting;
+mod state;
+#[cfg(test)]
+mod target_tests;
 #[cfg(test)]
 mod tests;
 mod walk;
 mod wrappers;
 
 use serde_json::{Map, Value};
-use types::limits::{SHELL_BYTES_MAX, SHELL_COMMANDS_MAX, SHELL_DEPTH_MAX, SHELL_GROUPS_MAX};
+use types::limits::{
+    SHELL_BYTES_MAX, SHELL_COMMANDS_MAX, SHELL_DEPTH_MAX, SHELL_GROUPS_MAX, SQL_TOKENS_MAX,
+};
 
 pub use self::command::Command;
+pub use self::databases::UNKNOWN_VERB;
+pub use self::files::FILE_ACTIONS;
+
+/// The fields of a command that need [`types::levels::SHELL_TARGETS_LEVEL`].
+pub const TARGET_FIELDS: [&str; 6] = ["environment", "files", "hosts", "method", "remote", "sql"];
 
 /// The names of the fields that have command lines.
 const FIELDS: [&str; 5] = ["argv", "cmd", "command", "commands", "script"];
@@ -47,17 +63,45 @@ impl core::fmt::Display for Unreadable {
     }
 }
 
-/// The value of `shell`, or why it is unknown.
-pub fn variable(payload: &Value) -> Result<Value, String> {
+/// What the commands of one payload may still take to list their files, variables and SQL.
+struct Allowance {
+    bytes: usize,
+    sql_tokens: usize,
+}
+
+impl Allowance {
+    fn charge(&mut self, text_bytes: usize) -> Result<(), Unreadable> {
+        let left = self.bytes.checked_sub(text_bytes + 2 * size_of::<Value>());
+        self.bytes = left.ok_or(Unreadable::TooLong)?;
+        Ok(())
+    }
+}
+
+/// The value of `shell`, or why it is unknown. A `cwd` in the payload, or else in the metadata,
+/// names the directory in which its command lines start.
+pub fn variable(payload: &Value, metadata: Option<&Value>) -> Result<Value, String> {
     let mut lines = Vec::new();
     field(payload, false, None, &mut lines);
     if lines.is_empty() {
         return Err("`shell` is unknown: the payload has no command line".into());
     }
-    match commands(&lines) {
-        Ok(commands) => Ok(commands.iter().map(Command::to_json).collect()),
-        Err(why) => Err(format!("`shell` is unknown: the command line {why}")),
-    }
+    let cwd = payload["cwd"].as_str().or_else(|| metadata?["cwd"].as_str());
+    let start = paths::join(".", cwd.unwrap_or_default());
+    let mut allowance = Allowance { bytes: 16 * SHELL_BYTES_MAX, sql_tokens: SQL_TOKENS_MAX };
+    let entries: Result<Value, Unreadable> = commands(&lines).and_then(|commands| {
+        commands.iter().map(|command| entry(command, &start, &mut allowance)).collect()
+    });
+    entries.map_err(|why| format!("`shell` is unknown: the command line {why}"))
+}
+
+/// A command as expressions see it.
+fn entry(command: &Command, start: &str, allowance: &mut Allowance) -> Result<Value, Unreadable> {
+    command.environment().try_for_each(|assignment| allowance.charge(assignment.len()))?;
+    let statements = databases::statements(command, &mut allowance.sql_tokens);
+    let mut entry = command.to_json();
+    entry["files"] = files::changed(command, start, allowance)?.into();
+    entry["sql"] = statements.iter().map(crate::sql::entry).collect();
+    Ok(entry)
 }
 
 /// The commands of these lines. The lines share the limits.

@@ -3,15 +3,18 @@
 //! Invariant: every substitution is listed wherever it stands, and a construct that this module
 //! does not know is an error.
 
+use std::collections::BTreeSet;
 use std::rc::Rc;
+use std::sync::Arc;
 
-use rable::{Node, NodeKind};
+use rable::{ListOperator, Node, NodeKind};
 use types::limits::{SHELL_BYTES_MAX, SHELL_COMMANDS_MAX, SHELL_DEPTH_MAX, SHELL_GROUPS_MAX};
 
-use super::Command;
 use super::Unreadable::{self, Syntax, TooDeep, TooLong, TooManyCommands, TooManyGroups};
 use super::quoting::{self, Part, Skeleton, Word};
+use super::state::State;
 use super::wrappers::{self, Runs};
+use super::{Command, files, network, paths};
 
 /// The size of all commands together. It exceeds that of the line, because a wrapper repeats the
 /// words of its command, and the commands of a group share its input.
@@ -32,8 +35,18 @@ struct Scope {
     writes: Rc<Vec<Word>>,
     overwrites: Rc<Vec<Word>>,
     is_repeated: bool,
-    /// A program like `xargs` adds arguments that the line does not have.
-    adds_arguments: bool,
+    /// The files that a program like `xargs` adds to the arguments.
+    supplied: Option<Arc<Vec<String>>>,
+    /// The files that a `find` earlier in the pipeline prints.
+    piped_files: Option<Arc<Vec<String>>>,
+    assignments: Arc<Vec<Arc<str>>>,
+    machines: Arc<BTreeSet<String>>,
+}
+
+/// What is left to do in a list of commands.
+enum Step<'a> {
+    Run(&'a Node),
+    AllowFailure,
 }
 
 #[derive(Default)]
@@ -41,6 +54,7 @@ struct Walker {
     commands: Vec<Command>,
     bytes: usize,
     groups: usize,
+    state: State,
 }
 
 type Walked<T = ()> = Result<T, Unreadable>;
@@ -76,26 +90,45 @@ impl Walker {
         self.charge(words.count() * size_of::<Node>())?;
         for node in rable::parse(&text, true).map_err(|_| Syntax)? {
             self.node(&node, &mut parts, scope)?;
+            self.state.allow_failure();
         }
         // These stand in arithmetic, in `[[ … ]]` or in the patterns of `case`.
         parts.iter_mut().try_for_each(|part| self.substitutions(part, scope))
     }
 
     fn node(&mut self, node: &Node, parts: &mut [Part], scope: &Scope) -> Walked {
-        let mut open = vec![node];
-        while let Some(node) = open.pop() {
+        let mut open = vec![Step::Run(node)];
+        while let Some(step) = open.pop() {
+            let Step::Run(node) = step else {
+                self.state.allow_failure();
+                continue;
+            };
             match &node.kind {
                 NodeKind::List { items } => {
-                    open.extend(items.iter().rev().map(|item| &item.command));
+                    for (at, item) in items.iter().enumerate().rev() {
+                        let is_fallback =
+                            at > 0 && items[at - 1].operator == Some(ListOperator::Or);
+                        if is_fallback || !matches!(item.operator, None | Some(ListOperator::And)) {
+                            open.push(Step::AllowFailure);
+                        }
+                        open.push(Step::Run(&item.command));
+                    }
                 }
                 NodeKind::Negation { pipeline: inner }
                 | NodeKind::Time { pipeline: inner, .. }
-                | NodeKind::Coproc { command: inner, .. } => open.push(inner),
+                | NodeKind::Coproc { command: inner, .. } => {
+                    open.extend([Step::AllowFailure, Step::Run(inner)]);
+                }
                 NodeKind::Pipeline { commands, .. } => self.pipeline(commands, parts, scope)?,
                 NodeKind::Command { assignments, words, redirects } => {
-                    self.words(assignments, parts, scope)?;
+                    let assignments = self.words(assignments, parts, scope)?;
                     let words = self.words(words, parts, scope)?;
-                    let scope = self.redirected(redirects, parts, scope)?;
+                    let mut scope = self.redirected(redirects, parts, scope)?;
+                    if words.is_empty() {
+                        assignments.iter().for_each(|word| self.state.assign(&word.text));
+                    } else {
+                        scope.assign(&assignments);
+                    }
                     if !words.is_empty() || !redirects.is_empty() {
                         self.run(&words, &scope)?;
                     }
@@ -124,8 +157,9 @@ impl Walker {
             | NodeKind::Until { condition, body, redirects } => {
                 (vec![&**condition, &**body], redirects, true)
             }
-            NodeKind::For { words, body, redirects, .. }
-            | NodeKind::Select { words, body, redirects, .. } => {
+            NodeKind::For { var, words, body, redirects }
+            | NodeKind::Select { var, words, body, redirects } => {
+                self.state.forget(var);
                 self.words(words.as_deref().unwrap_or_default(), parts, scope)?;
                 (vec![&**body], redirects, true)
             }
@@ -138,7 +172,14 @@ impl Walker {
         let mut scope = self.redirected(redirects, parts, scope)?;
         scope.is_repeated |= repeats;
         let before = self.commands.len();
-        bodies.into_iter().try_for_each(|body| self.node(body, parts, &scope))?;
+        let outer = self.state.clone();
+        for body in bodies {
+            self.node(body, parts, &scope)?;
+            self.state.leave_branch(&outer);
+        }
+        if matches!(kind, NodeKind::Subshell { .. }) {
+            self.state = outer;
+        }
         // `[[ a ]] > file` empties the file although it runs no program.
         if self.commands.len() == before && !redirects.is_empty() {
             self.run(&[], &scope)?;
@@ -150,8 +191,19 @@ impl Walker {
         let mut scope = scope.clone();
         for stage in stages {
             let before = self.commands.len();
+            let outer = self.state.clone();
             self.node(stage, parts, &scope)?;
+            if stages.len() > 1 {
+                self.state = outer;
+            }
             let added = &self.commands[before..];
+            match added {
+                [one] if one.program == "find" => {
+                    scope.piped_files = Some(Arc::new(files::found(&one.args)));
+                }
+                [one] if wrappers::has("grep head sort tail", &one.program) => {}
+                _ => scope.piped_files = None,
+            }
             for Command { program, .. } in added {
                 if !scope.piped_from.contains(program) {
                     Rc::make_mut(&mut scope.piped_from).push(program.clone());
@@ -224,25 +276,26 @@ impl Walker {
         for skeleton in core::mem::take(&mut part.substitutions) {
             let mut scope = scope.deeper()?;
             (scope.writes, scope.overwrites) = Default::default();
+            let outer = self.state.clone();
             self.skeleton(skeleton, &scope)?;
+            self.state = outer;
         }
         Ok(())
     }
 
     /// Lists a command, and then the commands that it runs.
     fn run(&mut self, words: &[Word], scope: &Scope) -> Walked {
-        let (at, command) = (self.commands.len(), listed(words, scope));
+        let (at, command) = (self.commands.len(), listed(words, scope, &self.state));
         if at == SHELL_COMMANDS_MAX {
             return Err(TooManyCommands);
         }
         self.charge(command.bytes())?;
         let program = command.program.clone();
+        self.state.apply(&program, &command.args);
         self.commands.push(command);
         for runs in wrappers::runs(&program, words.get(1..).unwrap_or_default()) {
-            let mut inner = scope.deeper()?;
-            inner.via.push(program.clone());
-            inner.adds_arguments |= wrappers::adds_arguments(&program);
-            inner.is_repeated |= inner.adds_arguments;
+            let outer = self.state.clone();
+            let mut inner = self.enter_wrapper(at, &runs, scope)?;
             let is_known = match runs {
                 Runs::Command(words) => self.run(words, &inner).map(|()| true)?,
                 Runs::Line(line) => self.line(&line.text, &inner).map(|()| line.is_literal())?,
@@ -254,9 +307,45 @@ impl Walker {
                 Runs::Unknown => false,
             };
             self.commands[at].is_resolved &= is_known;
+            if !wrappers::has("builtin command eval", &program) {
+                self.state = outer;
+            }
         }
         self.commands[at].is_wrapper = self.commands.len() > at + 1;
         Ok(())
+    }
+
+    /// Sets the state for what the wrapper at this position runs, and returns its scope.
+    fn enter_wrapper(&mut self, at: usize, runs: &Runs<'_>, outer: &Scope) -> Walked<Scope> {
+        let wrapper = &self.commands[at];
+        let program = wrapper.program.as_str();
+        let mut scope = outer.deeper()?;
+        scope.via.push(program.to_owned());
+        if wrappers::adds_arguments(program) {
+            let known = match program {
+                "find" => Some(Arc::new(files::found(&wrapper.args))),
+                _ => scope.piped_files.take(),
+            };
+            scope.supplied = known.or_else(|| Some(Arc::new(vec![files::UNKNOWN_FILES.into()])));
+            scope.is_repeated = true;
+        }
+        if let Some(machines) = network::machines(wrapper) {
+            scope.machines = Arc::new(machines);
+            scope.assignments = Arc::default();
+            self.state = State::in_directory(paths::UNKNOWN_DIRECTORY);
+        }
+        if let Runs::Command(words) = runs {
+            for arg in &wrapper.args[..wrapper.args.len().saturating_sub(words.len())] {
+                if wrappers::is_assignment(arg) {
+                    Arc::make_mut(&mut scope.assignments).push(arg.as_str().into());
+                } else if wrappers::changes_directory(arg) {
+                    self.state.change_directory(paths::UNKNOWN_DIRECTORY);
+                }
+            }
+        } else if !wrappers::has("eval trap", program) {
+            self.state.enter_shell();
+        }
+        Ok(scope)
     }
 
     fn charge(&mut self, bytes: usize) -> Walked {
@@ -266,6 +355,12 @@ impl Walker {
 }
 
 impl Scope {
+    fn assign(&mut self, assignments: &[Word]) {
+        for word in assignments {
+            Arc::make_mut(&mut self.assignments).push(word.text.as_str().into());
+        }
+    }
+
     fn deeper(&self) -> Walked<Self> {
         if self.depth >= SHELL_DEPTH_MAX {
             return Err(TooDeep);
@@ -275,7 +370,7 @@ impl Scope {
 }
 
 /// The entry of one command. A program is known if its name is, whatever its directory.
-fn listed(words: &[Word], scope: &Scope) -> Command {
+fn listed(words: &[Word], scope: &Scope, state: &State) -> Command {
     let none = Word::default();
     let (name, args) = words.split_first().unwrap_or((&none, &[]));
     let start = name.text.rfind('/').map_or(0, |slash| slash + 1);
@@ -292,10 +387,14 @@ fn listed(words: &[Word], scope: &Scope) -> Command {
         piped_from: scope.piped_from.to_vec(),
         via: scope.via.clone(),
         is_repeated: scope.is_repeated,
-        is_literal: !scope.adds_arguments && all.all(Word::is_literal),
+        is_literal: scope.supplied.is_none() && all.all(Word::is_literal),
         is_resolved,
         is_wrapper: false,
         is_open_ended: args.iter().any(|word| word.is_open_ended),
+        state: state.clone(),
+        assignments: scope.assignments.clone(),
+        machines: scope.machines.clone(),
+        supplied: scope.supplied.clone(),
     }
 }
 

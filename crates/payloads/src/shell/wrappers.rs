@@ -29,6 +29,9 @@ enum Rest {
 /// whose value is a command line; the other options that take a value.
 type Wrapper = (&'static str, usize, Rest, &'static str, &'static str);
 
+pub(super) const CONTAINER_ENGINES: &str = "docker docker-compose podman";
+/// The options of `ssh` that take a value.
+pub(super) const SSH: &str = "-B -D -E -F -I -J -L -O -P -Q -R -S -W -b -c -e -i -l -m -o -p -w";
 const SHELLS: &str = "ash bash csh dash fish ksh mksh sh tcsh zsh";
 /// Wrappers that can start a shell if they are given no command.
 const LOGINS: &str = "chroot doas nsenter runuser ssh su sudo";
@@ -51,6 +54,7 @@ const WRAPPERS: &[Wrapper] = &[
     ("chroot", 1, Rest::Command, "", "--groups --userspec"),
     ("command", 0, Rest::Command, "", ""),
     ("conda run", 0, Rest::Command, "", "-n -p --cwd --name --prefix"),
+    ("cross-env", 0, Rest::Command, "", ""),
     ("doas", 0, Rest::Command, "", "-C -u"),
     ("docker compose exec", 1, Rest::Command, "", CONTAINER),
     ("docker compose run", 1, Rest::Command, "", CONTAINER),
@@ -60,6 +64,9 @@ const WRAPPERS: &[Wrapper] = &[
     ("docker run", 1, Rest::Command, "", CONTAINER),
     ("docker-compose exec", 1, Rest::Command, "", CONTAINER),
     ("docker-compose run", 1, Rest::Command, "", CONTAINER),
+    ("doppler run", 0, Rest::Dashes, "--command", ""),
+    ("dotenv", 0, Rest::Dashes, "", ""),
+    ("dotenvx run", 0, Rest::Dashes, "", ""),
     ("env", 0, Rest::Command, "-S --split-string", "-C -a -u --argv0 --chdir --unset"),
     ("eval", 0, Rest::Line, "", ""),
     ("exec", 0, Rest::Command, "", "-a"),
@@ -76,6 +83,7 @@ const WRAPPERS: &[Wrapper] = &[
     ("npx", 0, Rest::Command, "-c --call", "-p --package"),
     ("nsenter", 0, Rest::Command, "", "-G -S -t --target"),
     ("oc exec", 0, Rest::Dashes, "", ""),
+    ("op run", 0, Rest::Dashes, "", ""),
     ("parallel", 0, Rest::Line, "", "-I -N -P -S -a -j -n --colsep --jobs"),
     ("pipenv run", 0, Rest::Command, "", ""),
     ("pkexec", 0, Rest::Command, "", "--user"),
@@ -84,9 +92,10 @@ const WRAPPERS: &[Wrapper] = &[
     ("podman exec", 1, Rest::Command, "", CONTAINER),
     ("podman run", 1, Rest::Command, "", CONTAINER),
     ("poetry run", 0, Rest::Command, "", ""),
+    ("railway run", 0, Rest::Command, "", "-e -s --environment --service"),
     ("runuser", 0, Rest::Command, "-c --command", "-G -g -l -s -u --user"),
     ("setsid", 0, Rest::Command, "", ""),
-    ("ssh", 1, Rest::Line, "", "-B -D -E -F -I -J -L -O -P -Q -R -S -W -b -c -e -i -l -m -o -p -w"),
+    ("ssh", 1, Rest::Line, "", SSH),
     ("sshpass", 0, Rest::Command, "", "-P -d -f -p"),
     ("stdbuf", 0, Rest::Command, "", "-e -i -o --error --input --output"),
     ("strace", 0, Rest::Command, "", "-E -P -e -o -p -s -u"),
@@ -131,6 +140,11 @@ pub(super) fn has(list: &str, word: &str) -> bool {
 /// Whether a program runs its command for each of many things, and passes them as arguments.
 pub(super) fn adds_arguments(program: &str) -> bool {
     has("fd fdfind find parallel xargs", program)
+}
+
+/// Whether an option of a wrapper runs its command in another directory.
+pub(super) fn changes_directory(option: &str) -> bool {
+    has("-C -D --chdir --cwd --dir --directory", option.split('=').next().unwrap_or_default())
 }
 
 /// Whether a file name stands for the output of another program.
@@ -179,7 +193,9 @@ fn wrapped<'a>(row: &Wrapper, program: &str, args: &'a [Word]) -> Option<Vec<Run
     let words = match rest {
         Rest::Dashes => args.splitn(2, |word| word.text == "--").nth(1).unwrap_or_default(),
         Rest::Line => words.split(|word| word.text.starts_with(":::")).next().unwrap_or_default(),
-        Rest::Command => &words[words.iter().take_while(|word| is_assignment(word)).count()..],
+        Rest::Command => {
+            &words[words.iter().take_while(|word| is_assignment(&word.text)).count()..]
+        }
     };
     match (words, rest) {
         ([], _) if program == "parallel" => found.push(Runs::Unknown),
@@ -229,9 +245,10 @@ fn after_options<'a>(
     words
 }
 
-fn is_assignment(word: &Word) -> bool {
+/// Whether a word has the form `NAME=value`.
+pub(super) fn is_assignment(word: &str) -> bool {
     let is_name = |name: &str| name.chars().all(|sign| sign.is_alphanumeric() || sign == '_');
-    word.text.split_once('=').is_some_and(|(name, _)| is_name(name))
+    word.split_once('=').is_some_and(|(name, _)| is_name(name))
 }
 
 /// What a shell runs: the line after `-c`, a script file, or its input.

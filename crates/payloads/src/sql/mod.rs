@@ -44,7 +44,7 @@ pub fn unknown_functions_note(sql: &Value) -> Option<String> {
     })
 }
 
-fn entry(statement: &Statement) -> Value {
+pub(crate) fn entry(statement: &Statement) -> Value {
     let Statement { verb, tables, has_where, is_read, unknown_functions } = statement;
     json!({
         "verb": verb,

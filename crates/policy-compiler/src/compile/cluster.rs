@@ -9,8 +9,8 @@ use policy::set::{PolicySet, Rule, RuleList};
 use policy::visibility::VISIBLE_TO;
 use types::levels::{
     CONDITIONS_LEVEL, DECLARATIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, PRIVACY_LEVEL,
-    QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, SHORTER_POLICIES_LEVEL,
-    STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
+    QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, SHELL_TARGETS_LEVEL,
+    SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
 };
 
 use super::Problem;
@@ -140,6 +140,9 @@ fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
     let mut look = |expression: &Expression, document, line| {
         let used = NEWER.into_iter().filter(|(name, _)| expression.uses(name));
         found.extend(used.map(|(name, level)| (name, level, document, line)));
+        let fields = expression.command_fields();
+        let newer = payloads::shell::TARGET_FIELDS.into_iter().filter(|it| fields.contains(*it));
+        found.extend(newer.map(|name| (name, SHELL_TARGETS_LEVEL, document, line)));
         if expression.has_two_variable_macro {
             found.insert(("macro(key, value, …)", SHORTER_POLICIES_LEVEL, document, line));
         }

@@ -62,6 +62,13 @@ impl Expression {
         self.uses.contains(variable)
     }
 
+    /// The fields that it selects of the commands in a macro such as `shell.exists(c, …)`.
+    pub(crate) fn command_fields(&self) -> BTreeSet<String> {
+        let macros = self.source.split("shell.").skip(1).filter(|_| self.uses("shell"));
+        let variables = macros.filter_map(|rest| rest.split(['(', ',']).nth(1));
+        variables.flat_map(|variable| selected_fields(&self.source, variable.trim())).collect()
+    }
+
     /// Whether it names a look-up.
     pub(crate) fn has_lookups(&self) -> bool {
         self.uses.iter().any(|name| name.starts_with("lookup."))

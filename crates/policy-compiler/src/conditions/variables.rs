@@ -71,7 +71,10 @@ impl<'a> Variables<'a> {
             "sql" => known(
                 self.sql.get_or_init(|| sql::variable(self.payload(), self.view.get().database())),
             )?,
-            "shell" => known(self.shell.get_or_init(|| shell::variable(self.payload())))?,
+            "shell" => known(
+                self.shell
+                    .get_or_init(|| shell::variable(self.payload(), self.view.get().metadata)),
+            )?,
             _ => return self.meanings.get(name, self.view.get().meanings),
         };
         Ok(Operand::from_json(value))

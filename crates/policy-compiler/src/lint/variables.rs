@@ -11,7 +11,7 @@ use expression::{Program, Value as Operand};
 use payloads::meanings::currency_decimals;
 use payloads::reading::fields::is_wrapper;
 use payloads::reading::statements::sql;
-use payloads::shell::Command;
+use payloads::shell::{Command, FILE_ACTIONS, UNKNOWN_VERB};
 use payloads::text::amount::CODES;
 use payloads::text::mailbox::{Address, is_domain};
 use policy::PolicySet;
@@ -245,13 +245,15 @@ fn built_in(set: &PolicySet) -> Shape {
                 .into(),
         ),
     ]);
-    let statement = Shape::map([
-        ("verb", Shape::one_of(sql::verbs().map(Operand::from_text))),
-        ("tables", Shape::list(table.into())),
-        ("has_where", flag()),
-        ("is_read", flag()),
-        ("unknown_functions", Shape::list(text())),
-    ]);
+    let statement = |other_verb: Option<&'static str>| {
+        Shape::map([
+            ("verb", Shape::one_of(sql::verbs().chain(other_verb).map(Operand::from_text))),
+            ("tables", Shape::list(table.clone().into())),
+            ("has_where", flag()),
+            ("is_read", flag()),
+            ("unknown_functions", Shape::list(text())),
+        ])
+    };
     let agent = ["id", "name", "owner", "framework", "risk_tier"];
     let agent = agent.map(|name| (name, text().or(Type::Null)));
     let user = [("id", text()), ("verified", flag()), ("on_behalf_of", text().or(Type::Null))];
@@ -264,8 +266,8 @@ fn built_in(set: &PolicySet) -> Shape {
         ("agent", Shape::map(agent.into_iter().chain([("metadata", Type::Map.into())]))),
         ("user", Shape::map(user)),
         ("recipients", Shape::list(recipient)),
-        ("sql", Shape::list(statement)),
-        ("shell", Shape::list(command())),
+        ("sql", Shape::list(statement(None))),
+        ("shell", Shape::list(command(statement(Some(UNKNOWN_VERB))))),
         ("amount", Shape::from(Type::Number).or(Type::Null)),
         ("currency", Shape::from(currency.accepting(is_currency)).or(Type::Null)),
         ("operation", Shape::one_of(OPERATIONS.map(Operand::from_text))),
@@ -274,11 +276,19 @@ fn built_in(set: &PolicySet) -> Shape {
     ])
 }
 
-fn command() -> Shape {
+fn command(statement: Shape) -> Shape {
     let program = TextRule::without("one word without a directory", |letter| " /".contains(letter));
     let flag = TextRule::without("one option such as `--force`", |letter| " =".contains(letter));
     let flag = flag.accepting(|text| text.starts_with('-'));
     let mut form = Form { kind: Type::Map, ..Form::default() };
+    let file = Shape::map([
+        ("action", Shape::one_of(FILE_ACTIONS.map(Operand::from_text))),
+        ("path", Type::Text.into()),
+        ("relative", Type::Text.into()),
+        ("recursive", Type::Bool.into()),
+    ]);
+    form.fields.insert("files".to_owned(), Shape::list(file));
+    form.fields.insert("sql".to_owned(), Shape::list(statement));
     for (name, value) in Command::default().to_json().as_object().into_iter().flatten() {
         let shape = match (name.as_str(), value) {
             ("program", _) => program.clone().into(),

@@ -3,7 +3,7 @@
 use serde_json::json;
 use types::Outcome::{Allow, Block, Hold};
 
-use crate::common::{Ask, engine, gate, says};
+use crate::common::{Ask, compiled, engine, gate, says};
 
 #[test]
 fn the_example_of_the_manual_decides_as_the_manual_says() {
@@ -39,4 +39,15 @@ fn the_command_line_is_found_in_every_documented_place() {
         (r#"{"line": "rm -r a"}"#, Hold, &unknown("the payload has no command line")),
         (r#"{"command": "ls 'a"}"#, Hold, &unknown("the command line cannot be parsed as Bash")),
     ]);
+}
+
+#[test]
+fn only_the_newer_fields_of_a_command_need_level_16() {
+    for (test, expected) in [("size(c.files) > 0", [1, 0]), ("c.text in payload.files", [0, 0])] {
+        let rule = json!({"block_when": format!("shell.exists(c, {test})")});
+        let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
+        let set = compiled(&[("p.yaml", &text.to_string())]).set;
+        let problems = [15, 16].map(|level| policy_compiler::beyond_level(&set, level).len());
+        assert_eq!(problems, expected, "{test}");
+    }
 }

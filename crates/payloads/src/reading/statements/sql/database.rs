@@ -73,7 +73,7 @@ impl Database {
             .then(|| Self::new(dialect.unwrap_or_default(), functions))
     }
 
-    pub(super) fn new(dialect: &str, harmless_functions: &[String]) -> Self {
+    pub(crate) fn new(dialect: &str, harmless_functions: &[String]) -> Self {
         let dialect = match dialect {
             "bigquery" => Dialect::BigQuery,
             "mysql" => Dialect::MySql,
