@@ -216,6 +216,17 @@ def test_whatever_is_wrong_is_a_deny_with_status_200(processes, gate):
     assert "no endpoint answered" in denial(hook.post(event))
 
 
+def test_an_unknown_event_is_denied_if_it_carries_a_call(processes, gate):
+    hook = Hook(processes, gate)
+    call = {"tool_name": "run_shell_command", "tool_input": {"command": "ls"}}
+    for name, members in [("BeforeTool", call), ("beforeShellExecution", {"command": "ls"})]:
+        answer = json.load(send(hook.url, {"hook_event_name": name, **members}))
+        assert "PreToolUse" in denial(answer["hookSpecificOutput"])
+        assert (answer["decision"], answer["permission"]) == ("block", "deny")
+    for name, members in [("PermissionRequest", call), ("Notification", {"message": "Done"})]:
+        assert json.load(send(hook.url, {"hook_event_name": name, **members})) == {}
+
+
 def test_forty_calls_are_decided_as_through_curl(processes):
     first, second = Gate(processes, parity.POLICIES), Gate(processes, parity.POLICIES)
     hook = Hook(processes, first, prefix=f"mcp.{parity.SERVER}")

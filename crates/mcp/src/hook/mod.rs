@@ -5,6 +5,7 @@
 //! prompts; a call that the gate has granted gets no decision, only its approved arguments.
 
 mod earlier;
+mod foreign;
 mod input;
 mod uses;
 
@@ -104,12 +105,7 @@ async fn serve_until_stopped(
     let answer = move |admission: Arc<Admission>, request| {
         let hook = hook.clone();
         async move {
-            let said = hook.answer(&admission, request).await.unwrap_or_else(|why| {
-                output(
-                    BEFORE,
-                    json!({"permissionDecision": "deny", "permissionDecisionReason": why}),
-                )
-            });
+            let said = hook.answer(&admission, request).await.unwrap_or_else(|why| deny(&why));
             response(Reply::json(StatusCode::OK, &Object::of(&said)))
         }
     };
@@ -127,6 +123,9 @@ impl Hook {
         let (_, bytes, _permit) = admission.body(request).await.map_err(refused)?;
         let event: Object =
             serde_json::from_slice(&bytes).map_err(|error| unusable(&error.to_string()))?;
+        if let Some(denial) = foreign::denial(&event) {
+            return Ok(denial);
+        }
         let name = event.text("hook_event_name").ok_or_else(|| unusable("no hook_event_name"))?;
         if name != BEFORE {
             if name == "PermissionDenied" {
@@ -287,6 +286,10 @@ impl Hook {
 /// Names one use of a tool, also as its `Idempotency-Key`.
 fn call_key(event: &Object, call: &Object) -> Option<String> {
     Some(format!("hook:{}:{}", event.text("session_id")?, call.text("tool_use_id")?))
+}
+
+fn deny(why: &str) -> Value {
+    output(BEFORE, json!({"permissionDecision": "deny", "permissionDecisionReason": why}))
 }
 
 fn output(event: &str, mut members: Value) -> Value {
