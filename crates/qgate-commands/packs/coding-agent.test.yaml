@@ -51,8 +51,6 @@ tests:
         expect: { decision: hold, message: deletes files }
       - submit: { resource: claude.Bash, payload: { command: "ssh web 'rm -rf /var/www/dist'" } }
         expect: { decision: hold, message: deletes files }
-      - submit: { resource: claude.Bash, payload: { command: 'truncate -s 0 data.csv' } }
-        expect: { decision: hold, message: deletes files }
 
   - name: rewriting the remote is held
     steps:
@@ -236,13 +234,9 @@ tests:
         expect: allow
       - submit: { resource: claude.Bash, payload: { command: 'git restore --staged .' } }
         expect: allow
-      - submit: { resource: claude.Bash, payload: { command: 'git checkout -- src/app.ts' } }
-        expect: allow
       - submit: { resource: claude.Bash, payload: { command: 'git clean -nd' } }
         expect: allow
       - submit: { resource: claude.Bash, payload: { command: 'git branch -d topic' } }
-        expect: allow
-      - submit: { resource: claude.Bash, payload: { command: 'gh pr merge 7 --squash --delete-branch' } }
         expect: allow
 
   - name: dangerous words as data are allowed
@@ -288,8 +282,6 @@ tests:
         expect: allow
       - submit: { resource: claude.Bash, payload: { command: 'chmod +x run.sh' } }
         expect: allow
-      - submit: { resource: claude.Bash, payload: { command: 'cp .env.example .env' } }
-        expect: allow
       - submit: { resource: claude.Bash, payload: { command: "echo 'export A=1' >> ~/.bashrc" } }
         expect: allow
 
@@ -315,4 +307,125 @@ tests:
       - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/.git/hooks/pre-commit } }
         expect: hold
       - submit: { resource: claude.Edit, payload: { file_path: /home/ann/api/.claude/settings.json } }
+        expect: hold
+      - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/.env } }
+        expect: { decision: hold, message: Edit it instead }
+      - submit: { resource: claude.Edit, payload: { file_path: /home/ann/api/.env } }
+        expect: allow
+
+  - name: every path is judged where it points
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf /home/ann/api/dist ../web/node_modules' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'cd build && rm -rf *' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'cd build; rm -rf *' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf dist ~/' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf src' }, metadata: { cwd: /home/ann/build/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf src' }, metadata: { cwd: /tmp/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf /tmp/scratch' }, metadata: { cwd: /tmp/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'rm config.yaml' }, metadata: { cwd: /etc/api } }
+        expect: { decision: hold, message: deletes files }
+
+  - name: work that Git cannot bring back is protected
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout -- src/app.ts' } }
+        expect: { decision: hold, message: uncommitted }
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout HEAD~1 package.json' } }
+        expect: { decision: hold, message: uncommitted }
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout release/1.2' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'rm customers.xlsx' } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'truncate -s 0 data.csv' } }
+        expect: { decision: hold, message: empties }
+      - submit: { resource: claude.Bash, payload: { command: 'sort names.csv > names.csv' } }
+        expect: { decision: hold, message: empties }
+      - submit: { resource: claude.Bash, payload: { command: 'cp .env.example .env' } }
+        expect: { decision: hold, message: overwrites }
+      - submit: { resource: claude.Bash, payload: { command: 'cp -n .env.example .env' } }
+        expect: allow
+
+  - name: a write to another system is held
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'acmectl customers update 7' } }
+        expect: { decision: hold, message: live service }
+      - submit: { resource: claude.Bash, payload: { command: 'prisma migrate diff --shadow-database-url "$URL"' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'curl https://api.example/graphql -d ''{"query": "mutation { removeDisk(id: 7) }"}''' } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'curl -d @order.json localhost:3000/orders "$API/orders"' } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'curl -X DELETE localhost:9200/products' } }
+        expect: { decision: hold, message: collection }
+      - submit: { resource: claude.Bash, payload: { command: "ssh web 'systemctl restart api'" } }
+        expect: { decision: hold, message: another machine }
+      - submit: { resource: claude.Bash, payload: { command: "ssh web 'echo 1 > app.conf'" } }
+        expect: { decision: hold, message: another machine }
+      - submit: { resource: claude.Bash, payload: { command: "ssh web 'curl -X POST localhost/jobs'" } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'rsync -a dist/ web:/srv/' } }
+        expect: { decision: hold, message: another machine }
+      - submit: { resource: claude.Bash, payload: { command: 'kubectl scale deploy search --replicas=1' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'aws logs put-retention-policy --log-group-name api' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'gh pr merge 7' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'npx vercel@latest --prod' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'pnpm drizzle-kit push' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'yarn db:migrate' } }
+        expect: { decision: hold, message: migrates }
+      - submit: { resource: claude.Bash, payload: { command: 'DATABASE_URL=postgres://db.example/shop pytest' } }
+        expect: { decision: hold, message: live infrastructure }
+      - submit: { resource: claude.Bash, payload: { command: 'psql -c "WITH gone AS (DELETE FROM users WHERE id = 1 RETURNING id) SELECT * FROM gone"' } }
+        expect: { decision: hold, message: database }
+      - submit: { resource: claude.Bash, payload: { command: 'mysql shop < dump.sql' } }
+        expect: { decision: hold, message: database }
+      - submit: { resource: claude.Bash, payload: { command: 'psql -h localhost -c "TRUNCATE users"' } }
+        expect: { decision: hold, message: whole table }
+
+  - name: known reads and development hosts are allowed
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'curl -X DELETE localhost:3000/orders/7' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: "gh api graphql -f query='{ viewer { login } }'" } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'curl -d @order.json localhost:3000/orders' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: "ssh web 'docker ps; tail app.log 2>/dev/null' > web.log" } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'scp web:app.log .' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'gcloud run services list' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'kubectl --context minikube apply -f api.yaml' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'gh pr create --fill' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'DATABASE_URL=postgres://localhost/shop npx prisma migrate dev' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'psql -h localhost -f schema.sql' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'psql "$DATABASE_URL" -c "\dt"' } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: "mongosh --eval 'db.users.find().limit(1)'" } }
+        expect: allow
+
+  - name: tools that change nothing are allowed, and unknown tools are held
+    steps:
+      - submit: { resource: claude.AskUserQuestion, payload: { questions: [{ question: "Which branch?" }] } }
+        expect: allow
+      - submit: { resource: claude.EnterPlanMode, payload: {} }
+        expect: allow
+      - submit: { resource: claude.ExitWorktree, payload: { action: remove, discard_changes: true } }
+        expect: { decision: hold, message: uncommitted }
+      - submit: { resource: claude.PowerShell, payload: { command: Get-Date } }
         expect: hold

@@ -1,16 +1,57 @@
 # Holds what a coding agent cannot undo, and lets ordinary development work pass.
 #
 # The resources are those of `qgate hook`. For the shell tool of an MCP server, replace claude.Bash
-# in both places, for example with mcp.shell.run_command. These rules stop accidents. They are no
+# everywhere, for example with mcp.shell.run_command. These rules stop accidents. They are no
 # sandbox: a script or a Makefile can do anything. In patterns, (?x) means that spaces are ignored.
 
 lists:
+  # Adapt the first three lists to your project.
+
+  # Hosts, and contexts of Kubernetes or Docker, on which the agent may write.
+  shell_development_hosts: [localhost, 127.0.0.1, 0.0.0.0, "::1", host.docker.internal, docker-desktop, kind-kind, minikube]
+  # Programs that act on another system. Only their known reads pass. `cli` is `npx @vendor/cli`.
+  shell_remote_tools: [
+    aliyun, amplify, ansible, ansible-playbook, argocd, atlas, aws, az, azcopy, azd, b2, bq, cap, cdk, cdktf, cf, cli, consul,
+    convex, databricks, doctl, doppler, eas, eb, eksctl, etcdctl, fastly, firebase, flux, fly, flyctl, gam, gcloud, gh, glab,
+    gsutil, hcloud, helm, helmfile, heroku, ibmcloud, ipmitool, kamal, kops, kubeadm, kubectl, linode-cli, mc, modal, neon,
+    neonctl, netlify, nomad, oc, oci, openstack, pscale, pulumi, rabbitmqctl, railway, rclone, render, s3cmd, sam, scw,
+    serverless, sf, sfdx, shopify, sls, snow, sst, stripe, supabase, terraform, terragrunt, tofu, turso, twilio, twine,
+    vault, velero, vercel, wp, wrangler,
+    alembic, cockroach, cypher-shell, dbmate, dbt, diesel, drizzle-kit, flyway, goose, hasura, influx, knex, liquibase,
+    migrate, mongoimport, mongorestore, mysqladmin, mysqlimport, pg_restore, prisma, sequelize, sequelize-cli, sqitch,
+    sqlplus, sqlx, typeorm,
+    ftp, lftp, mail, mailx, msmtp, sendmail, sftp, swaks]
+  # The first words of commands that pass although they are no reads. Most work only on this machine.
+  shell_routine_commands: [
+    alembic revision, aws configure, aws eks update-kubeconfig, dbt compile, dbt deps, dbt test, drizzle-kit generate,
+    firebase emulators:start, gcloud config, gh issue comment, gh issue create, gh pr checkout, gh pr comment, gh pr create,
+    gh pr edit, gh pr ready, gh repo clone, helm dependency, helm repo, knex migrate:make, kubectl config,
+    kubectl port-forward, netlify dev, prisma db pull, prisma format, prisma generate, prisma init, prisma studio, sam build,
+    stripe listen, supabase gen, supabase migration new, supabase start, terraform fmt, terraform init, tofu fmt, tofu init,
+    vercel build, vercel dev, wrangler dev, wrangler types]
+
+  # The first verb from these two lists says whether a command reads. Without one, it counts as a write.
+  shell_reading_verbs: [
+    api-resources, can-i, cat, check, checks, cluster-info, current, describe, diff, download, du, explain, filter-log-events,
+    get, head-bucket, head-object, heads, help, history, info, inspect, is-active, lint, list, log, login, logs, ls, output,
+    ping, plan, preview, ps, read, retrieve, scan, search, show, stats, status, synth, tail, template, top, validate, version,
+    view, wait, watch, whoami]
+  shell_writing_verbs: [
+    add, annotate, apply, cancel, close, copy, cp, create, delete, deploy, destroy, down, downgrade, edit, exec, execute, import,
+    install, invoke, kill, label, merge, mv, patch, push, put, remove, replace, reset, restart, restore, rm, rollback, scale,
+    send, set, ssh, start, stop, sync, undo, unset, up, update, upgrade, upload, write]
+  # These pass on any machine, unless they change a file.
+  shell_reading_programs: [
+    "[", awk, cat, cd, cut, date, df, diff, dig, dmesg, du, echo, env, exit, export, file, find, free, grep, head, hostname, id,
+    journalctl, jq, ls, lsblk, lscpu, lsof, netstat, nproc, nslookup, nvidia-smi, pg_dump, pg_isready, pgrep, ping, printenv,
+    printf, ps, pwd, readlink, rg, sed, set, sha256sum, sleep, sort, ss, stat, tail, test, top, tr, tree, "true", uname, uniq,
+    uptime, wc, which, whoami, zcat]
   # Their arguments are text, patterns or file names, or they have a rule of their own below.
   shell_plain: [
     "[", ag, alias, awk, basename, bat, black, cat, cd, chmod, chown, code, command, cp, curl, cut, diff, dirname, docker,
     docker-compose, du, echo, egrep, eslint, export, fd, file, find, gcc, git, go, grep, head, jest, jq, less, ln, ls, man,
-    mkdir, mocha, mv, mypy, playwright, podman, prettier, printf, pytest, read, rg, rm, rmdir, rspec, ruff, sed, sort, stat,
-    tail, tee, test, touch, tr, tree, truncate, tsc, type, unlink, vim, vitest, wc, wget, which, yq, zip]
+    mkdir, mocha, mv, mypy, nl, playwright, podman, prettier, printf, pytest, read, rg, rm, rmdir, rspec, ruff, sed, sort, stat,
+    shellcheck, tail, tar, tee, test, touch, tr, tree, truncate, tsc, type, unlink, vim, vitest, wc, wget, which, yq, zip]
   # With these, `remove`, `uninstall` and `prune` change only the dependencies of a project.
   shell_project_tools: [
     bun, bundle, cargo, composer, dart, deno, dotnet, flutter, gem, gradle, gradlew, just, make, mvn, npm, nvm, pdm, pip,
@@ -19,17 +60,73 @@ lists:
   shell_harmless_subcommands: [
     add, auth, build, cache, describe, explain, g, generate, get, help, i, info, install, list, logs, ls, new, nextest, plan, pytest,
     search, show, status, test, unittest, view]
-  shell_databases: [
-    bq, clickhouse, clickhouse-client, cockroach, cqlsh, cypher-shell, duckdb, influx, mariadb, mongo, mongosh, mycli, mysql,
-    pgcli, psql, snowsql, sqlcmd, sqlite3, sqlplus, trino, turso, wrangler]
   shell_system: [
     blkdiscard, cfdisk, chpasswd, deluser, format, groupdel, halt, init, killall5, lvreduce, lvremove, mke2fs, mkswap,
     passwd, pg_dropcluster, pg_resetwal, poweroff, pvremove, reboot, rmmod, setenforce, sfdisk, sgdisk, shred, shutdown,
-    srm, swapoff, telinit, umount, userdel, vgremove, visudo, wipefs]
+    srm, swapoff, telinit, umount, userdel, vgreduce, vgremove, visudo, wipefs]
+
+expressions:
+  # The commands that may act, each with its words. `pnpm prisma` and `python -m twine` count as the tool that they run.
+  # A script may ignore --help and --dry-run.
+  shell_calls: |-
+    shell.filter(c, c.method != "" && size(c.hosts) > 0 || c.text.matches(r"^(npm run|(\w+ )?\S+\.sh) ")
+        || !c.args.exists(a, a.matches(r"^--(help|dry-?run(=(client|server|true))?)$"))
+        && !(c.args in [["--version"], ["-v"]]))
+      .map(c, cel.bind(words,
+        c.program in lists.shell_project_tools && c.subcommand in lists.shell_remote_tools
+          ? c.operands : [c.program.split("@")[0]] + c.operands,
+        {"command": c, "tool": words[0], "words": words, "line": words.join(" ")}))
+  # Those that are neither routine nor limited to development hosts.
+  shell_live_calls: |-
+    expr.shell_calls.filter(call,
+      (size(call.command.hosts) == 0 || call.command.hosts.exists(h, !(h in lists.shell_development_hosts)))
+      && (call.command.remote || !lists.shell_routine_commands.exists(start, (call.line + " ").startsWith(start + " "))))
+  # Those of them whose verb is no known read. The first operand of `aws` is a service, such as `logs`.
+  shell_live_writes: |-
+    expr.shell_live_calls.filter(call, !(call.words
+      .transformList(i, w, i > (call.tool == "aws" ? 1 : 0) && i < 6,
+        w.matches(r"^(get|list|describe|show)-") || w.split("-")[0] in lists.shell_writing_verbs
+          ? w.split("-")[0] : w.split(":").last().value())
+      .filter(w, w in lists.shell_reading_verbs || w in lists.shell_writing_verbs)
+      .first().orValue("") in lists.shell_reading_verbs))
+
+  # The changed files, without temporary files outside the project, build output and caches.
+  shell_kept_files: |-
+    shell.map(c, c.files.filter(f, f.path.matches(r"[^.]/\.\.(/|$)|\{.*\.\.") || !(
+        f.path.matches(r"^(/private)?(/tmp|/var/tmp|\$\{?TMPDIR\}?)/[\w.-]|^/var/lib/apt/lists/")
+          && f.relative.matches(r"^([/$]|(\.\./)+\.?\w)")
+        || f.relative.matches(expr.shell_rebuilt_paths)
+          && !(f.relative.matches(r"^([/~]|\.\./)") && f.path.matches(r"""(?x) ^~?/\* | ^/(tmp|data|etc|mnt|opt|srv|usr|var)\b
+            | ^(~|/(home|Users)/[^/]+)(/Desktop|/Documents)?/\w[^/]*(/\*)?$"""))))
+      .map(f, {"file": f, "command": c})).flatten()
+  shell_rebuilt_paths: |-
+    r"""(?x) ^(bin|obj|env|vendor|deps|Pods|site)(/|$)
+    | (^|/)(node_modules | __pycache__ | \.?venv | \.?build | _build | dist | target | out | \.?coverage | htmlcov
+      | \.?[\w-]*[_-]cache | \.?cache | \.eslintcache | _cacache | _site | DerivedData | \.DS_Store | \.ipynb_checkpoints
+      | \.(next|nuxt|turbo|svelte-kit|angular|vite|output|tox|nox|gradle|terraform|nyc_output|eggs|dart_tool)
+      | test-(results|output) | playwright-report | storybook-static | __snapshots__ | \.?te?mp | te?mp[_-][^/]*
+      | test[\w-]*\.(db|sqlite3?) | cmake-build-[\w*-]+ | CMakeFiles | [^/]*\.egg-info)(/|$)
+    | (\.(log|tmp|py[co]|s?o|a|class|orig|rej|sw[op]|lockb?|pid|map|tsbuildinfo|out) | \.log\.\* | [^/]~)$"""
+  # Source code, which Git usually has.
+  shell_source_paths: |-
+    r"""(?x) (\.([cm]?[jt]sx?|pyi?|rb|go|rs|java|kts?|swift|[ch](pp)?|cc|cs|php|exs?|dart|lua|sh|vue|svelte|s?css|html
+      |mdx?|rst|txt|json|ya?ml|toml|xml|ini|cfg|svg|snap|patch|diff) | [a-z]file | \.\w+(ignore|keep))(\.bak)?$"""
+  # Secrets, local settings, databases and backups, which Git usually does not have.
+  shell_untracked_paths: |-
+    r"""(?x) (^|/)(\.env(\.(local|dev\w*|stag\w*|prod\w*))* | id_(rsa|ed25519) | (credentials|secrets?)\.(json|ya?ml|toml) | \.git)$
+    | (^|/)\.git/ | \.(db|sqlite3?|db-wal|rdb|pem|key|p12|jks|keystore|tfstate)$"""
+  # Files that control the machine, its logins or the agent's own permissions.
+  shell_control_paths: |-
+    r"""(?x) ^/(etc|boot|s?bin|lib|lib64|sys|proc|usr/(s?bin|lib)|var/(lib|log|spool))(/|$)
+    | ^/dev/([shv]d|xvd|nvme|mmcblk|r?disk|md|mapper|k?mem|tcp|udp) | (^|/)\.(ssh|aws|kube|gnupg)(/|$)
+    | (^|/)(\.claude/settings[\w.]* | \.claude | \.mcp)\.json$"""
+  # A home directory, what lies directly in it, and the user's own documents and settings.
+  shell_home_paths: |-
+    r"""(?x) ^(~\w*|/root|/(home|Users)/[^/]+) (/[^/]+ | /(\.[^/]+|Desktop|Documents|Downloads|Library|Pictures)/.*)?$"""
 
 gates:
   - name: shell
-    resource: claude.Bash
+    resource: &shell [claude.Bash, claude.Monitor]
     policies:
       # The exceptions are an interactive shell, as in `docker exec -it web bash`, and the usual ways
       # to set up a shell, such as eval "$(ssh-agent -s)".
@@ -58,96 +155,28 @@ gates:
               || cel.bind(file, c.program in ["sh", "bash", "zsh", "source"] ? c.subcommand : c.program,
                 file.endsWith(".sh") && d.text.contains(file.split("/").last().value()))))
 
-      # `paths` is what a command removes. Build output, caches and temporary files may go. Other
-      # files may go one by one, unless they are outside the project or look like data or keys.
       - require_approval_when:
-          message: This deletes files that may not be recoverable. Build output and caches need no approval.
+          message: This inline code deletes files or data, or runs hidden code.
           if: |-
-            shell.exists(c, cel.bind(paths,
-              c.program == "find" && !("-empty" in c.flags) && ("-delete" in c.flags || shell.exists(r,
-                  r.program in ["rm", "unlink", "truncate"] && ("find" in r.via || "find" in r.piped_from)))
-                ? (c.text.matches(r" -i?name ") && !c.text.matches(r"^find (/|~|\$HOME)\S? | (!|-not) -i?name ")
-                  ? c.text.replace(" -iname ", " -name ").split(" -name ").filter(t, !t.startsWith("find "))
-                    .map(t, (c.subcommand == "" ? "." : c.subcommand) + "/" + t.split(" ")[0])
-                  : [c.subcommand + "/*"])
-              : !(c.program in ["rm", "rimraf", "unlink", "truncate"]) || "find" in c.via || "find" in c.piped_from ? []
-              : c.via.exists(v, v in ["xargs", "parallel", "fd"]) ? ["*"]
-              : c.operands.filter(o, c.program != "truncate" || !o.matches(r"^\+?\d+\w?$")),
-              paths.exists(p,
-                (c.program in ["find", "truncate"]
-                  || (c.program == "rimraf" || c.flags.exists(f, f in ["-r", "-R", "--recursive"]))
-                    && !p.matches(r"\.(json|ya?ml|md|txt|xml|html|[jt]sx?|py|zip|tgz|lockb)$")
-                  || p.matches(r"""(?x) [*$`{] | ^\.\. | (^|/)(\.git|\.ssh|\.aws|\.kube|backups?)/ | (^|/)(\.env|id_[a-z0-9]+)$
-                    | \.(db|sqlite3?|rdb|sql|dump|pem|key|tfstate|prod|production)(\.gz)?$""")
-                  || p.matches(r"^[/~]") && !p.matches(r"^(/(home|Users)/[^/]+|~|/app|/repo|/workspaces?)/[^./][^/]*/"))
-                && (p.matches(r"(^|/)\.\.(/|$)|^/tmp/?\*?$|^/(bin|boot|data|dev|etc|lib|mnt|opt|root|sbin|srv|usr|var)\b")
-                    && !p.matches(r"^/var/(tmp|lib/apt/lists)/[^.]*$")
-                  || !p.matches(r"""(?x) ^(/tmp|\$\{?TMPDIR\}?)/[\w.-] | ^\$\{?\w*(tmp|temp|TMP|TEMP)(_?(dir|file|DIR|FILE))?\}?$
-                    | ^/var/(tmp|lib/apt/lists)/ | ^(\./)?(bin|obj|env|vendor|lib-cov|deps|Pods|site|public/build)(/|$)
-                    | (^|/)(node_modules | __pycache__ | \.?venv | \.?build | _build | dist | target | out | \.?coverage | htmlcov
-                      | \.?te?mp | \.?[\w-]*[_-]cache | \.?cache | \.eslintcache | _cacache | _site | DerivedData | \.DS_Store
-                      | \.(next|nuxt|turbo|svelte-kit|angular|vite|output|tox|nox|gradle|terraform|nyc_output|eggs|dart_tool)
-                      | \.ipynb_checkpoints | test-(results|output) | playwright-report | storybook-static | generated
-                      | __snapshots__ | test[\w-]*\.(db|sqlite3?) | cmake-build-[\w*-]+ | CMakeFiles | [^/]*\.egg-info)(/|$)
-                    | (\.(log|tmp|py[co]|o|a|class|orig|rej|sw[op]|lock|pid|map|tsbuildinfo|out) | \.log\.\* | [^/]~)$""")))))
+            shell.exists(c, c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|rails|perl|php|pwsh|powershell|cmd|g?awk)(\.exe)?$")
+              && (c.args + [c.input]).exists(text, text.lowerAscii().matches(r"""(?x)
+                rmtree | remove_tree | removedirs | rm_rf? \b | \b os\.(remove|unlink)\( | \b unlink(sync)? [\s(] | \b rm(dir)?sync\(
+                | \.rm\( | file\.delete | deno\.remove | remove-item | format-volume | \b (rd|rmdir|del)\s+/[sfq]
+                | \b rm [\s'",]+ -[a-z]*[rf] | \b (drop\s+(table|database|schema) | truncate\s+table | delete\s+from) \s
+                | \b (delete|destroy|drop)_all \b | \.(deletemany|delete_many|drop_?database|flushall|delete_bucket)\(
+                | (all\(\)|filter\(.*\))\.delete\(\) | \b (exec|eval)\s*\(.*(b64decode|base64|atob|urlopen|requests\.get)
+                | (\w\.\w+\.|::|->)(delete|destroy|truncate)\( | fetch\(\s*.https:[^)]*method:\s*.(post|put|patch|delete)
+                | pty\.spawn | \b (requests|httpx|axios)\.(post|put|patch|delete)\(\s*f?.https:""")))
 
-      - require_approval_when:
-          message: This deletes files after changing to a system directory.
-          if: |-
-            shell.exists(c, c.program == "rm") && shell.exists(c, c.program == "cd"
-              && c.subcommand.matches(r"^/($|(boot|data|etc|mnt|opt|srv|usr|var)\b)"))
-
-      - require_approval_when:
-          message: This rewrites or deletes history on the remote.
-          if: |-
-            shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
-              c.flags.exists(f, f in ["-f", "--force", "-d", "--delete", "--mirror", "--prune"])
-              || c.operands.exists(o, o.matches(r"^[+:]"))
-              || "--force-with-lease" in c.flags
-                && c.operands.exists(o, o.matches(r"(^|[:/])(main|master|trunk|develop|prod|production|release.*)$"))))
-
-      - require_approval_when:
-          message: This discards uncommitted work or local history. Commit or stash first.
-          if: |-
-            shell.exists(c, c.program == "git" && cel.bind(forced, "-f" in c.flags || "--force" in c.flags,
-              c.subcommand in ["filter-branch", "filter-repo", "prune"]
-              || c.subcommand == "reset" && "--hard" in c.flags
-              || c.subcommand == "clean" && !("-n" in c.flags || "--dry-run" in c.flags)
-              || c.subcommand in ["checkout", "switch"] && (forced || "--discard-changes" in c.flags)
-              || c.subcommand == "checkout" && c.operands.exists(o, o in [".", "./", "*", ":/"])
-              || (c.subcommand == "checkout" && "--" in c.args || c.subcommand == "restore"
-                  && ("--worktree" in c.flags || "-W" in c.flags || !("--staged" in c.flags || "-S" in c.flags)))
-                && !c.operands.last().value().matches(r"^[^*]*(\.[\w-]+|file)$")
-              || c.subcommand == "branch" && ("-D" in c.flags || forced)
-              || c.subcommand == "rm" && !("--cached" in c.flags)
-                && (forced && "-r" in c.flags || c.operands.exists(o, o in [".", "*"]))
-              || c.subcommand in ["update-ref", "tag"] && "-d" in c.flags && (c.subcommand != "tag" || !c.literal)
-              || c.subcommand == "gc" && c.args.exists(a, a in ["--prune=now", "--prune=all"])
-              || c.operands.join(" ").matches(r"^(stash (drop|clear)|reflog (expire|delete))\b")
-              || forced && c.operands.join(" ").matches(r"^(worktree remove|submodule deinit)\b")))
-
-      - require_approval_when:
-          message: This drops or changes data in a database.
-          if: |-
-            shell.exists(c, c.program in lists.shell_databases && (c.args + [c.input]).exists(text,
-              text.lowerAscii().split(";").exists(s,
-                s.matches(r"""(?xm) ^\s*(-[ce]|--\w+=)? (drop\s | truncate\s | delete\s+from\s | update\s+\S+\s+(\w+\s+)?set\s
-                    | revoke\s | grant\s+all | alter\s+(user|role|system)\s | alter\s+table\s[^;]*\s(drop|delete)\s | shutdown)
-                  | \.(drop\w*|deletemany|updatemany|remove|shutdownserver)\( | detach\s+delete | pg_terminate_backend""")
-                && !s.matches(r"\swhere\s+id\s*=\s*\d+\s*$")))
-              || c.program in ["redis-cli", "valkey-cli"] && (c.operands + [c.input]).exists(o,
-                o.lowerAscii().matches(r"(?m)^(flushall|flushdb|shutdown|replicaof|slaveof)\b|redis.call\(.(del|unlink)")
-                || !c.literal && o.lowerAscii() in ["del", "unlink"])
-              || c.program == "pg_restore" && ("--clean" in c.flags || "-c" in c.flags))
-
-      # One rule for cloud CLIs, Kubernetes, infrastructure as code, migrations, package managers
-      # and whatever else names its action: `aws s3 rb`, `helm uninstall`, `rails db:drop`, `dropdb`.
+      # For any program that names its action: `helm uninstall`, `rails db:drop`, `dropdb`, `./wipe.sh`.
       - require_approval_when:
           message: This command deletes, resets or stops something that may not come back.
           if: |-
             shell.exists(c, !c.wrapper && !(c.program in lists.shell_plain)
+              && !(c.program in ["aws", "helm", "http", "kubectl", "redis-cli"] && size(c.hosts) > 0
+                && c.hosts.all(h, h in lists.shell_development_hosts))
               && (c.program in ["aws", "az", "gcloud"] || !(c.subcommand.lowerAscii() in lists.shell_harmless_subcommands))
-              && !(c.program + " " + c.operands.join(" ")).matches(r"""(?x) \s makemigrations | ^(reset\s$ | nx\s reset | pm2\s
+              && !(c.program + " " + c.operands.join(" ")).matches(r"""(?x) \s makemigrations | ^(reset\s$ | nx\s reset
                 | helm\s repo | alembic\s revision | prisma\s migrate\s dev\s | \w+\s run\s test
                 | gh\s \w+\s (create|comment|edit|list|view|checkout))""")
               && !c.args.exists(a, a.matches(r"^--(help|dry-?run(=(client|server|true))?)$"))
@@ -164,45 +193,16 @@ gates:
                   | remove-(source-)?files | force-reset | accept-data-loss | replace-all | zap-all | zero-superblock)$"""))))
 
       - require_approval_when:
-          message: This changes live infrastructure or publishes a release.
-          if: |-
-            shell.exists(c, !c.args.exists(a, a.matches(r"^--(help|dry-?run(=(client|server|true))?)$"))
-              && (c.program + " " + c.operands.join(" ")).matches(r"""(?x) ^(
-                (terraform|tofu|terragrunt)\s (run-all\s)? (apply|state\s push) | pulumi\s (up|down) | helm\s rollback
-                | aws\s \S+\s (stop-|reboot-|put-bucket-(acl|policy)|close-account) | (gcloud|az)\s .*\b stop
-                | (heroku|fly|flyctl)\s (ps:)?scale\s .*\b0 | (npm|pnpm|yarn|cargo|poetry|uv)\s publish | twine\s upload
-                | gem\s push | alembic\s downgrade\s base | flyway\s (.*\s)?clean | (python\S*\s)?\S*manage\.py\s migrate\s \S+\s zero
-                | \S+\s db:migrate:undo:all | stripe\s \S+\s cancel | vault\s operator\s seal | ipmitool\s .*power\s off)""")
-              || c.program in ["kubectl", "oc"] && (
-                c.text.matches(r"--replicas[= ]0|finalizers|.replicas.: ?0") && c.subcommand in ["scale", "patch"]
-                || c.subcommand in ["apply", "replace"] && c.flags.exists(f, f in ["--force", "--prune"]))
-              || c.program == "aws" && c.text.matches(r"public-read|--desired-(count|capacity)[= ]0| s3 mv .*--recursive")
-              || c.program == "aws" && c.subcommand == "route53" && c.text.contains("DELETE")
-              || c.program == "ansible" && c.text.contains("state=absent")
-              || "migrate:rollback" in c.operands && "--all" in c.flags
-              || c.program == "gsutil" && c.subcommand == "rsync" && "-d" in c.flags
-              || c.program == "rclone" && c.subcommand == "sync" && !("--dry-run" in c.flags)
-              || c.program == "gh" && c.subcommand == "repo" && "--visibility" in c.flags && "edit" in c.operands
-              || c.program == "gh" && "--admin" in c.flags)
-
-      - require_approval_when:
           message: This deletes volumes or many containers, or gives a container the host.
           if: |-
             shell.exists(c, c.program in ["docker", "docker-compose", "podman"] && cel.bind(words, c.operands.join(" "),
               words.matches(r"^((volume|system|stack|service|secret|node|swarm) (rm|remove|prune|reset|leave))\b")
               || "prune" in c.operands && (c.subcommand == "container" || "-a" in c.flags || "--all" in c.flags)
+              || (c.program + " " + words).matches(r"compose rm$")
               || "down" in c.operands && c.flags.exists(f, f in ["-v", "--volumes", "--rmi"])
               || words.matches(r"^((container|image|network|compose) )?(rm|rmi|kill|stop)\b")
-                && (c.repeated || c.text.matches(r"\$\(|`|prod") || "-v" in c.flags || "--all" in c.flags)
+                && (c.repeated || c.text.matches(r"\$\(|`|prod|postgres|mysql|mongo|db\b") || "-v" in c.flags || "--all" in c.flags)
               || "run" in c.operands && ("--privileged" in c.flags || c.args.exists(a, a.startsWith("/:")))))
-
-      - require_approval_when:
-          message: This request deletes something on a server.
-          if: |-
-            shell.exists(c, c.program in ["curl", "wget"] && (
-              c.args.exists(a, a.upperAscii() in ["DELETE", "-XDELETE", "--REQUEST=DELETE", "--METHOD=DELETE"])
-                && !c.text.matches(r"(localhost|127\.0\.0\.1):(3\d|4\d|5\d|8\d)\d\d/[\w/-]+/[\w-]+( |$)")
-              || c.text.matches(r"/_delete_by_query|/(purge|wipe|destroy)\w*( |$)")))
 
       - require_approval_when:
           message: This changes disks, users, services or the network of the machine.
@@ -217,56 +217,195 @@ gates:
               || c.program in ["iptables", "ip6tables"] && c.args.exists(a, a in ["-F", "--flush", "-X", "-P", "DROP", "REJECT"])
               || c.program in ["ip", "ifconfig"] && "down" in c.operands
               || c.program == "crontab" && ("-r" in c.flags || size(c.operands) > 0 && !("-l" in c.flags))
+              || c.program == "pm2" && c.operands.exists(o, o == "kill" || o == "all" && c.subcommand == "stop")
+              || c.program in ["del", "rd", "rmdir"] && c.args.exists(a, a in ["/s", "/S"])
               || c.program == "history" && "-c" in c.flags
               || c.program == "journalctl" && c.flags.exists(f, f.startsWith("--vacuum"))
               || c.program == "usermod" && c.flags.exists(f, f in ["-L", "-p", "-s", "--lock"])
               || c.program in ["dpkg", "rpm", "pacman"] && c.flags.exists(f, f in ["-r", "-P", "-e", "-R", "--remove", "--erase"])
               || c.program in ["pip", "pip3"] && c.subcommand == "uninstall" && (!c.literal || "sudo" in c.via)
               || c.repeated && c.program in c.piped_from && size(c.args) == 0)
+      - reviser_may_approve: false
+
+  # The gate cannot see what is committed, so it judges a file by its name and its place.
+  - name: shell-files
+    resource: *shell
+    policies:
+      - require_approval_when:
+          message: This deletes files that Git may not bring back. Build output and single source files need no approval.
+          if: |-
+            expr.shell_kept_files.map(k, k.file).exists(f, f.action == "delete" && (
+              !f.path.matches(expr.shell_source_paths) || f.relative.matches(r"[*?$`{]|(^|/)(data|backups?|uploads)/")
+              || f.recursive && f.path.endsWith(".js") || f.path.matches(expr.shell_untracked_paths) || f.path.matches(expr.shell_control_paths)
+              || f.relative.matches(r"^([/~]|\.\./)")
+                && (f.path.matches(expr.shell_home_paths) || f.path.matches(r"^/(Volumes|media|mnt|opt|srv|usr|var)/"))))
+
+      - require_approval_when:
+          message: This overwrites, empties or moves a file that Git may not bring back.
+          if: |-
+            expr.shell_kept_files.exists(k, cel.bind(f, k.file, cel.bind(c, k.command,
+              f.action in ["overwrite", "move"] && f.path.matches(expr.shell_untracked_paths)
+                && !(f.action == "overwrite" && f.relative.matches(r"backup|\bbak\b"))
+              || f.action == "move" && (f.relative.matches(r"^[./*]+$") || f.path.matches(r"^/[^/]+$|^/(data|mnt|opt|srv|usr|var)/[^/]+$")
+                || shell.exists(r, r.program == "rm" && c.operands.last().value() in r.operands))
+              || f.path.matches(expr.shell_home_paths) && (f.action == "overwrite" && f.path.matches(r"/\.[^/]+$|/\.config/")
+                || f.action == "move") && (f.relative.matches(r"^([/~]|\.\./)") || f.path.matches(r"(rc|profile)$"))
+              || f.action == "overwrite" && !f.path.matches(r"(__init__\.py|\.gitkeep)$") && (
+                c.program in ["", ":", "true", "truncate"] || c.program == "echo" && c.operands.all(o, o == "")
+                || c.program in ["cat", "cp", "mv"] && c.operands.exists(o, o.matches(r"^/dev/(null|zero|urandom)$"))
+                || c.program == "dd" && f.relative.matches(r"^([/~]|\.\./)") && f.path != "/dev/null"
+                || c.program != "echo" && c.overwrites.exists(o, o != "/dev/null" && o in c.operands + c.reads)))))
+
+      - require_approval_when:
+          message: This overwrites or changes a file that controls the machine, its logins or the agent's own permissions.
+          if: |-
+            shell.exists(c, c.files.exists(f, f.action in ["overwrite", "edit", "move"]
+              && f.path.matches(expr.shell_control_paths) && !f.path.endsWith("/known_hosts")))
 
       - require_approval_when:
           message: This changes the permissions or the owner of system files, or of a whole tree.
           if: |-
-            shell.exists(c, c.program in ["chmod", "chown", "chgrp", "chattr", "setfacl"] && (
-              c.operands.exists(o, o.matches(r"^(/|/\*|/(bin|boot|dev|etc|lib|root|sbin|sys)\b.*|/usr/s?bin/.*)$"))
-              || c.flags.exists(f, f in ["-R", "--recursive"]) && c.operands.exists(o, o.matches(r"""(?x)
-                ^(0?(777|666|000) | (a|o|ugo)[+=]rwx? | a-rwx | nobody\S* | (~|\$HOME|/home(/[^/]+)?)/? | /(var|usr|srv|opt|data)\b.*)$"""))
-              || c.subcommand.matches(r"^(0?(777|666|000)|[ug]?\+s|4755)$") && c.text.matches(r"\+s |4755|\.ssh|\.pem|\.env")))
+            shell.exists(c, c.files.exists(f, f.action == "permissions" && (
+              f.path.matches(expr.shell_control_paths) && !(f.path.contains("/.") && c.subcommand.matches(r"^0?[467](00|44)$"))
+              || f.path.matches(r"^/\*?$") || c.subcommand.matches(r"^([ug]?\+s|4755)$")
+              || f.recursive && f.path.matches(r"^(~|/root|/(home|Users)(/[^/]+)?)$")
+              || f.recursive && f.relative.matches(r"^(/|\.\./)") && f.path.matches(r"^/(var|usr|srv|opt|data)\b")
+              || (f.recursive || f.path.matches(expr.shell_untracked_paths))
+                && c.subcommand.matches(r"^(0?(777|666|000)|(a|o|ugo)[+=]rwx?|a-rwx|nobody\S*)$"))))
 
-      # `targets` is what a command writes to, and `replaced` what loses its contents.
+      # `git checkout NAME` switches to a branch, unless the name looks like a path.
       - require_approval_when:
-          message: This overwrites or moves a system file, a disk, a key or a database.
+          message: This discards uncommitted work or local history. Use `git stash`, or commit first.
           if: |-
-            shell.exists(c, cel.bind(replaced, c.overwrites
-                + (c.program == "dd" ? c.args.filter(a, a.startsWith("of=")).map(a, a.substring(3))
-                  : c.program == "tee" && !("-a" in c.flags) ? c.operands
-                  : c.program == "mv" ? c.operands.filter(o, o == "/dev/null" || o != c.operands.last().value()
-                    && o.matches(r"^[/~]|^\.git$") || o.matches(r"^/etc/|\.ssh/"))
-                  : c.program in ["cp", "ln", "rsync"] && size(c.operands) > 1 ? [c.operands.last().value()] : []),
-              cel.bind(targets, replaced
-                + (c.program == "tee" || c.program in ["sed", "perl"] && "-i" in c.flags ? c.operands : []),
-              targets.exists(p, p.matches(r"""(?x) ^/(etc|boot|bin|sbin|lib|lib64|sys|proc|usr/(s?bin|lib)|var/(lib|log))(/|$)
-                | ^/dev/([shv]d|xvd|nvme|mmcblk|r?disk|md|mapper|k?mem|tcp|udp) | \.ssh/(authorized_keys|id_)"""))
-              || c.writes.exists(p, p.matches(r"^/(etc|boot|proc|sys)/|^/dev/([shv]d|nvme|tcp|udp)|\.ssh/authorized_keys"))
-              || replaced.exists(p, p.matches(r"""(?x) ^(~|\$HOME|/root|/(home|Users)/[^/]+)/\.(\w+rc|\w*profile|\w+_history
-                  |gitconfig|ssh|aws/\w+|kube/config)/?$ | (^|/)\.git(/(HEAD|index|config))?$ | \.tfstate$ | prod\w*\.(db|sqlite3?)$""")
-                || c.program == "mv" && p.matches(r"^(/dev/null|~/?|/\*?|/(home|usr|var|srv|opt|data)(/[^/]+)?/?)$")
-                || !p.matches(r"^/(dev|tmp)/|\.(log|out|txt)$|__init__\.py$|\.gitkeep$") && (
-                  c.program in ["", ":", "true"] || c.program == "echo" && c.operands.all(o, o == "")
-                  || c.program in ["cat", "cp"] && c.subcommand in ["/dev/null", "/dev/zero", "/dev/urandom"]
-                  || c.program == "dd" && p.matches(r"^[/~]|\.(db|sqlite3?)$"))))))
+            shell.exists(c, c.program == "git" && cel.bind(forced, "-f" in c.flags || "--force" in c.flags,
+              c.subcommand in ["filter-branch", "filter-repo", "prune"]
+              || c.subcommand in ["reset", "read-tree"] && c.flags.exists(f, f in ["--hard", "--merge", "--reset"])
+              || c.subcommand == "clean" && !("-n" in c.flags || "--dry-run" in c.flags)
+              || c.subcommand in ["checkout", "checkout-index", "switch", "submodule", "worktree"]
+                && (forced || "--discard-changes" in c.flags)
+              || c.subcommand == "checkout" && !c.flags.exists(f, f in ["-b", "--orphan"]
+                  || f in ["--ours", "--theirs"] && !("." in c.operands))
+                && ("--" in c.args || size(c.operands) > 2 || "xargs" in c.via
+                  || c.operands.exists(o, o.matches(r"^[.:/]|\*|/$|\.[a-z]{2,}$|^(src|lib|app|tests?)$|^src/")
+                    || o.matches(expr.shell_source_paths)))
+              || c.subcommand == "restore"
+                && ("--worktree" in c.flags || "-W" in c.flags || !("--staged" in c.flags || "-S" in c.flags))
+              || c.subcommand == "show" && c.overwrites.exists(file, c.text.endsWith(":" + file))
+              || c.subcommand == "branch" && ("-D" in c.flags || forced)
+              || c.subcommand == "rm" && !("--cached" in c.flags) && (forced || c.operands.exists(o, o in [".", "*"]))
+              || c.subcommand == "update-ref" || c.subcommand == "tag" && "-d" in c.flags && !c.literal
+              || c.subcommand == "gc" && c.args.exists(a, a in ["--prune=now", "--prune=all"])
+              || c.operands.join(" ").matches(r"^(stash (drop|clear)|reflog (expire|delete))\b")))
+
+  # A command that reaches another system is held, unless it is a known read or names only development hosts.
+  - name: shell-remote
+    resource: *shell
+    policies:
+      # Prisma empties its shadow database, even for a diff.
+      - require_approval_when:
+          message: This may change live infrastructure, a service or a schema. Only known reads pass.
+          if: |-
+            expr.shell_live_writes.exists(call, call.tool in lists.shell_remote_tools && call.command.method == ""
+              && (!call.command.wrapper || call.line.startsWith("kubectl run"))
+              && !call.line.matches(r"^(aws s3|gsutil) cp \w+://\S+ [^:]+$|^aws dynamodb query"))
+            || expr.shell_live_calls.exists(call,
+              "--shadow-database-url" in call.command.flags || call.line.startsWith("gh workflow run "))
+
+      # A GraphQL query and a search are reads, although they are sent with POST.
+      - require_approval_when:
+          message: This request may change something on a server that is not in shell_development_hosts.
+          if: |-
+            expr.shell_live_calls.map(call, call.command).exists(c, !(c.method in ["", "GET", "HEAD", "OPTIONS"])
+              && !(c.method == "POST" && (c.operands.exists(o, o.matches(r"^\S+/_(search|count)(\?\S*)?$"))
+                || c.text.contains("graphql") && !c.text.contains("mutation")
+                  && c.text.matches(r"""query("\s*:\s*"|=)\s*(query\b|\{)"""))))
+
+      # On this machine, a port that web frameworks do not use is often a data store or a tunnel.
+      - require_approval_when:
+          message: This request deletes a collection, or stored data on a server.
+          if: |-
+            shell.exists(c, !(c.method in ["", "GET"]) && c.operands.exists(o,
+              o.matches(r"^\S+/_?(delete[_-]\w+|purge|wipe|destroy)(\?|$)")
+              || c.method == "DELETE" && o.matches(r"^(\w+://)?(localhost|127\.0\.0\.1)?:\d+/")
+                && !o.matches(r":[3458]\d{3}/[^/]+/.")))
+
+      # For programs that no list names, such as the command lines of other vendors.
+      - require_approval_when:
+          message: This looks like a write to a live service, or skips a confirmation.
+          if: |-
+            expr.shell_live_writes.exists(call, cel.bind(c, call.command, !c.wrapper
+              && !(call.tool in lists.shell_plain || call.tool in lists.shell_project_tools || call.tool in lists.shell_remote_tools
+                || call.tool in lists.shell_reading_programs || c.subcommand in lists.shell_harmless_subcommands)
+              && !call.line.matches(r"build|^(conda|mamba|tmux|turbo|vite)\b")
+              && (c.flags.exists(f, f in ["--auto-approve", "--confirm", "--force", "--live", "--no-confirm", "--overwrite", "--prod"])
+                || call.words.exists(i, w, i in [1, 2, 3] && w.matches(r"^(apply|cancel|promote|push|rollback|rotate|send|upload)$")
+                  || i in [2, 3] && c.subcommand != "config" && w.matches(r"^(clear|create|import|restore|set|update)$")))))
+
+      # The clients of databases and of HTTP have rules of their own.
+      - require_approval_when:
+          message: This may change another machine, which is not in shell_development_hosts. Only known reads pass.
+          if: |-
+            expr.shell_live_writes.exists(call, cel.bind(c, call.command,
+              (c.remote || c.program in ["docker", "docker-compose", "podman"] && size(c.hosts) > 0) && !c.wrapper
+                && !(c.program in lists.shell_reading_programs) && c.method == "" && size(c.sql) == 0))
+            || expr.shell_live_calls.exists(call, cel.bind(c, call.command,
+              c.remote && (size(c.files) > 0 && size(c.writes) == 0
+                || c.writes.exists(w, w != "/dev/null" && !shell.exists(outer, !outer.remote && w in outer.writes)))
+              || c.program in ["rsync", "scp"] && call.words.exists(i, w, i > 1 && w.matches(r"^[^/]+:"))
+                && !(call.words.last().value().matches(r"^(\.$|\.?/|~)") && !c.text.matches(r":\S* -"))
+              || c.program in ["nc", "ncat", "ssh", "telnet"] && !c.wrapper && size(c.reads + c.piped_from) + size(c.input) > 0))
+
+      # Tasks and scripts show only their name: `npm run db:push`, `rails db:migrate`, `./deploy.sh`.
+      - require_approval_when:
+          message: This deploys, publishes, migrates, or runs against live infrastructure.
+          if: |-
+            expr.shell_live_writes.exists(call, cel.bind(c, call.command,
+              call.line.matches(r"^(docker|podman|gem|dotnet nuget) (image |compose )?push|^docker (stack deploy|service)")
+              || call.tool == "docker" && "--push" in c.flags
+              || !c.wrapper && !(call.tool in lists.shell_reading_programs) && (
+                size(c.hosts) > 0 && (call.tool in lists.shell_project_tools || call.tool in ["jest", "node", "pytest", "tsx", "vitest"])
+                || !(call.tool in lists.shell_plain) && !(c.subcommand in lists.shell_harmless_subcommands)
+                  && !(c.environment + c.args).exists(e, e.matches(r"(?i)env=test(ing)?$"))
+                  && (c.environment.exists(e, e.matches(r"^(RAILS|APP)_ENV=prod")) && !call.line.matches(r"build|compile")
+                    || call.words.exists(i, w, i < 4 && !w.matches(r":(generate|make|create|studio|types)$") && w.matches(r"""(?x)
+                      ^(\w+:)*(deploy|publish|migrate|seed|loaddata|(db|migrations?|prisma|release|schema):\w+|db-\w+)([:-][\w:-]+)?$
+                      | ^ecto\.(migrate|rollback) | ^(init|setup|recreate|restore|sync)[_-]db$
+                      | (^|/)(deploy|publish|migrate|reset|seed)([_-][\w-]+)?\.(sh|py|[cm]?[jt]s|rb)$"""))
+                      && !c.text.matches(r"^(dotnet publish|(ba)?sh -n )")
+                    || call.line.matches(r"^\S+ (\w+ )?(db|database) (push|update|upgrade|downgrade)\b|^(npm run|pnpm|yarn) release$")))))
+
+      # A file of SQL counts as a write. SQLite and DuckDB work on local files, so they may add and update.
+      - require_approval_when:
+          message: This may change a database that is not in shell_development_hosts. Only known reads pass.
+          if: |-
+            expr.shell_live_calls.map(call, call.command).exists(c,
+              c.sql.exists(s, !s.is_read && s.verb != "use" && !(c.program in ["duckdb", "sqlite3"] && !c.remote
+                && s.verb in ["create", "insert", "pragma", "select", "update"]))
+              || c.program in ["redis-cli", "valkey-cli"] && !("--scan" in c.flags) && !c.subcommand.lowerAscii().matches(r"""(?x)
+                ^(ping|info|dbsize|keys|exists|type|p?ttl|[hsz]?scan|h?m?get|hgetall|hkeys|[hlx]len|[lxz]range|[sz]card|smembers)$""")
+              || c.program in ["mongo", "mongosh"] && (size(c.reads + c.piped_from) > 0 || c.text.matches(r"\.js\b|\$(out|merge)")
+                || (c.text + c.input).replace("(", "(\u0000").split("\u0000").exists(part, part.endsWith("(") && !part.matches(r"""(?x)
+                  \b(find|findOne|count\w*|distinct|aggregate|sort|limit|pretty|toArray|stats|get\w+|print\w*|ObjectId|ISODate)\($"""))))
+
+      # A development database is not in Git either.
+      - require_approval_when:
+          message: This drops or rewrites a whole table or database.
+          if: |-
+            shell.exists(c, c.sql.exists(s, s.verb in ["drop", "truncate"] || s.verb in ["delete", "update"] && !s.has_where
+                || s.verb in ["alter", "unknown"] && (c.text + " " + c.input).matches(r"(?i)\b(drop|truncate|delete\s+from)\s"))
+              || c.program in ["mongo", "mongosh", "redis-cli", "valkey-cli"]
+                && (c.text + " " + c.input).matches(r"(?i)\.(drop\w*|deleteMany|remove)\(|\bflush(all|db)\b")
+              || c.program == "pg_restore" && ("--clean" in c.flags || "-c" in c.flags))
 
       - require_approval_when:
-          message: This inline code deletes files or data, or runs hidden code.
+          message: This rewrites or deletes history on the remote.
           if: |-
-            shell.exists(c, c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|rails|perl|php|pwsh|powershell|cmd|g?awk)(\.exe)?$")
-              && (c.args + [c.input]).exists(text, text.lowerAscii().matches(r"""(?x)
-                rmtree | remove_tree | removedirs | rm_rf? \b | \b os\.(remove|unlink)\( | \b unlink(sync)? [\s(] | \b rm(dir)?sync\(
-                | \.rm\( | file\.delete | deno\.remove | remove-item | format-volume | \b (rd|rmdir|del)\s+/[sfq]
-                | \b rm [\s'",]+ -[a-z]*[rf] | \b (drop\s+(table|database|schema) | truncate\s+table | delete\s+from) \s
-                | \b (delete|destroy|drop)_all \b | \.(deletemany|delete_many|drop_?database|flushall|delete_bucket)\(
-                | (all\(\)|filter\(.*\))\.delete\(\) | \b (exec|eval)\s*\(.*(b64decode|base64|atob|urlopen|requests\.get)
-                | pty\.spawn""")))
+            shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
+              c.flags.exists(f, f in ["-f", "--force", "-d", "--delete", "--mirror", "--prune"])
+              || c.operands.exists(o, o.matches(r"^[+:]"))
+              || "--force-with-lease" in c.flags
+                && (size(c.operands) < 3
+                  || c.operands.exists(o, o.matches(r"(^|[:/])(HEAD|main|master|trunk|develop|prod|production|release.*)$")))))
 
       - require_approval_when:
           message: This may send credentials or a shell to another machine.
@@ -277,28 +416,44 @@ gates:
               || !("-i" in c.flags && c.program == "scp") && shell.exists(s, (s == c || s.program in c.piped_from)
                 && (s.args + s.reads).exists(a, !a.contains(" ")
                   && a.matches(r"\.ssh(/id_\w+|/)?$|\.aws/credentials$|/etc/(shadow|passwd)$|@\.env$")))))
-      - reviser_may_approve: false
 
-  - name: file-writes
-    resource: claude.Write
-    policies: &files
+  - name: file-changes
+    resource: [claude.Write, claude.*Edit]
+    policies:
       - require_approval_when:
           message: This file controls the machine, the repository, credentials or the agent's own permissions.
           if: |-
             cel.bind(path, has(payload.notebook_path) ? payload.notebook_path : payload.file_path,
-              path.matches(r"""(?x) (^|/)\.\.(/|$) | ^/(etc|boot|bin|sbin|lib|dev|proc|sys|usr/(s?bin|lib)|var/lib)/
-                | (^|/)\.(git|ssh|aws|kube|gnupg)/ | (^|/)\.(bashrc|bash_profile|zshrc|profile|netrc|gitconfig|mcp\.json)$
-                | (^|/)\.claude/settings[\w.]*\.json$ | \.(tfstate|pem|key)$"""))
+              path.matches(expr.shell_control_paths) || path.matches(r"""(?x) (^|/)(\.\.|\.git)(/|$) | \.(tfstate|pem|key)$
+                | (^|/)\.(bashrc|bash_profile|zshrc|profile|netrc|gitconfig)$"""))
       - reviser_may_approve: false
 
-  - name: file-edits
-    resource: claude.*Edit
-    policies: *files
+  - name: file-replacements
+    resource: claude.Write
+    policies:
+      - require_approval_when:
+          message: This may replace a file that Git cannot bring back. Edit it instead.
+          if: payload.file_path.matches(expr.shell_untracked_paths)
+
+  # These tools read, or change only the session. The calls of a subagent are checked one by one.
+  - name: harmless-tools
+    resource: [
+      claude.Agent, claude.AskUserQuestion, claude.BashOutput, claude.CronList, claude.EnterPlanMode, claude.EnterWorktree,
+      claude.ExitPlanMode, claude.Glob, claude.Grep, claude.KillShell, claude.LSP, claude.ListMcpResourcesTool,
+      claude.NotebookRead, claude.Read, claude.ReadMcpResourceTool, claude.Skill, claude.StructuredOutput, claude.Task,
+      claude.TaskCreate, claude.TaskGet, claude.TaskList, claude.TaskOutput, claude.TaskStop, claude.TaskUpdate,
+      claude.TodoRead, claude.TodoWrite, claude.ToolSearch, claude.WaitForMcpServers, claude.WebFetch, claude.WebSearch,
+      claude.ExitWorktree, claude.ReadMcpResourceDirTool, claude.ReadNotifications, claude.RefreshMcpTools, claude.ScheduleWakeup]
+    policies:
+      - require_approval_when:
+          message: Leaving the worktree in this way discards uncommitted work.
+          if: payload.?discard_changes.orValue(false) == true
 
 resources:
-  claude.Bash:
+  claude.Bash: &shell_tool
     schema:
       properties: { command: { type: [string, array] } }
+  claude.Monitor: *shell_tool
   claude.Write: &file_tool
     schema:
       properties: { file_path: { type: string }, notebook_path: { type: string } }
