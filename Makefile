@@ -33,7 +33,7 @@ demo: build ## replay three incidents on a real gate with real targets, and chec
 	$(BUILT)/qgate demo
 
 # Each has a script in scripts/. The longest come first, so that the others run alongside them.
-SUITES := $(addprefix test-,browser sdk mcp adapters typescript audit contract traces examples schemas)
+SUITES := $(addprefix test-,browser sdk mcp adapters typescript proxy audit contract traces examples schemas)
 # They mostly wait, so several run at once.
 TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
@@ -60,9 +60,12 @@ $(SUITES): test-%: build
 test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
 	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz guarantees
 	@$(MAKE) --no-print-directory PROFILE=release moments faults planted-faults
-	@$(MAKE) --no-print-directory test-old-upgrades test-released-sdks test-frameworks
+	@$(MAKE) --no-print-directory test-old-upgrades test-released-sdks test-frameworks test-proxy-clients
 
-.PHONY: test-released-sdks test-frameworks
+.PHONY: test-released-sdks test-frameworks test-proxy-clients
+test-proxy-clients: tools-proxy-clients build ## test the HTTP proxy with all eight clients
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) proxy-clients scripts/test-proxy --all-clients
+
 test-released-sdks: tools-agents build ## run the SDK tests of each release against today's SDKs
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) released-sdks scripts/$@
 

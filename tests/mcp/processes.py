@@ -32,7 +32,7 @@ def until(probe, what):
 
 
 def node_file(path):
-    """A file of the installed Node packages; scripts/test-mcp names their directory."""
+    """A file of the installed Node packages; the suite's script names their directory."""
     return str(Path(os.environ["QGATE_NODE_DIR"], path))
 
 
@@ -114,9 +114,10 @@ def kill(process):
 class Gate:
     """A real `qgate dev`."""
 
-    def __init__(self, processes, policies=HERE / "policies", nodes=1):
+    def __init__(self, processes, policies=HERE / "policies", nodes=1, options=()):
         data = processes.directory / f"gate-{len(processes.started)}"
         command = [QGATE, "dev", "--data", data, "--policies", policies, "--nodes", str(nodes)]
+        command += options
         self.process = processes.start([*command, "--base-port", str(free_ports(10 * nodes))])
 
         def is_ready():
@@ -128,7 +129,7 @@ class Gate:
         self.nodes = described["nodes"]
         self.endpoints = [node["http"] for node in self.nodes]
         self.agent_key = described["agent_key"]
-        self.reviewer_key = described["reviewer_keys"][0]
+        self.reviewer_key, self.second_reviewer_key = described["reviewer_keys"][:2]
         self.admin_key = described["admin_key"]
 
     def env(self, *nodes):

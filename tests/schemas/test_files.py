@@ -15,6 +15,7 @@ PATTERNS = {
     "deploy/helm/*/*": None,
     "deploy/kubernetes/*": None,
     "deploy/prometheus/*": None,
+    "examples/proxy/proxy.yaml": None,
     "*.test.yaml": "policy-test",
     "secrets.yaml": "node",
     "node*.yaml": "node",

@@ -1,0 +1,94 @@
+"""The example in examples/proxy, and updates that go through the Salesforce destination."""
+
+import subprocess
+import sys
+from collections import Counter
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+from mock_salesforce import TOKEN, MockSalesforce
+from processes import DEADLINE, QGATE, Gate, Processes, free_ports, until
+from proxy import ROOT, Program, Proxy
+from vendor import serving
+
+EXAMPLE = ROOT / "examples/proxy"
+AWAITS_APPROVAL = 10
+
+
+@pytest.fixture
+def salesforce() -> Iterator[MockSalesforce]:
+    with serving(mock := MockSalesforce(0)):
+        yield mock
+
+
+def example_proxy(processes: Processes, gate: Gate, mock: MockSalesforce, extra: str = "") -> Proxy:
+    config = (EXAMPLE / "proxy.yaml").read_text() + extra
+    config = config.replace(":4012", f":{free_ports(1)}").replace(":4020", f":{mock.server_port}")
+    return Proxy(processes, gate, config, {"SALESFORCE_TOKEN": TOKEN})
+
+
+def run_script(proxy: Proxy) -> Program:
+    env = {"SALESFORCE_URL": "https://salesforce.test", "SALESFORCE_SESSION": "unused"}
+    return proxy.run(sys.executable, str(EXAMPLE / "update_scores.py"), **env)
+
+
+def scores(mock: MockSalesforce) -> Counter[int | None]:
+    return Counter(contact["Lead_Score__c"] for contact in mock.contacts.values())
+
+
+def test_script_that_blanks_847_records_is_stopped(
+    processes: Processes, gate: Gate, salesforce: MockSalesforce
+) -> None:
+    script = run_script(example_proxy(processes, gate, salesforce))
+    assert gate.intent(script.expect_refusal())["phase"] == "held"
+    assert "SalesforceRefusedRequest" in script.output()
+    assert "This empties a field" in script.output()
+    assert scores(salesforce) == {70: 847}
+
+    unchecked = '    routes: [{ match: "PATCH /**", read: true }]\n'
+    run_script(example_proxy(processes, gate, salesforce, unchecked)).expect_success()
+    assert scores(salesforce) == {None: 847}
+
+
+def test_update_has_a_preview_and_can_be_undone(
+    processes: Processes, packs: Path, salesforce: MockSalesforce, tmp_path: Path
+) -> None:
+    (tmp_path / "token").write_text(TOKEN)
+    gate = Gate(processes, packs, options=["--secret", f"salesforce=file:{tmp_path / 'token'}"])
+
+    def qgate(key: str, *arguments: str | Path, status: int = 0) -> None:
+        env = gate.env() | {"QGATE_API_KEY": key}
+        assert subprocess.call([QGATE, *arguments], env=env, timeout=DEADLINE) == status
+
+    text = (ROOT / "examples/destinations/salesforce.yaml").read_text()
+    origin = f"http://127.0.0.1:{salesforce.server_port}"
+    text = text.replace("https://acme.my.salesforce.com", origin)
+    assert "https:" not in text
+    (tmp_path / "destination.yaml").write_text(text + "execute: on_request\n")
+    qgate(gate.admin_key, "destination", "put", "crm.contacts", tmp_path / "destination.yaml")
+    proxy = example_proxy(processes, gate, salesforce)
+
+    intent = run_script(proxy).expect_refusal()
+    path = f"/v1/intents/{intent}"
+    until(lambda: gate.ask(f"{path}/diff")["state"] != "pending", "the preview")
+    preview = gate.ask(f"{path}/diff")
+    [record] = preview["records"]
+    [field] = record["fields"]
+    assert (field["before"], field["after"]) == (70, None)
+    gate.ask(f"{path}/approve", {"digest": preview["approval_digest"]})
+    assert scores(salesforce) == {70: 847}
+
+    # The approved update runs, and that of the next contact is held.
+    assert run_script(proxy).expect_refusal() != intent
+    assert scores(salesforce) == {70: 846, None: 1}
+
+    # Under this pack, whoever starts an undo cannot approve it.
+    options = ["--run", proxy.client_env["QGATE_RUN"], "--yes", "--no-approve", "--no-wait"]
+    qgate(gate.second_reviewer_key, "undo", *options, status=AWAITS_APPROVAL)
+    [undo] = gate.intents("qgate")
+    undo_id = undo["id"]
+    digest = gate.ask(f"/v1/undos/{undo_id}")["approval_digest"]
+    gate.ask(f"/v1/intents/{undo_id}/approve", {"digest": digest})
+    gate.reaches(undo_id, "succeeded")
+    assert scores(salesforce) == {70: 847}
