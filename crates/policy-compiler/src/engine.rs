@@ -345,16 +345,13 @@ impl Engine {
         written: Option<&View<'_>>,
         evaluator: &Evaluator<'_>,
     ) -> ScopeFacts {
-        let (environment, is_near_match) = (in_force.environment, false);
+        let empty = ScopeFacts::new(scope, in_force.environment, Vec::new());
         let source = || self.set.source(scope).unwrap_or(RuleSource::System);
         let when = in_force.when.map(|when| evaluator.condition(when)).inspect(|finding| {
             evaluator.end_rule(*finding != Finding::Silent, || BoundBy::When(source()));
         });
         let applies = match when {
-            Some(Finding::Silent) => {
-                let (findings, applies) = (Vec::new(), Some(Applies::No));
-                return ScopeFacts { scope, environment, findings, applies, is_near_match };
-            }
+            Some(Finding::Silent) => return ScopeFacts { applies: Some(Applies::No), ..empty },
             Some(Finding::Failed(why)) => Some(Applies::Unknown(why)),
             _ => None,
         };
@@ -381,7 +378,7 @@ impl Engine {
             }
         };
         let findings = in_force.rules.iter().zip(&in_force.ready.rules).map(find).collect();
-        ScopeFacts { scope, environment, findings, applies, is_near_match }
+        ScopeFacts { findings, applies, may_lack_values: evaluator.end_scope(), ..empty }
     }
 
     /// Facts by which judgement holds in the name of a gate that the resource nearly matches. Its
@@ -395,10 +392,9 @@ impl Engine {
         let mut findings: Vec<Finding> =
             in_force.rules.iter().map(|rule| near::nothing(&rule.kind)).collect();
         *findings.first_mut()? = Finding::Failed(near.message.clone());
-        let environment = in_force.environment;
         let digest = Digest::of_parts(&[b"near", &in_force.ready.digest.0]);
-        let (scope, is_near_match) = (near.scope, true);
-        Some((ScopeFacts { scope, environment, findings, applies: None, is_near_match }, digest))
+        let facts = ScopeFacts::new(near.scope, in_force.environment, findings);
+        Some((ScopeFacts { is_near_match: true, ..facts }, digest))
     }
 
     fn in_force(&self, scope: ScopeRef, environment: Option<&str>) -> Option<InForce<'_>> {

@@ -39,6 +39,9 @@ impl RuleExpressions {
     /// What the rule finds in the intent.
     pub(crate) fn facts(&self, kind: &RuleKind, evaluator: &Evaluator<'_>) -> Finding {
         match (self, kind) {
+            (Self::Condition(expression), kind) if kind.blocks() => {
+                evaluator.blocking_condition(expression)
+            }
             (Self::Condition(expression), _) => evaluator.condition(expression),
             (Self::Budget(compiled), RuleKind::Budget(rule)) => compiled.facts(rule, evaluator),
             (Self::Order(compiled), RuleKind::Order(rule)) => compiled.facts(rule, evaluator),

@@ -256,6 +256,25 @@ pub struct ScopeFacts {
     /// The resource only resembles the name that the scope watches, so no rule was evaluated.
     #[cbor(n(4), skip_if = "types::codec::is_false")]
     pub is_near_match: bool,
+    /// The intent is a rollback, and no rule failed on a look-up or a limit. A rule that could not
+    /// be evaluated then lacks a value that nobody can supply, so people may decide.
+    #[cbor(n(5), skip_if = "types::codec::is_false")]
+    pub may_lack_values: bool,
+}
+
+impl ScopeFacts {
+    /// The facts of a scope that plainly applies.
+    #[must_use]
+    pub fn new(scope: ScopeRef, environment: Option<u32>, findings: Vec<Finding>) -> Self {
+        Self {
+            scope,
+            environment,
+            findings,
+            applies: None,
+            is_near_match: false,
+            may_lack_values: false,
+        }
+    }
 }
 
 /// Whether a gate with a `when` applies.

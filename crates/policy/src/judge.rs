@@ -184,7 +184,7 @@ pub(crate) struct RulePlace<'a> {
     line: u32,
     /// False if the gate's `when` could not be evaluated, so that its rules may not apply at all.
     may_block: bool,
-    is_near_match: bool,
+    facts: &'a ScopeFacts,
 }
 
 impl RulePlace<'_> {
@@ -230,9 +230,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             self.misfit();
             return Ok(());
         }
-        let (may_block, is_near_match) = (scope.applies.is_none(), scope.is_near_match);
+        let may_block = scope.applies.is_none();
         let rule_place =
-            RulePlace { scope: scope.scope, list, line: list.line, may_block, is_near_match };
+            RulePlace { scope: scope.scope, list, line: list.line, may_block, facts: scope };
         if let Some(Applies::Unknown(why)) = &scope.applies {
             let line = self.set.when(scope.scope).map_or(list.line, |when| when.line);
             let result = RuleResult::new(Outcome::Hold, why.clone());
@@ -310,7 +310,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
                 _ if saying.outcome == Outcome::Block => !rule_place.may_block,
                 // They found nothing in what the gate can read, and ask a person to read the rest.
                 RuleKind::BlockIfPii(_) | RuleKind::BlockIfTerms(_) => false,
-                kind => kind.blocks() && !rule_place.is_near_match,
+                _ if rule_place.facts.is_near_match => false,
+                kind @ (RuleKind::Budget(_) | RuleKind::Order(_)) => kind.blocks(),
+                kind => kind.blocks() && !rule_place.facts.may_lack_values,
             };
             if is_unchecked {
                 self.note_unchecked(rule_place, rule.kind.key(), own);

@@ -2,7 +2,7 @@
 //! restored, each once; and rolling back a rollback undoes only what that had restored, whatever
 //! others have changed since.
 
-use client::{Decision, Request, Resolution};
+use client::{Request, Resolution};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -188,7 +188,7 @@ async fn a_rollback_is_rolled_back_but_for_what_others_changed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_rule_can_exempt_rollbacks_which_lack_the_field_that_it_reads() {
+async fn people_decide_a_rollback_that_lacks_what_a_blocking_rule_reads() {
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let (crm, before) = interfaces::contacts().await;
@@ -208,13 +208,6 @@ async fn a_rule_can_exempt_rollbacks_which_lack_the_field_that_it_reads() {
 
     let undo = node.agent.post(&["v1", "intents", &id, "rollback"], &json!({})).await.unwrap();
     let undo = undo.text("intentId").unwrap();
-    diff(&node.reviewer, undo, 1).await;
-    let refused = node.reviewer.approve(undo, &Decision::default()).await.unwrap_err();
-    assert!(refused.to_string().contains("`!rollback`"), "{refused}");
-
-    node.put("policies", "contacts", &policy("!rollback && metadata.ticket == 0")).await;
-    // The first try only replaces the judgement, which the reviewer has to see.
-    node.reviewer.approve(undo, &Decision::default()).await.unwrap_err();
     approve(&node.reviewer, undo, &diff(&node.reviewer, undo, 1).await).await;
     node.in_phase(undo, "succeeded").await;
     assert_eq!(crm.rows(), before);

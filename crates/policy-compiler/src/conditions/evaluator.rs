@@ -36,6 +36,8 @@ pub(crate) struct Evaluator<'a> {
     /// The weight of the answers that were copied into lists.
     copied: Cell<u64>,
     pub(super) has_failed: Cell<bool>,
+    /// Whether an expression of this scope did not compile, lacked a look-up or reached a limit.
+    pub(super) was_interrupted: Cell<bool>,
     /// What the current rule has read of look-ups.
     trace: RefCell<Trace<'a>>,
     bindings: RefCell<Vec<Binding>>,
@@ -83,6 +85,7 @@ impl<'a> Evaluator<'a> {
             constant: RefCell::default(),
             copied: Cell::new(0),
             has_failed: Cell::new(false),
+            was_interrupted: Cell::new(false),
             trace: RefCell::default(),
             bindings: RefCell::default(),
         }
@@ -250,6 +253,7 @@ impl<'a> Evaluator<'a> {
         steps: &mut Steps,
         run: impl for<'b> FnOnce(&'b Program, &dyn Scope<'b>, &mut Steps) -> Result<T, EvalError>,
     ) -> Result<T, String> {
+        let was_interrupted = self.was_interrupted.replace(true);
         let program = expression.program.as_ref().map_err(Clone::clone)?;
         let lookups =
             self.lookups(expression, position, steps).map_err(Unresolved::into_message)?;
@@ -266,6 +270,8 @@ impl<'a> Evaluator<'a> {
             for (name, _) in &lookups {
                 _ = scope.variable(name);
             }
+        } else {
+            self.was_interrupted.set(was_interrupted);
         }
         result.map_err(|error| error.to_string())
     }

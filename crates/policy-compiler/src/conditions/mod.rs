@@ -14,6 +14,7 @@ mod currency;
 mod evaluator;
 mod meanings;
 mod records;
+mod rollback;
 mod trace;
 mod variables;
 

@@ -11,11 +11,16 @@ use types::{LookupAnswer, LookupResult};
 
 use super::meanings::MeaningVariables;
 
+/// What an agent says about its request. A rollback has none of it.
+pub(super) const REQUEST_VARIABLES: [&str; 3] = ["metadata", "context", "user"];
+
 /// The variables that are the same for every record of an intent.
 pub(super) struct Variables<'a> {
     /// Gates that declare their records each have a view of their own.
     pub(super) view: Cell<&'a View<'a>>,
     pub(super) inputs: Inputs<'a>,
+    /// Whether reading one of [`REQUEST_VARIABLES`] is an error.
+    pub(super) hides_request: Cell<bool>,
     payload: OnceCell<Cow<'a, Value>>,
     agent: OnceCell<Option<Value>>,
     user: OnceCell<Value>,
@@ -32,6 +37,7 @@ impl<'a> Variables<'a> {
         Self {
             view: Cell::new(view),
             inputs,
+            hides_request: Cell::new(false),
             payload: OnceCell::new(),
             agent: OnceCell::new(),
             user: OnceCell::new(),
@@ -52,6 +58,9 @@ impl<'a> Variables<'a> {
             "payload" | "shell" | "sql" if matches!(self.view.get().sent, Payload::Dense(_)) => {
                 let why = "the payload has more data than the gate reads";
                 return Err(EvalError::new(format!("`{name}` is unknown: {why}")));
+            }
+            _ if self.hides_request.get() && REQUEST_VARIABLES.contains(&name) => {
+                return Err(EvalError::new(format!("a rollback has no `{name}` of its own")));
             }
             "payload" => self.payload(),
             "metadata" => self.view.get().metadata.unwrap_or_else(empty),

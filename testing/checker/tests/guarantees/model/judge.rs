@@ -104,6 +104,11 @@ impl Model {
             }
             verdict.quorum.insiders_only |= gate.is_restricted;
             verdict.is_restricted |= gate.is_restricted && applies.is_some();
+            let has_lookups = gate.when.and_then(Condition::looks_up).is_some()
+                || gate.rules.iter().any(|rule| !rule.looks_up().is_empty());
+            // Nobody can supply what a rollback lacks, but a look-up can be read again.
+            let people_decide =
+                request.undoes().is_some() && !(has_lookups && matches!(lookup, Lookup::Failed));
             for &rule in &gate.rules {
                 verdict.rules.push((gate.id, rule));
                 verdict.quorum.add(rule);
@@ -115,7 +120,10 @@ impl Model {
                 }
                 for cause in self.causes(gate.id, rule, intent, lookup) {
                     let is_certain = applies.is_some() && cause != Cause::Unknown;
-                    let severity = match (rule.blocks(), is_certain) {
+                    let is_exempt = people_decide
+                        && cause == Cause::Unknown
+                        && !matches!(rule, Rule::Budget(_));
+                    let severity = match (rule.blocks() && !is_exempt, is_certain) {
                         (false, _) => Severity::Hold,
                         (true, false) => Severity::Unchecked,
                         (true, true) => Severity::Block,
