@@ -15,6 +15,7 @@ use crate::destinations::CarriedOutBy;
 use crate::enums::{Effect, Phase, Status};
 use crate::legacy::members::{LegacyIntent, LegacyIntentDetail};
 use crate::payloads::{Description, PayloadChanges, PayloadView, Preview};
+use crate::rollbacks::RollbackResult;
 use crate::trail::AuditEvent;
 
 /// The fields that an intent has both in a list and on its own.
@@ -270,6 +271,10 @@ pub struct Intent {
     /// The id of the intent that rolls this one back.
     #[schema(required)]
     pub rolled_back_by: Option<String>,
+    /// What this intent has restored, if it is a rollback of records that has succeeded or failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rollback_result: Option<RollbackResult>,
     /// Other intents of the same agent that have the same content and were held at the same time.
     #[serde(default)]
     #[schema(required)]

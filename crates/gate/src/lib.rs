@@ -21,6 +21,7 @@ mod meters;
 mod people;
 pub mod pool;
 mod read;
+pub mod restore;
 mod tick;
 mod time;
 

@@ -354,7 +354,7 @@ pub const REST_READS_AT_A_TIME: usize = 8;
 /// Bytes of a response that holds records.
 pub const REST_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Bytes of the values that a target computed on a write, which a rollback expects to find.
-pub const REST_OWN_BYTES_MAX: usize = 256 * 1024;
+pub const KEPT_AS_BYTES_MAX: usize = 4 * 1024 * 1024;
 /// Time after which no further record of an intent is written over HTTP under one claim, in
 /// milliseconds.
 pub const REST_MS_MAX: u64 = 600_000;

@@ -4,10 +4,12 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
+use gate::restore::{CurrentRows, RecordsToRead};
 use gate::{Gate, LookupReader};
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;
+use crate::material::material;
 
 /// A connection that no read has used for this long is closed.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -47,6 +49,32 @@ impl LookupReader for GateReader {
                 Some(Err(error)) => LookupResult::Failed(error.to_string()),
                 None => LookupResult::Failed("this node is stopping".into()),
             }
+        })
+    }
+
+    fn read_records<'a>(
+        &'a self,
+        namespace: NamespaceId,
+        destination: &'a Destination,
+        records: RecordsToRead<'a>,
+    ) -> BoxFuture<'a, CurrentRows> {
+        Box::pin(async move {
+            let gate = self.gate.upgrade().ok_or("this node is stopping")?;
+            let work = gate.work(namespace, records.intent).map_err(|error| error.to_string())?;
+            let work = work.ok_or("the intent that wrote it is not stored any more")?;
+            let intent = material(&work).intent;
+            self.lookups.read_records(&work.namespace_name, destination, records, intent).await
+        })
+    }
+
+    fn table_depth<'a>(
+        &'a self,
+        namespace: NamespaceId,
+        destination: &'a Destination,
+    ) -> BoxFuture<'a, Option<u32>> {
+        Box::pin(async move {
+            let name = self.gate.upgrade()?.namespace_name(namespace).ok()?;
+            self.lookups.table_depth(&name, destination).await
         })
     }
 }

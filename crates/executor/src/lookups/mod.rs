@@ -11,6 +11,7 @@ mod meters;
 mod pages;
 mod pool;
 mod postgres;
+mod records;
 mod row_security;
 mod statement;
 mod url;
@@ -27,7 +28,9 @@ use self::pool::Pools;
 use self::postgres::KeptSession;
 use crate::connectors::postgres::SessionContext;
 use crate::connectors::request::Transport;
+use crate::connectors::retry::RetryPolicy;
 use crate::connectors::short;
+use crate::context::Context;
 
 pub use self::install::install;
 pub use self::url::path;
@@ -40,8 +43,7 @@ type ReadResult = Result<Option<String>, String>;
 
 /// Reads look-ups, and keeps connections open between reads.
 pub struct Lookups {
-    client: Client,
-    secrets: Secrets,
+    context: Context,
     connections: Pools<KeptConnection>,
     sessions: Pools<KeptSession>,
     meters: LookupMeters,
@@ -52,7 +54,9 @@ impl Lookups {
     #[must_use]
     pub fn new(client: Client, secrets: Secrets) -> Self {
         let (connections, sessions) = (Pools::new(), Pools::new());
-        Self { client, secrets, connections, sessions, meters: LookupMeters::default() }
+        let context =
+            Context { client, secrets, retries: RetryPolicy::default(), drain: Duration::ZERO };
+        Self { context, connections, sessions, meters: LookupMeters::default() }
     }
 
     /// Makes one read, with the secrets of the namespace of this name. It waits while the
@@ -88,7 +92,7 @@ impl Lookups {
         destination: &Destination,
         request: &LookupRequest,
     ) -> ReadResult {
-        let Self { client, secrets, .. } = self;
+        let Context { client, secrets, .. } = &self.context;
         let (get, write) = match &destination.connector {
             Connector::Http(target) => (http::Get::from_http(target, request)?, &**target),
             Connector::Rest(target) => (http::Get::from_rest(target, request)?, &target.write),

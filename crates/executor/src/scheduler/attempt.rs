@@ -22,6 +22,7 @@ use types::{Connector, Destination, ExecutionId, IntentId, LogIndex, NamespaceId
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{self, Outcome};
 use crate::context::Context;
+use crate::expected::Expected;
 use crate::material::material;
 use crate::meters::ExecutorMeters;
 use crate::scheduler::breakers::{Health, HealthSignal};
@@ -30,6 +31,7 @@ use crate::scheduler::in_flight::InFlight;
 use crate::scheduler::lanes::LaneId;
 use crate::scheduler::queues::Job;
 use crate::scheduler::report::{counted, log, not_started, reported};
+use crate::scheduler::rollbacks::{self, RollbackTurns};
 use crate::scheduler::spans;
 use crate::scheduler::waiting::Waiting;
 
@@ -59,6 +61,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) waiting: Waiting,
     pub(crate) meters: Arc<ExecutorMeters>,
     health: Health,
+    rollbacks: RollbackTurns,
     /// Calls that were started here and have no committed outcome: none is started twice.
     begun: Mutex<HashSet<ExecutionId>>,
     pub(super) in_flight: InFlight,
@@ -112,6 +115,7 @@ impl LeaderTerm {
             waiting: Waiting::default(),
             meters,
             health: Health::default(),
+            rollbacks: RollbackTurns::default(),
             begun: Mutex::default(),
             in_flight: InFlight::default(),
             succeeded: Mutex::default(),
@@ -365,7 +369,12 @@ impl LeaderTerm {
         let order =
             connectors::Order { namespace, intent, fence, attempt, material, expected, account };
         let writer = self.writer(destination);
-        connectors::call(connectors::of(&writer), &self.context, &order, wanted).await
+        let call = connectors::call(connectors::of(&writer), &self.context, &order, wanted);
+        if *expected != Expected::OwnWords {
+            return call.await;
+        }
+        let _turn = self.rollbacks.wait_for_turn(work.namespace, destination).await;
+        rollbacks::outcome(call.await, work, attempt)
     }
 
     /// The connector of a destination. Triggers and cascades are not limited until the feature

@@ -9,6 +9,7 @@ pub(crate) mod lanes;
 pub(crate) mod preview;
 mod queues;
 mod report;
+mod rollbacks;
 mod rounds;
 pub(crate) mod run;
 mod spans;

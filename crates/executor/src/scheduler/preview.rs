@@ -10,14 +10,13 @@ use std::time::Duration;
 
 use gate::{Gate, GateError, Read, Work, count_changes};
 use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
-use serde_json::{Map, Value};
 use tokio::time::{sleep, timeout};
 use types::levels::SQL_EFFECTS_LEVEL;
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
 use crate::connectors;
-use crate::connectors::records::{Current, Fault, Fields, Record, place, records, refused};
+use crate::connectors::records::{Current, Fault, Record, place, records, refused};
 use crate::connectors::retry::{RetryPolicy, pause};
 use crate::material::material;
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
@@ -76,7 +75,8 @@ impl LeaderTerm {
             Err(Stopped::Void) => return Ok(AttemptResult::Later(NOT_READY)),
             Err(Stopped::Fault(fault)) => {
                 let is_down = matches!(fault, Fault::Down { .. });
-                let (why, may_pass) = reported(fault);
+                let may_pass = !matches!(fault, Fault::Refused(_));
+                let why = fault.into_why();
                 // People see the error, and can have it read again; what is allowed waits.
                 if may_pass && work.head.phase != types::Phase::Held {
                     tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
@@ -191,19 +191,6 @@ impl LeaderTerm {
     }
 }
 
-/// Why nothing was read, and whether a retry may succeed.
-fn reported(fault: Fault) -> (String, bool) {
-    match fault {
-        Fault::Refused(refused) => (refused.why, false),
-        Fault::Later { why }
-        | Fault::Down { why }
-        | Fault::NotReady { why }
-        | Fault::OverQuota { why, .. }
-        | Fault::NoSecret { why }
-        | Fault::Doubt { why } => (why, true),
-    }
-}
-
 /// Rows that were read and are being committed.
 struct PreviewWriter<'g> {
     gate: &'g Gate,
@@ -239,10 +226,10 @@ impl<'g> PreviewWriter<'g> {
             let record = place(usize::try_from(self.counts.records).unwrap_or(usize::MAX), record);
             return Err(refused(format!("{record}: the target already has such a row")));
         }
-        let before = row.found.then(|| values(&row.before));
+        let before = row.found.then(|| row.before.values());
         let wrote = record.said_before.as_ref().filter(|_| self.puts_back);
         let wrote = wrote.and_then(|reported| serde_json::from_str(reported.get()).ok());
-        let asked = (record.operation, &values(&record.set));
+        let asked = (record.operation, &record.set.values());
         count_changes(&mut self.counts, asked, before.as_ref(), wrote.as_ref());
         let before = row.found.then(|| row.before.text());
         let bytes = row.id.len() + before.as_ref().map_or(0, String::len);
@@ -277,9 +264,4 @@ impl<'g> PreviewWriter<'g> {
         let chunks = u32::try_from(self.digests.len()).unwrap_or(u32::MAX);
         RowsRead { chunks, digest: Digest::of_parts(&parts), counts: self.counts }
     }
-}
-
-fn values(fields: &Fields) -> Map<String, Value> {
-    let value = |text: &str| serde_json::from_str(text).unwrap_or_default();
-    fields.0.iter().map(|(name, raw)| (name.clone(), value(raw.get()))).collect()
 }

@@ -107,6 +107,8 @@ impl Candidate {
             context: said,
             claim: request.claim,
             refuses_twins: request.refuses_twins.then_some(true),
+            continues: request.continues,
+            repeats: request.repeats,
             trace,
         };
         let envelope = Envelope {
@@ -326,6 +328,10 @@ pub struct SubmitRequest {
     pub claim: Option<Box<SubmitClaim>>,
     /// Creates no intent while the agent has an open one for the same call.
     pub refuses_twins: bool,
+    /// See [`Submit::continues`].
+    pub continues: Option<IntentId>,
+    /// Creates no intent if an equal one has run. It needs `joins`.
+    pub repeats: Option<ledger::Repeats>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// Digest of the body as it was sent, if it differs from that in `request_key`: older builds

@@ -69,6 +69,7 @@ pub(crate) fn request(
         joins: false,
         claim: None,
         refuses_twins: false,
+        continues: None,
         repeats: None,
         request_key: None,
         body_as_sent: None,

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::{BoxFuture, join_all};
+use serde_json::{Map, Value};
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
@@ -15,7 +16,9 @@ use types::levels::LOOKUP_OPTIONS_LEVEL;
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{Destination, Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
+use types::{
+    Destination, Incomplete, IntentId, LookupAnswer, LookupRequest, LookupResult, NamespaceId,
+};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -27,6 +30,22 @@ const ROUNDS_MAX: usize = 2 * LOOKUP_CHAIN_MAX;
 /// The characters of a failure that are kept.
 const FAILURE_CHARS_MAX: usize = 500;
 
+/// The current fields of each record, `None` if it does not exist; or why they were not read.
+pub type CurrentRows = Result<Vec<Option<Map<String, Value>>>, String>;
+
+/// Records of one resource that a rollback would restore.
+#[derive(Clone, Copy)]
+pub struct RecordsToRead<'a> {
+    /// Their resource.
+    pub resource: &'a str,
+    /// An intent that wrote some of them. Requests to the target name it.
+    pub intent: IntentId,
+    /// The metadata that the destination's templates read.
+    pub metadata: &'a Map<String, Value>,
+    /// Entries of a rollback's `records`.
+    pub records: &'a [Value],
+}
+
 /// Performs the reads of look-ups.
 pub trait LookupReader: Send + Sync {
     /// Reads once. The future may be dropped at any time.
@@ -36,6 +55,26 @@ pub trait LookupReader: Send + Sync {
         destination: &'a Destination,
         request: &'a LookupRequest,
     ) -> BoxFuture<'a, LookupResult>;
+
+    /// Reads the current values of records that a rollback would restore.
+    fn read_records<'a>(
+        &'a self,
+        _namespace: NamespaceId,
+        _destination: &'a Destination,
+        _records: RecordsToRead<'a>,
+    ) -> BoxFuture<'a, CurrentRows> {
+        Box::pin(async { Err("this node does not read records".to_owned()) })
+    }
+
+    /// The number of tables that a destination's table reaches through foreign keys, itself
+    /// included; `None` if that is not known.
+    fn table_depth<'a>(
+        &'a self,
+        _namespace: NamespaceId,
+        _destination: &'a Destination,
+    ) -> BoxFuture<'a, Option<u32>> {
+        Box::pin(async { None })
+    }
 }
 
 /// The look-ups of one intent that were read so far.

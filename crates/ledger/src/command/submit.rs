@@ -49,4 +49,10 @@ pub struct Submit {
     /// The span of the request; from feature level 14 on.
     #[n(11)]
     pub trace: Option<TraceContext>,
+    /// Without them, searches have to read the intent; from feature level 16 on.
+    #[n(12)]
+    pub labels: Option<Box<Labels>>,
+    /// The succeeded rollback whose rest this one restores; from feature level 16 on.
+    #[n(15)]
+    pub continues: Option<IntentId>,
 }

@@ -2,9 +2,10 @@
 //!
 //! A rollback is an intent like any other: judged, approved, carried out once, and it can be rolled
 //! back itself. It opens no dedup window and matches none. Invariant: at most one rollback of an
-//! intent is active, and an intent is rolled back once.
+//! intent is active, and none follows one that has restored everything.
 
-use types::{IntentId, LogTime, NamespaceId, Phase, Role};
+use types::levels::UNDO_LEVEL;
+use types::{Digest, IntentId, LogTime, NamespaceId, Phase, Role};
 
 use crate::command::retention::RetentionRefusal;
 use crate::intents::{guarded_rollback, preview};
@@ -24,11 +25,13 @@ pub(crate) fn may_ask(role: Role) -> bool {
 ///
 /// # Errors
 /// Refused for others than its own agent, reviewers and admins, unless it wrote something, where
-/// the previous values were not kept, and during or after another rollback of it.
+/// the previous values were not kept, and during or after another rollback of it, unless it
+/// `continues` that one.
 pub(crate) fn check(
     ledger: &impl Read,
     namespace: NamespaceId,
     first: IntentId,
+    continues: Option<IntentId>,
     person: &AgentRow,
     now: LogTime,
 ) -> Result<(), Stop> {
@@ -50,8 +53,8 @@ pub(crate) fn check(
         return Err(Refusal::NoRows { id: first }.into());
     }
     match standing(ledger, namespace, &head)? {
-        Some(by) => Err(Refusal::RolledBack { id: first, by }.into()),
-        None => Ok(()),
+        Some(by) if continues != Some(by) => Err(Refusal::RolledBack { id: first, by }.into()),
+        _ => Ok(()),
     }
 }
 
@@ -71,4 +74,22 @@ pub(crate) fn standing(
         };
     let alive = !rollback.phase.is_terminal() || rollback.phase == Phase::Succeeded;
     Ok((alive && !undone).then_some(id))
+}
+
+/// The key by which the rollback of `original` waits for its turn. Unless the destination has
+/// `order_by`, the rollbacks of a resource's records run one at a time, in the order of the log.
+pub(crate) fn order_key(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    original: IntentId,
+) -> Result<Option<Digest>, Fault> {
+    let original = state::expect_head(ledger, namespace, original)?;
+    if original.order_key.is_some()
+        || state::feature_level(ledger)? < UNDO_LEVEL
+        || preview::row(ledger, namespace, original.id)?.is_none()
+    {
+        return Ok(original.order_key);
+    }
+    let content = state::content(ledger, namespace, original.id, original.revision)?;
+    Ok(Some(Digest::of_parts(&[b"rollbacks", content.proposal.destination.as_bytes()])))
 }

@@ -80,7 +80,7 @@ pub(crate) fn submit(
         return Err(Refusal::Role { role: agent.role, needed }.into());
     }
     if let Some(first) = undoes {
-        rollback::check(ledger, namespace, first, &agent, stamp.time)?;
+        rollback::check(ledger, namespace, first, command.continues, &agent, stamp.time)?;
     }
     let policy = policy_in_force(ledger, namespace)?;
     let quotas = quota::quotas_of(ledger, namespace, &policy.set, &agent)?;
@@ -211,7 +211,8 @@ fn judgement(
         Some(first) => {
             let mut judged = judge_again(ledger, agent.id, stamp.time, policy, facts)?;
             // Its payload has only records, so it takes its order and readers from the original.
-            let Head { order_key, approval, .. } = state::expect_head(ledger, namespace, first)?;
+            let Head { approval, .. } = state::expect_head(ledger, namespace, first)?;
+            let order_key = rollback::order_key(ledger, namespace, first)?;
             judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
             Judged { windows: Vec::new(), counted_in: Vec::new(), order_key, ..judged }
         }

@@ -1,9 +1,8 @@
-//! `qgate intent diff` and `rollback`: what an intent would change, record by record, and how its
-//! changes are rolled back.
+//! `qgate intent diff`: what an intent would change, record by record.
 
 use api::PreviewState;
 use clap::Args;
-use client::{ReleasedForm, Request};
+use client::Request;
 use qgate_terminal::failure::{Exit, Outcome};
 use qgate_terminal::global::{Global, IntentRef};
 use qgate_terminal::output::{Column, Output, cell, table_of};
@@ -35,13 +34,6 @@ const TABLES: &[Column<api::AffectedTable>] = &[
     }),
 ];
 
-const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
-    ("intent", |row| cell(&row.intent.intent_id)),
-    ("status", |row| cell(&row.status)),
-    ("phase", |row| cell(&row.intent.phase)),
-    ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
-];
-
 /// Show what an intent would change, with the current and the new value of each field.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
@@ -66,27 +58,6 @@ pub(crate) struct DiffArgs {
     /// Show the preview with this number, as `qgate audit report approvals` lists it, e.g. 1
     #[arg(long, value_name = "N", conflicts_with_all = ["refresh", "revision"])]
     preview: Option<u32>,
-}
-
-/// Submit a new intent that undoes what an intent wrote. Later changes by others are kept.
-#[derive(Debug, Args)]
-#[command(after_help = "Example: qgate intent rollback int_2c2846cac3071a90 --reason 'wrong list'")]
-pub(crate) struct RollbackArgs {
-    #[command(flatten)]
-    intent: IntentRef,
-    /// Reason for the rollback, shown to its reviewers, e.g. 'wrong list'
-    #[arg(long, value_name = "TEXT")]
-    reason: Option<String>,
-}
-
-pub(crate) async fn roll_back(global: &Global, args: RollbackArgs) -> Outcome {
-    let path = ["v1", "intents", &args.intent.id, "rollback"];
-    let body = api::OptionalReason { reason: args.reason }.released_form();
-    let answer = global.client()?.fetch(Request::post(&path, &body)).await?;
-    let output = global.output();
-    output.answer(&answer, SUBMITTED);
-    output.say(&format!("\nwhat it restores: qgate intent diff {}", answer.data.intent.intent_id));
-    Ok(Exit::Done)
 }
 
 pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {

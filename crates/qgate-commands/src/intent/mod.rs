@@ -35,6 +35,8 @@ pub(crate) mod resolve;
 
 pub(crate) mod revise;
 
+mod rollback;
+
 pub(crate) mod submit;
 
 pub(crate) mod view;
@@ -73,7 +75,7 @@ pub(crate) enum IntentCommand {
     Show(ShowArgs),
     Wait(wait::WaitArgs),
     Diff(diff::DiffArgs),
-    Rollback(diff::RollbackArgs),
+    Rollback(rollback::RollbackArgs),
     Receipt(files::ReceiptArgs),
     Approve(ApproveArgs),
     Revise(revise::ReviseArgs),
@@ -190,7 +192,7 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
         IntentCommand::Show(args) => show(global, args).await,
         IntentCommand::Wait(args) => wait::run(global, args).await,
         IntentCommand::Diff(args) => diff::diff(global, args).await,
-        IntentCommand::Rollback(args) => diff::roll_back(global, args).await,
+        IntentCommand::Rollback(args) => rollback::run(global, args).await,
         IntentCommand::Receipt(args) => files::receipt(global, args).await,
         IntentCommand::Approve(args) => approve(global, args).await,
         IntentCommand::Revise(args) => revise::revise(global, args).await,
@@ -236,6 +238,7 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     let answer = client.whole(request).await?;
     print_whole(&client, output, &answer).await?;
+    rollback::print_result(output, &answer.data);
     // The client passes known ones on and no others.
     let verdict = Verdict::of_intent(&answer.data.summary.status).unwrap_or(Verdict::Blocked);
     if args.exit_decision && verdict == Verdict::Allowed {

@@ -14,6 +14,7 @@ use qgate_terminal::output::{Column, cell, filled};
 use types::limits::WAIT_MS_MAX;
 
 use crate::agent::seconds;
+use crate::intent::rollback;
 
 /// The deadline of a request without its long poll. A node takes five seconds to miss its quorum.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(7);
@@ -40,7 +41,8 @@ const OUTCOME: &[Column<api::Intent>] = &[
     13  The intent is allowed but cannot run yet.\n  \
     14  The wait timed out.\n  \
     15  The execution failed.\n  \
-    16  The outcome is in doubt.")]
+    16  The outcome is in doubt.\n  \
+    17  The intent is a rollback, and has not restored every record.")]
 pub(crate) struct WaitArgs {
     #[command(flatten)]
     intent: IntentRef,
@@ -94,6 +96,7 @@ pub(super) async fn run(global: &Global, args: WaitArgs) -> Outcome {
         exit = exit_code(&intent.data, args.until)?;
     }
     output.answer(&intent, OUTCOME);
+    rollback::print_result(output, &intent.data);
     exit.ok_or_else(|| {
         let what = format!("timed out: {id} is not {} yet", args.until.name());
         Failure { exit: Exit::TimedOut, ..Failure::refused(what) }
@@ -120,6 +123,9 @@ fn exit_code(intent: &api::Intent, until: Until) -> Result<Option<Exit>, Failure
         Phase::Held => None,
         Phase::Allowed | Phase::Claimed if until == Until::Done => None,
         Phase::Allowed if intent.held_back.is_some() => Some(Exit::HeldBack),
+        Phase::Succeeded if until == Until::Done && rollback::has_left_records(intent) => {
+            Some(Exit::Incomplete)
+        }
         Phase::Allowed | Phase::Claimed | Phase::Succeeded | Phase::Delivered => Some(Exit::Done),
         Phase::Failed => Some(Exit::Failed),
         Phase::InDoubt => Some(Exit::InDoubt),

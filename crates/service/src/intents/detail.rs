@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use gate::restore::RollbackOutcome;
 use gate::{Audience, describe, outline};
 use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Delegated, Head, NO_KEY, Vote, VoteOrigin};
@@ -16,6 +17,7 @@ use crate::compat::trail::audit_rows;
 use crate::intents::equals;
 use crate::intents::grounds::GroundsRows;
 use crate::intents::payload_changes::{changes_between, stored_value};
+use crate::intents::rollback_result;
 use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
     approval_interaction_id, approval_state, description_view, factor, message_id, payload_view,
@@ -44,6 +46,8 @@ pub(crate) struct Rows {
     pub(crate) preview: Option<api::Preview>,
     /// The rollback of this intent.
     pub(crate) rolled_back_by: Option<IntentId>,
+    /// Its outcome, if it is a rollback that has run.
+    pub(crate) rollback: Option<RollbackOutcome>,
     /// The agent's equal intents.
     pub(crate) equal: Vec<Head>,
     /// The rejection of an equal request.
@@ -120,6 +124,10 @@ impl Rows {
             carried_out_by: carried_out_by.clone(),
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
+            rollback_result: self
+                .rollback
+                .as_ref()
+                .and_then(|outcome| rollback_result::view(outcome, payload.as_deref()?)),
             equal_intents: equals::view(&self.equal),
             rejected_before: self.rejected_before.clone(),
             preview: self.preview.clone(),

@@ -14,6 +14,7 @@ pub(crate) mod payload_changes;
 pub(crate) mod read;
 pub(crate) mod rejections;
 mod restricted;
+mod rollback_result;
 pub(crate) mod search;
 pub(crate) mod simulate;
 pub(crate) mod status;

@@ -149,6 +149,9 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let preview = query::preview(state, namespace, head.id)?;
         let preview = preview.map(|row| diff::summary(Some(&row)));
         let rolled_back_by = query::rolled_back_by(state, namespace, &head)?;
+        let has_run = matches!(head.phase, Phase::Succeeded | Phase::Failed);
+        let rollback = (has_run && content.proposal.undoes.is_some())
+            .then(|| gate::restore::RollbackOutcome::read(state, namespace, &head));
         let (approval, why_not) =
             people::for_reader(state, &call.caller, reader.role, &head, &content, progress.time)?;
         let decider = decider_by_link(state, namespace, &head)?;
@@ -185,6 +188,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             evidence,
             preview,
             rolled_back_by,
+            rollback: rollback.transpose()?,
             equal,
             void_votes,
             too_few,

@@ -23,7 +23,8 @@ pub(super) struct FailedStatement<'g> {
 }
 
 impl FailedStatement<'_> {
-    /// The error to report. The transaction is over then.
+    /// The error to report. The transaction is over then, except for a rollback, which goes on
+    /// with its other records.
     pub(super) async fn blame(
         &self,
         session: &Session,
@@ -34,6 +35,9 @@ impl FailedStatement<'_> {
             return session.fault(error);
         };
         let why = session.reported(reported);
+        if self.records.iter().any(|(_, record)| record.is_rollback) {
+            return refused(why);
+        }
         let Some(index) = self.first_failing(session, target, reported.code()).await else {
             return refused(why);
         };

@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 use templates::data::Payload;
 use tokio::time::{Instant, sleep, timeout};
 use types::Effect;
-use types::limits::SQL_TRANSACTION_MS_MAX;
+use types::limits::{DIFFERENCES_MAX, SQL_TRANSACTION_MS_MAX};
 
 use super::statements::{self, Ran};
 use super::{Differing, Probed, SessionContext, Write, Written, execute, probe};
-use crate::connectors::records::{Differences, Fault, Record, Refused, expect, records, refused};
+use crate::connectors::records::{Fault, Record, Refused, expect, records, refused};
 use crate::connectors::retry::{CallGuard, RetryPolicy, pause};
-use crate::connectors::{Order, Outcome, failed, short};
+use crate::connectors::{Order, Outcome, failed, ranges, short};
 use crate::expected::Expected;
 
 /// Writes the records of an intent if that is still wanted right before COMMIT is sent. Temporary
@@ -51,7 +51,7 @@ pub(super) async fn attempt(
         },
     };
     let refused = match written {
-        Ok(written) => return succeeded(&written),
+        Ok(written) => return committed(&written),
         Err(Fault::NotReady { why } | Fault::NoSecret { why }) => return Outcome::NotReady { why },
         // Nothing was written for certain, and a failover may take minutes.
         Err(Fault::OverQuota { why, .. } | Fault::Down { why }) => {
@@ -82,7 +82,7 @@ pub(super) async fn after(
     match probed.unwrap_or_else(|_| Err(slow())) {
         Ok(Probed::RuledOut) => Outcome::RuledOut { why, answer },
         Ok(Probed::Done { records }) => {
-            succeeded(&Written { records, before: true, left: Differences::default() })
+            committed(&Written { records, before: true, ..Written::default() })
         }
         Err(fault) => {
             tracing::info!(%intent, attempt, ?fault, "earlier attempts are still in doubt");
@@ -123,11 +123,32 @@ async fn with_patience<T, F: Future<Output = Result<T, Fault>>>(
     }
 }
 
-fn succeeded(written: &Written) -> Outcome {
-    let Written { records, before, left } = written;
+fn committed(written: &Written) -> Outcome {
+    let Written { records, before, left, is_compared, refused, stored } = written;
     let mut answer = json!({ "records": records, "written_before": before });
     if left.count > 0 {
-        answer["left"] = left.shown();
+        answer["left"] = left.shown_in_full();
     }
-    Outcome::Succeeded { status: 0, answer }
+    if *is_compared {
+        answer["compared"] = true.into();
+    }
+    if !stored.kept_as.is_empty() {
+        answer["kept_as"] = json!(stored.kept_as);
+    }
+    if !stored.defaults.is_empty() {
+        answer["defaults"] = json!(stored.defaults);
+    }
+    let Some(first) = refused.values().next() else {
+        return Outcome::Succeeded { status: 0, answer };
+    };
+    let positions = 1..=usize::try_from(*records).unwrap_or_default();
+    let (unwritten, written): (Vec<_>, Vec<_>) =
+        positions.partition(|position| refused.contains_key(&(position - 1)));
+    answer["written"] = json!(ranges(&written));
+    answer["refused"] = json!(ranges(&unwritten));
+    let reasons = refused.iter().take(DIFFERENCES_MAX);
+    answer["answers"] =
+        reasons.map(|(at, why)| json!({ "record": at + 1, "error": short(why.clone()) })).collect();
+    let why = short(format!("the table refused {} of {records} records; {first}", refused.len()));
+    Outcome::Failed { effect: Effect::Partial, why, answer: Some(answer) }
 }

@@ -10,6 +10,7 @@ pub(crate) mod lexer;
 pub(crate) mod session;
 pub(crate) mod sql;
 
+mod applying;
 mod blame;
 mod call;
 mod changes;
@@ -18,10 +19,12 @@ mod pieces;
 mod reading;
 mod side_effects;
 mod statements;
+mod stored;
 mod table;
 mod values;
 mod writing;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -43,7 +46,9 @@ use crate::context::Context;
 use templates::data::TemplateData;
 
 pub use self::reading::Reading;
+pub(crate) use self::reading::table_depth;
 pub use self::session::SessionContext;
+pub use self::stored::Stored;
 
 impl Connector for PostgresTarget {
     fn check_secrets(&self, secrets: &Secrets) -> Result<(), String> {
@@ -136,14 +141,20 @@ pub enum Differing {
 }
 
 /// The result of a successful attempt.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Written {
     /// Records of the intent.
     pub records: u64,
     /// An older attempt had written them: this one wrote nothing.
     pub before: bool,
-    /// Fields that were skipped; not known if an older attempt did it.
+    /// Fields that a rollback has skipped.
     pub left: Differences,
+    /// An older attempt wrote the rollback, and `left` was found by comparing its rows afterwards.
+    pub is_compared: bool,
+    /// Why the table refused some records of a rollback, by their positions.
+    pub refused: BTreeMap<usize, String>,
+    /// How the written rows differ from the records.
+    pub stored: Stored,
 }
 
 /// The outcome of older attempts.
@@ -209,8 +220,12 @@ pub async fn probe(
 
 /// What can be refused without a server.
 fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
-    // An insert is undone by a delete, and a delete by an insert of the whole row.
-    let undoes_row = |record: &Record| record.is_rollback && record.operation != Operation::Update;
+    // An insert is undone by a delete, and a delete by an insert of the whole row. A delete that
+    // was followed by an insert is undone by an update of the whole row.
+    let replaces_rows = target.allows(Operation::Insert) && target.allows(Operation::Delete);
+    let undoes_row = |record: &Record| {
+        record.is_rollback && (record.operation != Operation::Update || replaces_rows)
+    };
     let has_whole_rows = target.allows(Operation::Insert) || target.allows(Operation::Delete);
     let allows =
         |record: &Record| target.allows(record.operation) || undoes_row(record) && has_whole_rows;
@@ -240,10 +255,10 @@ async fn prepare(
     let effect =
         Effect { intent, fence, records: Some(records.len()), isolation: Isolation::ReadCommitted };
     if let Some(written) = begin_once(session, target, effect).await? {
-        return Ok(written);
+        // The write is certain, even if its details cannot be found out any more.
+        return Ok(writing::recover(session, target, write, &written).await.unwrap_or(written));
     }
-    let left = writing::write(session, target, write, wanted).await?;
-    Ok(Written { records: records.len() as u64, before: false, left })
+    writing::write(session, target, write, wanted).await
 }
 
 /// Begins the transaction of an attempt; returns the result of an older one that has committed.
@@ -255,7 +270,7 @@ async fn begin_once(
     match begin(session, target, effect).await? {
         EffectState::Ours => Ok(None),
         EffectState::Done { records } => {
-            Ok(Some(Written { records, before: true, left: Differences::default() }))
+            Ok(Some(Written { records, before: true, ..Written::default() }))
         }
         EffectState::GivenUp => Err(refused("a newer attempt has abandoned this one")),
     }

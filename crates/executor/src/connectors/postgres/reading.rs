@@ -3,11 +3,13 @@
 //! Invariant: one [`Reading`] is a consistent snapshot, however many pieces are read.
 
 use futures::future::BoxFuture;
+use tokio_postgres::types::Type;
 use types::Operation;
 
+use super::changes::WITH_STORAGE;
 use super::pieces::{pieces, pieces_of, placed};
 use super::session::{Session, SessionContext};
-use super::sql::reading;
+use super::sql::{quoted, reading};
 use super::table::Table;
 use crate::connectors::Rows;
 use crate::connectors::records::{Current, Fault, Record, shows_a_secret};
@@ -74,4 +76,19 @@ impl Rows for Reading<'_> {
     {
         Box::pin(self.session.end())
     }
+}
+
+/// The number of tables that a table reaches through foreign keys, itself included. Unless they
+/// form a cycle, a table has a greater number than those that it refers to.
+pub(crate) async fn table_depth(place: &SessionContext<'_>) -> Result<u32, Fault> {
+    let query = format!(
+        "{WITH_STORAGE}, reached(id) AS (SELECT id FROM stored UNION SELECT k.confrelid \
+         FROM reached AS r JOIN pg_catalog.pg_constraint AS k ON k.conrelid = r.id \
+         WHERE k.contype = 'f') SELECT '' FROM reached JOIN pg_catalog.pg_class AS c \
+         ON c.oid = id WHERE c.relkind <> 'v' AND NOT c.relispartition"
+    );
+    let session = Session::begin(place).await?;
+    let tables = session.texts(&query, &[(&quoted(&place.target.table), Type::TEXT)]).await?;
+    session.end().await;
+    Ok(u32::try_from(tables.len()).unwrap_or(u32::MAX))
 }

@@ -56,6 +56,12 @@ impl<'s> SideEffects<'s> {
         Ok(Some(Self { session, target, own, before }))
     }
 
+    /// Forgets the changes so far.
+    pub(super) async fn restart(&mut self) -> Result<(), Fault> {
+        self.before = Counters::read(self.session).await.map_err(advised)?;
+        Ok(())
+    }
+
     /// Refuses changes that are out of proportion to the `written` records, which set this many
     /// `fields`.
     pub(super) async fn check(&self, written: Changes, fields: u64) -> Result<(), Fault> {

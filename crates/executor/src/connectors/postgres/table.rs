@@ -49,6 +49,10 @@ impl<'t> Table<'t> {
         Ok(Self { target, rows: Rows { table, key: name(&target.key), key_type }, types })
     }
 
+    pub(super) fn key_type(&self) -> &str {
+        &self.rows.key_type
+    }
+
     /// Whether the columns of all records exist.
     pub(super) fn check(&self, records: &[Record]) -> Result<(), Fault> {
         for (at, record) in records.iter().enumerate() {

@@ -1,19 +1,18 @@
-//! The records of one transaction: locked, compared with what is expected, and then deleted,
-//! updated and inserted, in that order, so that a new row may take a unique value of an old one.
+//! The records of one transaction: locked, compared with what is expected, applied and read back.
 //!
 //! Invariant: nothing is written before every record has been compared.
 
 use std::collections::BTreeSet;
 
-use types::limits::SQL_RECORDS_MAX;
 use types::{Operation, PostgresTarget};
 
-use super::changes::Changes;
+use super::applying::{Applier, Change};
 use super::pieces::{Piece, pieces, pieces_of, placed};
 use super::session::Session;
 use super::side_effects::SideEffects;
+use super::stored::ReadBack;
 use super::table::Table;
-use super::{Differing, Write, check_constraints, taken_back};
+use super::{Differing, Write, Written, taken_back};
 use crate::connectors::records::{Differences, Fault, Record, place, refused};
 use crate::connectors::retry::CallGuard;
 
@@ -30,13 +29,13 @@ struct Writer<'w> {
     left: Differences,
 }
 
-/// Writes the records; returns the fields that were skipped.
+/// Writes the records.
 pub(super) async fn write(
     session: &Session,
     target: &PostgresTarget,
     &Write { records, differing, .. }: &Write<'_>,
     wanted: &dyn CallGuard,
-) -> Result<Differences, Fault> {
+) -> Result<Written, Fault> {
     let table = &Table::of(session, target).await?;
     table.check(records)?;
     let left = Differences::default();
@@ -48,27 +47,47 @@ pub(super) async fn write(
     if differing == Differing::Refuse && writer.left.count > 0 {
         return Err(Fault::Refused(writer.left.refusal()));
     }
+    let mut changes = Vec::with_capacity(records.len());
+    for piece in [pieces(&deletes), updates, pieces(&inserts)].into_iter().flatten() {
+        for (at, record) in piece.records {
+            changes.push(Change { at, record, columns: piece.columns.clone() });
+        }
+    }
+    changes.sort_by_key(|change| change.at);
     let side_effects = SideEffects::watch(session, target).await?;
-    writer.delete(&deletes).await?;
-    for piece in &updates {
-        writer.check_wanted()?;
-        table.update(session, piece).await?;
+    let mut applier = Applier { session, table, wanted, side_effects };
+    let mut written = Written { records: records.len() as u64, ..Written::default() };
+    if records.iter().all(|record| record.is_rollback) {
+        written.refused = applier.apply_most(changes).await?;
+    } else {
+        applier.apply(&changes).await?;
     }
-    for piece in &pieces(&inserts) {
-        writer.check_wanted()?;
-        table.insert(session, piece).await?;
+    let mut accepted: Vec<Placed<'_>> = records.iter().enumerate().collect();
+    accepted.retain(|(at, _)| !written.refused.contains_key(at));
+    let rows = ReadBack { session, target, table };
+    written.left = rows.still_left(&accepted, &writer.left).await?;
+    written.stored = rows.stored(&accepted, &written.left).await?;
+    Ok(written)
+}
+
+/// Finds out from the rows what an `earlier` attempt would have reported, had it not been cut off.
+pub(super) async fn recover(
+    session: &Session,
+    target: &PostgresTarget,
+    write: &Write<'_>,
+    earlier: &Written,
+) -> Result<Written, Fault> {
+    let table = &Table::of(session, target).await?;
+    let rows = ReadBack { session, target, table };
+    let records: Vec<Placed<'_>> = write.records.iter().enumerate().collect();
+    let mut written = earlier.clone();
+    if write.differing == Differing::Leave {
+        written.left = rows.unrestored(&records).await?;
+        written.is_compared = true;
+    } else {
+        written.stored = rows.stored_earlier(write.intent, &records).await?;
     }
-    check_constraints(session).await?;
-    if let Some(side_effects) = side_effects {
-        let written = Changes {
-            inserted: inserts.len() as u64,
-            updated: updates.iter().map(|piece| piece.records.len() as u64).sum(),
-            deleted: deletes.len() as u64,
-        };
-        let fields = records.iter().map(|record| record.set.0.len() as u64).sum();
-        side_effects.check(written, fields).await?;
-    }
-    Ok(writer.left)
+    Ok(written)
 }
 
 impl Writer<'_> {
@@ -87,13 +106,13 @@ impl Writer<'_> {
         let mut appeared = Differences::default();
         for &at in &missing {
             let record = &records[at];
-            if self.differing == Differing::Refuse || record.operation == Operation::Update {
+            if self.differing == Differing::Refuse {
                 let (record, table, all) = (place(at, record), &self.target.table, missing.len());
                 return Err(refused(format!(
                     "{record}: {table} has no such row ({all} are missing)"
                 )));
             }
-            self.left.add(&record.id, &self.target.key);
+            record.set.0.keys().for_each(|field| self.left.add(&record.id, field));
         }
         existing.retain(|(at, _)| missing.binary_search(at).is_err());
         for (_, record) in existing.iter().filter(|(_, record)| record.was_missing) {
@@ -203,22 +222,5 @@ impl Writer<'_> {
         }
         inserts.retain(|(at, _)| !taken.contains(at));
         Ok(inserts)
-    }
-
-    async fn delete(&self, deletes: &[Placed<'_>]) -> Result<(), Fault> {
-        if deletes.is_empty() {
-            return Ok(());
-        }
-        let stored = self.table.stored_columns(self.session).await?;
-        let undoable = deletes.iter().filter(|(_, record)| !record.is_rollback);
-        for piece in pieces_of(undoable.map(|placed| (stored.clone(), *placed))) {
-            self.check_wanted()?;
-            self.table.check_restorable(self.session, &piece).await?;
-        }
-        for some in deletes.chunks(SQL_RECORDS_MAX) {
-            self.check_wanted()?;
-            self.table.delete(self.session, some).await?;
-        }
-        Ok(())
     }
 }

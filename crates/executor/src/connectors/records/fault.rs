@@ -2,6 +2,7 @@
 //!
 //! Invariant: only [`Fault::Doubt`] leaves open whether something was written.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde_json::{Value, json};
@@ -67,14 +68,20 @@ pub struct Differences {
     pub count: u64,
     /// The first ones.
     pub first: Vec<Difference>,
+    /// The others.
+    pub more: Vec<Difference>,
 }
 
 impl Differences {
     pub(crate) fn add(&mut self, id: &str, field: &str) {
         self.count += 1;
-        if self.first.len() < DIFFERENCES_MAX {
-            self.first.push(Difference { id: id.to_owned(), field: field.to_owned() });
-        }
+        let list =
+            if self.first.len() < DIFFERENCES_MAX { &mut self.first } else { &mut self.more };
+        list.push(Difference { id: id.to_owned(), field: field.to_owned() });
+    }
+
+    pub(crate) fn all(&self) -> impl Iterator<Item = &Difference> {
+        self.first.iter().chain(&self.more)
     }
 
     /// As the text of a refusal.
@@ -91,6 +98,17 @@ impl Differences {
         let fields = self.first.iter().map(|one| json!({ "id": one.id, "field": one.field }));
         json!({ "count": self.count, "fields": fields.collect::<Vec<_>>() })
     }
+
+    /// The same, with the ids of the other records under `more`, by field. An undo needs them all.
+    pub(crate) fn shown_in_full(&self) -> Value {
+        let mut more: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+        self.more.iter().for_each(|one| more.entry(&one.field).or_default().push(&one.id));
+        let mut shown = self.shown();
+        if !more.is_empty() {
+            shown["more"] = json!(more);
+        }
+        shown
+    }
 }
 
 /// One field that somebody changed.
@@ -103,6 +121,18 @@ pub struct Difference {
 }
 
 impl Fault {
+    pub(crate) fn into_why(self) -> String {
+        match self {
+            Self::Refused(Refused { why, .. })
+            | Self::Later { why }
+            | Self::Down { why }
+            | Self::NotReady { why }
+            | Self::OverQuota { why, .. }
+            | Self::NoSecret { why }
+            | Self::Doubt { why } => why,
+        }
+    }
+
     /// A retry may succeed, at once or after a while.
     pub(crate) fn may_pass(&self) -> bool {
         matches!(self, Self::Later { .. } | Self::Down { .. })

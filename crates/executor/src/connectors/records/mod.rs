@@ -11,6 +11,7 @@ use std::fmt;
 use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
+use serde_json::{Map, Value};
 use templates::data::Payload;
 use types::limits::RECORDS_MAX;
 use types::{Digest, Operation};
@@ -218,6 +219,11 @@ impl Current {
 }
 
 impl Fields {
+    pub(crate) fn values(&self) -> Map<String, Value> {
+        let value = |text: &str| serde_json::from_str(text).unwrap_or_default();
+        self.0.iter().map(|(name, raw)| (name.clone(), value(raw.get()))).collect()
+    }
+
     /// As a JSON object.
     pub(crate) fn text(&self) -> String {
         serde_json::to_string(self).expect("raw values are JSON, and maps of them too")

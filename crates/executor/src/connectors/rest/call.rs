@@ -87,7 +87,7 @@ pub(super) async fn execute(
     }
     let mut tally = Tally::new(records.len());
     if let Some(before) = &before {
-        tally.resume(before);
+        tally.resume(before, &records);
     }
     if !is_first {
         // What an earlier claim wrote is counted, however far this one comes.

@@ -5,11 +5,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use gate::restore::listed_fields;
 use serde_json::{Value, json};
 use types::{Effect, limits};
 
 use super::remaining::WriteDeviation;
-use crate::connectors::records::{Differences, shown};
+use crate::connectors::records::{Differences, Record, shown};
 use crate::connectors::{Outcome, ranges, short};
 
 /// The state of a record.
@@ -105,7 +106,7 @@ impl Tally {
 
     /// Continues the account of an earlier claim. What that wrote counts as written, whatever
     /// others have changed since.
-    pub(super) fn resume(&mut self, before: &Value) {
+    pub(super) fn resume(&mut self, before: &Value, all: &[Record]) {
         let list = |value: &'_ Value| value.as_array().cloned().unwrap_or_default();
         let records = self.states.len();
         let places = |name: &str| {
@@ -117,13 +118,18 @@ impl Tally {
         places("written").for_each(|place| self.set(place, State::Written));
         places("unverified").for_each(|place| self.unverified(place));
         self.own = list(&before["kept_as"]);
-        self.own_bytes = self.own.iter().map(|one| one["fields"].to_string().len()).sum();
-        for one in list(&before["ignored"]["fields"]) {
-            let text = |name: &str| one[name].as_str().unwrap_or_default();
-            self.ignored.add(text("id"), text("field"));
-            self.because(|| {
-                format!("the target ignored `{}` of {}", text("field"), shown(text("id")))
-            });
+        self.own_bytes = self.own.iter().map(|one| one.to_string().len()).sum();
+        for (id, field) in listed_fields(&before["ignored"]) {
+            self.ignored.add(id, field);
+            self.because(|| format!("the target ignored `{field}` of {}", shown(id)));
+        }
+        // A written record is not compared again, so what was left of it is carried over.
+        let by_id: BTreeMap<&str, usize> = all.iter().map(|one| &*one.id).zip(0..).collect();
+        for (id, field) in listed_fields(&before["left"]) {
+            if let Some(&place) = by_id.get(id).filter(|place| self.is_written(**place)) {
+                let left = self.differing.entry(place).or_insert((id.to_owned(), Vec::new()));
+                left.1.push(field.to_owned());
+            }
         }
         self.ignored.count = before["ignored"]["count"].as_u64().unwrap_or(0);
     }
@@ -156,11 +162,10 @@ impl Tally {
         for field in &made.ignored {
             self.ignored.add(id, field);
         }
-        let text = made.own.text();
-        if !made.own.0.is_empty() && self.own_bytes + text.len() <= limits::REST_OWN_BYTES_MAX {
-            self.own_bytes += text.len();
-            let fields: Value = serde_json::from_str(&text).unwrap_or_default();
-            self.own.push(json!({ "id": id, "fields": fields }));
+        if !made.own.0.is_empty() {
+            let entry = json!({ "id": id, "fields": made.own.values() });
+            self.own_bytes += entry.to_string().len();
+            self.own.extend((self.own_bytes <= limits::KEPT_AS_BYTES_MAX).then_some(entry));
         }
     }
 
@@ -238,13 +243,13 @@ impl Tally {
             "answers": self.answers,
         });
         if left.count > 0 {
-            answer["left"] = left.shown();
+            answer["left"] = left.shown_in_full();
         }
         if !self.own.is_empty() {
             answer["kept_as"] = self.own.clone().into();
         }
         if self.ignored.count > 0 {
-            answer["ignored"] = self.ignored.shown();
+            answer["ignored"] = self.ignored.shown_in_full();
         }
         if !unverified.is_empty() {
             answer["unverified"] = json!(ranges(unverified));

@@ -1,9 +1,9 @@
 //! Inserts and deletes: opted into, written once, compared with their preview, and undone.
 
-use executor::Expected;
 use executor::connectors::Rows as _;
 use executor::connectors::postgres::Reading;
 use executor::connectors::records::Current;
+use executor::{Expected, Outcome};
 use ledger::TargetRow;
 use serde_json::{Value, json};
 use types::Operation::{self, Delete, Insert, Update};
@@ -172,7 +172,7 @@ async fn a_rollback_skips_rows_that_others_have_changed() {
     let undo_delete = |id: u8| json!([{ "op": "insert", "id": id, "set": { "secret": "s" } }]);
     let cases = [
         (undo_insert(1, "other"), "1 written now, 1 left", json!([1, 2, 3])),
-        (undo_insert(9, "555-9"), "1 written now, 1 left", json!([1, 2, 3])),
+        (undo_insert(9, "555-9"), "1 written now, 0 left", json!([1, 2, 3])),
         (undo_delete(1),          "1 written now, 1 left", json!([1, 2, 3])),
         (undo_insert(1, "555-1"), "1 written now, 0 left", json!([2, 3])),
         (undo_delete(1),          "1 written now, 0 left", json!([1, 2, 3])),
@@ -183,5 +183,33 @@ async fn a_rollback_skips_rows_that_others_have_changed() {
         let outcome = scene.attempt((1, 7), payload(&all), &Expected::OwnWords).await;
         assert_eq!((described(&outcome).as_str(), ids(&scene).await), (expected, left), "{all}");
         scene.forget_effects().await;
+    }
+}
+
+/// The second attempt finds that the first one has committed, as it does after a lost answer.
+#[tokio::test]
+async fn every_attempt_reports_what_was_stored_and_what_was_left() {
+    let scene = contacts(ALL).await;
+    let answer = async |attempt: u32, all: &Value, expected: &Expected| match scene
+        .attempt((attempt, attempt.into()), payload(all), expected)
+        .await
+    {
+        Outcome::Succeeded { answer, .. } => answer,
+        other => panic!("{other:?}"),
+    };
+    let write = json!([{ "op": "insert", "id": 4, "set": { "phone": 5 } }]);
+    for attempt in [1, 2] {
+        let answer = answer(attempt, &write, &Expected::Anything).await;
+        assert_eq!(answer["kept_as"], json!([{ "id": "4", "fields": { "phone": "5" } }]));
+        assert_eq!(answer["defaults"]["industry"], "none");
+    }
+    scene.forget_effects().await;
+    // Contact 1 is restored already, 4 is as it was written, and the others are changed or gone.
+    let record =
+        |id: u8| json!({ "id": id, "set": { "phone": "555-1" }, "before": { "phone": "5" } });
+    let rollback: Value = (1..=103).map(record).collect();
+    for attempt in [1, 2] {
+        let left = answer(attempt, &rollback, &Expected::OwnWords).await["left"].take();
+        assert_eq!((&left["count"], gate::restore::listed_fields(&left).len()), (&json!(101), 101));
     }
 }

@@ -2,7 +2,7 @@
 
 use executor::connectors::Rows as _;
 use executor::connectors::postgres::{Differing, Reading, Written};
-use executor::connectors::records::{Differences, Fault};
+use executor::connectors::records::Fault;
 use serde_json::{Value, json};
 use types::limits::SQL_RECORDS_MAX;
 
@@ -21,7 +21,9 @@ async fn records_are_written_as_they_were_approved() {
             ]),
         )
         .await;
-    let expected = Written { records: 3, before: false, left: Differences::default() };
+    let mut expected = Written { records: 3, ..Written::default() };
+    expected.stored.kept_as =
+        vec![json!({"id": "3", "fields": {"seen": "2026-01-02T03:04:05+00:00"}})];
     assert_eq!(written, Ok(expected));
     let columns = "id, email, phone, score, industry, seen AT TIME ZONE 'UTC' AS seen, tags";
     #[rustfmt::skip]

@@ -188,6 +188,8 @@ impl<'a> Runner<'a> {
             joins: sent.request.joins.then_some(true),
             claim: None,
             refuses_twins: None,
+            continues: None,
+            repeats: None,
             shadow: None,
             trace: None,
             context: sent.request.context.as_ref().map(payloads::json::canonical),

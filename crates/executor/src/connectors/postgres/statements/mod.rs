@@ -31,7 +31,7 @@ use super::session::{Session, SessionContext};
 use super::sql::Isolation;
 use super::{Written, begin_once, check_constraints, commit, sql, taken_back};
 use crate::connectors::Order;
-use crate::connectors::records::{Differences, Fault, invalid, refused, shows_a_secret};
+use crate::connectors::records::{Fault, invalid, refused, shows_a_secret};
 use crate::connectors::retry::CallGuard;
 use crate::expected::Expected;
 
@@ -194,7 +194,7 @@ async fn prepare(
         return Ok(Ran::OverCeiling { why, measured: json!(changed) });
     }
     set_records(session, target, order.intent, records).await.map_err(fault)?;
-    Ok(Ran::Written(Written { records, before: false, left: Differences::default() }))
+    Ok(Ran::Written(Written { records, ..Written::default() }))
 }
 
 /// Says which tables have more changed rows than were approved, if any has.

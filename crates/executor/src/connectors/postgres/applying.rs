@@ -1,0 +1,135 @@
+//! Applies the changes of one transaction: deletes, then updates, then inserts, so that a new row
+//! may take a unique value of an old one.
+//!
+//! An agent's write is applied as a whole. A rollback restores as many records as the table's
+//! constraints permit, since others may have built on some of them.
+
+use std::collections::BTreeMap;
+
+use types::Operation;
+
+use super::changes::Changes;
+use super::pieces::{Piece, pieces_of};
+use super::session::Session;
+use super::side_effects::SideEffects;
+use super::table::Table;
+use super::{check_constraints, taken_back};
+use crate::connectors::records::{Fault, Record, place, refused};
+use crate::connectors::retry::CallGuard;
+
+/// After this many refusals, a rollback stops dividing the groups of records that are refused.
+const REFUSALS_MAX: usize = 4_000;
+
+/// A record that is to be written.
+pub(super) struct Change<'r> {
+    /// Its position in the payload.
+    pub(super) at: usize,
+    pub(super) record: &'r Record,
+    pub(super) columns: Vec<&'r str>,
+}
+
+pub(super) struct Applier<'a> {
+    pub(super) session: &'a Session,
+    pub(super) table: &'a Table<'a>,
+    pub(super) wanted: &'a dyn CallGuard,
+    pub(super) side_effects: Option<SideEffects<'a>>,
+}
+
+impl Applier<'_> {
+    /// Applies all changes. After an error, the transaction must not be committed.
+    pub(super) async fn apply(&self, changes: &[Change<'_>]) -> Result<(), Fault> {
+        let Self { session, table, .. } = *self;
+        for piece in &pieces(changes, Operation::Delete) {
+            self.check_wanted()?;
+            self.check_restorable(piece).await?;
+            table.delete(session, &piece.records).await?;
+        }
+        for piece in &pieces(changes, Operation::Update) {
+            self.check_wanted()?;
+            table.update(session, piece).await?;
+        }
+        for piece in &pieces(changes, Operation::Insert) {
+            self.check_wanted()?;
+            table.insert(session, piece).await?;
+        }
+        check_constraints(session).await?;
+        let Some(side_effects) = &self.side_effects else { return Ok(()) };
+        let count = |operation: Operation| {
+            changes.iter().filter(|change| change.record.operation == operation).count() as u64
+        };
+        let [inserted, updated, deleted] =
+            [Operation::Insert, Operation::Update, Operation::Delete].map(count);
+        let fields = changes.iter().map(|change| change.columns.len() as u64).sum();
+        side_effects.check(Changes { inserted, updated, deleted }, fields).await
+    }
+
+    /// Applies as many changes as possible, and returns why each of the others was refused. They
+    /// are tried again while others succeed, which finds an order for rows that depend on each
+    /// other. It is an error if all are refused.
+    pub(super) async fn apply_most(
+        &mut self,
+        mut changes: Vec<Change<'_>>,
+    ) -> Result<BTreeMap<usize, String>, Fault> {
+        let (all, mut refusals) = (changes.len(), 0);
+        loop {
+            let mut reasons = BTreeMap::new();
+            let mut groups = vec![changes.as_slice()];
+            while let Some(group) = groups.pop() {
+                let Some(why) = self.try_group(group).await? else { continue };
+                refusals += 1;
+                if group.len() > 1 && refusals < REFUSALS_MAX {
+                    let (first, second) = group.split_at(group.len() / 2);
+                    groups.extend([second, first]);
+                } else {
+                    for change in group {
+                        let record = place(change.at, change.record);
+                        reasons.insert(change.at, format!("{record}: {why}"));
+                    }
+                }
+            }
+            if let Some(why) = reasons.values().next().filter(|_| reasons.len() == all) {
+                return Err(refused(why));
+            }
+            if reasons.is_empty() || reasons.len() == changes.len() {
+                return Ok(reasons);
+            }
+            changes.retain(|change| reasons.contains_key(&change.at));
+        }
+    }
+
+    /// Applies all of a group or none of it; returns why it was refused.
+    async fn try_group(&mut self, group: &[Change<'_>]) -> Result<Option<String>, Fault> {
+        let session = self.session;
+        if let Some(side_effects) = &mut self.side_effects {
+            side_effects.restart().await?;
+        }
+        session.run("SAVEPOINT records").await.map_err(|error| session.fault(&error))?;
+        let (end, why) = match self.apply(group).await {
+            Ok(()) => ("RELEASE records", None),
+            Err(Fault::Refused(refusal)) => {
+                ("ROLLBACK TO records; RELEASE records", Some(refusal.why))
+            }
+            Err(fault) => return Err(fault),
+        };
+        session.run(end).await.map_err(|error| session.fault(&error))?;
+        Ok(why)
+    }
+
+    async fn check_restorable(&self, deletes: &Piece<'_>) -> Result<(), Fault> {
+        if deletes.records.iter().all(|(_, record)| record.is_rollback) {
+            return Ok(());
+        }
+        let columns = self.table.stored_columns(self.session).await?;
+        let rows = Piece { columns, records: deletes.records.clone() };
+        self.table.check_restorable(self.session, &rows).await
+    }
+
+    fn check_wanted(&self) -> Result<(), Fault> {
+        if self.wanted.still() { Ok(()) } else { Err(taken_back()) }
+    }
+}
+
+fn pieces<'r>(changes: &[Change<'r>], operation: Operation) -> Vec<Piece<'r>> {
+    let some = changes.iter().filter(|change| change.record.operation == operation);
+    pieces_of(some.map(|change| (change.columns.clone(), (change.at, change.record))))
+}

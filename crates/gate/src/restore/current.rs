@@ -1,0 +1,114 @@
+//! What the plan of an undo asks its targets. Any node can ask, and nothing is stored.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use payload_views::diff::operation;
+use serde_json::Value;
+use tokio::time::{Instant, timeout_at};
+use types::limits::ROWS_AT_A_TIME;
+use types::{NamespaceId, Operation};
+
+use super::net::NetChange;
+use super::results::{RecordResult, RecordState};
+use crate::handle::Gate;
+use crate::intents::lookups::{CurrentRows, RecordsToRead};
+
+/// How long one call of this module waits for targets.
+const READING_MAX: Duration = Duration::from_secs(10);
+
+/// When a change runs. A table has a greater depth than the tables that it refers to.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Pass {
+    ParentsFirst(u32),
+    ChildrenFirst(Reverse<u32>),
+}
+
+impl Gate {
+    /// Compares records with what their target has now. Those that cannot be read in time are
+    /// [`RecordState::Unknown`].
+    pub async fn compare_records(
+        &self,
+        namespace: NamespaceId,
+        read: RecordsToRead<'_>,
+    ) -> Vec<RecordResult> {
+        let deadline = Instant::now() + READING_MAX;
+        let mut results = Vec::with_capacity(read.records.len());
+        for records in read.records.chunks(ROWS_AT_A_TIME) {
+            let rows = self.current_rows(namespace, RecordsToRead { records, ..read });
+            let why = match timeout_at(deadline, rows).await {
+                Ok(Ok(rows)) => {
+                    for (record, row) in records.iter().zip(rows) {
+                        results.push(RecordResult::compared(record, row.as_ref()));
+                    }
+                    continue;
+                }
+                Ok(Err(why)) => format!("its current values could not be read: {why}"),
+                Err(_) => "its current values were not read in time".to_owned(),
+            };
+            for record in &read.records[results.len()..] {
+                results.push(RecordResult::pending(record).with(RecordState::Unknown, &why));
+            }
+            break;
+        }
+        results
+    }
+
+    /// Groups changes by resource, in an order that foreign keys permit. Where a target does not
+    /// tell its foreign keys, the resource that was written last comes first.
+    pub async fn order_changes(
+        &self,
+        namespace: NamespaceId,
+        changes: Vec<NetChange>,
+    ) -> Vec<NetChange> {
+        let deadline = Instant::now() + READING_MAX;
+        let mut depths: BTreeMap<String, u32> =
+            changes.iter().map(|change| (change.resource.clone(), 0)).collect();
+        let has_rows = changes.iter().any(|change| operation(&change.record) != Operation::Update);
+        if has_rows && depths.len() > 1 {
+            for (resource, depth) in &mut depths {
+                let found = timeout_at(deadline, self.table_depth(namespace, resource)).await;
+                *depth = found.ok().flatten().unwrap_or(0);
+            }
+        }
+        in_order(changes, &depths)
+    }
+
+    async fn current_rows(&self, namespace: NamespaceId, read: RecordsToRead<'_>) -> CurrentRows {
+        let serving = self.serving(namespace, read.resource).map_err(|error| error.to_string())?;
+        let serving = serving.ok_or("its resource has no destination any more")?;
+        let reader = self.lookup_reader.get().ok_or("this node does not read destinations")?;
+        reader.read_records(namespace, &serving, read).await
+    }
+
+    async fn table_depth(&self, namespace: NamespaceId, resource: &str) -> Option<u32> {
+        let serving = self.serving(namespace, resource).ok()??;
+        self.lookup_reader.get()?.table_depth(namespace, &serving).await
+    }
+}
+
+/// Rows come back before the rows that refer to them, and are deleted after those.
+pub(super) fn in_order(
+    mut changes: Vec<NetChange>,
+    depths: &BTreeMap<String, u32>,
+) -> Vec<NetChange> {
+    let deepest = depths.values().copied().max().unwrap_or(0);
+    let group = |change: &NetChange| {
+        (change.resource.clone(), Value::Object(change.metadata.clone()).to_string())
+    };
+    let mut firsts = BTreeMap::new();
+    for (index, change) in changes.iter().enumerate() {
+        firsts.entry(group(change)).or_insert(index);
+    }
+    changes.sort_by_cached_key(|change| {
+        let depth = depths[&change.resource];
+        let pass = if operation(&change.record) == Operation::Delete && depth < deepest {
+            Pass::ChildrenFirst(Reverse(depth))
+        } else {
+            Pass::ParentsFirst(depth)
+        };
+        (pass, firsts[&group(change)])
+    });
+    changes
+}

@@ -1,0 +1,212 @@
+//! Loads executed writes from the ledger, with the rollbacks that have restored a part of them.
+
+use std::collections::BTreeMap;
+
+use ledger::{Head, LeafBody, Read, query};
+use serde_json::{Map, Value};
+use types::{Connector, IntentId, LogIndex, NamespaceId, Phase};
+
+use super::account::Report;
+use super::net::{NetChange, net_changes};
+use super::write::Write;
+use crate::errors::GateError;
+
+/// The audit entries of an intent that are read at a time.
+const TRAIL_PAGE: usize = 1_000;
+
+/// The writes that a rollback or an undo is about.
+#[derive(Default)]
+pub struct History {
+    writes: BTreeMap<IntentId, (Turn, Write)>,
+    bytes: usize,
+}
+
+/// Why the gate cannot restore the records of an intent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unrestorable {
+    /// It is not known to have written anything.
+    NothingWritten,
+    /// Its data was erased.
+    Redacted,
+    /// It ran a SQL statement.
+    Statement,
+    /// Its target has no records that the gate reads.
+    NoRows,
+}
+
+/// The place of a write in the order of execution.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Turn {
+    /// The claim of its first attempt. A retry may only confirm what that attempt wrote, and it
+    /// never writes over a later change.
+    claimed: LogIndex,
+    first_leaf: u64,
+}
+
+/// What the audit log says about the execution of an intent.
+struct Trail {
+    turn: Turn,
+    rollbacks: Vec<IntentId>,
+}
+
+impl Unrestorable {
+    /// The reason as people read it.
+    #[must_use]
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::NothingWritten => "it wrote nothing",
+            Self::Redacted => "its data was erased",
+            Self::Statement => "the gate does not keep the rows that a SQL statement changes",
+            Self::NoRows => "the gate did not read the earlier state",
+        }
+    }
+}
+
+impl History {
+    /// Adds an intent, or returns why it cannot be restored. Intents may come in any order.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn add(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: &Head,
+    ) -> Result<Option<Unrestorable>, GateError> {
+        let write = match read_write(state, namespace, head)? {
+            Ok(write) => write,
+            Err(why) => return Ok(Some(why)),
+        };
+        let trail = Trail::read(state, namespace, head)?;
+        self.insert(trail.turn, write);
+        for id in trail.rollbacks {
+            if !self.writes.contains_key(&id)
+                && let Some(rollback) = query::head(state, namespace, id)?
+                && succeeded_rollback(state, namespace, &rollback)?.is_none()
+                && let Ok(write) = read_write(state, namespace, &rollback)?
+            {
+                let turn = Trail::read(state, namespace, &rollback)?.turn;
+                self.insert(turn, Write { is_selected: false, ..write });
+            }
+        }
+        Ok(None)
+    }
+
+    /// The size of the payloads, rows and results that were loaded.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// What restores each record, newest change first. Records are left out if their changes
+    /// cancel out, or if earlier rollbacks have restored them.
+    #[must_use]
+    pub fn net_changes(&self) -> Vec<NetChange> {
+        let mut writes: Vec<_> = self.writes.values().collect();
+        writes.sort_by_key(|(turn, _)| *turn);
+        net_changes(writes.into_iter().map(|(_, write)| write))
+    }
+
+    pub(crate) fn forget_rollbacks(&mut self) {
+        self.writes.retain(|_, (_, write)| write.is_selected);
+    }
+
+    fn insert(&mut self, turn: Turn, write: Write) {
+        let rows = write.rows.iter().filter_map(|row| row.before.as_ref());
+        let texts: usize = rows.chain(&write.report.result).map(String::len).sum();
+        self.bytes += write.payload.len() + texts;
+        self.writes.insert(write.intent, (turn, write));
+    }
+}
+
+impl Trail {
+    fn read(state: &dyn Read, namespace: NamespaceId, head: &Head) -> Result<Self, GateError> {
+        let mut turn = Turn { claimed: head.changed_index, first_leaf: head.first_leaf };
+        let mut rollbacks = Vec::from_iter(head.undone_by);
+        let mut after = None;
+        loop {
+            let page = query::trail_of(state, namespace, head, after, TRAIL_PAGE)?;
+            for (leaf, _) in &page.entries {
+                match leaf.body {
+                    // An attempt that was given back or has drifted does not count.
+                    LeafBody::OrderIssued { attempt: 1, .. }
+                    | LeafBody::ExecutionClaimed { .. } => turn.claimed = leaf.index,
+                    LeafBody::RollbackBegan(rollback) => rollbacks.push(rollback),
+                    _ => {}
+                }
+            }
+            after = page.next;
+            if after.is_none() {
+                return Ok(Self { turn, rollbacks });
+            }
+        }
+    }
+}
+
+/// The newest rollback of an intent, if it has succeeded and was not rolled back itself.
+pub(crate) fn succeeded_rollback(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, GateError> {
+    let Some(id) = query::rolled_back_by(state, namespace, head)? else { return Ok(None) };
+    Ok(query::head(state, namespace, id)?.filter(|by| by.phase == Phase::Succeeded).map(|by| by.id))
+}
+
+fn read_write(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Result<Write, Unrestorable>, GateError> {
+    if !head.has_written() {
+        return Ok(Err(Unrestorable::NothingWritten));
+    }
+    let intent = head.id;
+    let (content, payload) = query::content_and_payload(state, namespace, intent, head.revision)?;
+    if content.redacted.is_some() {
+        return Ok(Err(Unrestorable::Redacted));
+    }
+    let preview = query::preview(state, namespace, intent)?.unwrap_or_default();
+    let Some(read) = preview.rows else { return Ok(Err(Unrestorable::NoRows)) };
+    let mut rows = Vec::new();
+    for number in 0..read.chunks {
+        let chunk = query::preview_rows(state, namespace, intent, (preview.number, number))?;
+        if chunk.affected().is_some() {
+            return Ok(Err(Unrestorable::Statement));
+        }
+        rows.extend(chunk.rows);
+    }
+    let proposal = content.proposal;
+    let (mut metadata, mut location) = (Map::new(), Map::new());
+    if let Some(sent) = &proposal.metadata
+        && let Some(serving) = query::serving(state, namespace, &proposal.destination)?
+        && let Connector::Rest(target) = serving.writer()
+    {
+        metadata = named_in(target.texts(), sent);
+        location = named_in(target.read.request.texts(), sent);
+    }
+    Ok(Ok(Write {
+        intent,
+        resource: proposal.destination,
+        metadata,
+        location: Value::Object(location).to_string(),
+        payload: payload.unwrap_or_default(),
+        rows,
+        report: Report::read(state, namespace, head)?,
+        is_rollback: proposal.undoes.is_some(),
+        is_selected: true,
+    }))
+}
+
+/// The members of an intent's metadata that templates name, as `metadata.key` or `metadata["key"]`.
+fn named_in<'t>(templates: impl Iterator<Item = &'t str>, metadata: &str) -> Map<String, Value> {
+    let uses = templates.flat_map(|template| template.split("metadata").skip(1));
+    let uses: Vec<&str> = uses.map(|rest| rest.trim_start_matches(['.', '[', '"', '\''])).collect();
+    if uses.is_empty() {
+        return Map::new();
+    }
+    let ends_name = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_');
+    let mut members: Map<String, Value> = serde_json::from_str(metadata).unwrap_or_default();
+    members.retain(|key, _| uses.iter().any(|at| at.strip_prefix(key).is_some_and(ends_name)));
+    members
+}

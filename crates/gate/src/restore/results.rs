@@ -1,0 +1,218 @@
+//! The state of each record of a rollback: by the target's values before it runs, and by its report
+//! afterwards.
+
+use ledger::{Head, Read, query};
+use payload_views::diff::{is_same, operation};
+use serde_json::{Map, Value};
+use types::{NamespaceId, Operation, Phase};
+
+use super::account::{Account, FieldsByRecord, Report, id_text, records};
+use crate::errors::GateError;
+
+const CHANGED: &str = "it has been changed since";
+const DELETED: &str = "it has been deleted since";
+const CHANGED_OR_DELETED: &str = "it has been changed or deleted since";
+const TAKEN: &str = "another record has its id now";
+const NOT_REPORTED: &str = "it is not known whether the rollback wrote it";
+
+/// How far one record is restored.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RecordResult {
+    /// The text of its id.
+    pub id: String,
+    /// What the rollback does with it.
+    pub operation: Operation,
+    /// Its state.
+    pub state: RecordState,
+    /// Why it is neither pending nor restored.
+    pub reason: Option<String>,
+    /// The fields that the rollback sets or, for a delete, compares.
+    pub fields: Vec<FieldResult>,
+}
+
+/// The state of a record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RecordState {
+    /// It is still to be restored.
+    Pending,
+    /// It has its earlier values.
+    Restored,
+    /// Somebody else has changed it. An update still restores its other fields.
+    Changed,
+    /// It was not written.
+    Failed,
+    /// It could not be read, or the outcome of its write is unknown.
+    Unknown,
+}
+
+/// One field of a record. Its values are null while the record does not exist.
+#[derive(Debug, Clone, PartialEq)]
+pub struct FieldResult {
+    /// Its name.
+    pub field: String,
+    /// What the undone writes have left in it.
+    pub written: Value,
+    /// What it was before them.
+    pub restores: Value,
+    /// What the target has now, if that was read.
+    pub current: Option<Value>,
+    /// Whether it stays as somebody else has changed it.
+    pub changed: bool,
+}
+
+/// How far a rollback has come. It is read from the ledger, and can be evaluated elsewhere.
+pub struct RollbackOutcome {
+    pub(super) phase: Phase,
+    pub(super) has_written: bool,
+    pub(super) report: Report,
+}
+
+/// The result for each record of a rollback; none if it is redacted or has no records.
+///
+/// # Errors
+/// [`GateError::Fault`].
+pub fn rollback_results(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Vec<RecordResult>, GateError> {
+    let (_, payload) = query::content_and_payload(state, namespace, head.id, head.revision)?;
+    Ok(RollbackOutcome::read(state, namespace, head)?.results(&payload.unwrap_or_default()))
+}
+
+/// Whether a connector's answer says that a rollback with this payload has restored nothing.
+#[must_use]
+pub fn has_left_everything(payload: &[u8], answer: &Value) -> bool {
+    answer.get("left").map(FieldsByRecord::new).is_some_and(|left| {
+        records(payload).iter().all(|record| RecordResult::pending(record).is_all_in(&left))
+    })
+}
+
+impl RollbackOutcome {
+    /// Reads the outcome of a rollback in any phase.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn read(state: &dyn Read, namespace: NamespaceId, head: &Head) -> Result<Self, GateError> {
+        let report = Report::read(state, namespace, head)?;
+        Ok(Self { phase: head.phase, has_written: head.has_written(), report })
+    }
+
+    /// The result for each record of the rollback's payload.
+    #[must_use]
+    pub fn results(&self, payload: &[u8]) -> Vec<RecordResult> {
+        let account = Account::new(&self.report);
+        let pending = records(payload).into_iter().map(|record| RecordResult::pending(&record));
+        pending.enumerate().map(|(index, record)| self.result(record, index, &account)).collect()
+    }
+
+    fn result(&self, mut record: RecordResult, index: usize, account: &Account) -> RecordResult {
+        match self.phase {
+            Phase::Held | Phase::Allowed | Phase::Claimed => return record,
+            Phase::InDoubt => return record.with(RecordState::Unknown, NOT_REPORTED),
+            _ => {}
+        }
+        let id = record.id.as_str();
+        for field in &mut record.fields {
+            field.changed = account.left.has(id, &field.field);
+        }
+        let is_written = self.has_written && account.has_written(index);
+        let altered = record.fields.iter().find(|FieldResult { field, .. }| {
+            account.ignored.has(id, field) || account.kept_as(id, field).is_some()
+        });
+        let altered = altered
+            .map(|one| format!("the target stored another `{}` than the earlier one", one.field));
+        if record.is_all_in(&account.left) || is_written && account.left.has_record(id) {
+            let reason = match record.operation {
+                Operation::Insert => TAKEN,
+                Operation::Update => CHANGED_OR_DELETED,
+                Operation::Delete => CHANGED,
+            };
+            record.with(RecordState::Changed, reason)
+        } else if !is_written {
+            let ended = format!("the rollback ended as {}", self.phase.name());
+            record.with(RecordState::Failed, account.error(index).unwrap_or(&ended))
+        } else if !account.is_exact {
+            record.with(RecordState::Unknown, NOT_REPORTED)
+        } else if let Some(reason) = altered {
+            record.with(RecordState::Failed, &reason)
+        } else {
+            RecordResult { state: RecordState::Restored, ..record }
+        }
+    }
+}
+
+impl RecordResult {
+    /// An entry of a rollback's `records` that was neither read nor written.
+    #[must_use]
+    pub fn pending(record: &Value) -> Self {
+        let operation = operation(record);
+        let named = &record[if operation == Operation::Delete { "before" } else { "set" }];
+        let field = |name: &String| FieldResult {
+            field: name.clone(),
+            written: record["before"][name].clone(),
+            restores: record["set"][name].clone(),
+            current: None,
+            changed: false,
+        };
+        let fields = named.as_object().into_iter().flat_map(Map::keys).map(field).collect();
+        let id = id_text(&record["id"]);
+        Self { id, operation, state: RecordState::Pending, reason: None, fields }
+    }
+
+    /// Compares such an entry with its row at the target; `None` if there is no such row.
+    pub(super) fn compared(record: &Value, row: Option<&Map<String, Value>>) -> Self {
+        let mut result = Self::pending(record);
+        let Some(row) = row else {
+            return match result.operation {
+                Operation::Insert => result,
+                Operation::Update => result.with(RecordState::Changed, DELETED),
+                Operation::Delete => Self { state: RecordState::Restored, ..result },
+            };
+        };
+        let is_delete = result.operation == Operation::Delete;
+        let mut is_restored = !is_delete;
+        for field in &mut result.fields {
+            let current = row.get(&field.field).unwrap_or(&Value::Null);
+            let is_back = !is_delete && is_same(current, &field.restores);
+            let expected = record["before"].get(&field.field);
+            field.changed = !is_back && expected.is_some_and(|value| !is_same(value, current));
+            field.current = Some(current.clone());
+            is_restored &= is_back;
+        }
+        if is_restored {
+            Self { state: RecordState::Restored, ..result }
+        } else if result.operation == Operation::Insert {
+            result.with(RecordState::Changed, TAKEN)
+        } else if result.fields.iter().any(|field| field.changed) {
+            result.with(RecordState::Changed, CHANGED)
+        } else {
+            result
+        }
+    }
+
+    pub(super) fn with(self, state: RecordState, reason: &str) -> Self {
+        Self { state, reason: Some(reason.to_owned()), ..self }
+    }
+
+    /// Whether nothing of it was written. A row is inserted or deleted as a whole.
+    fn is_all_in(&self, left: &FieldsByRecord) -> bool {
+        left.has_record(&self.id)
+            && (self.operation != Operation::Update
+                || self.fields.iter().all(|field| left.has(&self.id, &field.field)))
+    }
+}
+
+impl RecordState {
+    /// The name used on the wire.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Pending => "pending",
+            Self::Restored => "restored",
+            Self::Changed => "changed",
+            Self::Failed => "failed",
+            Self::Unknown => "in_doubt",
+        }
+    }
+}

@@ -1,0 +1,176 @@
+//! Net changes, their order, and the results of rollbacks, without a target.
+
+use std::collections::BTreeMap;
+
+use ledger::TargetRow;
+use serde_json::{Map, Value, json};
+use types::{IntentId, Phase};
+
+use super::account::Report;
+use super::current::in_order;
+use super::net::net_changes;
+use super::write::Write;
+use super::{NetChange, RecordResult, RollbackOutcome};
+
+fn payload(record: &Value) -> Vec<u8> {
+    json!({ "records": [record] }).to_string().into_bytes()
+}
+
+/// A write of record 7, whose field `a` had the value `found`.
+fn write(record: &Value, found: Option<u8>) -> Write {
+    let before = found.map(|value| json!({ "a": value }).to_string());
+    Write {
+        intent: IntentId(1),
+        resource: "crm".into(),
+        metadata: Map::new(),
+        location: String::new(),
+        payload: payload(record),
+        rows: vec![TargetRow { id: "7".into(), before, whole: None }],
+        report: Report { result: None, is_final: true, has_succeeded: true },
+        is_rollback: false,
+        is_selected: true,
+    }
+}
+
+fn changes(from: u8, to: u8) -> Value {
+    json!({ "id": 7, "set": { "a": to }, "before": { "a": from } })
+}
+
+fn inserts(value: u8) -> Value {
+    json!({ "op": "insert", "id": 7, "set": { "a": value } })
+}
+
+fn deletes(value: u8) -> Value {
+    json!({ "op": "delete", "id": 7, "before": { "a": value } })
+}
+
+fn update(from: u8, to: u8) -> Write {
+    // The agent's own `before` is wrong, and must not be used.
+    write(&changes(99, to), Some(from))
+}
+
+fn insert(value: u8) -> Write {
+    write(&inserts(value), None)
+}
+
+fn delete(value: u8) -> Write {
+    write(&deletes(99), Some(value))
+}
+
+fn rollback(record: &Value) -> Write {
+    Write { is_rollback: true, is_selected: false, ..write(record, Some(98)) }
+}
+
+fn reported(mut write: Write, result: &Value) -> Write {
+    write.report.result = Some(result.to_string());
+    write
+}
+
+fn left() -> Value {
+    json!({ "left": { "count": 1, "fields": [], "more": { "a": ["7"] } } })
+}
+
+fn kept_as(value: u8) -> Value {
+    json!({ "kept_as": [{ "id": "7", "fields": { "a": value } }] })
+}
+
+#[test]
+#[rustfmt::skip]
+fn writes_of_one_record_have_one_net_change() {
+    let unwritten = json!({ "answer": { "written": [[2, 3]] } });
+    let in_doubt = |write| Write { report: Report::default(), ..write };
+    let selected = |write| Write { is_selected: true, ..write };
+    let generated = write(&json!({ "op": "insert", "id": 7, "set": {} }), None);
+    let cases = [
+        (vec![update(70, 1), update(1, 2)],                            Some(changes(2, 70))),
+        (vec![update(70, 1), update(1, 70)],                           None),
+        (vec![insert(1), update(1, 2)],                                Some(deletes(2))),
+        (vec![insert(1), delete(1)],                                   None),
+        (vec![update(70, 1), delete(1)],                               Some(inserts(70))),
+        (vec![delete(70), insert(1)],                                  Some(changes(1, 70))),
+        // Somebody else acted in between.
+        (vec![update(70, 1), update(5, 2)],                            Some(changes(2, 5))),
+        (vec![insert(1), update(5, 2)],                                Some(changes(2, 5))),
+        (vec![insert(1), delete(5)],                                   Some(inserts(5))),
+        (vec![update(70, 1), insert(2)],                               Some(deletes(2))),
+        (vec![delete(70), update(5, 2)],                               Some(changes(2, 5))),
+        // The target did not store what was sent.
+        (vec![reported(update(70, 1), &kept_as(3)), update(3, 2)],     Some(changes(2, 70))),
+        (vec![reported(insert(1), &kept_as(3))],                       Some(deletes(3))),
+        (vec![update(70, 1), reported(update(1, 2), &unwritten)],      Some(changes(1, 70))),
+        (vec![update(70, 1), in_doubt(update(1, 2)), update(1, 3)],    Some(changes(3, 70))),
+        // There were rollbacks.
+        (vec![update(70, 1), update(1, 2), rollback(&changes(2, 1))],  Some(changes(1, 70))),
+        (vec![update(1, 2), rollback(&changes(2, 70))],                None),
+        (vec![update(1, 2), rollback(&deletes(2))],                    None),
+        (vec![delete(70), insert(1), rollback(&deletes(1))],           Some(inserts(70))),
+        (vec![insert(1), delete(1), rollback(&inserts(1))],            Some(deletes(1))),
+        (vec![update(3, 1), reported(rollback(&changes(1, 3)), &left())], Some(changes(1, 3))),
+        (vec![delete(1), generated, delete(1), rollback(&inserts(1))], None),
+        (vec![selected(rollback(&changes(1, 70)))],                    Some(changes(70, 1))),
+        (vec![selected(reported(rollback(&changes(1, 70)), &left()))], None),
+    ];
+    for (number, (writes, expected)) in cases.into_iter().enumerate() {
+        let found: Vec<_> = net_changes(writes.iter()).into_iter().map(|one| one.record).collect();
+        assert_eq!(found, Vec::from_iter(expected), "case {number}");
+    }
+}
+
+#[test]
+fn parents_are_inserted_first_and_deleted_last() {
+    let change = |resource: &str, record| NetChange {
+        resource: resource.into(),
+        metadata: Map::new(),
+        record,
+        writes: Vec::new(),
+    };
+    let expected = vec![
+        change("customers", inserts(1)),
+        change("orders", inserts(1)),
+        change("items", deletes(1)),
+        change("orders", deletes(1)),
+        change("customers", deletes(1)),
+    ];
+    let depths =
+        BTreeMap::from([("customers".into(), 1), ("orders".into(), 2), ("items".into(), 3)]);
+    assert_eq!(in_order(expected.iter().rev().cloned().collect(), &depths), expected);
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_plan_compares_with_the_current_row() {
+    let cases = [
+        // The state if `a` is 1, if it is 70, if it is 5, and without a row.
+        (changes(1, 70), ["pending", "restored", "changed", "changed"]),
+        (inserts(70),    ["changed", "restored", "changed", "pending"]),
+        (deletes(1),     ["pending", "changed",  "changed", "restored"]),
+    ];
+    for (record, expected) in cases {
+        let rows = [json!({ "a": 1 }), json!({ "a": 70 }), json!({ "a": 5 }), Value::Null];
+        let found = rows.map(|row| RecordResult::compared(&record, row.as_object()).state.name());
+        assert_eq!(found, expected, "{record}");
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn only_a_complete_report_shows_a_record_as_restored() {
+    let cases = [
+        (Phase::Succeeded, json!({}),                                           "restored"),
+        (Phase::Succeeded, left(),                                              "changed"),
+        (Phase::Succeeded, kept_as(3),                                          "failed"),
+        (Phase::Succeeded, json!({ "left": { "count": 101, "fields": [] } }),   "in_doubt"),
+        (Phase::Succeeded, json!({ "written_before": true }),                   "in_doubt"),
+        (Phase::Succeeded, json!({ "written_before": true, "compared": true }), "restored"),
+        (Phase::Failed,    json!({ "answer": { "written": [[1, 1]] } }),        "restored"),
+        (Phase::Failed,    json!({ "answer": { "written": [[2, 2]] } }),        "failed"),
+        (Phase::InDoubt,   json!({}),                                           "in_doubt"),
+    ];
+    for (phase, result, expected) in cases {
+        let has_succeeded = phase == Phase::Succeeded;
+        let report = Report { result: Some(result.to_string()), is_final: true, has_succeeded };
+        let outcome = RollbackOutcome { phase, has_written: true, report };
+        let results = outcome.results(&payload(&changes(1, 70)));
+        assert_eq!(results[0].state.name(), expected, "{result}");
+    }
+}
