@@ -19,6 +19,7 @@ mod orders;
 mod paused;
 mod previews;
 mod proxied;
+mod restoring;
 mod revisions;
 mod rollbacks;
 mod scheduling;

@@ -1,0 +1,99 @@
+//! What undos and repeated rollbacks leave at real targets.
+
+mod histories;
+mod scenarios;
+
+use client::{Client, Decision};
+use serde_json::{Value, json};
+
+use crate::support::node::{Node, eventually};
+use crate::support::postgres::Postgres;
+
+/// Allows every small write.
+const POLICY: &str =
+    "gates: [{name: all, resource: crm.*, policies: [require_approval_over: 100]}]";
+
+async fn set_policy(admin: &Client, policy: &str) {
+    admin.put(&["v1", "policies"], &json!({ "policies": { "gates": policy } })).await.unwrap();
+}
+
+/// Creates tables, and makes each of them the destination `crm.TABLE`.
+async fn create_tables(
+    node: &Node,
+    server: &Postgres,
+    schema: &str,
+    tables: &[&str],
+) -> tokio_postgres::Client {
+    let database = server.admin("postgres").await;
+    let grants = "CREATE ROLE open LOGIN; GRANT USAGE, CREATE ON SCHEMA public TO open; \
+                  GRANT ALL ON ALL TABLES IN SCHEMA public TO open";
+    database.batch_execute(&format!("{schema}; {grants}")).await.unwrap();
+    for table in tables {
+        let document = format!(
+            "kind: postgres\ntable: public.{table}\nkey: id\noperations: [insert, update, delete]\n\
+             connect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, tls: off}}\n",
+            server.port
+        );
+        node.put("destinations", &format!("crm.{table}"), &document).await;
+    }
+    database
+}
+
+async fn rows(database: &tokio_postgres::Client, table: &str) -> Vec<Value> {
+    let query = format!("SELECT to_jsonb(t)::text FROM {table} AS t ORDER BY id");
+    let rows = database.query(&query, &[]).await.unwrap();
+    rows.iter().map(|row| serde_json::from_str(row.get(0)).unwrap()).collect()
+}
+
+/// An intent, once it has succeeded or failed.
+async fn ended(client: &Client, id: &str) -> Value {
+    eventually(&format!("{id} ends"), || async {
+        let request = client::Request::get(&["v1", "intents", id]);
+        let body = client.send(request.query("until", "done").query("wait", "1s")).await.ok()?.body;
+        (body["phase"] == "succeeded" || body["phase"] == "failed").then_some(body)
+    })
+    .await
+}
+
+/// Has records written, and returns the id of their intent.
+async fn write(agent: &Client, resource: &str, records: Value) -> String {
+    let (payload, metadata) = (json!({ "records": records }), json!({ "ticket": 7 }));
+    let intent = json!({ "resource": resource, "payload": payload, "metadata": metadata });
+    let id = agent.submit(&intent, None).await.unwrap().id;
+    let intent = ended(agent, &id).await;
+    assert_eq!(intent["phase"], "succeeded", "{intent}");
+    id
+}
+
+async fn roll_back(client: &Client, id: &str) -> String {
+    let answer = client.post(&["v1", "intents", id, "rollback"], &json!({})).await.unwrap();
+    answer.text("intent_id").unwrap().to_owned()
+}
+
+async fn plan(reviewer: &Client, resource: &str) -> Value {
+    let request = json!({ "selection": { "resource": resource } });
+    reviewer.post(&["v1", "undos", "plan"], &request).await.unwrap().body
+}
+
+/// Starts and approves the undo of all writes to a resource; returns its id.
+async fn start_undo(reviewer: &Client, resource: &str) -> String {
+    let digest = plan(reviewer, resource).await["digest"].take();
+    let request = json!({ "selection": { "resource": resource }, "digest": digest });
+    let undo = reviewer.post(&["v1", "undos"], &request).await.unwrap();
+    let (id, digest) = (undo.text("intent_id").unwrap(), undo.text("approval_digest"));
+    let decision = Decision { digest: digest.map(str::to_owned), ..Decision::default() };
+    reviewer.approve(id, &decision).await.unwrap();
+    id.to_owned()
+}
+
+async fn finished(reviewer: &Client, undo: &str) -> Value {
+    eventually("the undo ends", || async {
+        let body = reviewer.get(&["v1", "undos", undo]).await.ok()?.body;
+        (body["done"] == true).then_some(body)
+    })
+    .await
+}
+
+async fn undo(reviewer: &Client, resource: &str) -> Value {
+    finished(reviewer, &start_undo(reviewer, resource).await).await
+}
