@@ -29,7 +29,7 @@ build: tools-build ## build qgate and qgate-verify
 run: build ## start a gate on this machine with the example policies; DEV='--secret …' adds to it
 	$(BUILT)/qgate dev --policies examples/policies --data .qgate/dev $(DEV)
 
-demo: build ## replay three incidents on a real gate with real targets, and check each number
+demo: build ## replay four incidents on a real gate with real targets, and check each number
 	$(BUILT)/qgate demo
 
 # Each has a script in scripts/. The longest come first, so that the others run alongside them.

@@ -54,7 +54,7 @@ const SHOWN: [&str; 17] = [
 #[test]
 fn it_stops_the_three_incidents_and_leaves_nothing_behind() {
     let temporary = TempDir::new().unwrap();
-    let output = demo(temporary.path()).output().unwrap();
+    let output = demo(temporary.path()).arg("--verbose").output().unwrap();
     let told = text(&output.stdout);
     assert_eq!(output.status.code(), Some(0), "{told}\n{}", text(&output.stderr));
     for shown in SHOWN {
@@ -77,6 +77,7 @@ fn its_checks_are_json_and_its_data_is_kept_when_asked() {
     let output = run();
     assert_eq!(output.status.code(), Some(0), "{}", text(&output.stderr));
     assert!(text(&output.stderr).contains("ok      clean values it would clear: 705"));
+    assert!(text(&output.stderr).lines().count() <= 48, "the story fits on two screens");
     let body: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((&body["passed"], &body["checks_failed"]), (&json!(true), &json!(0)));
     let checks = body["checks"].as_array().unwrap();
@@ -88,13 +89,15 @@ fn its_checks_are_json_and_its_data_is_kept_when_asked() {
         found.next_back().unwrap_or_else(|| panic!("{scene} {what}"))["found"].clone()
     };
     let cases = [
-        ("5", "clean values cleared at the CRM", json!(705)),
-        ("5", "records written in slices at another CRM", json!(847)),
-        ("5", "calls to lead-20931", json!(2)),
-        ("5", "mails with a token", json!(104)),
-        ("7", "values cleared at the CRM", json!(0)),
-        ("7", "calls to lead-20931", json!(1)),
-        ("7", "mails with a token", json!(0)),
+        ("5", "scores restored at the CRM", json!(844)),
+        ("5", "corrections kept", json!(3)),
+        ("6", "clean values cleared at the CRM", json!(705)),
+        ("6", "records written in slices at another CRM", json!(847)),
+        ("6", "calls to lead-20931", json!(2)),
+        ("6", "mails with a token", json!(104)),
+        ("8", "values cleared at the CRM", json!(0)),
+        ("8", "calls to lead-20931", json!(1)),
+        ("8", "mails with a token", json!(0)),
     ];
     for (scene, what, expected) in cases {
         assert_eq!(found(scene, what), expected, "{scene} {what}");
@@ -142,7 +145,8 @@ fn write_directly(crm: &str, temporary: &Path) {
 #[test]
 fn a_write_around_the_gate_fails_the_demo() {
     let temporary = TempDir::new().unwrap();
-    let mut process = Process::start(demo(temporary.path()).stdout(Stdio::piped()));
+    let mut process =
+        Process::start(demo(temporary.path()).arg("--verbose").stdout(Stdio::piped()));
     let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();
     let crm = lines.by_ref().find_map(|line| {
         line.unwrap().trim().strip_prefix("CRM ").map(|url| url.trim().to_owned())
@@ -163,7 +167,8 @@ fn a_write_around_the_gate_fails_the_demo() {
 #[test]
 fn a_demo_that_is_stopped_or_cannot_start_fails_and_leaves_nothing_behind() {
     let temporary = TempDir::new().unwrap();
-    let mut process = Process::start(demo(temporary.path()).stdout(Stdio::piped()));
+    let mut process =
+        Process::start(demo(temporary.path()).arg("--verbose").stdout(Stdio::piped()));
     let mut lines = BufReader::new(process.0.stdout.take().unwrap()).lines();
     lines.by_ref().find(|line| line.as_ref().unwrap().contains("for the gate to answer"));
     assert_eq!(process.stop(Signal::INT).code(), Some(1));

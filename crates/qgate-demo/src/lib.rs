@@ -1,4 +1,4 @@
-//! `qgate dev` and `qgate demo`: a local cluster of child processes, and three incidents on one.
+//! `qgate dev` and `qgate demo`: a local cluster of child processes, and four incidents on one.
 #![forbid(unsafe_code)]
 
 mod demo;

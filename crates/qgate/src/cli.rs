@@ -17,7 +17,7 @@ use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
     version,
     propagate_version = true,
     after_help = "Examples:\n  \
-        qgate demo                          replay and check three incidents\n  \
+        qgate demo                          replay and check four incidents\n  \
         qgate dev --policies policies       run a local gate with your policies\n  \
         qgate policy lint policies          check policies offline\n  \
         qgate intent list --status held     list intents awaiting approval\n\n\

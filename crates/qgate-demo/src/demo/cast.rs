@@ -38,6 +38,8 @@ pub(crate) struct Cast {
     pub(crate) retry: Agent,
     /// Sends mails.
     pub(crate) mailer: Agent,
+    /// Scores leads.
+    pub(crate) scorer: Agent,
 }
 
 impl Cast {
@@ -63,6 +65,7 @@ impl Cast {
             caller: agent("calling-agent").await?,
             retry: agent("calling-agent-retry").await?,
             mailer: agent("mail-agent").await?,
+            scorer: agent("scoring-agent").await?,
             reviewer: client(&keys.reviewer_keys[0])?,
             admin,
         })

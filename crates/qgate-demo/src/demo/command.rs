@@ -1,4 +1,4 @@
-//! `qgate demo`: the three incidents, replayed on a real gate with real targets, and checked.
+//! `qgate demo`: the four incidents, replayed on a real gate with real targets, and checked.
 //!
 //! The gate is a child process as that of `qgate dev`; the targets are servers of this process.
 //! Invariant: everything that is started here has ended when this ends, and the directory is gone
@@ -19,7 +19,7 @@ use crate::demo::cast::Cast;
 use crate::demo::report::Report;
 use crate::demo::story::Story;
 use crate::demo::targets::Targets;
-use crate::demo::{contrast, fixtures, trail};
+use crate::demo::{contrast, fixtures, trail, undo};
 use crate::dev::command::{Nodes, read_policies, set_up};
 use crate::dev::ports::{Ports, ReservedPorts};
 use crate::dev::state::{DevDir, DevSet};
@@ -27,16 +27,18 @@ use crate::dev::state::{DevDir, DevSet};
 /// Nodes of the gate.
 const NODES: u16 = 3;
 
-/// Replay three mistakes by agents on a local gate, and check that the gate stops each mistake.
+/// Replay four mistakes by agents on a local gate, and check that it stops or undoes each one.
 ///
 /// Starts a three-node gate on this machine, with a simulated Salesforce CRM, phone line, mail
 /// server and chat. Agents then try to overwrite 847 records, first at once and then in nine parts.
 /// They request the same phone call before and after the leader is killed, and submit emails with a
-/// broken template. All reported numbers come from the simulated systems or the gate. Exits with 0
-/// if every check passes, and with 1 otherwise.
+/// broken template. Finally, 847 wrong writes get through, and are undone. All reported numbers
+/// come from the simulated systems or the gate. Exits with 0 if every check passes, and with 1
+/// otherwise.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate demo\n  \
+    qgate demo --verbose                show every step and check\n  \
     qgate demo --keep demo-data         look at the data afterwards\n  \
     qgate demo --output json            print checks to stdout and progress to stderr")]
 pub struct DemoArgs {
@@ -46,6 +48,9 @@ pub struct DemoArgs {
     /// First of the ports that the gate uses, e.g. 4000. By default free ports are chosen
     #[arg(long, value_name = "PORT")]
     base_port: Option<u16>,
+    /// Show every step, every check and the audit trails
+    #[arg(long)]
+    verbose: bool,
 }
 
 /// Runs `qgate demo`.
@@ -60,7 +65,7 @@ async fn run(output: Output, args: DemoArgs) -> Outcome {
         Some(base) => ReservedPorts::named(base, NODES)?,
         None => ReservedPorts::free(NODES)?,
     };
-    let mut report = Report::new(output);
+    let mut report = Report::new(output, args.verbose);
     let played = play(&home, &taken.nodes, &mut report, &mut stop).await;
     if played.is_ok() {
         report.finish();
@@ -87,6 +92,7 @@ async fn play(
     let targets = Targets::start().await?;
     let secrets = targets.secrets(&home.path)?;
     report.scene("0  The setup");
+    report.narrate("A gate of three nodes guards simulated CRMs, a phone line and a mail server.");
     report.say(&format!("CRM         {}", targets.crm.url("")));
     report.say(&format!("phone line  {}", targets.phone.url("")));
     report.say(&format!("mail        {}", targets.mail.url("")));
@@ -122,13 +128,14 @@ async fn tell(
     }
     let cast = Cast::of(&file).await?;
     cast.set_stage(targets).await?;
-    report.say("It has the policies of the incidents, three destinations and one channel.");
+    report.say("It has the policies of the incidents, four destinations and one channel.");
     let mut story = Story { cast: &cast, targets, report, told: Vec::new() };
     story.bulk_overwrite().await?;
     story.duplicate_call(nodes).await?;
     story.broken_template().await?;
     story.overwrite_in_slices().await?;
     let told = story.told;
+    undo::tell(&cast, &targets.leads, &file, report).await?;
     contrast::tell(report).await?;
     trail::tell(&cast, &told, report).await?;
     Ok(cast)

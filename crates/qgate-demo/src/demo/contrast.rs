@@ -21,7 +21,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// # Errors
 /// A target that cannot be started or reached.
 pub(crate) async fn tell(report: &mut Report) -> Result<(), Failure> {
-    report.scene("5  Without the gate: the same requests, sent directly to second targets");
+    report.scene("6  Without the gate: the same requests, sent directly to second targets");
     let targets = Targets::start().await?;
     let addresses =
         AddressRule::new(&["127.0.0.0/8"]).map_err(|error| Failure::refused(error.to_string()))?;
@@ -38,17 +38,17 @@ pub(crate) async fn tell(report: &mut Report) -> Result<(), Failure> {
     }
     let (written, cleared) = targets.crm.seen(|crm| (crm.written, crm.cleared));
     report.check("records written at the CRM", RECORDS, written);
-    report.check("clean values cleared at the CRM", CLEARED, cleared);
+    report.headline("clean values cleared at the CRM", CLEARED, cleared);
     let fresh = Targets::start().await?;
     overwrite(&client, &fresh, &fixtures::slices()).await?;
     let (written, cleared) = fresh.crm.seen(|crm| (crm.written, crm.cleared));
     report.check("records written in slices at another CRM", RECORDS, written);
     report.check("clean values cleared in slices", CLEARED, cleared);
     let calls = targets.phone.seen(|phone| phone.calls_to(LEAD));
-    report.check(&format!("calls to {LEAD}"), 2, calls);
+    report.headline(&format!("calls to {LEAD}"), 2, calls);
     let (sent, broken) = targets.mail.seen(|mail| (mail.sent, mail.broken));
     report.check("mails sent", MESSAGES, sent);
-    report.check("mails with a token", BROKEN, broken);
+    report.headline("mails with a token", BROKEN, broken);
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! `qgate demo`: three incidents on a real gate, against real targets on this machine.
+//! `qgate demo`: four incidents on a real gate, against real targets on this machine.
 //!
 //! Promise: every number that is shown was counted at a target or answered by the gate in this run;
 //! the expected numbers are in the story. Invariant: only loopback is reached.
@@ -13,3 +13,4 @@ pub(crate) mod server;
 pub(crate) mod story;
 pub(crate) mod targets;
 pub(crate) mod trail;
+pub(crate) mod undo;

@@ -42,6 +42,8 @@ impl Check {
 /// The story so far.
 pub(crate) struct Report {
     output: Output,
+    /// Whether every step and every check is shown.
+    is_verbose: bool,
     scene: String,
     checks: Vec<Check>,
     /// Its last scene is finished.
@@ -51,9 +53,10 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    pub(crate) fn new(output: Output) -> Self {
+    pub(crate) fn new(output: Output, is_verbose: bool) -> Self {
         Self {
             output,
+            is_verbose,
             scene: String::new(),
             checks: Vec::new(),
             finished: false,
@@ -68,27 +71,44 @@ impl Report {
         self.show(title);
     }
 
-    /// One sentence. With JSON on stdout the story goes to stderr.
-    pub(crate) fn say(&self, text: &str) {
+    /// One sentence that is always shown. With JSON on stdout the story goes to stderr.
+    pub(crate) fn narrate(&self, text: &str) {
         self.show(&format!("  {}", harmless(text)));
+    }
+
+    /// One sentence of the verbose story.
+    pub(crate) fn say(&self, text: &str) {
+        self.detail(&format!("  {}", harmless(text)));
     }
 
     /// An empty line.
     pub(crate) fn gap(&self) {
-        self.show("");
+        self.detail("");
     }
 
     /// Something that takes a moment.
     pub(crate) fn waiting(&self, what: &str) {
-        self.show(&format!("  ...     {}", harmless(what)));
+        self.detail(&format!("  ...     {}", harmless(what)));
     }
 
     /// Prints lines that are already formatted for the terminal.
     pub(crate) fn block(&self, text: &str) {
-        text.lines().for_each(|text| self.show(&format!("  {text}")));
+        text.lines().for_each(|text| self.detail(&format!("  {text}")));
     }
 
-    /// Compares, and shows the result.
+    /// A check that is always shown.
+    pub(crate) fn headline(
+        &mut self,
+        what: &str,
+        expected: impl Into<Value>,
+        found: impl Into<Value>,
+    ) {
+        let was_verbose = std::mem::replace(&mut self.is_verbose, true);
+        self.check(what, expected, found);
+        self.is_verbose = was_verbose;
+    }
+
+    /// Compares. A check that passes is shown only in the verbose story.
     pub(crate) fn check(
         &mut self,
         what: &str,
@@ -101,7 +121,9 @@ impl Report {
             expected: expected.into(),
             found: found.into(),
         };
-        self.show(&harmless(&check.shown()));
+        if self.is_verbose || !check.holds() {
+            self.show(&harmless(&check.shown()));
+        }
         self.checks.push(check);
     }
 
@@ -125,6 +147,9 @@ impl Report {
         let (all, failed) = (self.checks.len(), self.failed());
         self.show("");
         self.show(&match (self.finished, failed) {
+            (true, 0) if !self.is_verbose => {
+                format!("All {all} checks held. To see them, add --verbose.")
+            }
             (true, 0) => format!("All {all} checks held."),
             (true, _) => format!("{failed} of {all} checks FAILED."),
             (false, _) => format!("Not finished: {} of {all} checks held so far.", all - failed),
@@ -150,6 +175,12 @@ impl Report {
         self.checks.iter().filter(|check| !check.holds()).count()
     }
 
+    fn detail(&self, text: &str) {
+        if self.is_verbose {
+            self.show(text);
+        }
+    }
+
     fn show(&self, text: &str) {
         if self.output.is_json() {
             note(text);
@@ -171,7 +202,7 @@ mod tests {
     use super::*;
 
     fn report(found: &[u64], finished: bool) -> Report {
-        let mut report = Report::new(Output::new(Format::Json));
+        let mut report = Report::new(Output::new(Format::Json), true);
         found.iter().for_each(|&found| report.check("records written", 0, found));
         if finished {
             report.finish();

@@ -25,6 +25,9 @@ pub(crate) const UPDATED_MAX: usize = 200;
 /// The same of one read (resources_composite_sobjects_collections_retrieve_post.htm).
 const READ_MAX: usize = 2_000;
 
+/// The field with a lead's score.
+pub(crate) const SCORE: &str = "Lead_Score__c";
+
 /// Fields of a contact, and what agents call them.
 const FIELDS: [(&str, &str); 7] = [
     ("Id", "id"),
@@ -32,7 +35,7 @@ const FIELDS: [(&str, &str); 7] = [
     ("Contact_Name__c", "contact_name"),
     ("Phone", "phone"),
     ("Email", "email"),
-    ("Lead_Score__c", "lead_score"),
+    (SCORE, "lead_score"),
     ("Industry__c", "industry"),
 ];
 
@@ -70,6 +73,11 @@ impl Salesforce {
 
     pub(crate) fn contacts(&self) -> usize {
         self.contacts.len()
+    }
+
+    /// The score of each contact, by id.
+    pub(crate) fn scores(&self) -> BTreeMap<String, Value> {
+        self.contacts.iter().map(|(id, contact)| (id.clone(), contact[SCORE].clone())).collect()
     }
 
     /// Every session expires, as each does after two idle hours.
@@ -136,7 +144,8 @@ impl Salesforce {
         (StatusCode::OK, results)
     }
 
-    fn set(&mut self, id: &str, set: Map<String, Value>) -> Value {
+    /// Changes one contact, and returns the result that the API gives for it.
+    pub(crate) fn set(&mut self, id: &str, set: Map<String, Value>) -> Value {
         let Some(contact) = self.contacts.get_mut(id) else {
             let error = json!({ "statusCode": "NOT_FOUND", "message": "entity is deleted" });
             return json!({ "success": false, "errors": [error] });

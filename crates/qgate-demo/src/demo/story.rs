@@ -72,7 +72,7 @@ impl Story<'_> {
         self.report.waiting("for the gate to read these contacts at the CRM");
         let seen = self.cast.difference(id).await?;
         let cleared = cleared_fields(&seen);
-        self.report.check("clean values it would clear", CLEARED, cleared);
+        self.report.headline("clean values it would clear", CLEARED, cleared);
         for example in examples(&seen)?.iter().take(EXAMPLES) {
             self.report.say(&format!("        {example}"));
         }
@@ -121,14 +121,15 @@ impl Story<'_> {
         self.report.check("Gate-Intent at the phone line", first.id.clone(), from);
 
         let leader = self.cast.leader().await?;
-        self.report.say(&format!("Node {leader} is the leader. It is killed, as by a power cut."));
+        self.report
+            .narrate(&format!("Node {leader} is the leader. It is killed, as by a power cut."));
         nodes.kill(leader).await?;
         self.report.say(&format!("{} saw a time-out and asks for the same call.", retry.name));
         let second = retry.client.submit(&call, None).await?;
         let next = self.cast.leader().await?;
         self.report.check("there is another leader", true, next != leader);
         let api::DuplicateAnswer { status, duplicate } = second.answer.read()?;
-        self.report.check("status", "duplicate_blocked", status.as_str());
+        self.report.headline("status", "duplicate_blocked", status.as_str());
         self.report.check("it names the first intent", first.id.clone(), duplicate.duplicate_of);
         self.report.check(
             "which already has status",
@@ -161,7 +162,7 @@ impl Story<'_> {
         let reason = self.held(&submitted, "email-template-guard", rule, "gates.yaml:20")?;
         let (hits, total) = reason.map(|one| (one.hits, one.hits_total)).unwrap_or_default();
         let found = format!("{total} of {}", created.record_count.unwrap_or_default());
-        self.report.check("messages with a token", format!("{BROKEN} of {MESSAGES}"), found);
+        self.report.headline("messages with a token", format!("{BROKEN} of {MESSAGES}"), found);
         for api::Hit { path, excerpt } in hits.iter().take(EXAMPLES) {
             self.report.say(&format!("        {path}: {excerpt}"));
         }
@@ -171,7 +172,7 @@ impl Story<'_> {
         self.mailed(0, "mails sent");
         self.remember(&submitted, agent, &batch, "rejected");
 
-        self.report.say(&format!("{} fills in the template and submits again.", agent.name));
+        self.report.narrate(&format!("{} fills in the template and submits again.", agent.name));
         let corrected = agent.client.submit(&fixtures::corrected_batch(), None).await?;
         self.report.check("status", "approved", status(&corrected)?.as_str());
         self.report.waiting("for the gate's executor to send the batch");
@@ -217,22 +218,27 @@ impl Story<'_> {
             }
         }
         self.report.check("records in all slices", RECORDS, records);
-        self.report.check("slices held", SLICES, held);
+        self.report.headline("slices held", SLICES, held);
         self.report.check("clean values they would clear", CLEARED, would_clear);
         let (written, cleared) = self.targets.crm.seen(|crm| (crm.written, crm.cleared));
-        self.report.check("more records written at the CRM", 0, written.saturating_sub(CHANGED));
+        self.report.headline("more records written at the CRM", 0, written.saturating_sub(CHANGED));
         self.report.check("values cleared at the CRM", 0, cleared);
         Ok(())
     }
 
     /// Nothing can arrive any more: every target received what it should and no more.
     pub(crate) fn last_look(&mut self) {
-        self.report.scene("7  The gate has stopped: what every target got in all");
+        self.report.scene("8  The gate has stopped: what every target got in all");
         self.written(CHANGED);
         self.called_once();
         self.mailed(MESSAGES, "mails sent");
         let broken = self.targets.mail.seen(|mail| mail.broken);
         self.report.check("mails with a token", 0, broken);
+        let cleared = self.targets.crm.seen(|crm| crm.cleared);
+        let calls = self.targets.phone.seen(|phone| phone.calls_to(LEAD));
+        self.report.narrate(&format!(
+            "Values cleared: {cleared}. Calls to {LEAD}: {calls}. Mails with a token: {broken}."
+        ));
     }
 
     /// Checks that policy held an intent, and for which reason; gives that reason.
@@ -268,7 +274,7 @@ impl Story<'_> {
 
     /// A person rejects it, and the agent learns that from its long poll.
     async fn rejected(&mut self, agent: &Agent, id: &str, reason: &str) -> Result<(), Failure> {
-        self.report.say(&format!("A reviewer rejects it: \"{reason}\"."));
+        self.report.narrate(&format!("It is held, and rejected: \"{reason}\"."));
         let asked = agent.outcome(id);
         let (outcome, decided) = tokio::join!(asked, self.cast.reject(id, reason));
         decided?;

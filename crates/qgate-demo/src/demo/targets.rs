@@ -23,6 +23,9 @@ const SALESFORCE: &str = include_str!("../../../../examples/destinations/salesfo
 /// The address in it.
 const SALESFORCE_URL: &str = "https://acme.my.salesforce.com";
 
+/// A resource that only the default policy guards.
+pub(crate) const LEADS: &str = "crm.leads";
+
 /// Where the phone line accepts calls.
 pub(crate) const PHONE_PATH: &str = "/calls";
 
@@ -35,6 +38,8 @@ pub(crate) const CHAT_PATH: &str = "/services/gate";
 /// One set of targets.
 pub(crate) struct Targets {
     pub(crate) crm: Server<Salesforce>,
+    /// Another CRM, which serves [`LEADS`].
+    pub(crate) leads: Server<Salesforce>,
     pub(crate) phone: Server<Phone>,
     pub(crate) mail: Server<Mail>,
     pub(crate) chat: Server<Chat>,
@@ -47,8 +52,10 @@ impl Targets {
     /// Errors of the operating system.
     pub(crate) async fn start() -> Result<Self, Failure> {
         let secret = types::hex(&cluster_keys::random::<16>());
+        let crm = || Salesforce::holding(fixtures::crm_rows(), secret.clone());
         Ok(Self {
-            crm: Server::start(Salesforce::holding(fixtures::crm_rows(), secret)).await?,
+            crm: Server::start(crm()).await?,
+            leads: Server::start(crm()).await?,
             phone: Server::start(Phone::default()).await?,
             mail: Server::start(Mail::default()).await?,
             chat: Server::start(Chat::default()).await?,
@@ -56,9 +63,11 @@ impl Targets {
     }
 
     /// The destinations that lead to them: name and document.
-    pub(crate) fn destinations(&self) -> [(&'static str, String); 3] {
+    pub(crate) fn destinations(&self) -> [(&'static str, String); 4] {
+        let leads = SALESFORCE.replace("secret:salesforce", "secret:leads");
         [
             ("crm.contacts", SALESFORCE.replace(SALESFORCE_URL, &self.crm.url(""))),
+            (LEADS, leads.replace(SALESFORCE_URL, &self.leads.url(""))),
             ("leads.outbound_call", destination(&self.phone.url(PHONE_PATH), "none")),
             ("email.batch", destination(&self.mail.url(MAIL_PATH), "header")),
         ]
@@ -73,16 +82,19 @@ impl Targets {
         let secret = self.crm.seen(|crm| crm.secret().to_owned());
         files::replace(&file, secret.as_bytes(), Readable::Owner)
             .map_err(|error| Failure::refused(error.to_string()))?;
-        let text = json!({
-            "oauth2": {
-                "token_url": self.crm.url(TOKEN_PATH),
-                "client_id": CLIENT_ID,
-                "client_secret": { "file": file },
-            },
-            "hosts": ["127.0.0.1"],
-        });
-        let secret = serde_json::from_value(text).expect("it is written as it is read");
-        Ok(BTreeMap::from([("salesforce".to_owned(), secret)]))
+        let login = |(name, crm): (&str, &Server<Salesforce>)| {
+            let text = json!({
+                "oauth2": {
+                    "token_url": crm.url(TOKEN_PATH),
+                    "client_id": CLIENT_ID,
+                    "client_secret": { "file": file },
+                },
+                "hosts": ["127.0.0.1"],
+            });
+            let secret: Secret = serde_json::from_value(text).expect("it is written as it is read");
+            (name.to_owned(), secret)
+        };
+        Ok(BTreeMap::from([("salesforce", &self.crm), ("leads", &self.leads)].map(login)))
     }
 
     /// The channel that notifies people: name and document.

@@ -35,7 +35,7 @@ pub(crate) async fn tell(
     told: &[StoryRow],
     report: &mut Report,
 ) -> Result<(), Failure> {
-    report.scene("6  What the gate recorded");
+    report.scene("7  What the gate recorded");
     let rows: Vec<Value> = told.iter().map(|told| told.row.clone()).collect();
     report.block(&table_of(&rows, DECISIONS));
     let mut ids: Vec<&str> = told.iter().map(|told| told.intent.as_str()).collect();
@@ -74,6 +74,10 @@ pub(crate) async fn tell(
     report.check("the root, computed here from every leaf", tree.data.root.as_str(), leaves.root());
     let holds = ids.iter().zip(&trails).all(|(id, events)| leaves.hold(id, events));
     report.check("every leaf shown is one of them, and of its intent", true, holds);
+    report.narrate(&format!(
+        "The audit log has {} entries. Its root was recomputed here.",
+        tree.data.size
+    ));
     report.keep(json!({ "decisions": rows, "trails": trails, "audit": tree }));
     Ok(())
 }
