@@ -189,6 +189,7 @@ impl Node {
             repeats: None,
             shadow: None,
             trace: None,
+            labels: None,
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));

@@ -76,6 +76,7 @@ fn a_submit(lead: usize, more: usize) -> SubmitRequest {
         resource: "leads.outbound_call".into(),
         trigger: "webhook".into(),
         payload: json!({ "lead_id": lead, "notes": "n".repeat(more) }).to_string(),
+        run: format!("run-{lead}"),
         ..SubmitRequest::default()
     }
 }
@@ -254,6 +255,8 @@ async fn leaves_and_proofs_are_those_of_the_http_api() {
     let of_one = LeafFilter { intent: last.clone(), ..LeafFilter::default() };
     let of_one = pages(&mut audit, of_one).await;
     assert!(!of_one.is_empty() && of_one.iter().all(|entry| entry.intent_id == last));
+    let of_lead = pages(&mut audit, LeafFilter { record: "1".into(), ..Default::default() }).await;
+    assert!(!of_lead.is_empty() && of_lead.len() < found.len());
     for (least, expected) in [(1, 5), (2, 0)] {
         let (agent, kind) = (of_one[0].agent.clone(), "frozen,proposed".into());
         let filter = LeafFilter { agent, kind, min_records: Some(least), ..LeafFilter::default() };

@@ -69,6 +69,7 @@ def test_submits(gate: Gate) -> None:
     gate.get("/v1/proposals?limit=1")
     gate.get("/v1/intents?status=blocked&search=secret")
     gate.get("/v1/intents?stauts=held", status=400)
+    gate.get("/v1/totals?resource=open.a&group_by=agent,run")
 
     lines = [{"resource": name, "payload": {"id": 1}} for name in ("open.b", "once.a", "typed.a")]
     joining = {"resource": "many.a", "payload": {"id": 1}, "join": True, "expires_in": "soon"}

@@ -64,6 +64,10 @@ pub struct IntentSummary {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub traceparent: Option<String>,
+    /// The conversation or job that the agent has named, if any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub run: Option<String>,
     /// A deduplication key. The gate refuses another intent with the same key as a duplicate.
     #[schema(required)]
     pub idempotency_key: Option<String>,

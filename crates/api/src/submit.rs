@@ -77,6 +77,10 @@ pub struct IntentFields {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object)]
     pub context: Option<Value>,
+    /// The conversation or job that the intent belongs to, like the `Gate-Run` header. It never
+    /// makes two requests different.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
     /// The typed profile (metadata schema) of the intent.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Serialize;
 
 /// The HTTP method.
@@ -131,6 +132,18 @@ impl Request {
             Some(value) => self.query(name, value),
             None => self,
         }
+    }
+
+    /// With the filters of a selection as query parameters.
+    #[must_use]
+    pub fn selection(self, selection: &api::Selection) -> Self {
+        selection.pairs().fold(self, |request, (name, value)| request.query(name, value))
+    }
+
+    /// With the run of the intents that it submits. Older gates ignore it.
+    #[must_use]
+    pub fn run(self, run: &str) -> Self {
+        self.header("Gate-Run", utf8_percent_encode(run, NON_ALPHANUMERIC).to_string())
     }
 
     /// With one more header.

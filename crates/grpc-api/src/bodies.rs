@@ -74,6 +74,7 @@ pub(crate) fn submit(message: &SubmitRequest) -> Result<RequestBody<'_>, Status>
         on_behalf_of_verified: message.on_behalf_of_verified.then_some(true),
         expires_in: optional(&message.expires_in),
         profile: optional(&message.profile),
+        run: optional(&message.run),
         join: message.join.then_some(true),
         ..Default::default()
     };

@@ -83,16 +83,21 @@ impl Question {
 
     /// Adds a filter of audit leaves.
     pub(crate) fn about(self, filter: Option<LeafFilter>) -> Self {
-        let LeafFilter { agent, resource, gate, phase, kind, actor, intent, min_records } =
-            filter.unwrap_or_default();
-        self.with("agent", &agent)
-            .with("resource", &resource)
-            .with("gate", &gate)
-            .with("phase", &phase)
-            .with("kind", &kind)
-            .with("actor", &actor)
-            .with("intent", &intent)
-            .with_number("min_records", min_records)
+        let filter = filter.unwrap_or_default();
+        self.with("agent", &filter.agent)
+            .with("resource", &filter.resource)
+            .with("run", &filter.run)
+            .with("subject", &filter.subject)
+            .with("record", &filter.record)
+            .with("outcome", &filter.outcome)
+            .with("search", &filter.search)
+            .with("approver", &filter.approver)
+            .with("gate", &filter.gate)
+            .with("phase", &filter.phase)
+            .with("kind", &filter.kind)
+            .with("actor", &filter.actor)
+            .with("intent", &filter.intent)
+            .with_number("min_records", filter.min_records)
     }
 
     /// The request, with the caller's headers.

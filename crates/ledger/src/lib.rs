@@ -133,6 +133,7 @@ pub use rows::audit::{CosignedRow, WitnessRow};
 pub use rows::breaker::BreakerRow;
 pub use rows::cluster::NodeRow;
 pub use rows::freeze::{FreezeRow, Running};
+pub use rows::labels::{Label, LabelIndex, Labels};
 pub use rows::link::{Factor, LinkMark, LinkRow};
 pub use rows::namespace::Removal;
 pub use rows::order::{ExecutorClaim, KeptStates, Lease, OrderReport, OrderRow, OrderStatus};

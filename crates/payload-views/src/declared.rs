@@ -57,18 +57,8 @@ impl Declared {
     /// Reads a payload with the declaration that a set has for its resource.
     #[must_use]
     pub fn read(set: &PolicySet, proposal: &Proposal, payload: &Payload) -> Self {
-        // The payload of a rollback is the gate's own, and has other fields.
-        let declaration =
-            set.declaration(&proposal.destination).filter(|_| proposal.undoes.is_none());
-        let Some(declaration) = declaration else { return Self::default() };
-        let meanings = READERS.with_borrow_mut(|readers| {
-            if readers.len() > READERS_MAX {
-                readers.clear();
-            }
-            let known = readers.entry((set.digest, declaration.resource.clone()));
-            known.or_insert_with(|| MeaningReader::new(declaration)).read(payload)
-        });
-        Self::new(declaration, meanings)
+        let Some(declaration) = declaration_of(set, proposal) else { return Self::default() };
+        Self::new(declaration, with_reader(set, declaration, |reader| reader.read(payload)))
     }
 
     /// Whether both have the same meanings, however their declarations compute them.
@@ -148,6 +138,31 @@ impl fmt::Display for DeclaredAmount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.digits(), self.currency)
     }
+}
+
+/// The declaration that describes the payload of a proposal.
+#[must_use]
+pub fn declaration_of<'s>(
+    set: &'s PolicySet,
+    proposal: &Proposal,
+) -> Option<&'s ResourceDeclaration> {
+    // The payload of a rollback is the gate's own, and has other fields.
+    set.declaration(&proposal.destination).filter(|_| proposal.undoes.is_none())
+}
+
+/// Calls a function with the compiled form of one of a set's declarations.
+pub fn with_reader<T>(
+    set: &PolicySet,
+    declaration: &ResourceDeclaration,
+    read: impl FnOnce(&MeaningReader) -> T,
+) -> T {
+    READERS.with_borrow_mut(|readers| {
+        if readers.len() > READERS_MAX {
+            readers.clear();
+        }
+        let known = readers.entry((set.digest, declaration.resource.clone()));
+        read(known.or_insert_with(|| MeaningReader::new(declaration)))
+    })
 }
 
 /// A number with at least so many decimal places.

@@ -9,6 +9,6 @@ pub mod listing;
 mod operations;
 mod outline;
 
-pub use declared::{Declared, DeclaredAmount, with_decimals};
+pub use declared::{Declared, DeclaredAmount, declaration_of, with_decimals, with_reader};
 pub use expression::Number;
 pub use outline::{Amount, Amounts, Figure, Outline, Sample, Shown};

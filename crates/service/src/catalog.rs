@@ -4,8 +4,8 @@ use std::sync::LazyLock;
 
 use crate::operation::Operation;
 use crate::{
-    admin, approvals, audit, compat, discovery, executions, health, intents, people, sign_in,
-    statistics,
+    admin, approvals, audit, compat, discovery, executions, health, intents, people, selection,
+    sign_in, statistics,
 };
 
 /// Returns the operations that one module declares.
@@ -18,6 +18,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
             intents::submit::operations,
             intents::batch::operations,
             intents::listing::operations,
+            selection::totals::operations,
             intents::read::operations,
             intents::feed::operations,
             intents::decision::operations,

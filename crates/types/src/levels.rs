@@ -83,6 +83,8 @@ pub const CLEAR_EXCEPTIONS_LEVEL: u32 = 16;
 pub const GUARDED_ROLLBACKS_LEVEL: u32 = 16;
 /// The commands in `shell` have their files, hosts, HTTP method, SQL and environment.
 pub const SHELL_TARGETS_LEVEL: u32 = 16;
+/// An intent keeps its run, and is indexed by run, subjects and record ids.
+pub const SELECTION_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

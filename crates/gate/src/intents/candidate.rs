@@ -19,6 +19,7 @@ use crate::errors::GateError;
 use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
+use crate::intents::labels::labels;
 use crate::intents::sameness::by_value;
 use crate::people::caller::Caller;
 
@@ -63,7 +64,7 @@ impl Candidate {
         now: LogTime,
     ) -> Self {
         let SubmitRequest { mut proposal, payload, metadata, request_key, .. } = request;
-        let SubmitRequest { context, body_as_sent, body_bytes, .. } = request;
+        let SubmitRequest { context, run, body_as_sent, body_bytes, .. } = request;
         let namespace = caller.namespace;
         let bytes = payload.canonical_bytes().map(Cow::into_owned);
         let payload = judged_payload(&proposal, bytes.as_deref()).unwrap_or(payload);
@@ -95,6 +96,10 @@ impl Candidate {
         let request_digest = request_digest(caller, &proposal, random());
         let (salt, joins) = (salt(), request.joins.then_some(true));
         let said = context.as_ref().map(payloads::json::canonical);
+        let size = bytes.as_ref().map_or(0, Vec::len);
+        let labels = in_force
+            .keeps_labels
+            .then(|| labels(in_force.engine.set(), &proposal, &payload, size, run));
         let submit = Submit {
             intent,
             request_digest,
@@ -110,6 +115,7 @@ impl Candidate {
             continues: request.continues,
             repeats: request.repeats,
             trace,
+            labels,
         };
         let envelope = Envelope {
             request: random(),
@@ -208,6 +214,15 @@ impl Candidate {
         let shape = shape.filter(|_| !self.is_behind(in_force));
         self.submit_mut().shadow = shadow;
         self.submit_mut().facts = Facts { shape, by_value, ..facts };
+        // The subjects depend on the declaration too.
+        if self.is_behind(in_force)
+            && let Some(old) = self.submit_mut().labels.take()
+        {
+            let Submit { proposal, payload, .. } = self.submit();
+            let size = payload.as_ref().map_or(0, Vec::len);
+            let new = labels(in_force.engine.set(), proposal, &self.payload, size, old.run);
+            self.submit_mut().labels = Some(new);
+        }
         self.made_for = in_force.versions();
         self
     }
@@ -322,6 +337,8 @@ pub struct SubmitRequest {
     pub metadata: Option<Value>,
     /// What the agent says about the call. It is no part of the call's identity.
     pub context: Option<Value>,
+    /// See [`crate::run_name`]. It is no part of the call's identity either.
+    pub run: Option<String>,
     /// Joins an equal intent that is still open.
     pub joins: bool,
     /// Claims the intent if policy allows it; see [`crate::Gate::new_submit_claim`].

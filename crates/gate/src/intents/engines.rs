@@ -12,6 +12,7 @@ use policy::facts::Shape;
 use policy::{Facts, PolicySet};
 use policy_compiler::{CompiledBounds, Engine};
 use serde_json::Value;
+use types::levels::SELECTION_LEVEL;
 use types::limits::NAMESPACES_MAX;
 use types::{
     AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, Proposal, StandingId, destination,
@@ -35,6 +36,8 @@ pub(crate) struct InForce {
     pub(crate) engine: Arc<Engine>,
     destinations: Option<Destinations>,
     has_freezes: bool,
+    /// Whether the cluster stores the labels of an intent.
+    pub(crate) keeps_labels: bool,
     /// The standing approvals of each agent that had not ended when this was read.
     standing: Arc<BTreeMap<AgentId, Vec<StandingCondition>>>,
 }
@@ -79,7 +82,13 @@ impl InForce {
         destinations: Option<u64>,
     ) -> Result<Self, GateError> {
         let destinations = destinations_of(state, namespace, destinations)?;
-        Ok(Self { engine, destinations, has_freezes: false, standing: Arc::default() })
+        Ok(Self {
+            engine,
+            destinations,
+            has_freezes: false,
+            keeps_labels: false,
+            standing: Arc::default(),
+        })
     }
 
     /// The destination that serves a resource.
@@ -267,7 +276,8 @@ fn look_up(
         Some(engine) => engine.clone(),
         None => engine_of(state, namespace, version)?,
     };
-    Ok(InForce { engine, destinations, has_freezes, standing: Arc::new(standing) })
+    let keeps_labels = level >= SELECTION_LEVEL;
+    Ok(InForce { engine, destinations, has_freezes, keeps_labels, standing: Arc::new(standing) })
 }
 
 fn engine_of(

@@ -7,6 +7,7 @@ pub(crate) mod engines;
 pub(crate) mod equals;
 pub(crate) mod guarded_rollback;
 pub(crate) mod holdups;
+pub(crate) mod labels;
 pub(crate) mod lookups;
 pub(crate) mod newest_held;
 pub(crate) mod previews;

@@ -156,6 +156,12 @@ fn in_query(name: &str, operation: &str) -> Meaning {
         ("version", _) => {
             (u64::schema(), "The version of the policies. The default is the active version.")
         }
+        ("group_by", _) => (
+            String::schema(),
+            "Up to three of `agent`, `resource`, `run`, `outcome`, `day`, `month` and \
+             `subject:NAME`, separated by commas.",
+        ),
+        ("tz", _) => (String::schema(), "The time zone of days and months. The default is UTC."),
         ("verbose", _) => (bool::schema(), "Whether to list every check."),
         _ => filter(name, operation),
     }
@@ -187,9 +193,11 @@ fn filter(name: &str, operation: &str) -> Meaning {
             (String::schema(), "Only intents with this status, such as `pending_approval`.")
         }
         ("phase", _) => (String::schema(), "Only items with this phase, such as `held`."),
-        ("agent", "listAuditEntries" | "streamAuditEntries") => {
-            (String::schema(), "Only events about intents of the agent with this name or id.")
-        }
+        (
+            "agent",
+            "listIntents" | "listProposals" | "getTotals" | "getQueue" | "listQueueIntents"
+            | "listAuditEntries" | "streamAuditEntries",
+        ) => (String::schema(), "Only intents of the agent with this name or id."),
         ("agent", _) => (String::schema(), "Only items about the agent with this id."),
         ("actor", _) => {
             (String::schema(), "Only events that the principal with this name or id caused.")
@@ -202,9 +210,21 @@ fn filter(name: &str, operation: &str) -> Meaning {
         ("approver", _) => {
             (String::schema(), "Only intents that the reviewer with this name or id approved.")
         }
-        ("resource", "listAuditEntries" | "streamAuditEntries") => {
-            (String::schema(), "Only events about this resource.")
+        ("run", _) => (
+            String::schema(),
+            "Only intents of this run. Agents choose their runs, so give `agent` too.",
+        ),
+        ("subject", _) => {
+            (String::schema(), "Only intents about this declared subject, as `NAME=ID` or `ID`.")
         }
+        ("record", _) => (
+            String::schema(),
+            "Only intents with this value in a payload field such as `id` or `order_id`.",
+        ),
+        ("outcome", _) => (
+            String::schema(),
+            "Only intents that are now in one of these phases, separated by commas.",
+        ),
         ("resource", _) => {
             (String::schema(), "Only intents for this resource, or for a pattern such as `crm.*`.")
         }
@@ -262,6 +282,11 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             matches!(route.id, "submitIntent" | "submitBatch"),
             "Prefer",
             "Send `return=minimal` to get a shorter response for an intent that is allowed.",
+        ),
+        (
+            submits || route.id == "submitBatch",
+            "Gate-Run",
+            "The conversation or job that the intents belong to, percent-encoded.",
         ),
         (
             is_versioned,

@@ -12,6 +12,7 @@ use alloc::vec::Vec;
 use types::{AgentId, Digest, NamespaceId, Phase, RuleSource};
 
 use crate::query::state::phase_byte;
+use crate::rows::labels::LabelIndex;
 use crate::rows::{Content, Head};
 use crate::table;
 
@@ -34,6 +35,7 @@ enum Facet {
     Phase = 4,
     Kind = 5,
     Actor = 6,
+    Label = 7,
 }
 
 /// One search term.
@@ -77,14 +79,29 @@ impl Term {
         Self::number(Facet::Actor, actor.0)
     }
 
+    /// The first leaf of an intent that has a label with this fingerprint.
+    #[must_use]
+    pub fn label(index: &LabelIndex, fingerprint: u64) -> Self {
+        let parts = [index.secret.0.as_slice(), &fingerprint.to_be_bytes()].concat();
+        Self::hashed(Facet::Label, &parts)
+    }
+
+    pub(crate) fn is_label(&self) -> bool {
+        self.0 == Facet::Label
+    }
+
     fn number(facet: Facet, number: u64) -> Self {
         Self(facet, number.into())
     }
 
-    /// Half a digest: collisions of two names are practically impossible.
     fn name(facet: Facet, name: &str) -> Self {
+        Self::hashed(facet, name.as_bytes())
+    }
+
+    /// Half a digest: collisions are practically impossible.
+    fn hashed(facet: Facet, bytes: &[u8]) -> Self {
         let mut value = [0; VALUE_BYTES];
-        value.copy_from_slice(&Digest::of(name.as_bytes()).0[..VALUE_BYTES]);
+        value.copy_from_slice(&Digest::of(bytes).0[..VALUE_BYTES]);
         Self(facet, u128::from_be_bytes(value))
     }
 

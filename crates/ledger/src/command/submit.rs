@@ -9,6 +9,7 @@ use policy::Facts;
 use types::{Digest, IntentId, Proposal, Salt, TraceContext};
 
 use crate::command::worker::SubmitClaim;
+use crate::rows::labels::Labels;
 
 /// See [`crate::Command::Submit`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
@@ -52,7 +53,4 @@ pub struct Submit {
     /// Without them, searches have to read the intent; from feature level 16 on.
     #[n(12)]
     pub labels: Option<Box<Labels>>,
-    /// The succeeded rollback whose rest this one restores; from feature level 16 on.
-    #[n(15)]
-    pub continues: Option<IntentId>,
 }

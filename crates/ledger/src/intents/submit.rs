@@ -409,6 +409,7 @@ fn content(
         counted: None,
         by_value: None,
         trace: command.trace,
+        labels: command.labels.clone(),
     };
     (content, reads_rows)
 }

@@ -18,11 +18,11 @@ use crate::table::inline;
 
 /// Which intents a list shows, newest first.
 #[derive(Debug, Clone, Copy, Default)]
-pub struct IntentFilter {
+pub struct IntentFilter<'p> {
     /// Only this agent's.
     pub agent: Option<AgentId>,
     /// Only in these phases; empty means all.
-    pub phases: &'static [Phase],
+    pub phases: &'p [Phase],
     /// Only older than this one.
     pub before: Option<IntentId>,
     /// At most so many.
@@ -45,7 +45,7 @@ pub struct IntentPage {
 pub fn intents(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    filter: IntentFilter,
+    filter: IntentFilter<'_>,
 ) -> Result<IntentPage, Fault> {
     if filter.limit == 0 {
         return Ok(IntentPage::default());
@@ -190,7 +190,7 @@ impl ScanResult {
         ledger: &(impl Read + ?Sized),
         namespace: NamespaceId,
         prefix: &[u8],
-        filter: IntentFilter,
+        filter: IntentFilter<'_>,
     ) -> Result<(), Fault> {
         let to = end_before(prefix, filter.before);
         let id_of = |key: &[u8], _: &[u8]| Ok(IntentId(table::last_u64(key).unwrap_or_default()));
@@ -203,7 +203,7 @@ impl ScanResult {
         ledger: &(impl Read + ?Sized),
         namespace: NamespaceId,
         agent: AgentId,
-        filter: IntentFilter,
+        filter: IntentFilter<'_>,
     ) -> Result<(), Fault> {
         let end = match filter.before {
             Some(id) => first_not_older(ledger, namespace, agent, id)?,
@@ -221,7 +221,7 @@ impl ScanResult {
         namespace: NamespaceId,
         (from, to): (&[u8], &[u8]),
         id_of: impl Fn(&[u8], &[u8]) -> Result<IntentId, Fault>,
-        filter: IntentFilter,
+        filter: IntentFilter<'_>,
     ) -> Result<(), Fault> {
         let (mut looks, mut matches) = (0_usize, 0_usize);
         let mut broken = None;

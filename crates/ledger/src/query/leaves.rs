@@ -71,6 +71,19 @@ pub fn search_any(
     search: LeafSearch<'_>,
     any_of: &[Term],
 ) -> Result<FoundLeaves, Fault> {
+    search_among(ledger, search, any_of, None)
+}
+
+/// The same among the leaves about these intents, if they are given.
+///
+/// # Errors
+/// See [`search`].
+pub fn search_among(
+    ledger: &(impl Read + ?Sized),
+    search: LeafSearch<'_>,
+    any_of: &[Term],
+    among: Option<&[Head]>,
+) -> Result<FoundLeaves, Fault> {
     let LeafSearch { order, limit, .. } = search;
     let to = search.to.min(tree_size(ledger)?);
     if search.from >= to || limit == 0 {
@@ -78,12 +91,12 @@ pub fn search_any(
     }
     let search = LeafSearch { to, ..search };
     let is_plain = search.terms.is_empty() && search.intent.is_none() && any_of.is_empty();
-    let (mut found, mut stopped_at) = if is_plain {
+    let (mut found, mut stopped_at) = if is_plain && among.is_none() {
         in_order(ledger, search)?
     } else {
         let (mut found, mut stopped_at) = (Vec::new(), None);
         for namespace in search.namespaces {
-            let (more, stopped) = in_lists(ledger, *namespace, search, any_of)?;
+            let (more, stopped) = in_lists(ledger, *namespace, search, any_of, among)?;
             found.extend(more);
             // What one list did not reach must not be skipped by the other.
             stopped_at = nearer(order, stopped_at, stopped);
@@ -170,7 +183,10 @@ pub fn first_leaf_since(ledger: &(impl Read + ?Sized), time: LogTime) -> Result<
     Ok(low)
 }
 
-fn leaf_at(ledger: &(impl Read + ?Sized), sequence: u64) -> Result<(Leaf, Vec<u8>), Fault> {
+pub(super) fn leaf_at(
+    ledger: &(impl Read + ?Sized),
+    sequence: u64,
+) -> Result<(Leaf, Vec<u8>), Fault> {
     let bytes = ledger.get(&table::leaf(sequence))?.ok_or_else(|| missing("an audit leaf"))?;
     Ok((decode(&bytes, "audit leaf")?, bytes))
 }
@@ -233,11 +249,12 @@ fn in_order(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<Lea
 }
 
 /// Leaves that are in the lists of all terms, and in one of the lists of `any_of`.
-fn in_lists(
+pub(super) fn in_lists(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     search: LeafSearch<'_>,
     any_of: &[Term],
+    among: Option<&[Head]>,
 ) -> Result<LeafMatches, Fault> {
     let LeafSearch { from, to, order, limit, .. } = search;
     let terms = search.terms.iter().map(|term| Source::Term(namespace, *term));
@@ -246,6 +263,9 @@ fn in_lists(
         terms.chain(intent).map(|source| alloc::vec![List::new(source)]).collect();
     if !any_of.is_empty() {
         unions.push(any_of.iter().map(|term| List::new(Source::Term(namespace, *term))).collect());
+    }
+    if let Some(heads) = among {
+        unions.push(alloc::vec![List::from_trails(ledger, namespace, heads, search)?]);
     }
     let mut at = match order {
         Direction::Ascending => from,
@@ -299,6 +319,8 @@ fn before(order: Direction, at: u64, (from, to): (u64, u64)) -> Option<u64> {
 enum Source {
     Term(NamespaceId, Term),
     Trail(NamespaceId, IntentId),
+    /// The whole list was read at the start.
+    Loaded,
 }
 
 /// A list that is read only as far as it is needed.
@@ -312,6 +334,26 @@ struct List {
 impl List {
     fn new(source: Source) -> Self {
         Self { source, read: VecDeque::new(), is_over: false }
+    }
+
+    fn from_trails(
+        ledger: &(impl Read + ?Sized),
+        namespace: NamespaceId,
+        heads: &[Head],
+        LeafSearch { from, to, order, .. }: LeafSearch<'_>,
+    ) -> Result<Self, Fault> {
+        let mut leaves = Vec::new();
+        // The cluster's own leaves are about no intent.
+        for head in heads.iter().filter(|_| namespace != NamespaceId::CLUSTER) {
+            leaves.extend((from..to).contains(&head.first_leaf).then_some(head.first_leaf));
+            let [low, high] = [from, to].map(|leaf| table::intent_leaf(namespace, head.id, leaf));
+            ledger.scan(&low, &high, Direction::Ascending, &mut |key, _| {
+                leaves.extend(table::last_u64(key));
+                go_on(true)
+            })?;
+        }
+        sort(order, &mut leaves);
+        Ok(Self { source: Source::Loaded, read: leaves.into(), is_over: true })
     }
 
     /// The first leaf of the list that does not come before `at`.
@@ -347,6 +389,7 @@ impl List {
         };
         let mut leaves: Vec<u64> = Vec::new();
         let is_over = match self.source {
+            Source::Loaded => true,
             Source::Term(namespace, term) => {
                 let key = |leaf| table::leaf_term(namespace, &term, leaf);
                 let end = table::end_of(&table::leaf_terms(namespace, &term));

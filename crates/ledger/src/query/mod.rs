@@ -15,6 +15,8 @@ pub(crate) mod previews;
 mod scan;
 pub(crate) mod sealed;
 pub(crate) mod state;
+pub(crate) mod submits;
+mod texts;
 pub(crate) mod tree;
 pub(crate) mod windows;
 pub(crate) mod workers;
@@ -45,7 +47,8 @@ pub use crate::query::holdups::{Holdup, has_freezes, holdup};
 pub use crate::query::intents::{IntentFilter, IntentPage, held, intents, newest_of};
 pub use crate::query::joins::{JoinedFields, JoinedIntent, join};
 pub use crate::query::leaves::{
-    FoundLeaves, LeafSearch, first_leaf_since, intents_changed, leaves_in, search, search_any,
+    FoundLeaves, LeafSearch, first_leaf_since, intents_changed, leaves_in, search, search_among,
+    search_any,
 };
 pub use crate::query::links::{link, link_objection, link_of};
 pub use crate::query::outward::{
@@ -65,6 +68,8 @@ pub use crate::query::state::{
     namespaces, next_due, order, payload, phase_counts, policy_head, policy_source, settings_head,
     submitted, tree, tree_size,
 };
+pub use crate::query::submits::{SubmitPage, label_index, submits_with};
+pub use crate::query::texts::{TextReach, has_text};
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,
 };

@@ -7,6 +7,7 @@ mod earlier_previews;
 pub(crate) mod freeze;
 pub(crate) mod intent;
 pub(crate) mod kept_replies;
+mod labels;
 pub(crate) mod legal_hold;
 pub(crate) mod link;
 pub(crate) mod namespace;

@@ -119,6 +119,7 @@ impl<R: Read> Recorder<R> {
         self.want_no_rows(namespace, id)?;
         self.replace_preview(namespace, id, None)?;
         self.unlist_retry(namespace, &old)?;
+        self.mark_unlisted(namespace, &old)?;
 
         let mut head = revision.head.clone();
         mark(&mut head, stamp, Phase::Held);

@@ -1,6 +1,7 @@
 //! Recording redactions: one leaf states it, and rows lose the texts of people, agents and targets.
 //!
-//! Invariant: no leaf of the audit tree is touched.
+//! Invariant: no leaf of the audit tree is touched. Searches must find every text that is erased
+//! here, so a new one also belongs in [`crate::query::has_text`].
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -113,6 +114,7 @@ impl<R: Read> Recorder<R> {
         for key in rejections::keys(&self.ledger, namespace, &head)? {
             self.ledger.delete(key);
         }
+        self.erase_labels(namespace, &head)?;
         for revision in 1..=head.revision {
             self.erase_revision(namespace, (intent, revision), redaction)?;
         }

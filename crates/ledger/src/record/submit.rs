@@ -63,6 +63,7 @@ impl<R: Read> Recorder<R> {
         );
         self.ledger.put(inline::intent_by_phase(namespace, phase_byte(head.phase), id), []);
         self.count_phase(namespace, head.phase, 1)?;
+        self.index_labels(namespace, &head, content)?;
         match rows {
             // People are asked once they can see what it would change.
             Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,

@@ -182,6 +182,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         counted,
         by_value: None,
         trace,
+        labels: None,
     }
 }
 

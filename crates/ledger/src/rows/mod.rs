@@ -6,6 +6,7 @@ pub(crate) mod breaker;
 pub(crate) mod cluster;
 pub(crate) mod freeze;
 mod key;
+pub(crate) mod labels;
 pub(crate) mod link;
 pub(crate) mod namespace;
 pub(crate) mod new_content;
@@ -30,6 +31,7 @@ use crate::identities::{Vote, is_zero};
 use crate::people::rows::{Identity, SuspendedBy};
 pub use crate::rows::approval::{ApprovalState, Decided};
 pub use crate::rows::key::KeyRow;
+use crate::rows::labels::Labels;
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
@@ -293,6 +295,17 @@ pub struct Content {
     /// The span of the submit, which later spans continue; from feature level 14 on.
     #[n(10)]
     pub trace: Option<TraceContext>,
+    /// What it was indexed by when it was submitted, if anything; from feature level 16 on.
+    #[n(11)]
+    pub labels: Option<Box<Labels>>,
+}
+
+impl Content {
+    /// The conversation or job that the agent has named.
+    #[must_use]
+    pub fn run(&self) -> Option<&str> {
+        self.labels.as_ref()?.run.as_deref()
+    }
 }
 
 /// The decision of policy.

@@ -8,6 +8,7 @@ use minicbor::encode::{Error, Write};
 use minicbor::{Encode, Encoder};
 use types::{Digest, Risk, Salt, TraceContext};
 
+use crate::rows::labels::Labels;
 use crate::rows::retention::Redaction;
 use crate::rows::{Content, Decision};
 
@@ -46,6 +47,8 @@ pub(crate) struct NewContent<'c> {
     by_value: Option<&'c Digest>,
     #[n(10)]
     trace: Option<&'c TraceContext>,
+    #[n(11)]
+    labels: Option<&'c Labels>,
 }
 
 /// Bytes that are copied to the output as they are.
@@ -67,6 +70,7 @@ impl<'c> NewContent<'c> {
             counted,
             by_value,
             trace,
+            labels,
         } = content;
         Self {
             proposal: Encoded(proposal),
@@ -80,6 +84,7 @@ impl<'c> NewContent<'c> {
             counted: counted.as_deref(),
             by_value: by_value.as_ref(),
             trace: trace.as_ref(),
+            labels: labels.as_deref(),
         }
     }
 }
@@ -113,7 +118,7 @@ mod tests {
         let decision = (Outcome::Allow, [0_u8; 0], 1, none, digest, at);
         let decision: Decision = decode(&encode(&decision), "decision").unwrap();
         let trace = TraceContext { trace_id: [3; 16], span_id: [4; 8], is_sampled: true };
-        for present in 0..128 {
+        for present in 0..=u8::MAX {
             let has = |field: u8| present & (1_u8 << field) != 0;
             let content = Content {
                 proposal: proposal.clone(),
@@ -127,6 +132,7 @@ mod tests {
                 counted: has(4).then(|| String::from("3 records")),
                 by_value: has(5).then_some(digest),
                 trace: has(6).then_some(trace),
+                labels: has(7).then(Default::default),
             };
             assert_eq!(encode(&NewContent::new(&content, &encode(&proposal))), encode(&content));
         }

@@ -118,6 +118,8 @@ pub enum Table {
     AuditKeys = 67,
     /// Audit leaves by search term.
     LeafTerms = 68,
+    /// The secret of the terms for runs, subjects and record ids: one row in each namespace.
+    LabelIndexes = 140,
     /// Cluster: kept replies with texts about an intent, by intent.
     RepliesAbout = 69,
     /// Progress of pruning: one row in each namespace.

@@ -31,6 +31,13 @@ impl MeaningReader {
         Self { programs: Programs::new(declaration), declaration: declaration.clone() }
     }
 
+    /// Only the subjects, without those that cannot be computed.
+    pub fn subjects(&self, payload: &Value) -> Vec<SubjectIds> {
+        let evaluation = Evaluation::new(&self.programs, Some(payload));
+        let declared = self.declaration.subjects.iter();
+        declared.filter_map(|subject| subject_ids(subject, &evaluation).ok()?).collect()
+    }
+
     /// The meanings of a payload as it was submitted.
     pub fn read(&self, payload: &Payload) -> Meanings {
         let (declaration, payload) = (&self.declaration, variable::value(payload));

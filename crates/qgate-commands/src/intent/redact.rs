@@ -45,6 +45,34 @@ pub(crate) struct RedactArgs {
     yes: bool,
 }
 
+/// A selected intent.
+#[derive(Serialize)]
+struct Match {
+    id: String,
+    phase: api::Phase,
+    agent: Option<String>,
+    created_at: String,
+    title: String,
+}
+
+#[derive(Serialize)]
+struct Refused {
+    id: String,
+    code: Option<String>,
+    message: String,
+}
+
+/// What became of a selection.
+#[derive(Default, Serialize)]
+struct Report {
+    selection: String,
+    matched: Vec<Match>,
+    redacted: BTreeSet<String>,
+    refused: Vec<Refused>,
+    /// Rollbacks and their originals that still have values of the redacted intents.
+    copies: BTreeSet<String>,
+}
+
 pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
     let (output, id) = (global.output(), &args.intent.id);
     if !args.yes {
@@ -70,4 +98,126 @@ pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
         output.rows(&answer.body, &answer.data.still_in, STILL_IN);
     }
     Ok(Exit::Done)
+}
+
+async fn redact_selection(global: &Global, args: &RedactArgs) -> Outcome {
+    many::refuse_idempotency_key(global)?;
+    let (client, output) = (global.client()?, global.output());
+    let mut report = Report::find(&client, &args.filters.resolve(&client).await?).await?;
+    report.show_matches(output, if args.dry_run { usize::MAX } else { SHOWN_MAX });
+    let mut ended = Ok(());
+    if !args.dry_run && !report.matched.is_empty() {
+        let next = format!("if that is right, run it again with --selection {}", report.selection);
+        match &args.selection {
+            Some(code) if *code != report.selection => {
+                let what = "other intents match than when that code was shown: nothing was erased";
+                return Err(Failure::refused(what).next("check them with --dry-run"));
+            }
+            None if !args.yes => confirm(output, "the matching intents", &next)?,
+            _ => {}
+        }
+        ended = report.redact_all(&client, args).await;
+        report.copies = &report.copies - &report.redacted;
+        report.show_result(output);
+    }
+    if output.is_json() {
+        json(&serde_json::json!(report));
+    }
+    ended?;
+    if !report.refused.is_empty() {
+        let what = format!("{} of the intents could not be redacted", report.refused.len());
+        return Err(Failure::refused(what).next("remove the causes, then run the command again"));
+    }
+    Ok(Exit::Done)
+}
+
+impl Report {
+    async fn find(client: &Client, selection: &api::Selection) -> Result<Self, Failure> {
+        let mut matched = Vec::new();
+        many::for_each(client, Request::get(&["v1", "intents"]).selection(selection), |row| {
+            let api::IntentSummary { id, phase, created_at, redacted, .. } = row.summary;
+            let (agent, title) = (row.agent_name, row.description.title);
+            // Text can be added after a redaction, for example by a late report.
+            if redacted.is_none() || selection.search.is_some() {
+                matched.push(Match { id, phase, agent, created_at, title });
+            }
+        })
+        .await?;
+        let mut selection = Digest::of_joined(matched.iter().map(|one| &one.id)).to_string();
+        selection.truncate(CODE_CHARS);
+        Ok(Self { selection, matched, ..Self::default() })
+    }
+
+    /// Stops at the first error that is not about one intent, once the open requests are answered.
+    async fn redact_all(&mut self, client: &Client, args: &RedactArgs) -> Result<(), Failure> {
+        let mut failure = None;
+        for part in self.matched.chunks(many::AT_ONCE) {
+            let requests =
+                part.iter().map(|one| many::within_quota(|| send(client, &one.id, args)));
+            for (one, answer) in part.iter().zip(join_all(requests).await) {
+                let id = one.id.clone();
+                match answer {
+                    Ok(answer) => {
+                        let places = answer.data.still_in.into_iter();
+                        self.copies.extend(places.filter_map(|place| place.intents).flatten());
+                        self.redacted.insert(id);
+                    }
+                    Err(Error::Refused(why)) if why.is("not_over") || why.is("legal_hold") => {
+                        self.refused.push(Refused { id, code: why.code, message: why.message });
+                    }
+                    Err(error) => failure = Some(Failure::from(error)),
+                }
+            }
+            if failure.is_some() {
+                break;
+            }
+        }
+        failure.map_or(Ok(()), Err)
+    }
+
+    fn show_matches(&self, output: Output, shown_max: usize) {
+        let count = self.matched.len();
+        if count == 0 {
+            return output.say("no intent matches that is not redacted already");
+        }
+        output.say(&table_of(&self.matched[..count.min(shown_max)], MATCHED));
+        if count > shown_max {
+            output.say(&format!("... {} more, which --dry-run lists", count - shown_max));
+        }
+        output.say(&format!("\n{count} to redact, selection {}", self.selection));
+    }
+
+    fn show_result(&self, output: Output) {
+        output.say(&format!("redacted {} of {}", self.redacted.len(), self.matched.len()));
+        if !self.redacted.is_empty() {
+            output.say("Running nodes rewrite their files within 24 hours. Backups keep the data.");
+        }
+        for id in &self.copies {
+            output.say(&format!("a rollback left a copy in {}; redact that too", harmless(id)));
+        }
+        if !self.refused.is_empty() {
+            output.say(&format!("\n{}", table_of(&self.refused, REFUSED)));
+        }
+    }
+}
+
+async fn send(
+    client: &Client,
+    id: &str,
+    args: &RedactArgs,
+) -> Result<TypedBody<api::Redacted>, Error> {
+    let body = api::RequiredReason { reason: args.reason.clone().unwrap_or_default() };
+    client.fetch(Request::post(&["v1", "intents", id, "redact"], &body)).await
+}
+
+fn confirm(output: Output, what: &str, in_scripts: &str) -> Result<(), Failure> {
+    if output.is_json() || !std::io::stdin().is_terminal() {
+        let what = "no terminal to ask for confirmation: nothing was erased";
+        return Err(Failure::usage(what).next(in_scripts));
+    }
+    let question = format!("Permanently erase payload and texts of {what}?");
+    if !agreed(&question, &mut std::io::stdin().lock()) {
+        return Err(Failure::refused("nothing was erased").next("say y to erase it"));
+    }
+    Ok(())
 }

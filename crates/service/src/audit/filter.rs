@@ -1,25 +1,25 @@
 //! The filters of searches and streams of the audit log.
 //!
-//! Invariant: a name that no principal has, or that several have, is an error. It never selects
-//! nothing, or the entries of the wrong person.
+//! A selection chooses intents, and the other filters choose among their entries.
 
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::ops::Range;
 
-use ledger::query::{self, JoinedFields, LeafEntry, LeafSearch};
-use ledger::{Direction, Read, Term};
-use types::limits::PAGE_ROWS_MAX;
-use types::{AgentId, IntentId, NamespaceId, Phase};
+use ledger::query::{self, FoundLeaves, JoinedFields, LeafEntry, LeafSearch};
+use ledger::{Direction, Fault, Read, Term};
+use types::limits::PAGE_LOOKS_MAX;
+use types::{IntentId, NamespaceId};
 
 use crate::access::reader::Reader;
 use crate::audit::kinds::EventName;
 use crate::request::call::Call;
-use crate::request::fields::nearest;
 use crate::response::problem::Problem;
+use crate::selection::values::{phase, principal, text, unknown};
+use crate::selection::{Matcher, Selection};
 
 /// The least number of leaves that a page examines if the index alone cannot answer the filter.
 const EXAMINED_MIN: usize = 250;
-/// The number of ids that the error for an ambiguous name lists.
-const NAMESAKES_SHOWN: usize = 10;
 
 /// A filter as the request has it, before names are looked up.
 pub(crate) struct RequestedFilter {
@@ -36,6 +36,8 @@ pub(crate) struct Filter {
     /// A leaf must have one of these names, if there are any.
     events: Vec<EventName>,
     records_min: Option<u64>,
+    /// The part of the selection that the terms do not cover.
+    selection: Option<Selection>,
 }
 
 /// One page of a search.
@@ -49,17 +51,25 @@ pub(crate) struct Matches {
 impl RequestedFilter {
     /// Reads the parameters of a filter. Leaves must match all of them.
     pub(crate) fn from_call(call: &Call) -> Result<Self, Problem> {
-        let mut terms = Vec::new();
-        // Both names are aliases.
-        for name in ["resource", "destination"] {
-            terms.extend(text(call, name)?.map(Term::resource));
+        // Here, the times are those of entries.
+        let mut sent = api::Selection { since: None, until: None, ..Selection::sent_with(call)? };
+        if let Some(alias) = text(call, "destination")? {
+            if text(call, "resource")?.is_some_and(|resource| resource != alias) {
+                let message = "is another name for `resource`; send one of them";
+                return Err(Problem::field("destination", message));
+            }
+            sent.resource = Some(alias.into());
         }
+        let mut selection = Selection::new(&sent)?;
+        let mut terms = Vec::from_iter(selection.exact_resource().map(Term::resource));
+        if !terms.is_empty() {
+            selection.resource = None;
+        }
+        let agent = selection.agent.take();
+        let selection = (selection != Selection::default()).then_some(selection);
         terms.extend(text(call, "gate")?.map(Term::gate));
         if let Some(name) = text(call, "phase")? {
-            let phase = Phase::ALL.into_iter().find(|phase| phase.name() == name);
-            let phase =
-                phase.ok_or_else(|| unknown("phase", name, &Phase::ALL.map(Phase::name)))?;
-            terms.push(Term::phase(phase));
+            terms.push(Term::phase(phase("phase", name)?));
         }
         let mut events = text(call, "kind")?.map_or(Ok(Vec::new()), event_names)?;
         if let [EventName { kinds: [kind], only: None, .. }] = events[..] {
@@ -68,15 +78,18 @@ impl RequestedFilter {
         }
         let (intent, records_min) = (call.query_id("intent")?, call.query_number("min_records")?);
         Ok(Self {
-            agent: text(call, "agent")?.map(Into::into),
+            agent,
             actor: text(call, "actor")?.map(Into::into),
-            rest: Filter { terms, intent, events, records_min },
+            rest: Filter { terms, intent, events, records_min, selection },
         })
     }
 
     /// Looks up the agent and the actor, if they are given by name.
     pub(crate) fn resolve(&self, state: &dyn Read, reader: &Reader) -> Result<Filter, Problem> {
-        let namespace = reader.namespace;
+        if let Some(selection) = &self.rest.selection {
+            // A stream cannot refuse a filter once it has begun.
+            Matcher::new(state, reader, selection)?;
+        }
         if let Some(id) = self.rest.intent
             && !reader.viewer(state)?.sees(id)?
         {
@@ -85,10 +98,10 @@ impl RequestedFilter {
         }
         let mut terms = Vec::new();
         if let Some(agent) = &self.agent {
-            terms.push(Term::agent(principal(state, namespace, "agent", agent)?));
+            terms.push(Term::agent(principal(state, reader, "agent", agent)?));
         }
         if let Some(actor) = &self.actor {
-            terms.push(Term::actor(principal(state, namespace, "actor", actor)?));
+            terms.push(Term::actor(principal(state, reader, "actor", actor)?));
         }
         terms.extend(&self.rest.terms);
         Ok(Filter { terms, ..self.rest.clone() })
@@ -109,11 +122,23 @@ impl Filter {
         let is_indexed = !viewer.is_limited()
             && self.records_min.is_none()
             && self.events.iter().all(|event| event.only.is_none());
-        let limit = if is_indexed || wanted == 0 { wanted } else { wanted.max(EXAMINED_MIN) };
+        let matcher = self.selection.as_ref().map(|one| Matcher::new(state, reader, one));
+        let matcher = matcher.transpose()?;
+        let among = match &matcher {
+            Some(one) if to.saturating_sub(from) > EXAMINED_MIN as u64 => one.indexed_matches()?,
+            _ => None,
+        };
+        let matcher = matcher.filter(|_| among.is_none());
+        let limit = match wanted {
+            1.. if matcher.is_some() => PAGE_LOOKS_MAX,
+            1.. if !is_indexed => wanted.max(EXAMINED_MIN),
+            _ => wanted,
+        };
         let (terms, intent) = (self.terms.as_slice(), self.intent);
         let search = LeafSearch { namespaces, terms, intent, from, to, order, limit };
         let kinds = self.events.iter().flat_map(|event| event.kinds).map(|kind| Term::kind(kind));
-        let mut found = query::search_any(state, search, &kinds.collect::<Vec<_>>())?;
+        let kinds: Vec<Term> = kinds.collect();
+        let mut found = query::search_among(state, search, &kinds, among.as_deref())?;
         found.entries.retain(|entry| {
             self.events.is_empty() || self.events.iter().any(|one| one.matches(&entry.leaf.body))
         });
@@ -123,8 +148,12 @@ impl Filter {
                 visible.push(entry);
             }
         }
-        let joined = query::join(state, &visible.iter().collect::<Vec<_>>())?;
-        let mut entries: Vec<_> = visible.into_iter().zip(joined).collect();
+        found.entries = visible;
+        if let Some(matcher) = &matcher {
+            keep_selected(state, reader.namespace, matcher, &mut found, wanted)?;
+        }
+        let joined = query::join(state, &found.entries.iter().collect::<Vec<_>>())?;
+        let mut entries: Vec<_> = found.entries.into_iter().zip(joined).collect();
         if let Some(least) = self.records_min {
             // Records that the gate could not count may be any number.
             entries.retain(|(_, joined)| {
@@ -141,12 +170,40 @@ impl Filter {
     /// The text to which a cursor is bound. For the filters that older builds know, it is the text
     /// that they use, so that a query can continue at any node during an upgrade.
     pub(crate) fn fingerprint(&self, period: &str) -> String {
-        let Self { terms, intent, events, records_min } = self;
+        let Self { terms, intent, events, records_min, selection } = self;
         let mut text = format!("({terms:?}, {intent:?}, {period})");
         text.extend(events.iter().map(|event| format!(" {}", event.name)));
         text.extend(records_min.map(|least| format!(" {least}")));
+        text.extend(selection.iter().map(|selection| format!(" {selection:?}")));
         text
     }
+}
+
+/// Keeps the entries about selected intents, and ends the page once it is full or has cost enough.
+fn keep_selected(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    matcher: &Matcher<'_>,
+    page: &mut FoundLeaves,
+    wanted: usize,
+) -> Result<(), Fault> {
+    let (mut known, mut last) = (BTreeMap::new(), None);
+    for entry in std::mem::take(&mut page.entries) {
+        if page.entries.len() == wanted || matcher.is_exhausted() {
+            page.next = last;
+            break;
+        }
+        last = Some(entry.leaf.sequence);
+        let Some(id) = entry.leaf.intent else { continue };
+        if let Entry::Vacant(new) = known.entry(id) {
+            let head = query::head(state, namespace, id)?;
+            new.insert(head.map_or(Ok(false), |head| matcher.matches(&head, None))?);
+        }
+        if known[&id] {
+            page.entries.push(entry);
+        }
+    }
+    Ok(())
 }
 
 /// Reads a list of names that are separated by commas.
@@ -161,51 +218,4 @@ fn event_names(list: &str) -> Result<Vec<EventName>, Problem> {
         }
     }
     Ok(events)
-}
-
-/// The id of the principal that a parameter names.
-fn principal(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    field: &'static str,
-    name: &str,
-) -> Result<AgentId, Problem> {
-    let not_an_id = match name.parse() {
-        Ok(id) => return Ok(id),
-        Err(error) => error,
-    };
-    let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
-    let (mut ids, mut after) = (Vec::new(), None);
-    loop {
-        let page = query::agents(state, namespace, after, limit)?;
-        ids.extend(page.iter().filter(|row| row.name == name).map(|row| row.id));
-        after = page.last().map(|row| row.id);
-        if page.len() < limit {
-            break;
-        }
-    }
-    let message = match ids[..] {
-        [id] => return Ok(id),
-        [] => format!("no agent or person has this name, and it is {not_an_id}"),
-        _ => {
-            let ids: Vec<_> = ids.iter().take(NAMESAKES_SHOWN).map(ToString::to_string).collect();
-            format!("several agents or people have this name; use an id: {}", ids.join(", "))
-        }
-    };
-    Err(Problem::field(field, message))
-}
-
-/// A parameter that is text; an empty one is absent.
-pub(super) fn text<'c>(call: &'c Call, name: &'static str) -> Result<Option<&'c str>, Problem> {
-    Ok(call.query(name)?.filter(|text| !text.is_empty()))
-}
-
-/// 400 with the nearest valid value, or the list of all if they are few.
-pub(super) fn unknown(field: &str, found: &str, valid: &[&'static str]) -> Problem {
-    let shown: String = found.chars().take(64).collect();
-    let message = match nearest(&shown, valid.iter().copied()) {
-        Some(nearest) => format!("there is no `{shown}`; did you mean `{nearest}`?"),
-        None => format!("there is no `{shown}`; there are {}", valid.join(", ")),
-    };
-    Problem::field(field, message)
 }

@@ -21,9 +21,9 @@ use crate::response::times::iso;
 
 /// Query parameters for audit leaves.
 #[rustfmt::skip]
-const ENTRIES: [&str; 18] = [
-    "limit", "after", "cursor", "order", "since", "until", "agent", "resource", "destination",
-    "gate", "phase", "kind", "actor", "intent", "min_records", "titles", "consistency", "min_index",
+const ENTRIES: &[&str] = crate::selection::query![
+    "limit", "after", "cursor", "order", "destination", "gate", "phase", "kind", "actor", "intent",
+    "min_records", "titles", "consistency", "min_index",
 ];
 
 /// Query parameters of the trail of one intent.
@@ -42,7 +42,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .section("Intents"),
         get("listAuditEntries", "/v1/audit/entries", READ_LOG, entries)
             .summary("Search the namespace's audit log")
-            .query(&ENTRIES),
+            .query(ENTRIES),
         get("getCheckpoint", "/v1/audit/checkpoint", Permission::ANY_KEY, checkpoint)
             .summary("Get the audit log's size and root hash")
             .query(READ),

@@ -7,10 +7,10 @@ use ledger::{Direction, Read, query};
 use types::{Digest, LogTime};
 
 use crate::access::reader::Reader;
-use crate::audit::filter::{Matches, RequestedFilter, text, unknown};
+use crate::audit::filter::{Matches, RequestedFilter};
 use crate::request::call::Call;
 use crate::response::problem::Problem;
-use crate::response::times::read_time;
+use crate::selection::values::{instant, text, unknown};
 
 /// Hex digits of the query's digest in a cursor.
 const DIGEST_CHARS: usize = 16;
@@ -116,8 +116,7 @@ impl Question {
 
 /// A query parameter that is a time or a date.
 pub(crate) fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, Problem> {
-    let Some(text) = text(call, name)? else { return Ok(None) };
-    read_time(text).map(Some).map_err(|error| Problem::field(name, error.to_string()))
+    instant(name, text(call, name)?)
 }
 
 fn read_cursor(text: &str) -> Result<PageStart, Problem> {

@@ -30,17 +30,8 @@ use crate::state::App;
 
 const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
-const STREAM: [&str; 11] = [
-    "from",
-    "after",
-    "agent",
-    "resource",
-    "destination",
-    "gate",
-    "phase",
-    "kind",
-    "actor",
-    "intent",
+const STREAM: &[&str] = crate::selection::query![
+    without times: "from", "after", "destination", "gate", "phase", "kind", "actor", "intent",
     "min_records",
 ];
 
@@ -49,7 +40,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         get("streamAuditEntries", "/v1/audit/stream", READ_LOG, stream)
             .summary("Stream audit entries as they are recorded")
             .or::<Events<api::AuditProgress>>(200)
-            .query(&STREAM),
+            .query(STREAM),
     ]
 }
 

@@ -19,7 +19,9 @@ use tokio::task::JoinSet;
 use types::NamespaceId;
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 
-use crate::intents::submit::{SUBMIT, Spelling, keeps_context, read_named, told, warning};
+use crate::intents::submit::{
+    SUBMIT, Spelling, header_run, keeps_context, read_named, told, warning,
+};
 use crate::intents::submitted::AnswerForm;
 use crate::operation::content::Lines;
 use crate::operation::{Operation, post};
@@ -78,7 +80,14 @@ async fn batch(
     let mut traced = trace::begin("gate.submit_batch", &call.caller, attempt.parent_trace());
     traced.set_number("gate.batch.lines", lines as u64);
     let work = async move {
-        let read = move |lines| read(scope, &lines, keeps_context, &noted);
+        let run = header_run(&call.headers);
+        let read = move |lines| {
+            let mut requests = read(scope, &lines, keeps_context, &noted);
+            for request in requests.iter_mut().flatten().filter(|one| one.run.is_none()) {
+                request.run.clone_from(&run);
+            }
+            requests
+        };
         let submitting = app.gate.submit_batch(&call.caller, pieces, read, &out);
         traces::scope(traced.context(), submitting).await;
         // Releases buffer space and in-flight slots once all is judged, however slow the client.

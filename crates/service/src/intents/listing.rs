@@ -7,7 +7,6 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use gate::{Audience, Description, describe};
-use ledger::query::{IntentFilter, IntentPage};
 use ledger::{Content, Fault, Head, Read, query};
 use policy::PolicySet;
 use serde::Serialize;
@@ -17,12 +16,13 @@ use types::{AgentId, IntentId, NamespaceId, PayloadKind, Phase};
 use crate::access::permission::Permission;
 use crate::intents::detail::reference;
 use crate::intents::restricted;
-use crate::intents::search::Search;
 use crate::intents::view::{description_view, summary};
 use crate::operation::{Operation, get};
 use crate::request::call::Authed;
 use crate::response::answer::Answered;
 use crate::response::problem::Problem;
+use crate::selection::values::{phase, text};
+use crate::selection::{self, Matcher, Selection};
 
 /// Every phase, as a static list for filters.
 static PHASES: [Phase; 12] = Phase::ALL;
@@ -32,11 +32,8 @@ static BLOCKED: [Phase; 4] = [Phase::Blocked, Phase::Rejected, Phase::Cancelled,
 static SUCCEEDED: [Phase; 2] = [Phase::Succeeded, Phase::Delivered];
 
 /// Query parameters of lists of intents.
-#[rustfmt::skip]
-pub(crate) const LIST: &[&str] = &[
-    "status", "phase", "agent", "resource", "search", "since", "until", "approver", "limit",
-    "before", "consistency", "min_index",
-];
+pub(crate) const LIST: &[&str] =
+    selection::query!["status", "phase", "limit", "before", "consistency", "min_index"];
 
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
@@ -103,19 +100,21 @@ async fn listed<T: Serialize + 'static>(
     body: fn(api::IntentList) -> T,
 ) -> Answered<T> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
-    let phases = phases(call)?;
-    let agent: Option<AgentId> = call.query_id("agent")?;
+    let mut selection = Selection::from_call(call)?;
+    if let Some(status) = text(call, "status")?.filter(|status| *status != "all") {
+        selection.keep_phases(of_status(status)?);
+    }
+    if let Some(name) = text(call, "phase")? {
+        selection.keep_phases(&[phase("phase", name)?]);
+    }
     let before: Option<IntentId> = call.query_id("before")?;
-    let search = Search::from_call(call)?;
     let namespace = call.namespace();
     call.answer_aside(move |state, reader, _| {
-        let (agent, viewer) = (reader.listed_agent(agent)?, reader.viewer(state)?);
-        let filter = phases.map(|phases| IntentFilter { agent, phases, before, limit });
-        let IntentPage { heads, next } = match (filter, search) {
-            (Some(filter), Some(search)) => search.page(state, namespace, &viewer, filter)?,
-            (Some(filter), None) => query::intents(state, namespace, filter)?,
-            (None, _) => IntentPage::default(),
-        };
+        let (matcher, mut heads) = (Matcher::new(state, reader, &selection)?, Vec::new());
+        let next = matcher.scan(before, limit, &mut |head| {
+            heads.push(head);
+            Ok(())
+        })?;
         let mut names: HashMap<AgentId, Option<String>> = HashMap::new();
         let mut rows = Vec::with_capacity(heads.len());
         let policies = query::policy_set(state, namespace)?;
@@ -125,7 +124,7 @@ async fn listed<T: Serialize + 'static>(
                 let agent = query::agent(state, namespace, head.agent)?;
                 name.insert(agent.map(|agent| agent.name));
             }
-            if !viewer.sight(&head)?.has_content() {
+            if !matcher.viewer.sight(&head)?.has_content() {
                 let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
                 let agent_name = names[&head.agent].clone();
                 rows.push(restricted::row(&head, proposal.destination, agent_name));
@@ -151,29 +150,6 @@ fn show(listed: &Listed, names: &HashMap<AgentId, Option<String>>) -> api::Liste
         agent_name: names.get(&head.agent).cloned().flatten(),
         restricted: None,
     }
-}
-
-/// The phases that match `status` and `phase`; `None` if there is none.
-fn phases(call: &Authed) -> Result<Option<&'static [Phase]>, Problem> {
-    let by_status = match call.query("status")? {
-        None | Some("" | "all") => None,
-        Some(status) => Some(of_status(status)?),
-    };
-    let by_phase = match call.query("phase")? {
-        None | Some("") => None,
-        Some(name) => {
-            let found = PHASES.iter().position(|phase| phase.name() == name);
-            let unknown = || Problem::field("phase", "no such phase; docs/glossary.md lists them");
-            Some(found.ok_or_else(unknown)?)
-        }
-    };
-    Ok(match (by_status, by_phase) {
-        (None, None) => Some(&[]),
-        (Some([]), _) => None,
-        (Some(phases), None) => Some(phases),
-        (None, Some(at)) => PHASES.get(at..=at),
-        (Some(phases), Some(at)) => PHASES.get(at..=at).filter(|phase| phases.contains(&phase[0])),
-    })
 }
 
 /// The phases for a status of existing clients; none for a status that no stored intent has.

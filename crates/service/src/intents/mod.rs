@@ -15,7 +15,6 @@ pub(crate) mod read;
 pub(crate) mod rejections;
 mod restricted;
 mod rollback_result;
-pub(crate) mod search;
 pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod submit;

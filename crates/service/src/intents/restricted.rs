@@ -74,5 +74,6 @@ fn empty_content(head: &Head, resource: String) -> Content {
         counted: None,
         by_value: None,
         trace: None,
+        labels: None,
     }
 }

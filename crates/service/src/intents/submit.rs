@@ -6,10 +6,11 @@ use api::legacy::aliases::{DESTINATION, EXPIRES_IN, OF_INTENTS, OF_SUBMITS, RECO
 use api::{Field, IntentFields, field};
 use bytes::Bytes;
 use gate::{Gate, SubmitRequest};
-use http::HeaderValue;
+use http::{HeaderMap, HeaderValue};
 use ledger::Reply;
 use ledger::query::Holdup;
 use payloads::Payload;
+use percent_encoding::percent_decode;
 use serde_json::Value;
 use types::levels::CONTEXT_LEVEL;
 use types::limits::{
@@ -33,7 +34,7 @@ use crate::request::body::{JsonBody, LateJson};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
-use crate::request::request_key::{CONTEXT, KeyScope, check, submit_key};
+use crate::request::request_key::{CONTEXT, KeyScope, RUN, check, submit_key};
 use crate::request::spans::expires_in_ms;
 use crate::request::{LOG_TARGET, trace};
 use crate::response::answer::Answered;
@@ -103,6 +104,7 @@ async fn submit(
     let mut turn = call.app.gate.turns().single(call.caller.who(), body.len()).await;
     let (mut request, extras) = read_request(call, body, spelling).await?;
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
+    request.run = request.run.take().or_else(|| header_run(&call.headers));
     request.claim = headers.claim(&call.app)?;
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
         Ok(answer) => answer,
@@ -124,6 +126,11 @@ async fn submit(
     }
     // Boxed, so that the future of a submit stays small.
     Box::pin(with_extras(call, answer, outcome, work, extras.wants_proof)).await
+}
+
+/// The run in the header `Gate-Run`, for intents that name none themselves.
+pub(crate) fn header_run(headers: &HeaderMap) -> Option<String> {
+    gate::run_name(&percent_decode(headers.get("gate-run")?.as_bytes()).decode_utf8_lossy())
 }
 
 /// What a request adds to its answer.
@@ -312,6 +319,8 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         undoes: None,
     };
     let context = read_context(&mut fields)?;
+    // Older gates ignore this member, so no value of it is refused.
+    let run = fields.value(RUN).and_then(|run| gate::run_name(run.as_str()?));
     refuse_misspelled(&fields)?;
     let (request_key, body_as_sent) = (None, None);
     Ok(SubmitRequest {
@@ -319,6 +328,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         payload,
         metadata,
         context,
+        run,
         joins,
         claim: None,
         refuses_twins: false,

@@ -181,6 +181,7 @@ pub(crate) fn summary(
         changes_requested: changes_requested(head),
         on_behalf_of: proposal.on_behalf_of.clone(),
         on_behalf_of_verified: proposal.verified_user().is_some(),
+        run: content.run().map(Into::into),
         traceparent: content.trace.map(|trace| trace.to_string()),
         idempotency_key: proposal.idempotency_key.clone(),
         risk_score: score(&content.risk),

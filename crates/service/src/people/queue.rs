@@ -7,14 +7,13 @@ use std::collections::btree_map::Entry as Slot;
 use std::rc::Rc;
 
 use gate::{Approver, GateError, Held, KindAmounts, Queue};
-use ledger::{Read, query};
+use ledger::query;
 use serde::Serialize;
 use types::limits::PAGE_ROWS_DEFAULT;
-use types::{AgentId, Digest, NamespaceId, Role};
+use types::{Digest, Role};
 
 use crate::access::permission::Permission;
 use crate::approvals::decide::parse_digest;
-use crate::intents::search::SearchText;
 use crate::operation::{Operation, get};
 use crate::people::queue_amounts::amounts_view;
 use crate::people::queue_order::Order;
@@ -22,16 +21,14 @@ use crate::people::queue_view::{Entry, Kinds, Source, differences};
 use crate::request::call::Authed;
 use crate::response::answer::Answered;
 use crate::response::problem::Problem;
+use crate::selection::{self, Matcher, Selection};
 
 /// Bytes of payloads and metadata that one search reads.
 const SEARCHED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The query parameters of both lists.
-#[rustfmt::skip]
-pub(super) const QUERY: [&str; 11] = [
-    "kind", "agent", "resource", "rule", "mine", "search", "sort", "limit", "after",
-    "consistency", "min_index",
-];
+const QUERY: &[&str] =
+    selection::query!["kind", "rule", "mine", "sort", "limit", "after", "consistency", "min_index"];
 
 const LIST: Permission =
     Permission::role(Role::may_read_all, "the queue needs role reviewer, auditor or admin");
@@ -40,20 +37,18 @@ pub(crate) fn operations() -> Vec<Operation> {
     vec![
         get("getQueue", "/v1/queue", LIST, kinds)
             .summary("List held intents in groups of similar intents")
-            .query(&QUERY),
+            .query(QUERY),
         get("listQueueIntents", "/v1/queue/intents", LIST, intents)
             .summary("List held intents with their amounts")
-            .query(&QUERY),
+            .query(QUERY),
     ]
 }
 
 /// Which intents are wanted, and which part of their list.
 struct Filter {
     kind: Option<Digest>,
-    agent: Option<AgentId>,
-    resource: Option<String>,
+    selection: Selection,
     rule: Option<String>,
-    search: Option<SearchText>,
     order: Order,
     is_mine: bool,
     after: usize,
@@ -61,7 +56,7 @@ struct Filter {
 }
 
 async fn kinds(call: Authed) -> Answered<api::Queue> {
-    listed(call, |source, Selection { queue, entries, restricted }, filter| {
+    listed(call, |source, Selected { queue, entries, restricted }, filter| {
         let kinds = Kinds::new(queue, entries);
         let listed = filter.order.sort_kinds(entries, &kinds);
         let (page, next) = filter.page(&listed);
@@ -80,7 +75,7 @@ async fn kinds(call: Authed) -> Answered<api::Queue> {
 }
 
 async fn intents(call: Authed) -> Answered<api::QueueIntents> {
-    listed(call, |source, Selection { queue, entries, .. }, filter| {
+    listed(call, |source, Selected { queue, entries, .. }, filter| {
         let kinds = Kinds::new(queue, entries);
         let mut sorted: Vec<_> = entries.iter().collect();
         filter.order.sort(&mut sorted, &kinds);
@@ -108,7 +103,7 @@ async fn intents(call: Authed) -> Answered<api::QueueIntents> {
 }
 
 /// The part of the queue that a request gets.
-struct Selection<'q> {
+struct Selected<'q> {
     queue: &'q Queue,
     entries: &'q [Entry<'q>],
     /// How many intents are hidden from the caller. It must not depend on the filter.
@@ -116,7 +111,7 @@ struct Selection<'q> {
 }
 
 /// Makes the answer from the entries that the filter admits.
-type Show<T> = fn(Source<'_>, Selection<'_>, &Filter) -> Result<T, GateError>;
+type Show<T> = fn(Source<'_>, Selected<'_>, &Filter) -> Result<T, GateError>;
 
 async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered<T> {
     let filter = Filter::of(&call)?;
@@ -128,12 +123,20 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
         let mut delegations = query::delegations(state, namespace, Some(person))?;
         delegations.retain(|row| row.revoked_at.is_none() && progress.time < row.until);
         let (mut entries, mut names) = (Vec::with_capacity(queue.intents.len()), BTreeMap::new());
-        let (viewer, mut restricted) = (reader.viewer(state)?, 0);
+        let matcher = Matcher::new(state, reader, &filter.selection)?;
+        let (viewer, mut restricted) = (&matcher.viewer, 0);
         for held in &queue.intents {
             let (resource, trigger) = (&held.summary.resource, held.summary.trigger.as_deref());
             let is_hidden = !viewer.sight_with(&held.head, resource, trigger)?.has_content();
             restricted += usize::from(is_hidden);
             if is_hidden || !filter.admits(held) {
+                continue;
+            }
+            // A partial result would look complete.
+            if matcher.bytes_read() > SEARCHED_BYTES_MAX {
+                return Err(too_much_to_search());
+            }
+            if !matcher.matches(&held.head, Some(resource))? {
                 continue;
             }
             let about = (&*held.head, held.summary.on_behalf_of.as_deref());
@@ -152,10 +155,7 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
                 entries.push(entry);
             }
         }
-        if let Some(text) = &filter.search {
-            entries = searched(state, namespace, entries, text)?.ok_or_else(too_much_to_search)?;
-        }
-        let selection = Selection { queue: &queue, entries: &entries, restricted };
+        let selection = Selected { queue: &queue, entries: &entries, restricted };
         Ok(show(Source { gate: &gate, state, namespace }, selection, &filter)?)
     })
     .await
@@ -170,47 +170,14 @@ fn too_much_to_search() -> Problem {
     Problem::field("search", message)
 }
 
-/// The entries that have a text, also in their payload or metadata; `None` if those are
-/// too large, since a partial result would look complete. An intent's id finds only that intent.
-fn searched<'q>(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    entries: Vec<Entry<'q>>,
-    text: &SearchText,
-) -> Result<Option<Vec<Entry<'q>>>, GateError> {
-    if let Some(id) = text.intent() {
-        return Ok(Some(entries.into_iter().filter(|entry| entry.held.head.id == id).collect()));
-    }
-    let (mut found, mut bytes) = (Vec::new(), 0);
-    for entry in entries {
-        if !entry.has(&text.text) {
-            let head = &entry.held.head;
-            let (content, payload) =
-                query::content_and_payload(state, namespace, head.id, head.revision)?;
-            let stored = [payload, content.proposal.metadata.map(String::into_bytes)];
-            bytes += stored.iter().flatten().map(Vec::len).sum::<usize>();
-            if bytes > SEARCHED_BYTES_MAX {
-                return Ok(None);
-            }
-            if !stored.iter().flatten().any(|stored| text.is_in(stored)) {
-                continue;
-            }
-        }
-        found.push(entry);
-    }
-    Ok(Some(found))
-}
-
 impl Filter {
     fn of(call: &Authed) -> Result<Self, Problem> {
         let text = |name| Ok::<_, Problem>(call.query(name)?.filter(|text| !text.is_empty()));
         let is_mine = call.query_flag("mine")?;
         Ok(Self {
             kind: text("kind")?.map(parse_digest),
-            agent: call.query_id("agent")?,
-            resource: text("resource")?.map(Into::into),
+            selection: Selection::from_call(call)?,
             rule: text("rule")?.map(Into::into),
-            search: text("search")?.and_then(SearchText::new),
             order: Order::parse(text("sort")?.unwrap_or("expires"))?,
             is_mine,
             after: usize::try_from(call.query_number("after")?.unwrap_or(0)).unwrap_or(usize::MAX),
@@ -218,11 +185,9 @@ impl Filter {
         })
     }
 
-    fn admits(&self, Held { head, summary, .. }: &Held) -> bool {
+    fn admits(&self, Held { summary, .. }: &Held) -> bool {
         let is_held_by = |rule: &String| summary.reasons.iter().any(|reason| reason.rule == *rule);
         self.kind.is_none_or(|kind| kind == summary.kind)
-            && self.agent.is_none_or(|agent| agent == head.agent)
-            && self.resource.as_ref().is_none_or(|to| types::glob::matches(to, &summary.resource))
             && self.rule.as_ref().is_none_or(is_held_by)
     }
 

@@ -177,15 +177,6 @@ impl<'q> Entry<'q> {
         self.may_approve || !self.delegators.is_empty()
     }
 
-    /// Whether its id, agent, resource, action or one of its shown values has this lower-case text.
-    pub(super) fn has(&self, text: &str) -> bool {
-        let (id, summary) = (self.held.head.id.to_string(), &self.held.summary);
-        let names = [&id, &summary.resource, &summary.action].map(String::as_str);
-        let names = names.into_iter().chain(self.agent_name.as_deref());
-        let values = summary.outline.values.iter().flat_map(shown).map(|one| one.text.as_str());
-        names.chain(values).any(|known| known.to_lowercase().contains(text))
-    }
-
     pub(super) fn view(
         &self,
         Source { state, namespace, .. }: Source<'_>,

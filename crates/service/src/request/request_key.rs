@@ -18,7 +18,8 @@ use crate::response::problem::Problem;
 
 /// The field of a submit that replaces the header.
 const FIELD: Field<Option<String>> = field!(IntentFields, request_key);
-/// The field of a submit that is no part of its identity.
+/// The fields of a submit that are no part of its identity.
+pub(crate) const RUN: Field<Option<String>> = field!(IntentFields, run);
 pub(crate) const CONTEXT: Field<Option<Value>> = field!(IntentFields, context);
 
 /// Within what a key is unique.
@@ -54,9 +55,9 @@ pub(crate) fn request_key(call: &Authed, body: &JsonBody) -> Result<Option<Reque
     Ok(Some(RequestKey { digest, body: body.digest() }))
 }
 
-/// The request key of a submit, from the header or the body's field. Its digest ignores the context
-/// and how numbers are written. Where that makes a difference, the digest that older builds stored
-/// is returned too.
+/// The request key of a submit, from the header or the body's field. Its digest ignores the run,
+/// the context and how numbers are written. Where that makes a difference, the digest that older
+/// builds stored is returned too.
 ///
 /// # Errors
 /// 400 for an invalid value, and for conflicting ones.
@@ -89,11 +90,16 @@ pub(crate) fn submit_key(
     let digest = digest(scope, route, sent);
     let with_context = CONTEXT.value_in(&body.value).map(|_| plain_digest(body).0);
     let context = body.take(CONTEXT);
+    let with_run = RUN.value_in(&body.value).map(|_| plain_digest(body).0);
+    let run = body.take(RUN);
     let (plain, as_sent) = plain_digest(body);
+    if let Some(run) = run {
+        body.value[RUN.name()] = run;
+    }
     if let Some(context) = context {
         body.value[CONTEXT.name()] = context;
     }
-    Ok((Some(RequestKey { digest, body: plain }), with_context.or(as_sent)))
+    Ok((Some(RequestKey { digest, body: plain }), with_run.or(with_context).or(as_sent)))
 }
 
 /// The digest of a body with plain numbers, and that of the body as it was sent if it differs.

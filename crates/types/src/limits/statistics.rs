@@ -1,5 +1,11 @@
-//! The limits of statistics, and of the lists of rules and policy versions.
+//! The limits of selections and statistics, and of the lists of rules and policy versions.
 
+/// Characters of a run that the gate keeps.
+pub const RUN_CHARS_MAX: usize = 256;
+/// Subjects, and record ids, of one intent that are indexed. A search reads an intent with more.
+pub const INDEXED_IDS_MAX: usize = 16;
+/// Bytes of a payload whose ids are indexed. A search reads a larger one.
+pub const INDEXED_BYTES_MAX: usize = 65_536;
 /// Audit leaves that one request for statistics reads before it shortens its period.
 pub const STATISTICS_ENTRIES_MAX: u64 = 10_000_000;
 /// How long it reads before it does so, in milliseconds.

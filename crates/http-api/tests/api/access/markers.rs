@@ -50,7 +50,7 @@ gates:
 ";
 
 /// Requests with options, or for other intents, than those of the table.
-const MORE: [&str; 13] = [
+const MORE: [&str; 14] = [
     "/v1/audit/entries?limit=1000&titles=true",
     "/v1/audit/entries?kind=rejected&order=newest",
     "/v1/audit/entries?intent=<rejected.id>",
@@ -64,6 +64,7 @@ const MORE: [&str; 13] = [
     "/v1/proposals?search=zebulon",
     "/v1/queue/intents?search=zebulon",
     "/v1/queue?rule=require_approval",
+    "/v1/totals?group_by=run",
 ];
 
 pub(super) struct Files;
@@ -128,6 +129,8 @@ async fn searches_and_totals_leave_out_restricted_intents() {
     let counts = [
         ("/v1/intents?search=zebulon", "/count"),
         ("/v1/queue?search=zebulon", "/matching"),
+        ("/v1/intents?run=zebulon-context", "/count"),
+        ("/v1/intents?record=1", "/count"),
         ("/v1/queue/intents?rule=require_approval", "/total"),
         ("/v1/audit/entries?gate=held", "/count"),
         ("/v1/audit/entries?min_records=1", "/count"),
@@ -140,7 +143,11 @@ async fn searches_and_totals_leave_out_restricted_intents() {
             assert_eq!(body.pointer(pointer).unwrap() != 0, finds, "{path}: {body}");
         }
     }
-    for path in ["/v1/budgets?limit=1", "/v1/audit/entries?gate=held&limit=1"] {
+    for path in [
+        "/v1/budgets?limit=1",
+        "/v1/intents?run=zebulon-context&limit=1",
+        "/v1/audit/entries?gate=held&limit=1",
+    ] {
         assert_eq!(scene.api.get(path, &outsider).await.is(200).body["next"], Value::Null);
     }
     for (caller, has_leaves) in [("reviewer", true), ("outsider", false)] {
@@ -150,6 +157,22 @@ async fn searches_and_totals_leave_out_restricted_intents() {
     }
     let listed = scene.api.get("/v1/intents?resource=held.a", &outsider).await.is(200).body;
     assert_eq!(listed["intents"][0]["restricted"], true);
+}
+
+#[tokio::test]
+async fn a_search_finds_what_the_caller_may_read() {
+    let mut scene = planted().await;
+    let agent = key(&mut scene, "agent").await;
+    let (reviewer, api) = (key(&mut scene, "reviewer").await, &scene.api);
+    let sent = ["payload", "action", "trigger", "user", "key", "metadata", "context", "revision"];
+    for part in sent.into_iter().chain(["lookup", "preview", "result", "rejection"]) {
+        let path = format!("/v1/intents?search=zebulon-{part}");
+        assert_ne!(api.get(&path, &reviewer).await.is(200).body["count"], 0, "{part}");
+        let is_of_rejected = ["revision", "rejection"].contains(&part);
+        let own =
+            api.get(&path, if is_of_rejected { &api.agent } else { &agent }).await.is(200).body;
+        assert_eq!(own["count"] != 0, sent.contains(&part), "{part}");
+    }
 }
 
 fn is_about_an_intent(row: &str) -> bool {
@@ -177,6 +200,7 @@ async fn planted() -> Scene {
             "payload": { "id": "<new>", "name": "zebulon-payload", "account": "zebulon-budget" },
             "action": "zebulon-action",
             "trigger": "zebulon-trigger",
+            "run": "zebulon-context",
             "on_behalf_of": "zebulon-user",
             "idempotency_key": "zebulon-key-<new>",
             "metadata": { "note": "zebulon-metadata" },

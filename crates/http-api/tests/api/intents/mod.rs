@@ -17,6 +17,7 @@ pub(crate) mod reads;
 pub(crate) mod replays;
 pub(crate) mod rules;
 pub(crate) mod search;
+pub(crate) mod selections;
 pub(crate) mod titles;
 pub(crate) mod traces;
 pub(crate) mod users;

@@ -192,6 +192,7 @@ impl<'a> Runner<'a> {
             repeats: None,
             shadow: None,
             trace: None,
+            labels: None,
             context: sent.request.context.as_ref().map(payloads::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;

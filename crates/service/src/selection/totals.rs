@@ -1,0 +1,147 @@
+//! `GET /v1/totals`: counts the intents of a selection by group, and sums their declared amounts.
+//!
+//! Invariant: each intent is in exactly one group.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use ledger::{Fault, query};
+use payload_views::with_decimals;
+use types::IntentId;
+
+use crate::access::permission::Permission;
+use crate::operation::{Operation, get};
+use crate::request::call::Authed;
+use crate::response::answer::Answered;
+use crate::response::problem::Problem;
+use crate::response::times::iso;
+use crate::selection::meanings::StoredIntent;
+use crate::selection::sums::Sums;
+use crate::selection::values::{text, unknown};
+use crate::selection::{self, Matcher, Selection};
+
+const KEYS_MAX: usize = 3;
+const KEY_NAMES: [&str; 7] =
+    ["agent", "resource", "run", "outcome", "day", "month", "subject:NAME"];
+
+pub(crate) fn operations() -> Vec<Operation> {
+    vec![
+        get("getTotals", "/v1/totals", Permission::ANY_KEY, totals)
+            .summary("Count intents and sum their amounts")
+            .query(selection::query!["group_by", "tz", "before", "consistency", "min_index"]),
+    ]
+}
+
+/// What intents are grouped by.
+#[derive(PartialEq, Eq)]
+enum Key {
+    Agent,
+    Resource,
+    Run,
+    Outcome,
+    /// The time of the submit, in this format.
+    Period(&'static str),
+    Subject(String),
+}
+
+async fn totals(call: Authed) -> Answered<api::Totals> {
+    let selection = Selection::from_call(&call)?;
+    let before: Option<IntentId> = call.query_id("before")?;
+    let group_by: Vec<String> = text(&call, "group_by")?
+        .map_or_else(Vec::new, |names| names.split(',').map(|name| name.trim().into()).collect());
+    if group_by.len() > KEYS_MAX {
+        return Err(Problem::field("group_by", format!("expected at most {KEYS_MAX} names")));
+    }
+    let keys = group_by.iter().map(|name| Key::new(name)).collect::<Result<Vec<_>, _>>()?;
+    let zone = text(&call, "tz")?
+        .map_or(Ok(TimeZone::UTC), TimeZone::get)
+        .map_err(|_| Problem::field("tz", "expected an IANA name, such as Europe/Berlin"))?;
+    call.answer_aside(move |state, reader, _| {
+        let matcher = Matcher::new(state, reader, &selection)?;
+        for key in &keys {
+            if let Key::Subject(name) = key {
+                matcher.source.require_subject("group_by", Some(name))?;
+            }
+        }
+        let (mut sums, mut restricted) = (Sums::default(), 0);
+        let next = matcher.scan(before, usize::MAX, &mut |head| {
+            if !matcher.viewer.sight(&head)?.has_content() {
+                restricted += 1;
+                return Ok(());
+            }
+            let mut part = totals_of(&StoredIntent::read(&matcher.source, &head)?, &keys, &zone)?;
+            if keys.contains(&Key::Agent) {
+                let agent = query::agent(state, reader.namespace, head.agent)?;
+                part.agent_name = agent.map(|agent| agent.name);
+            }
+            sums.add(part);
+            Ok(())
+        })?;
+        let next = next.map(|id| id.to_string());
+        Ok(api::Totals { group_by, groups: sums.into_groups(), restricted, next })
+    })
+    .await
+}
+
+fn totals_of(
+    intent: &StoredIntent<'_>,
+    keys: &[Key],
+    zone: &TimeZone,
+) -> Result<api::TotalsGroup, Fault> {
+    let (head, content) = (intent.head, &intent.content);
+    let amount = intent.amount()?.unwrap_or(Ok(None));
+    let unknown_amounts = u64::from(amount.is_err());
+    let amount = amount.ok().flatten().map(|money| api::AmountSum {
+        sum: with_decimals(&money.value, Some(money.decimals)),
+        currency: money.currency,
+        intents: 1,
+    });
+    Ok(api::TotalsGroup {
+        keys: keys.iter().map(|key| key.value(intent, zone)).collect::<Result<_, _>>()?,
+        agent_name: None,
+        intents: 1,
+        records: content.proposal.record_count_claim.max(content.record_count).unwrap_or(0),
+        outcomes: [(head.phase.name().to_owned(), 1)].into(),
+        first_at: iso(head.submitted_at),
+        last_at: iso(head.submitted_at),
+        amounts: amount.into_iter().collect(),
+        unknown_amounts,
+    })
+}
+
+impl Key {
+    fn new(name: &str) -> Result<Self, Problem> {
+        Ok(match name {
+            "agent" => Self::Agent,
+            "resource" => Self::Resource,
+            "run" => Self::Run,
+            "outcome" => Self::Outcome,
+            "day" => Self::Period("%Y-%m-%d"),
+            "month" => Self::Period("%Y-%m"),
+            _ => match name.strip_prefix("subject:") {
+                Some(subject) => Self::Subject(subject.into()),
+                None => return Err(unknown("group_by", name, &KEY_NAMES)),
+            },
+        })
+    }
+
+    fn value(&self, intent: &StoredIntent<'_>, zone: &TimeZone) -> Result<Option<String>, Fault> {
+        Ok(match self {
+            Self::Agent => Some(intent.head.agent.to_string()),
+            Self::Resource => Some(intent.content.proposal.destination.clone()),
+            Self::Run => intent.content.run().map(Into::into),
+            Self::Outcome => Some(intent.head.phase.name().into()),
+            Self::Period(format) => i64::try_from(intent.head.submitted_at.0)
+                .ok()
+                .and_then(|ms| Timestamp::from_millisecond(ms).ok())
+                .map(|time| zone.to_datetime(time).strftime(format).to_string()),
+            Self::Subject(name) => {
+                let named = intent.subjects()?.into_iter().filter(|one| one.name == *name);
+                let mut ids: BTreeSet<_> = named.flat_map(|one| one.ids).collect();
+                // The amount of a batch cannot be divided among its subjects.
+                if ids.len() > 1 { Some("(several)".into()) } else { ids.pop_first() }
+            }
+        })
+    }
+}
