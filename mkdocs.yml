@@ -130,6 +130,7 @@ nav:
           - guides/audit/log.md
           - guides/audit/page.md
           - guides/audit/statistics.md
+          - guides/audit/find.md
           - guides/audit/questions.md
           - guides/audit/refusals.md
           - guides/audit/outsiders.md

@@ -27,6 +27,7 @@ mod policy;
 mod quota;
 #[cfg(test)]
 mod samples;
+mod selection;
 mod setting;
 mod setting_dry_run;
 mod sink;

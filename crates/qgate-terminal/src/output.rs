@@ -26,7 +26,7 @@ pub enum Format {
     Wide,
     /// Machine-readable JSON.
     Json,
-    /// CSV for spreadsheets, from `audit query` and `audit report`.
+    /// CSV for spreadsheets, from `audit query`, `audit report` and `intent totals`.
     Csv,
 }
 

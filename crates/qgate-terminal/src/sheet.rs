@@ -30,6 +30,8 @@ pub enum Cell {
     Text(String),
     /// A whole number.
     Number(u64),
+    /// An exact decimal number, which may be negative.
+    Decimal(serde_json::Number),
     /// A point in time.
     Time(Timestamp),
 }
@@ -161,6 +163,7 @@ impl<const N: usize> Sheet<N> {
         match cell {
             Cell::Empty => None,
             Cell::Text(text) => Some(text.clone()),
+            Cell::Decimal(number) => Some(number.to_string()),
             Cell::Number(number) => Some(number.to_string()),
             Cell::Time(time) if self.zone == TimeZone::UTC => Some(format!("{time:.3}")),
             Cell::Time(time) => {
@@ -183,6 +186,7 @@ fn csv_cell(cell: &Cell, zone: &TimeZone) -> String {
         Cell::Empty => String::new(),
         Cell::Text(text) => inert(text),
         Cell::Number(number) => number.to_string(),
+        Cell::Decimal(number) => number.to_string(),
         // Spreadsheets read a time with an offset as text, and hide the date of one with fractions.
         Cell::Time(time) => zone.to_datetime(*time).strftime("%Y-%m-%d %H:%M:%S").to_string(),
     }

@@ -66,7 +66,7 @@ fn run(cli: Cli) -> Outcome {
     }
     if global.output().is_csv() && !matches!(&command, Command::Client(client) if client.has_csv())
     {
-        let what = "only `qgate audit query` and `qgate audit report` print CSV";
+        let what = "only `qgate audit query`, `audit report` and `intent totals` print CSV";
         return Err(Failure::usage(what).next("use --output json"));
     }
     match command {

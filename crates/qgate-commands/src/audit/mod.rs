@@ -49,9 +49,9 @@ pub(crate) enum AuditCommand {
     #[command(after_help = "Example: qgate audit show int_2c2846cac3071a90")]
     Show(IntentRef),
     #[command(alias = "entries")]
-    Query(query::QueryArgs),
-    Report(reports::ReportArgs),
-    Tail(query::TailArgs),
+    Query(Box<query::QueryArgs>),
+    Report(Box<reports::ReportArgs>),
+    Tail(Box<query::TailArgs>),
     /// Show the size and root hash of the audit log, and how much of it is signed by nodes and
     /// cosigned by witnesses.
     #[command(after_help = "Example: qgate audit checkpoint --output json")]
@@ -77,9 +77,9 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
             let body = trail.body.clone();
             output.rows(&body, &trail.take_rows(), EVENTS);
         }
-        AuditCommand::Query(args) => query::query(&client, output, args).await?,
-        AuditCommand::Report(args) => reports::run(&client, output, args).await?,
-        AuditCommand::Tail(args) => query::tail(&client, output, args).await?,
+        AuditCommand::Query(args) => query::query(&client, output, *args).await?,
+        AuditCommand::Report(args) => reports::run(&client, output, *args).await?,
+        AuditCommand::Tail(args) => query::tail(&client, output, *args).await?,
         AuditCommand::Checkpoint => {
             let request = Request::get(&["v1", "audit", "checkpoint"]);
             output.answer(&client.fetch(request).await?, CHECKPOINT);

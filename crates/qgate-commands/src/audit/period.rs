@@ -19,7 +19,7 @@ pub(crate) struct ZoneArg {
     tz: Option<TimeZone>,
 }
 
-/// A period of the audit log.
+/// A period.
 #[derive(Debug, Args)]
 pub(crate) struct PeriodArgs {
     /// Start of the period: a time, a date, or an age such as 7d, e.g. 2026-11-20T17:00:00Z
@@ -53,6 +53,11 @@ impl PeriodArgs {
     /// Whether the period moves with the clock.
     pub(crate) fn is_relative(&self) -> bool {
         self.since.iter().chain(&self.until).any(|text| age(text).is_some())
+    }
+
+    /// Whether a bound was given without a value.
+    pub(crate) fn has_blank(&self) -> bool {
+        self.since.iter().chain(&self.until).any(|text| text.trim().is_empty())
     }
 
     /// Converts ages and local times.

@@ -13,16 +13,15 @@ use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 use crate::audit::entries::{self, Pages};
 use crate::audit::period::{Period, PeriodArgs, ZoneArg};
 use crate::completion::Suggested;
+use crate::selection::{MatchArgs, OutcomeArg};
 
 /// The intents that a search or a report is about.
 #[derive(Debug, Args)]
 pub(crate) struct IntentFilters {
-    /// Include only intents of this agent, by name or id, e.g. crm-bot
-    #[arg(long, value_name = "AGENT")]
-    agent: Option<String>,
-    /// Include only intents for this resource, e.g. crm.contacts
-    #[arg(long, value_name = "NAME", alias = "destination")]
-    resource: Option<String>,
+    #[command(flatten)]
+    matching: MatchArgs,
+    #[command(flatten)]
+    outcome: OutcomeArg,
     /// Include only intents that were checked against this `gates` entry or named policy,
     /// e.g. crm-enrichment-guard
     #[arg(long, value_name = "NAME")]
@@ -55,14 +54,13 @@ pub(crate) struct Filters {
 
 impl IntentFilters {
     pub(super) async fn add(&self, client: &Client, request: Request) -> Result<Request, Failure> {
-        let mut agent = self.agent.clone();
-        names::resolve(client, &mut agent).await?;
+        let outcome = self.outcome.outcome.clone();
+        let selection = self.matching.resolve(client, outcome, Period::default()).await?;
         if let Some(gate) = &self.gate {
             warn_if_unused(client, gate).await?;
         }
         Ok(request
-            .query_if("agent", agent)
-            .query_if("resource", self.resource.as_deref())
+            .selection(&selection)
             .query_if("gate", self.gate.as_deref())
             .query_if("min_records", self.min_records.map(|least| least.to_string())))
     }

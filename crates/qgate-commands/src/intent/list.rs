@@ -5,13 +5,13 @@ use clap::Args;
 use client::{Request, TypedBody};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
-use qgate_terminal::names;
 use qgate_terminal::output::{Column, cell, filled, harmless};
 use serde_json::json;
 use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
 
 use crate::completion::Suggested;
+use crate::selection::{SelectionArgs, as_option, as_options};
 
 const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("intent", |row| cell(&row.data.summary.id)),
@@ -31,6 +31,7 @@ const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("verified user", |row| {
         cell(&row.data.summary.on_behalf_of).filter(|_| row.data.summary.on_behalf_of_verified)
     }),
+    ("run", |row| cell(&row.data.summary.run)),
     ("expires", |row| cell(&row.data.summary.expires_at)),
     ("reason", |row| cell(&row.data.summary.block_reason)),
 ];
@@ -39,34 +40,17 @@ const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent list --status held --resource 'crm.*' --limit 20")]
 pub(crate) struct ListArgs {
+    #[command(flatten)]
+    selection: SelectionArgs,
     /// Show only intents with this status or in this phase, e.g. held
     #[arg(long, value_parser = Suggested::statuses())]
     status: Option<String>,
-    /// Show only intents for this resource, by name or pattern, e.g. 'crm.*'
-    #[arg(long)]
-    resource: Option<String>,
     /// Maximum number of rows to show, e.g. 20
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
     /// Show only intents in this phase, e.g. held
     #[arg(long, value_parser = Suggested::phases())]
     phase: Option<String>,
-    /// Show only intents of this agent, by name or id, e.g. crm-bot
-    #[arg(long)]
-    agent: Option<String>,
-    /// Show only intents with this text in their payload, metadata, resource, action, agent's name,
-    /// `on_behalf_of` or `idempotency_key`, e.g. ada@example.com
-    #[arg(long, value_name = "TEXT")]
-    search: Option<String>,
-    /// Show only intents submitted at or after this time, e.g. 2026-11-20T17:00:00Z
-    #[arg(long, value_name = "TIME")]
-    since: Option<String>,
-    /// Show only intents submitted before this time, e.g. 2026-11-21
-    #[arg(long, value_name = "TIME")]
-    until: Option<String>,
-    /// Show only intents approved by this person, by name or id, e.g. rita
-    #[arg(long, value_name = "PERSON")]
-    approver: Option<String>,
     /// Show intents older than this one, to continue from the previous page,
     /// e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
@@ -76,19 +60,10 @@ pub(crate) struct ListArgs {
 pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
     read_status_as_phase(&mut args)?;
     let (client, output) = (global.client()?, global.output());
-    names::resolve(&client, &mut args.agent).await?;
+    let selection = args.selection.resolve_for_list(&client).await?;
     let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
     let (mut rows, mut before) = (Vec::new(), args.before.clone());
-    let filters = [
-        ("status", &args.status),
-        ("phase", &args.phase),
-        ("resource", &args.resource),
-        ("agent", &args.agent),
-        ("search", &args.search),
-        ("since", &args.since),
-        ("until", &args.until),
-        ("approver", &args.approver),
-    ];
+    let filters = [("status", &args.status), ("phase", &args.phase)];
     let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
     // A page may be short, or empty, where the filter leaves few rows: continue until there are as
     // many as were asked for, or no more.
@@ -99,6 +74,7 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
             .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
                 request.query(name, value)
             })
+            .selection(&selection)
             .query("limit", left.to_string())
             .query_if("before", before.as_deref());
         let mut answer = client.fetch::<api::IntentList>(request).await.map_err(explain_filter)?;
@@ -115,9 +91,12 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
         field!(api::IntentList, next).name(): next,
     });
     output.rows(&body, &rows, &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
+    if rows.is_empty() && selection.record.is_some() {
+        output.remark("--record reads JSON fields such as `id`; --search finds an id anywhere");
+    }
     if let Some(next) = next {
-        let filters: String =
-            filters.map(|(name, value)| format!(" --{name} {}", shell_word(value))).collect();
+        let filters: String = filters.map(|(name, value)| as_option(name, value)).collect();
+        let filters = filters + &as_options(&selection);
         output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
     }
     Ok(Exit::Done)
@@ -140,22 +119,15 @@ fn read_status_as_phase(args: &mut ListArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn explain_filter(error: client::Error) -> Failure {
+pub(super) fn explain_filter(error: client::Error) -> Failure {
     let failure = Failure::from(error);
     match failure.refusal.as_ref().and_then(|refusal| refusal.details().field).as_deref() {
-        Some("resource") if failure.what.contains("no such query parameter") => {
-            failure.next("this gate is too old for --resource: upgrade it, or use --search")
+        Some(name) if failure.what.contains("no such query parameter") => {
+            failure.next(format!("this gate is too old for --{}: upgrade it", harmless(name)))
         }
         Some("status" | "phase") => {
             failure.next(format!("name a phase: {}", Phase::ALL.map(Phase::name).join(", ")))
         }
         _ => failure,
     }
-}
-
-/// A value in the form in which it can be pasted into a shell.
-fn shell_word(value: &str) -> String {
-    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
-    let text = harmless(value);
-    if is_plain { text.to_string() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }

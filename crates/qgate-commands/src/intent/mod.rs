@@ -29,6 +29,8 @@ mod held_back;
 
 mod list;
 
+mod many;
+
 pub(crate) mod redact;
 
 pub(crate) mod resolve;
@@ -38,6 +40,8 @@ pub(crate) mod revise;
 mod rollback;
 
 pub(crate) mod submit;
+
+mod totals;
 
 pub(crate) mod view;
 
@@ -72,6 +76,7 @@ pub(crate) const ORDER: &[Column<api::Order>] = &[
 pub(crate) enum IntentCommand {
     Submit(Box<submit::SubmitArgs>),
     List(Box<list::ListArgs>),
+    Totals(Box<totals::TotalsArgs>),
     Show(ShowArgs),
     Wait(wait::WaitArgs),
     Diff(diff::DiffArgs),
@@ -83,7 +88,7 @@ pub(crate) enum IntentCommand {
     Cancel(CancelArgs),
     Execute(ExecuteArgs),
     Resolve(Box<resolve::ResolveArgs>),
-    Redact(redact::RedactArgs),
+    Redact(Box<redact::RedactArgs>),
 }
 
 /// Show an intent as the agent sent it, and the reasons for the gate's decision.
@@ -189,6 +194,7 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
     match command {
         IntentCommand::Submit(args) => submit::run(global, *args).await,
         IntentCommand::List(args) => list::run(global, *args).await,
+        IntentCommand::Totals(args) => totals::run(global, *args).await,
         IntentCommand::Show(args) => show(global, args).await,
         IntentCommand::Wait(args) => wait::run(global, args).await,
         IntentCommand::Diff(args) => diff::diff(global, args).await,
@@ -220,7 +226,7 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
             Ok(Exit::Done)
         }
         IntentCommand::Resolve(args) => resolve::run(global, *args).await,
-        IntentCommand::Redact(args) => redact::redact(global, args).await,
+        IntentCommand::Redact(args) => redact::redact(global, *args).await,
     }
 }
 

@@ -1,17 +1,39 @@
-//! `qgate intent redact`: erase the payload and all texts of a finished intent.
+//! `qgate intent redact`: erase the payload and all texts of a finished intent, or of a selection.
 //!
-//! Invariant: nothing is erased without confirmation, or `--yes`.
+//! Invariant: nothing is erased without confirmation, or `--yes`. A selection erases only the
+//! intents that were listed, so running it again finishes the rest.
 
+use std::collections::BTreeSet;
 use std::io::IsTerminal;
 
 use clap::Args;
-use client::Request;
+use client::{Client, Error, Request, TypedBody};
+use futures::future::join_all;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
-use qgate_terminal::global::{Global, IntentRef};
+use qgate_terminal::global::{Global, intent_id};
 use qgate_terminal::names::Names;
-use qgate_terminal::output::{Column, cell};
+use qgate_terminal::output::{Column, Output, cell, filled, harmless, json, table_of};
+use serde::Serialize;
+use types::Digest;
 
-use crate::intent::agreed;
+use crate::intent::{agreed, many};
+use crate::selection::{MatchArgs, SelectionArgs};
+
+/// Intents that are listed before the question. A dry run lists all.
+const SHOWN_MAX: usize = 50;
+/// Hex digits of the code of a selection.
+const CODE_CHARS: usize = 16;
+
+const MATCHED: &[Column<Match>] = &[
+    ("intent", |row| cell(&row.id)),
+    ("phase", |row| cell(&row.phase)),
+    ("agent", |row| cell(&row.agent)),
+    ("created", |row| cell(&row.created_at)),
+    ("action", |row| filled(&row.title)),
+];
+
+const REFUSED: &[Column<Refused>] =
+    &[("not redacted", |row| cell(&row.id)), ("why", |row| cell(&row.message))];
 
 const REDACTED: &[Column<api::Redacted>] = &[
     ("intent", |row| cell(&row.intent_id)),
@@ -27,25 +49,40 @@ const STILL_IN: &[Column<api::RemainingCopy>] = &[
 ];
 
 /// Permanently erase a finished intent's payload and related data, such as its metadata, reviewers'
-/// reasons and the target's responses. The intent's entries stay in the audit log. In a terminal,
-/// this asks for confirmation.
+/// reasons and the target's responses. The intent's entries stay in the audit log. Give an intent's
+/// id, or filters such as `--search`. In a terminal, this asks for confirmation.
 #[derive(Debug, Args)]
 #[command(
-    after_help = "Example: qgate intent redact int_2c2846cac3071a90 --reason 'erasure request 17'"
+    group = MatchArgs::instead_of_intent().arg("outcome"),
+    after_help = "Examples:\n  \
+    qgate intent redact int_2c2846cac3071a90 --reason 'erasure request 17'\n  \
+    qgate intent redact --search ada@example.com --reason 'erasure request 17'\n\n\
+    With filters, the command lists the intents that it could not redact, and then exits with 1."
 )]
 pub(crate) struct RedactArgs {
-    #[command(flatten)]
-    intent: IntentRef,
+    /// Id of the intent, e.g. int_2c2846cac3071a90
+    #[arg(value_name = "INTENT", value_parser = intent_id, required_unless_present = "filter",
+        conflicts_with_all = ["dry_run", "selection"])]
+    intent: Option<String>,
     /// Reason for the erasure, e.g. 'erasure request 17'. It stays in the audit log, so do not
     /// quote the erased data
-    #[arg(long, value_name = "TEXT")]
-    reason: String,
-    /// Erase without asking for confirmation
+    #[arg(long, value_name = "TEXT", required_unless_present = "dry_run")]
+    reason: Option<String>,
+    #[command(flatten)]
+    filters: SelectionArgs,
+    /// List all matching intents and their selection code, without erasing them
     #[arg(long)]
+    dry_run: bool,
+    /// Skip the confirmation, but only if the same intents match as when `--dry-run` printed this
+    /// code, e.g. 9f2c41d07be35a68
+    #[arg(long, value_name = "CODE")]
+    selection: Option<String>,
+    /// Erase without asking for confirmation
+    #[arg(long, conflicts_with = "selection")]
     yes: bool,
 }
 
-/// A selected intent.
+/// A selected intent that is not redacted yet.
 #[derive(Serialize)]
 struct Match {
     id: String,
@@ -74,23 +111,13 @@ struct Report {
 }
 
 pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
-    let (output, id) = (global.output(), &args.intent.id);
+    let Some(id) = &args.intent else { return redact_selection(global, &args).await };
+    let output = global.output();
     if !args.yes {
-        if output.is_json() || !std::io::stdin().is_terminal() {
-            let what = "no terminal to ask for confirmation: nothing was erased";
-            return Err(Failure::usage(what).next("--yes erases it without confirmation"));
-        }
-        let question = format!("Permanently erase payload and texts of {id}?");
-        if !agreed(&question, &mut std::io::stdin().lock()) {
-            return Err(Failure::refused("nothing was erased").next("say y to erase it"));
-        }
+        confirm(output, id, "--yes erases it without confirmation")?;
     }
-    let request = Request::post(
-        &["v1", "intents", id, "redact"],
-        &api::RequiredReason { reason: args.reason },
-    );
     let client = global.client()?;
-    let mut answer = client.fetch::<api::Redacted>(request).await?;
+    let mut answer = send(&client, id, &args).await?;
     Names::new(&client, output).replace(&mut answer.data.redacted.by).await;
     output.answer(&answer, REDACTED);
     if !output.is_json() {
@@ -137,8 +164,7 @@ impl Report {
         many::for_each(client, Request::get(&["v1", "intents"]).selection(selection), |row| {
             let api::IntentSummary { id, phase, created_at, redacted, .. } = row.summary;
             let (agent, title) = (row.agent_name, row.description.title);
-            // Text can be added after a redaction, for example by a late report.
-            if redacted.is_none() || selection.search.is_some() {
+            if redacted.is_none() {
                 matched.push(Match { id, phase, agent, created_at, title });
             }
         })

@@ -5,32 +5,23 @@
 
 use std::collections::BTreeMap;
 use std::io::{IsTerminal, stdin};
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
-use audit_json::times::{TimeError, read_time};
-use clap::{ArgGroup, Args};
+use clap::Args;
 use client::{Client, Error, Request, Resolution};
 use futures::{StreamExt, stream};
-use jiff::Timestamp;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, intent_id};
-use qgate_terminal::names;
 use qgate_terminal::output::{Column, Output, cell, harmless, json as print_json, note};
 use serde_json::json;
-use types::limits::PAGE_ROWS_MAX;
 
+use crate::audit::period::PeriodArgs;
 use crate::intent::agreed;
+use crate::intent::many::{self, AT_ONCE, PAUSE};
+use crate::selection::MatchArgs;
 
-/// Requests in flight. They share entries of the log, and hide the round trips between regions.
-const AT_ONCE: usize = 128;
-/// Intents of one run.
-const MATCHES_MAX: usize = 1_000_000;
 /// Resources that people are shown with the count.
 const RESOURCES_SHOWN: usize = 10;
-/// The interval between lines of progress, and between tries after a 429.
-const PAUSE: Duration = Duration::from_secs(1);
-/// Tries of one intent while the answer is 429.
-const TRIES_MAX: u32 = 30;
 
 const RESOLVED: &[Column<api::Resolved>] = &[
     ("intent", |row| cell(&row.intent_id)),
@@ -44,7 +35,7 @@ const RESOLVED: &[Column<api::Resolved>] = &[
 /// target. Give an intent's id, or a filter such as `--resource`.
 #[derive(Debug, Args)]
 #[command(
-    group = ArgGroup::new("filter").multiple(true).conflicts_with("intent"),
+    group = MatchArgs::instead_of_intent(),
     after_help = "Examples:\n  \
     qgate intent resolve int_2c2846cac3071a90 --outcome succeeded --reason 'the call is listed'\n  \
     qgate intent resolve --resource 'crm.*' --until 2026-11-22T12:00:00Z --dry-run\n  \
@@ -70,18 +61,10 @@ pub(crate) struct ResolveArgs {
     /// Resolve all intents in the namespace that are in doubt
     #[arg(long, group = "filter")]
     all: bool,
-    /// Resolve the in-doubt intents of this agent, by name or id, e.g. crm-bot
-    #[arg(long, group = "filter")]
-    agent: Option<String>,
-    /// Resolve the in-doubt intents for this resource, by name or pattern, e.g. 'crm.*'
-    #[arg(long, group = "filter")]
-    resource: Option<String>,
-    /// Resolve the in-doubt intents submitted at or after this time, e.g. 2026-11-22T12:00:00Z
-    #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
-    since: Option<Timestamp>,
-    /// Resolve the in-doubt intents submitted before this time, e.g. 2026-11-23
-    #[arg(long, group = "filter", value_name = "TIME", value_parser = time)]
-    until: Option<Timestamp>,
+    #[command(flatten)]
+    matching: MatchArgs,
+    #[command(flatten)]
+    period: PeriodArgs,
     /// Count the matching intents without resolving them
     #[arg(long)]
     dry_run: bool,
@@ -112,7 +95,7 @@ struct Tally {
 }
 
 /// Runs `qgate intent resolve`.
-pub(crate) async fn run(global: &Global, mut args: ResolveArgs) -> Outcome {
+pub(crate) async fn run(global: &Global, args: ResolveArgs) -> Outcome {
     let succeeded = args.outcome.as_deref() == Some("succeeded");
     if succeeded && args.effect.is_some() {
         let what = "--effect is for failures; a success has its full effect";
@@ -125,11 +108,7 @@ pub(crate) async fn run(global: &Global, mut args: ResolveArgs) -> Outcome {
         output.answer(&client.resolve(id, &resolution).await?.typed()?, RESOLVED);
         return Ok(Exit::Done);
     }
-    if global.idempotency_key.is_some() {
-        let what = "--idempotency-key names one change, and a filter makes many";
-        return Err(Failure::usage(what).next("run it without: a filter is safe to repeat"));
-    }
-    names::resolve(&client, &mut args.agent).await?;
+    many::refuse_idempotency_key(global)?;
     let matches = find(&client, &args).await?;
     show_count(output, &matches);
     let mut tally = Tally::default();
@@ -155,41 +134,16 @@ pub(crate) async fn run(global: &Global, mut args: ResolveArgs) -> Outcome {
 }
 
 async fn find(client: &Client, args: &ResolveArgs) -> Result<Matches, Failure> {
-    let (mut matches, mut before) = (Matches::default(), None::<String>);
-    loop {
-        // The list of a phase is quick, that of an agent passes over all of its other intents.
-        let request = Request::get(&["v1", "intents"])
-            .query("phase", "in_doubt")
-            .query("limit", PAGE_ROWS_MAX.to_string())
-            .query_if("before", before.as_deref());
-        let page: api::IntentList = client.fetch(request).await?.data;
-        let rows = page.intents.iter().map(|row| &row.summary);
-        for (id, resource) in rows.filter_map(|row| args.matched(row)) {
-            matches.ids.push(id.to_owned());
-            *matches.by_resource.entry(resource.to_owned()).or_default() += 1;
-        }
-        if matches.ids.len() > MATCHES_MAX {
-            let what = format!("more than {MATCHES_MAX} intents match; nothing was resolved");
-            return Err(Failure::usage(what).next("divide them with --since and --until"));
-        }
-        match page.next.as_deref() {
-            Some(next) if Some(next) != before.as_deref() => before = Some(next.to_owned()),
-            _ => return Ok(matches),
-        }
-    }
-}
-
-impl ResolveArgs {
-    /// Id and resource of a row of the list, if it matches.
-    fn matched<'r>(&self, row: &'r api::IntentSummary) -> Option<(&'r str, &'r str)> {
-        let (id, resource) = (row.id.as_str(), row.resource.as_str());
-        let at: Timestamp = row.created_at.parse().ok()?;
-        let fits = self.agent.as_deref().is_none_or(|agent| row.sender_agent_id == agent)
-            && self.resource.as_deref().is_none_or(|glob| types::glob::matches(glob, resource))
-            && self.since.is_none_or(|since| since <= at)
-            && self.until.is_none_or(|until| at < until);
-        fits.then_some((id, resource))
-    }
+    args.matching.refuse_blanks(None, &args.period)?;
+    let selection = args.matching.resolve(client, None, args.period.resolve()?).await?;
+    let list = Request::get(&["v1", "intents"]).query("phase", "in_doubt").selection(&selection);
+    let mut matches = Matches::default();
+    many::for_each(client, list, |row| {
+        matches.ids.push(row.summary.id);
+        *matches.by_resource.entry(row.summary.resource).or_default() += 1;
+    })
+    .await?;
+    Ok(matches)
 }
 
 fn show_count(output: Output, matches: &Matches) {
@@ -257,16 +211,7 @@ async fn resolve_all(
 }
 
 async fn resolve_one(client: &Client, id: &str, resolution: &Resolution) -> Result<(), Error> {
-    let mut tries = 1;
-    loop {
-        match client.resolve(id, resolution).await {
-            Err(Error::Refused(refusal)) if refusal.status == 429 && tries < TRIES_MAX => {
-                tries += 1;
-                tokio::time::sleep(PAUSE).await;
-            }
-            other => return other.map(drop),
-        }
-    }
+    many::within_quota(|| client.resolve(id, resolution)).await.map(drop)
 }
 
 impl Tally {
@@ -277,10 +222,4 @@ impl Tally {
             ended => format!("{resolved}, {ended} had ended meanwhile"),
         }
     }
-}
-
-/// A time with its zone, or a day, which begins at midnight UTC.
-fn time(text: &str) -> Result<Timestamp, String> {
-    let parsed = text.parse().or_else(|_| format!("{text}T00:00:00Z").parse());
-    parsed.map_err(|_| read_time(text).err().unwrap_or(TimeError::Malformed).to_string())
 }

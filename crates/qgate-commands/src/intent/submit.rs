@@ -78,7 +78,7 @@ pub(crate) struct SubmitArgs {
     /// answer
     #[arg(long, value_name = "FILE", conflicts_with_all = [
         "file", "resource", "trigger", "policy", "payload", "metadata", "record_count",
-        "expires_in", "on_behalf_of", "join", "context",
+        "expires_in", "on_behalf_of", "join", "context", "run",
     ])]
     batch: Option<PathBuf>,
     /// Resource that the intent writes to, e.g. crm.contacts
@@ -102,6 +102,9 @@ pub(crate) struct SubmitArgs {
     /// was lost"}'
     #[arg(long, value_name = "JSON")]
     context: Option<String>,
+    /// Conversation or job that the intent belongs to, e.g. nightly-42
+    #[arg(long)]
+    run: Option<String>,
     /// Number of records that you declare the intent to affect, e.g. 847
     #[arg(long, value_name = "N")]
     record_count: Option<u64>,
@@ -177,6 +180,7 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
         resource: args.resource,
         trigger: args.trigger,
         policy: args.policy,
+        run: args.run,
         join: args.join.then_some(true),
         record_count: args.record_count,
         expires_in: args.expires_in,

@@ -42,6 +42,7 @@ const ONE: &[Column<api::Intent>] = &[
     ("counted", |row| cell(&row.summary.counted)),
     ("changes", |row| Some(in_short(row.preview.as_ref()?, None))),
     ("reason", |row| cell(&row.summary.block_reason)),
+    ("run", |row| cell(&row.summary.run)),
     ("traceparent", |row| cell(&row.summary.traceparent)),
     ("payload hash", |row| cell(&row.summary.payload_hash)),
     ("approvals", |row| approvals(row)),

@@ -17,6 +17,7 @@ use types::{Digest, IntentId};
 
 use super::sent::Sent;
 use super::{confirm, id};
+use crate::selection::SelectionArgs;
 
 /// Characters by which a kind is shown, and which name it.
 const KIND_CHARS: usize = 12;
@@ -82,7 +83,7 @@ pub(crate) enum QueueCommand {
     /// List held intents, grouped by kind. Intents are of one kind if they have the same agent,
     /// resource, action, trigger, field names and operations, and were held by the same rules.
     #[command(after_help = "Example: qgate queue list --mine --resource 'crm.*'")]
-    List(FilterArgs),
+    List(Box<FilterArgs>),
     /// List the held intents of one kind, and show how they differ.
     #[command(after_help = "Example: qgate queue show 5041bf1f713d")]
     Show(SelectArgs),
@@ -98,12 +99,8 @@ pub(crate) enum QueueCommand {
 
 #[derive(Debug, Args)]
 pub(crate) struct FilterArgs {
-    /// Show only intents of this agent, by name or id, e.g. crm-bot
-    #[arg(long, value_name = "AGENT")]
-    agent: Option<String>,
-    /// Show only intents for this resource, by name or pattern, e.g. 'crm.*'
-    #[arg(long, value_name = "NAME")]
-    resource: Option<String>,
+    #[command(flatten)]
+    selection: SelectionArgs,
     /// Show only intents held by this rule, e.g. require_approval_over
     #[arg(long, value_name = "RULE")]
     rule: Option<String>,
@@ -163,13 +160,11 @@ fn kind(text: &str) -> Result<String, String> {
 pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
     let (client, output) = (global.client()?, global.output());
     match command {
-        QueueCommand::List(mut filter) => {
-            names::resolve(&client, &mut filter.agent).await?;
-
+        QueueCommand::List(filter) => {
+            let selection = filter.selection.resolve_for_list(&client).await?;
             let request = || {
                 Request::get(&["v1", "queue"])
-                    .query_if("agent", filter.agent.clone())
-                    .query_if("resource", filter.resource.clone())
+                    .selection(&selection)
                     .query_if("rule", filter.rule.clone())
                     .query("mine", filter.mine.to_string())
             };
