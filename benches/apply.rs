@@ -185,7 +185,6 @@ impl Node {
             joins: None,
             claim: None,
             refuses_twins: None,
-            continues: None,
             repeats: None,
             shadow: None,
             trace: None,

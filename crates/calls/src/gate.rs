@@ -69,9 +69,9 @@ pub struct Submission<'s> {
 /// Which calls the gate refuses after an equal one has run.
 #[derive(Clone, Copy)]
 pub struct Repeats<'r> {
-    /// How long a call without a key is refused.
+    /// How long after its end an equal call is refused.
     pub window: Duration,
-    /// A call with a key is refused only if the equal call had the same key.
+    /// Calls with different keys do not repeat each other.
     pub key: Option<&'r str>,
 }
 
@@ -171,7 +171,10 @@ impl Gate {
         if is_repeat && order.is_none() {
             let intent = self.read(&id, Duration::ZERO).await?;
             let intent = intent.filter(|intent| intent.user.as_ref() == call.user);
-            return Ok((intent.ok_or_else(|| not_a_gate("an intent that cannot be read"))?, None));
+            let mut intent = intent.ok_or_else(|| not_a_gate("an intent that cannot be read"))?;
+            intent.joined_in =
+                Phase::from_api(&answer.intent.phase).filter(|_| answer.intent.joined);
+            return Ok((intent, None));
         }
         let phase = if order.is_some() { Phase::Claimed } else { phase(&answer.intent.phase)? };
         let mut intent = Intent::from_submit(call.tool.into(), phase, answer);

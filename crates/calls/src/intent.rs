@@ -106,6 +106,8 @@ pub struct Intent {
     pub position: u64,
     /// Whether the submit that it answers created it.
     pub is_new: bool,
+    /// Its phase at the moment when that submit joined it, if it did.
+    pub joined_in: Option<Phase>,
     /// Why it cannot start though it is allowed.
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
@@ -137,6 +139,7 @@ impl Intent {
             origin: Value::Null,
             position: 0,
             is_new: false,
+            joined_in: None,
             held_back: None,
             awaits_preview: false,
             execution: None,

@@ -84,8 +84,8 @@ pub use command::worker::IssueOrder;
 pub use command::worker::{ClaimOrder, Heartbeat, SubmitClaim};
 pub use command::{
     ApplyPolicies, Approve, Bootstrap, Cancel, Command, CreateNamespace, Envelope, FirstKey,
-    RegisterAgent, Reject, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus, SetRole,
-    Submit,
+    RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus,
+    SetRole, Submit,
 };
 pub use decoded::DecodedRows;
 pub use dispatch::transition;

@@ -85,6 +85,8 @@ pub const GUARDED_ROLLBACKS_LEVEL: u32 = 16;
 pub const SHELL_TARGETS_LEVEL: u32 = 16;
 /// An intent keeps its run, and is indexed by run, subjects and record ids.
 pub const SELECTION_LEVEL: u32 = 16;
+/// A submit can ask to be refused if an equal one has run.
+pub const REPEATS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

@@ -112,7 +112,6 @@ impl Candidate {
             context: said,
             claim: request.claim,
             refuses_twins: request.refuses_twins.then_some(true),
-            continues: request.continues,
             repeats: request.repeats,
             trace,
             labels,
@@ -166,6 +165,11 @@ impl Candidate {
     /// Whether it asks to be refused while it has twins.
     pub(crate) fn refuses_twins(&self) -> bool {
         self.submit().refuses_twins.is_some()
+    }
+
+    /// Whether it asks to be refused if an equal one has run.
+    pub(crate) fn refuses_repeats(&self) -> bool {
+        self.submit().repeats.is_some()
     }
 
     /// Whether it has a context.
@@ -345,8 +349,6 @@ pub struct SubmitRequest {
     pub claim: Option<Box<SubmitClaim>>,
     /// Creates no intent while the agent has an open one for the same call.
     pub refuses_twins: bool,
-    /// See [`Submit::continues`].
-    pub continues: Option<IntentId>,
     /// Creates no intent if an equal one has run. It needs `joins`.
     pub repeats: Option<ledger::Repeats>,
     /// The `Idempotency-Key` header.

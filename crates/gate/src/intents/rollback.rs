@@ -158,6 +158,7 @@ pub(crate) fn rollback_request(
         joins: false,
         claim: None,
         refuses_twins: false,
+        repeats: None,
         run: None,
         request_key: None,
         body_as_sent: None,

@@ -50,6 +50,7 @@ pub struct DecideRequest {
 /// The members of a submit that need a feature level, each with that level.
 pub(crate) fn features(candidate: &Candidate) -> impl Iterator<Item = (u32, &'static str)> + use<> {
     [
+        candidate.refuses_repeats().then_some((types::levels::REPEATS_LEVEL, "`repeat_window`")),
         candidate.has_context().then_some((CONTEXT_LEVEL, "`context`")),
         candidate.refuses_twins().then_some((ledger::CLAIM_LEVEL, "`twins`")),
         candidate.joins().then_some((GUARDED_CALLS_LEVEL, "`join`")),

@@ -115,6 +115,14 @@ fn in_query(name: &str, operation: &str) -> Meaning {
             "Which set of fields to return. The default is `full`.",
         ),
         ("proof", _) => (one_of(&["0", "1"]), "Set this to `1` to get an audit proof."),
+        ("repeat_window", _) => (
+            String::schema(),
+            "Refuses equal requests for this long after the intent has run, e.g. `10m`.",
+        ),
+        ("repeat_key", _) => (
+            String::schema(),
+            "With `repeat_window`, only requests with the same value repeat each other.",
+        ),
         ("twins", _) => (
             one_of(&["refuse"]),
             "Refuses the request if the agent already has an open intent with the same content.",

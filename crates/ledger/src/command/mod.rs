@@ -43,7 +43,7 @@ use crate::command::preview::{EndReading, KeepRows};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;
-pub use crate::command::submit::Submit;
+pub use crate::command::submit::{Repeats, Submit};
 pub use crate::command::worker::ReportOrder;
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
 use crate::identities::Identities;

@@ -11,6 +11,17 @@ use types::{Digest, IntentId, Proposal, Salt, TraceContext};
 use crate::command::worker::SubmitClaim;
 use crate::rows::labels::Labels;
 
+/// Which later submits repeat this one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct Repeats {
+    /// How long after its intent's end an equal submit is refused.
+    #[n(0)]
+    pub window_ms: u64,
+    /// Submits with different keys do not repeat each other.
+    #[n(1)]
+    pub key: Option<Digest>,
+}
+
 /// See [`crate::Command::Submit`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct Submit {
@@ -44,6 +55,9 @@ pub struct Submit {
     /// Creates no intent while it has open twins; from feature level 12 on.
     #[n(9)]
     pub refuses_twins: Option<bool>,
+    /// Creates no intent if an equal one has run; from feature level 16 on.
+    #[n(14)]
+    pub repeats: Option<Repeats>,
     /// Facts for the gates in shadow mode, if any of them is concerned; from feature level 13 on.
     #[n(10)]
     pub shadow: Option<Box<Facts>>,

@@ -34,6 +34,15 @@ pub enum OpenEvent {
         /// The key of the next joinable intent to add; `None` once all are added.
         next: Option<Vec<u8>>,
     },
+    /// A submit is bound to an intent, so that its repeats are refused. No leaf.
+    RepeatBound {
+        /// The intent that it created or may start.
+        intent: IntentId,
+        /// What it has in common with its repeats.
+        digest: Digest,
+        /// How long after the intent's end they are refused.
+        window_ms: u64,
+    },
     /// A row that lasts as long as its intent was due, and is looked at again later. No leaf.
     KeptLonger {
         /// The kind of row.

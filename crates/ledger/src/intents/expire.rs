@@ -19,8 +19,8 @@ use crate::event::parts::elsewhere;
 use crate::execution::deliveries;
 use crate::execution::orders;
 use crate::intents::expired::expired;
-use crate::intents::request_keys;
 use crate::intents::windows::is_open;
+use crate::intents::{repeats, request_keys};
 use crate::people::{escalation, rejections};
 use crate::query::state;
 use crate::query::windows;
@@ -157,7 +157,7 @@ fn end_of(
         DueKind::Reply => over(ledger, reply_key(subject), |bytes| {
             Ok(now >= decode::<ReplyRow>(bytes, "kept reply")?.kept_until)
         })?,
-        DueKind::RequestKey | DueKind::FirstAnswer => {
+        DueKind::RequestKey | DueKind::FirstAnswer | DueKind::IdempotencyKey => {
             answer_over(ledger, now, namespace, (kind, subject), done)?
         }
         DueKind::NonceEnd => over(ledger, table::used_nonce(&digest(subject)), |bytes| {
@@ -167,12 +167,6 @@ fn end_of(
             let ends_at = decode::<LinkRow>(bytes, "approval link")?.expires_at;
             Ok(now >= ends_at.plus_ms(LINK_KEPT_MS))
         })?,
-        DueKind::IdempotencyKey => {
-            let key = table::idempotency_key(namespace, &digest(subject));
-            over(ledger, key, |bytes| {
-                Ok(now >= decode::<IdempotencyKeyRow>(bytes, "idempotency key")?.bound_until)
-            })?
-        }
     };
     Ok((row, 0))
 }
@@ -193,11 +187,21 @@ fn answer_over(
     let intent = IntentId(table::last_u64(subject).unwrap_or_default());
     let key = match kind {
         DueKind::FirstAnswer => table::first_answer(namespace, intent),
+        DueKind::IdempotencyKey => table::idempotency_key(namespace, &digest(subject)),
         _ => table::request_key(namespace, &digest(subject)),
     };
     let Some(bytes) = ledger.get(&key)? else { return Ok(None) };
     let until = if kind == DueKind::FirstAnswer {
         request_keys::needed_until(ledger, now, namespace, intent)?
+    } else if kind == DueKind::IdempotencyKey {
+        let row: IdempotencyKeyRow = decode(&bytes, "idempotency key")?;
+        if now < row.bound_until {
+            return Ok(None);
+        }
+        let Some(window_ms) = row.window_ms else { return Ok(Some(key)) };
+        // The namespace may be in the middle of its removal.
+        let head = state::head(ledger, namespace, row.first)?;
+        head.map_or(now, |head| repeats::kept_until(&head, window_ms, now))
     } else {
         let row: RequestKeyRow = decode(&bytes, "request key")?;
         if now < row.kept_until {

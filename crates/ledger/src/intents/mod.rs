@@ -1,6 +1,7 @@
 //! The life cycle of an intent: submission, judgement, preview, decision, expiry, rollback.
 
 pub(crate) mod approve;
+pub(crate) mod duplicates;
 pub(crate) mod end;
 pub(crate) mod exclusions;
 pub(crate) mod expire;
@@ -14,6 +15,7 @@ pub(crate) mod judge;
 pub(crate) mod link;
 pub(crate) mod origin;
 pub(crate) mod preview;
+pub(crate) mod repeats;
 pub(crate) mod request_keys;
 pub(crate) mod revise;
 pub(crate) mod rollback;

@@ -10,11 +10,11 @@ use alloc::vec::Vec;
 
 use policy::visibility::Restriction;
 use policy::{ApprovalRule, Facts};
-use types::codec::{decode, encode};
+use types::codec::encode;
 use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::{
-    AgentId, Destination, Digest, NamespaceId, Outcome, Phase, Proposal, Reason, Role, RuleSource,
-    SourceLocation, Stamp, StandingId,
+    Destination, Digest, NamespaceId, Outcome, Phase, Reason, Role, RuleSource, SourceLocation,
+    Stamp, StandingId,
 };
 
 use crate::admin::settings;
@@ -22,12 +22,13 @@ use crate::admin::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
-use crate::event::parts::RefusedBy;
+use crate::intents::duplicates::{bound_key_digest, key_used, window_open};
 use crate::intents::join::join;
 use crate::intents::judge::{
     Judged, PolicyInForce, approval_digest_with, by_policy, judge, judge_again, policy_in_force,
 };
 use crate::intents::preview;
+use crate::intents::repeats::unless_repeated;
 use crate::intents::rollback;
 use crate::intents::twins;
 use crate::people::kind::KindOf;
@@ -38,12 +39,11 @@ use crate::quota;
 use crate::quota::forms::QuotaEvent;
 use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
-use crate::reply::{Duplicate, Effect, Refusal, Reply};
+use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
-use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, IdempotencyKeyRow, KeyRow};
+use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, KeyRow};
 use crate::rules::events::RulesEvent;
-use crate::table;
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
 
@@ -88,7 +88,10 @@ pub(crate) fn submit(
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
     twins::unless_refused(ledger, stamp.time, (namespace, agent.id), command, || {
-        let mut done = admitted(ledger, stamp, (envelope, command), (&agent, &key), &policy)?;
+        let mut done =
+            unless_repeated(&Context { ledger, namespace, stamp }, &agent, command, || {
+                admitted(ledger, stamp, (envelope, command), (&agent, &key), &policy)
+            })?;
         quota::set::charge(&mut done, quotas, command);
         Ok(done)
     })
@@ -223,7 +226,8 @@ fn judgement(
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
     let occasion = Occasion::Submit {
-        has_header_key: envelope.request_key.is_some(),
+        // A repeat window lasts no longer than such a key.
+        has_header_key: envelope.request_key.is_some() || command.repeats.is_some(),
         has_body_key: command.proposal.idempotency_key.is_some(),
     };
     take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
@@ -249,85 +253,6 @@ fn resent(
             Ok(Some(state::submitted(ledger, namespace, command.intent)?))
         }
         Some(_) => Ok(Some(Reply::IdTaken)),
-    }
-}
-
-/// The digest under which a body's `idempotency_key` is bound: per agent, and per verified user.
-fn bound_key_digest(agent: AgentId, proposal: &Proposal) -> Option<Digest> {
-    let (agent, key) = (agent.0.to_be_bytes(), proposal.idempotency_key.as_ref()?.as_bytes());
-    Some(match proposal.verified_user() {
-        None => Digest::of_parts(&[b"idempotency_key", &agent, key]),
-        Some(user) => Digest::of_parts(&[b"idempotency_key of user", &agent, user.as_bytes(), key]),
-    })
-}
-
-fn key_used(
-    ledger: &impl Read,
-    stamp: Stamp,
-    envelope: &Envelope,
-    command: &Submit,
-    agent: &AgentRow,
-    digest: Digest,
-) -> Result<Option<Transition>, Stop> {
-    let namespace = envelope.namespace;
-    let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? else {
-        return Ok(None);
-    };
-    let row: IdempotencyKeyRow = decode(&bytes, "idempotency key")?;
-    if stamp.time >= row.bound_until {
-        return Ok(None);
-    }
-    let first = state::expect_head(ledger, namespace, row.first)?;
-    let key = command.proposal.idempotency_key.as_deref().unwrap_or_default();
-    let duplicate = Duplicate {
-        first: first.id,
-        phase: first.phase,
-        message: format!("Duplicate intent — idempotency_key already used: {key}"),
-        gate: None,
-        rule: "idempotency_key".into(),
-        window_ends_at: Some(row.bound_until),
-    };
-    Ok(Some(refused(command, agent, duplicate, RefusedBy::Key { digest })))
-}
-
-fn window_open(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    command: &Submit,
-    agent: &AgentRow,
-    judged: &Judged,
-) -> Result<Option<Transition>, Stop> {
-    let Some(of) = &judged.duplicate else { return Ok(None) };
-    let first = state::expect_head(ledger, namespace, of.first)?;
-    let message = judged.reasons.first().map(|reason| reason.message.clone()).unwrap_or_default();
-    let duplicate = Duplicate {
-        first: first.id,
-        phase: first.phase,
-        message,
-        gate: Some(of.gate.clone()),
-        rule: of.rule.clone(),
-        window_ends_at: of.window_ends_at,
-    };
-    let by = RefusedBy::Window { gate: of.gate.clone(), fingerprint: of.fingerprint };
-    Ok(Some(refused(command, agent, duplicate, by)))
-}
-
-fn refused(command: &Submit, agent: &AgentRow, duplicate: Duplicate, by: RefusedBy) -> Transition {
-    let event = Event::DuplicateRefused {
-        first: duplicate.first,
-        agent: agent.id,
-        name: agent.name.clone(),
-        payload_commitment: command
-            .proposal
-            .payload_digest
-            .map(|digest| command.salt.commit(&digest.0)),
-        salt: command.salt,
-        by,
-    };
-    Transition {
-        reply: Reply::Duplicate(Box::new(duplicate)),
-        events: alloc::vec![event],
-        effects: Vec::new(),
     }
 }
 

@@ -19,8 +19,8 @@ use crate::read::{Fault, Read};
 use crate::record::submit::lists;
 use crate::record::{Recorder, commit_reason, mark};
 use crate::rows::preview::RowsWanted;
-use crate::rows::{Content, Head, WindowRow};
-use crate::table;
+use crate::rows::{Content, Head, IdempotencyKeyRow, WindowRow};
+use crate::table::{self, DueKind};
 
 impl<R: Read> Recorder<R> {
     pub(crate) fn record_open(
@@ -43,6 +43,14 @@ impl<R: Read> Recorder<R> {
             }
             OpenEvent::TwinIndexAdvanced { next } => {
                 self.ledger.put_encoded(index_key(namespace), &IndexRow { next: next.clone() });
+                Ok(())
+            }
+            OpenEvent::RepeatBound { intent, digest, window_ms } => {
+                let bound_until = stamp.time.plus_ms(*window_ms);
+                let row =
+                    IdempotencyKeyRow { first: *intent, bound_until, window_ms: Some(*window_ms) };
+                self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
+                self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
                 Ok(())
             }
             OpenEvent::KeptLonger { kind, subject, until } => {

@@ -84,7 +84,7 @@ impl<R: Read> Recorder<R> {
         }
         if let Some(digest) = bound_key {
             let bound_until = stamp.time.plus_ms(IDEMPOTENCY_KEY_KEPT_MS);
-            let row = IdempotencyKeyRow { first: id, bound_until };
+            let row = IdempotencyKeyRow { first: id, bound_until, window_ms: None };
             self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
             self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
         }

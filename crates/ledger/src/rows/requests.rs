@@ -27,13 +27,16 @@ pub(crate) enum StoredAnswer {
     Reply(#[cbor(n(0), with = "minicbor::bytes")] Vec<u8>),
 }
 
-/// A bound body `idempotency_key`.
+/// A bound body `idempotency_key`, or a repeat window.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub(crate) struct IdempotencyKeyRow {
     #[n(0)]
     pub(crate) first: IntentId,
     #[n(1)]
     pub(crate) bound_until: LogTime,
+    /// Present for a repeat window, which lasts this long after the end of its intent.
+    #[n(2)]
+    pub(crate) window_ms: Option<u64>,
 }
 
 /// A kept reply.

@@ -50,7 +50,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Submit an intent")
             .or::<api::MinimalAnswer>(200)
             .or::<api::DuplicateAnswer>(409)
-            .query(&["proof", "twins"]),
+            .query(&["proof", "twins", "repeat_window", "repeat_key"]),
     ]
 }
 
@@ -158,6 +158,7 @@ async fn read_request(
         Some("refuse") => true,
         Some(_) => return Err(Problem::field("twins", "expected refuse")),
     };
+    let repeats = read_repeats(call)?;
     let (scope, header) = (KeyScope::of(call), call.idempotency_key.clone());
     if let Some(header) = &header {
         check(header.as_bytes(), "Idempotency-Key")?;
@@ -168,9 +169,22 @@ async fn read_request(
     let reading = move || {
         let header = header.as_ref().map(HeaderValue::as_bytes);
         let request = read_named(scope, header, body, spelling, keeps_context)?;
-        Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, ..request }))
+        let joins = request.joins || repeats.is_some();
+        Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, repeats, joins, ..request }))
     };
     Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
+}
+
+fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
+    let (window, key) = (call.query("repeat_window")?, call.query("repeat_key")?);
+    if window.is_none() && key.is_none() {
+        return Ok(None);
+    }
+    let window_ms = window
+        .and_then(yaml_reader::duration::parse_ms)
+        .filter(|ms| *ms <= types::limits::REQUEST_KEY_KEPT_MS)
+        .ok_or_else(|| Problem::field("repeat_window", "expected a duration of at most 24h"))?;
+    Ok(Some(ledger::Repeats { window_ms, key: key.map(|key| types::Digest::of(key.as_bytes())) }))
 }
 
 /// The response with the notes of a held intent, a proof, or an order.
@@ -332,7 +346,6 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         joins,
         claim: None,
         refuses_twins: false,
-        continues: None,
         repeats: None,
         request_key,
         body_as_sent,

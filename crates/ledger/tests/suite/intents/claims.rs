@@ -134,3 +134,22 @@ proptest! {
         prop_assert_eq!(rows(&node, Table::Twins), 0);
     }
 }
+
+#[test]
+fn a_repeat_window_begins_when_its_intent_ends_and_leaves_no_row() {
+    let (mut node, agent, _) = cluster(levels::REPEATS_LEVEL);
+    let send = |node: &mut Node| {
+        let Command::Submit(mut submit) = claiming(node, &call(1, true)) else { unreachable!() };
+        submit.repeats = Some(ledger::Repeats { window_ms: 10_000, key: None });
+        node.send(Some(agent), Command::Submit(submit))
+    };
+    let intent = accepted(&send(&mut node));
+    node.pass(100_000);
+    assert!(matches!(send(&mut node), Reply::Joined(open) if open.phase == Phase::InDoubt));
+    node.report_order(Some(agent), ExecutionId(intent.0), None, true);
+    node.pass(9_000);
+    assert!(matches!(send(&mut node), Reply::Duplicate(found) if found.first == intent));
+    node.pass(100_000);
+    assert_eq!(rows(&node, Table::IdempotencyKeys), 0);
+    assert_ne!(accepted(&send(&mut node)), intent);
+}

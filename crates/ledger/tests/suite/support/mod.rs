@@ -210,6 +210,7 @@ impl Node {
             claim: None,
             refuses_twins: request["refuses_twins"].as_bool(),
             labels: None,
+            repeats: None,
             context: request.get("context").map(Value::to_string),
             trace: request["traceparent"].as_str().and_then(TraceContext::parse),
         }

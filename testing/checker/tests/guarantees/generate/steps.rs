@@ -83,7 +83,18 @@ impl Steps {
     fn submit(&mut self, model: &Model) -> Option<Step> {
         let open = model.intents.values().filter(|one| one.phase.is_open()).count();
         (open < 2 || self.dice.percent(50)).then_some(())?;
-        let modes = [(4, SubmitMode::Plain), (1, SubmitMode::Join), (1, SubmitMode::Claim)];
+        let bound = self.dice.pick_from(model.bindings.iter().map(|one| (one.request, one.key)));
+        let new_key = self.dice.weighted(&[(2, None), (1, Some(1)), (1, Some(2))]);
+        if let Some((request, key)) = bound.filter(|_| self.dice.percent(30)) {
+            let key = if self.dice.percent(70) { key } else { new_key };
+            return Some(Step::Submit(self.name(), request, SubmitMode::Once(key)));
+        }
+        let modes = [
+            (3, SubmitMode::Plain),
+            (1, SubmitMode::Once(new_key)),
+            (1, SubmitMode::Join),
+            (1, SubmitMode::Claim),
+        ];
         let mode = self.dice.weighted(&modes);
         let requests = model.intents.values().map(|one| one.request);
         let earlier = self.dice.pick_from(requests.filter(|one| one.undoes().is_none()));

@@ -11,6 +11,7 @@ mod claim;
 mod intent;
 mod judge;
 mod people;
+mod repeats;
 mod retry;
 mod review;
 mod standing;
@@ -31,6 +32,7 @@ pub(crate) struct Model {
     /// Names grow in the order of submission.
     pub(crate) intents: BTreeMap<Name, Intent>,
     pub(crate) standing: BTreeMap<Name, Standing>,
+    pub(crate) bindings: Vec<repeats::Binding>,
     pub(crate) people: People,
     pub(crate) freeze: Option<FreezeScope>,
     pub(crate) bank: Bank,
@@ -50,6 +52,7 @@ impl Model {
             policy,
             intents: BTreeMap::new(),
             standing: BTreeMap::new(),
+            bindings: Vec::new(),
             people: People::new(),
             freeze: None,
             bank: Bank::default(),
@@ -64,8 +67,11 @@ impl Model {
         self.intents.values_mut().for_each(|one| one.is_restricted |= one.shown.is_restricted);
         let phases: Vec<_> = self.intents.values().map(|one| (one.name, one.phase)).collect();
         match event {
-            Event::Submitted { name, request, joins, answer } => {
-                self.submitted(*name, *request, *joins, answer)?;
+            Event::Submitted { name, request, mode, answer } => {
+                if !self.refused_as_repeat(*request, *mode, answer)? {
+                    self.submitted(*name, *request, mode.joins(), answer)?;
+                    self.bind(*request, *mode, answer);
+                }
             }
             Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,

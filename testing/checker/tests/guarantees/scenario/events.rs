@@ -7,7 +7,7 @@ pub(crate) enum Event {
     Submitted {
         name: Name,
         request: Request,
-        joins: bool,
+        mode: SubmitMode,
         answer: Answer,
     },
     /// An attempt to approve one intent, or several together.

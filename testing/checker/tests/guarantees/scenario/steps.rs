@@ -61,6 +61,14 @@ pub(crate) enum SubmitMode {
     Plain,
     Join,
     Claim,
+    /// It joins, and is refused if an equal submit with the same key, or also without one, has run.
+    Once(Option<u8>),
+}
+
+impl SubmitMode {
+    pub(crate) fn joins(self) -> bool {
+        matches!(self, Self::Join | Self::Once(_))
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -18,13 +18,18 @@ impl System {
         request: Request,
         mode: SubmitMode,
     ) -> Option<()> {
-        let joins = mode == SubmitMode::Join;
-        let mut body = SubmitRequest { joins, ..body(request) };
+        let has_repeats = answered(self.gate.feature_level()) >= types::levels::REPEATS_LEVEL;
+        let mode = if mode.joins() && !has_repeats { SubmitMode::Join } else { mode };
+        let mut body = SubmitRequest { joins: mode.joins(), ..body(request) };
+        if let SubmitMode::Once(key) = mode {
+            let key = key.map(|key| Digest::of(&[key]));
+            body.repeats = Some(ledger::Repeats { window_ms: WINDOW * 1_000, key });
+        }
         if mode == SubmitMode::Claim {
             body.claim = answered(self.gate.new_submit_claim(Digest::of(b"nonce"), None));
         }
         let answer = answered(self.gate.submit(&self.principals.agents[request.agent], body).await);
-        self.submitted(name, request, joins, answer.reply)?;
+        self.submitted(name, request, mode, answer.reply)?;
         let has_claimed = mode == SubmitMode::Claim && request.resource == Resource::Payout;
         has_claimed.then_some(())?;
         self.claimed(name, phase(&self.head(name)?) == Phase::Claimed)
@@ -40,7 +45,7 @@ impl System {
         self.gate.submit_batch(&self.principals.agents[agent], pieces, parse, &sender).await;
         for (name, request) in requests {
             let Ok(Ok(answer)) = answers.try_recv() else { panic!("a line was not judged") };
-            self.submitted(*name, Request { agent, ..*request }, false, answer.reply);
+            self.submitted(*name, Request { agent, ..*request }, SubmitMode::Plain, answer.reply);
         }
         Some(())
     }
@@ -53,10 +58,16 @@ impl System {
         let record = self.stored_record(head);
         let fields = json::parse_fields(&record["set"]);
         let extra = Some(Extra::Undoes(json::parse_fields(&record["before"])));
-        self.submitted(rollback, Request { fields, extra, ..request }, false, reply)
+        self.submitted(rollback, Request { fields, extra, ..request }, SubmitMode::Plain, reply)
     }
 
-    fn submitted(&mut self, name: Name, request: Request, joins: bool, reply: Reply) -> Option<()> {
+    fn submitted(
+        &mut self,
+        name: Name,
+        request: Request,
+        mode: SubmitMode,
+        reply: Reply,
+    ) -> Option<()> {
         let answer = match reply {
             Reply::Submitted(head, _) => {
                 let (id, first_digest) = (head.id, head.approval.digest);
@@ -69,7 +80,7 @@ impl System {
             Reply::Duplicate(duplicate) => Answer::DuplicateOf(self.name_of(duplicate.first)),
             _ => Answer::Refused,
         };
-        self.emit(Event::Submitted { name, request, joins, answer })
+        self.emit(Event::Submitted { name, request, mode, answer })
     }
 }
 
@@ -103,6 +114,7 @@ fn body(request: Request) -> SubmitRequest {
         claim: None,
         refuses_twins: false,
         run: None,
+        repeats: None,
         request_key: None,
         body_as_sent: None,
         body_bytes: 0,

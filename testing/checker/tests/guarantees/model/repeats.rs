@@ -1,0 +1,45 @@
+//! Submits that ask to be refused if an equal one has run.
+
+use super::Guarantee::Duplicates;
+use super::{Model, Violation};
+use crate::scenario::*;
+
+/// The latest intent that such a submit created, or found ready to start.
+pub(crate) struct Binding {
+    pub(crate) request: Request,
+    pub(crate) key: Option<u8>,
+    intent: Name,
+}
+
+impl Model {
+    /// Checks that a repeat was refused. Returns false for any other submit.
+    pub(super) fn refused_as_repeat(
+        &self,
+        request: Request,
+        mode: SubmitMode,
+        answer: &Answer,
+    ) -> Result<bool, Violation> {
+        let is_equal = |one: &&Binding| one.request == request && mode == SubmitMode::Once(one.key);
+        let Some(binding) = self.bindings.iter().find(is_equal) else { return Ok(false) };
+        let first = &self.intents[&binding.intent];
+        let has_run = first.phase == Phase::Succeeded
+            || (first.phase == Phase::Failed && first.release.is_some());
+        let is_repeat = has_run
+            && first.ended_at.is_some_and(|at| self.is_in_window(at))
+            && !matches!(answer, Answer::Refused);
+        let is_refused = matches!(answer, Answer::DuplicateOf(name) if *name == first.name);
+        Duplicates.forbids(is_repeat && !is_refused, "a repeat was accepted in its window")?;
+        Ok(is_repeat)
+    }
+
+    pub(super) fn bind(&mut self, request: Request, mode: SubmitMode, answer: &Answer) {
+        let SubmitMode::Once(key) = mode else { return };
+        let intent = match answer {
+            Answer::Created(view) if view.phase.is_open() => view.name,
+            Answer::Joined(name) if self.intents[name].phase == Phase::Allowed => *name,
+            _ => return,
+        };
+        self.bindings.retain(|one| one.request != request || one.key != key);
+        self.bindings.push(Binding { request, key, intent });
+    }
+}
