@@ -1,13 +1,14 @@
-//! Connections that stay open between GET requests.
+//! Connections that stay open between requests.
 //!
 //! The target may have closed a kept connection, and then the request is sent again on a new one.
-//! Invariant: only a GET without a body is sent this way, because it is safe to repeat.
+//! Invariant: a request is sent twice only if its caller passes a kept connection for it.
 
 use bytes::Bytes;
 use http_body_util::Full;
-use hyper::Request;
+use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::CONNECTION;
+use hyper::header::{CONNECTION, CONTENT_LENGTH};
+use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
@@ -70,6 +71,42 @@ impl Client {
         *kept = (!answer.truncated).then_some(connection);
         Ok(answer)
     }
+
+    /// Sends a request, and returns as soon as the answer's head has arrived. The body can be read
+    /// until the connection is dropped. Pass `kept` only for a request that is safe to repeat.
+    ///
+    /// # Errors
+    /// See [`SendError`].
+    pub async fn stream(
+        &self,
+        request: OutboundRequest,
+        kept: Option<KeptConnection>,
+    ) -> Result<(Response<Incoming>, KeptConnection), SendError> {
+        let deadline = Instant::now() + request.timeout;
+        let target = Target::parse(&request.url).map_err(NotSent::Url)?;
+        // Many servers answer 411 to an empty POST without a length.
+        let needs_length =
+            request.body.is_empty() && matches!(request.method.as_str(), "POST" | "PUT" | "PATCH");
+        let mut message = message(request, &target).map_err(NotSent::Request)?;
+        message.headers_mut().remove(CONNECTION);
+        if needs_length {
+            message.headers_mut().insert(CONTENT_LENGTH, 0_u16.into());
+        }
+        let origin = (target.tls, target.host.clone(), target.port);
+        let late = |_| SendError::Lost("timed out before the answer began".into());
+        if let Some(mut connection) = kept.filter(|found| found.origin == origin) {
+            let sent =
+                timeout_at(deadline, connection.send(message.clone())).await.map_err(late)?;
+            if let Some(answer) = sent.ok().filter(|answer| answer.status() != REQUEST_TIMEOUT) {
+                return Ok((answer, connection));
+            }
+        }
+        let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;
+        let lost = |error: hyper::Error| SendError::Lost(innermost(&error));
+        let mut connection = KeptConnection::new(origin, stream).await.map_err(lost)?;
+        let sent = timeout_at(deadline, connection.send(message)).await.map_err(late)?;
+        Ok((sent.map_err(lost)?, connection))
+    }
 }
 
 impl KeptConnection {
@@ -94,8 +131,12 @@ impl KeptConnection {
         message: Request<Full<Bytes>>,
         keeps: usize,
     ) -> hyper::Result<OutboundAnswer> {
+        read(self.send(message).await?, keeps, keeps).await
+    }
+
+    async fn send(&mut self, message: Request<Full<Bytes>>) -> hyper::Result<Response<Incoming>> {
         self.sender.ready().await?;
-        read(self.sender.send_request(message).await?, keeps, keeps).await
+        self.sender.send_request(message).await
     }
 }
 

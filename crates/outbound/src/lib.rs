@@ -9,6 +9,7 @@
 
 mod address;
 mod client;
+mod configured;
 mod connect;
 mod grant;
 mod jwt;
@@ -28,6 +29,7 @@ mod token_store;
 
 pub use address::{AddressRefused, AddressRule, BadNetwork};
 pub use client::{Client, NotSent, OutboundAnswer, OutboundRequest, SendError};
+pub use configured::{Secret, ValueSource};
 pub use connect::Roots;
 pub use grant::{OAuthClient, Unanswered};
 pub use jwt::install_jwt_crypto;

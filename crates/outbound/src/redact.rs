@@ -95,7 +95,25 @@ impl Redactor {
         }
     }
 
+    /// Takes the bytes of a stream out of `pending`, and returns them without secrets. Until the
+    /// stream has ended, bytes that may begin a secret stay there.
+    pub fn drain(&self, pending: &mut Vec<u8>, has_ended: bool) -> Vec<u8> {
+        let (clean, left) = self.scan(pending, if has_ended { usize::MAX } else { 1 });
+        pending.drain(..pending.len() - left);
+        clean
+    }
+
     fn bytes(&self, text: &[u8], cut: bool) -> Vec<u8> {
+        let (mut clean, left) = self.scan(text, if cut { BEGINNING_BYTES_MIN } else { usize::MAX });
+        if left > 0 {
+            clean.extend_from_slice(MASK.as_bytes());
+        }
+        clean
+    }
+
+    /// Stops where the text ends with at least `cut_bytes_min` bytes that may begin a secret.
+    /// Returns the redacted text up to there, and the number of bytes that are left.
+    fn scan(&self, text: &[u8], cut_bytes_min: usize) -> (Vec<u8>, usize) {
         let mut clean = Vec::with_capacity(text.len());
         let mut rest = text;
         while let Some(first) = rest.first() {
@@ -105,17 +123,14 @@ impl Redactor {
                     clean.extend_from_slice(MASK.as_bytes());
                     rest = &rest[length..];
                 }
-                PrefixMatch::Cut if cut && rest.len() >= BEGINNING_BYTES_MIN => {
-                    clean.extend_from_slice(MASK.as_bytes());
-                    break;
-                }
+                PrefixMatch::Cut if rest.len() >= cut_bytes_min => break,
                 PrefixMatch::Cut | PrefixMatch::No => {
                     clean.push(*first);
                     rest = &rest[1..];
                 }
             }
         }
-        clean
+        (clean, rest.len())
     }
 
     /// The longest of the values that a text begins with, so that none hides a part of another.
@@ -192,6 +207,23 @@ mod tests {
         pieces.fold(first, |text, piece| {
             format!("{text}%{}{}", piece[..2].to_ascii_lowercase(), &piece[2..])
         })
+    }
+
+    #[test]
+    fn a_secret_is_removed_wherever_a_stream_is_divided() {
+        let mut redactor = Redactor::new();
+        redactor.learn_text("k3y/value");
+        let text = br"a k3y/value %6b3y%2Fvalue k3y\/value \u006b3y&#47;value k3y";
+        for size in 1..text.len() {
+            let (mut pending, mut clean) = (Vec::new(), Vec::new());
+            for chunk in text.chunks(size) {
+                pending.extend_from_slice(chunk);
+                clean.extend(redactor.drain(&mut pending, false));
+            }
+            clean.extend(redactor.drain(&mut pending, true));
+            let expected = "a [secret] [secret] [secret] [secret] k3y";
+            assert_eq!(String::from_utf8_lossy(&clean), expected, "{size}");
+        }
     }
 
     #[test]
