@@ -156,6 +156,10 @@ bench-memory: $(BUILD_GATE) ## measure how far one request raises a node's peak 
 bench-guard: $(BUILD_GATE) ## compare an allowed call of a guarded function with one submit; BENCH='--calls 200' changes a run
 	@$(STAGE) bench-guard python3 benches/guard.py --gate $(GATE) $(BENCH)
 
+.PHONY: bench-proxy
+bench-proxy: $(BUILD_GATE) ## measure the HTTP proxy's latency and memory; BENCH='--calls 200' changes a run
+	@$(STAGE) bench-proxy python3 benches/proxy.py --gate $(GATE) $(BENCH)
+
 .PHONY: bench-tracing
 bench-tracing: $(BUILD_GATE) ## compare submits with and without tracing; BENCH='--ratio 1' changes a run
 	@$(STAGE) bench-tracing python3 benches/tracing.py --gate $(GATE) $(BENCH)

@@ -73,6 +73,7 @@ nav:
           - guides/agents/mcp.md
           - guides/agents/mcp-oauth.md
           - guides/agents/hook.md
+          - guides/agents/proxy.md
           - guides/agents/http.md
           - guides/agents/batch.md
           - guides/agents/grpc.md
@@ -141,6 +142,7 @@ nav:
       - reference/http.md
       - reference/python.md
       - reference/configuration.md
+      - reference/proxy.md
       - errors/README.md
       - reference/payloads.md
       - reference/backtests.md
@@ -184,3 +186,4 @@ nav:
           - development/decisions/0029-budgets-in-the-log.md
           - development/decisions/0030-typed-operations.md
           - development/decisions/0032-declared-resources.md
+          - development/decisions/0034-http-proxy.md

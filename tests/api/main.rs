@@ -15,6 +15,7 @@ mod held_back;
 mod open_files;
 mod policy_init;
 mod policy_tests;
+mod proxy;
 mod python_client;
 mod resolve;
 mod retries;

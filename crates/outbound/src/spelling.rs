@@ -86,7 +86,7 @@ impl Letter {
     /// text ends within one of its forms.
     fn ends(&self, rest: &[u8], found: &mut dyn FnMut(usize), cut: &mut bool) {
         self.byte_by_byte(rest, found, cut);
-        let slashes = rest.iter().take_while(|byte| **byte == b'\\').count();
+        let slashes = backslashes(rest);
         match *self.character {
             // Each level of JSON doubles it.
             '\\' => (1..=slashes).for_each(&mut *found),
@@ -135,7 +135,7 @@ impl Letter {
     fn by_units(&self, rest: &[u8], units: &[u16], found: &mut dyn FnMut(usize), cut: &mut bool) {
         let mut end = 0;
         for unit in units {
-            let slashes = rest[end..].iter().take_while(|byte| **byte == b'\\').count();
+            let slashes = backslashes(&rest[end..]);
             let escape = &rest[end + slashes..];
             let wanted = format!("u{unit:04x}");
             if slashes == 0 && end > 0 && escape.is_empty() {
@@ -172,6 +172,12 @@ impl Letter {
             }
         }
     }
+}
+
+/// Counts the backslashes that a text begins with, up to those of six levels of JSON. Without a
+/// limit, a long run of them would take quadratic time.
+fn backslashes(text: &[u8]) -> usize {
+    text.iter().take(64).take_while(|byte| **byte == b'\\').count()
 }
 
 /// What follows the backslash where JSON need not write the character's number.

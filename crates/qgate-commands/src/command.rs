@@ -10,7 +10,8 @@ use qgate_terminal::runtime::block_on;
 use crate::people::{grants, groups, queue};
 use crate::{
     agent, audit, bench, budget, channel, cluster, completion, context, destination, execution,
-    freeze, health, hook, intent, legal_hold, mcp, namespace, policy, quota, sink, verify, whoami,
+    freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota, sink,
+    verify, whoami,
 };
 
 /// A parsed client command. Its options stay private to this crate.
@@ -78,6 +79,7 @@ enum Command {
     Execution(execution::ExecutionCommand),
     Mcp(Box<mcp::McpArgs>),
     Hook(hook::HookArgs),
+    Proxy(http_proxy::ProxyArgs),
     /// Register and administer agents, workers and people.
     #[command(subcommand, after_help = "Example: qgate agent register crm-bot --owner team-a")]
     Agent(agent::AgentCommand),
@@ -112,7 +114,7 @@ impl ClientCommand {
     /// On whose behalf the command calls the gate.
     pub fn caller(&self) -> Caller {
         match self.0 {
-            Command::Mcp(_) | Command::Hook(_) => Caller::Agent,
+            Command::Mcp(_) | Command::Hook(_) | Command::Proxy(_) => Caller::Agent,
             Command::Bench(_) | Command::Verify(_) => Caller::Probe,
             _ => Caller::User,
         }
@@ -122,7 +124,11 @@ impl ClientCommand {
     pub fn makes_many_changes(&self) -> bool {
         matches!(
             self.0,
-            Command::Mcp(_) | Command::Hook(_) | Command::Bench(_) | Command::Verify(_)
+            Command::Mcp(_)
+                | Command::Hook(_)
+                | Command::Proxy(_)
+                | Command::Bench(_)
+                | Command::Verify(_)
         )
     }
 
@@ -181,6 +187,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Execution(command) => Box::pin(execution::run(global, command)),
         Command::Mcp(args) => Box::pin(mcp::run(global, *args)),
         Command::Hook(args) => Box::pin(hook::run(global, args)),
+        Command::Proxy(args) => Box::pin(http_proxy::run(global, args)),
         Command::Agent(command) => Box::pin(agent::run(global, command)),
         Command::Namespace(command) => Box::pin(namespace::run(global, command)),
         Command::Audit(command) => Box::pin(audit::run(global, command)),

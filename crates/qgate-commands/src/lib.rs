@@ -18,6 +18,7 @@ mod execution;
 mod freeze;
 mod health;
 mod hook;
+mod http_proxy;
 mod intent;
 mod legal_hold;
 mod mcp;

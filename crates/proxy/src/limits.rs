@@ -1,0 +1,45 @@
+//! The limits of the proxy.
+
+use std::time::Duration;
+
+/// Bytes of a request's body. In base64, it still fits into a submit.
+pub(crate) const BODY_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Bytes of all request bodies that are in memory at a time.
+pub(crate) const BODIES_BYTES_MAX: usize = 64 * 1024 * 1024;
+/// Bytes of a request's line and headers.
+pub(crate) const HEAD_BYTES_MAX: usize = 64 * 1024;
+/// Bytes of the answer to a write.
+pub(crate) const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// Bytes of a streamed answer that are kept back because they may begin a secret.
+pub(crate) const PENDING_BYTES_MAX: usize = 1024 * 1024;
+/// Levels in the name of a form's field.
+pub(crate) const FORM_DEPTH_MAX: usize = 16;
+/// Names in a form, counting each one in brackets.
+pub(crate) const FORM_NAMES_MAX: usize = 100_000;
+/// Connections at a time. More wait in the accept queue.
+pub(crate) const CONNECTIONS_MAX: usize = 4_096;
+/// Writes that wait or run at a time.
+pub(crate) const WRITES_MAX: u32 = 2_048;
+/// Idle connections to one service.
+pub(crate) const IDLE_CONNECTIONS_MAX: usize = 32;
+/// Submits for one request, which submits again after each equal request that it waited for.
+pub(crate) const SUBMITS_MAX: usize = 64;
+
+/// How long a connection waits for a request's head or a TLS handshake, idle time included.
+pub(crate) const HEAD_WAIT: Duration = Duration::from_secs(120);
+/// How long a request's body may take to arrive.
+pub(crate) const BODY_WAIT: Duration = Duration::from_secs(60);
+/// The time-out for connecting to a host that is passed through.
+pub(crate) const CONNECT_WAIT: Duration = Duration::from_secs(10);
+/// How long a tunnel to such a host stays open.
+pub(crate) const TUNNEL_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long a connection to a service is reused for reads.
+pub(crate) const CONNECTION_LIFE: Duration = Duration::from_secs(60);
+/// How long a request waits for its preview, or for an equal request that is running.
+pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(10);
+/// How long an answer waits for the gate to record the outcome.
+pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
+/// How long running writes may take to finish at shutdown.
+pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(20);
+/// How long an idempotency key is remembered after its write, and the longest repeat window.
+pub(crate) const KEY_LIFE: Duration = Duration::from_secs(24 * 60 * 60);

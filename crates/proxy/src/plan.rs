@@ -1,0 +1,317 @@
+//! Decides whether a request reads or writes, and turns a write into an intent.
+//!
+//! A request that fits no route, or that has parts which its route does not declare, is *unmapped*:
+//! it gets a resource that no shipped policy covers.
+//! Invariant: apart from its idempotency key, all that a write sends is in its payload or metadata.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use bytes::Bytes;
+use hyper::{HeaderMap, Request};
+use payloads::reading::statements::graphql;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
+use serde_json::value::RawValue;
+use serde_json::{Value, json};
+use types::Digest;
+
+use crate::answer::Refusal;
+use crate::body::{Body, Format};
+use crate::form::{self, Pairs};
+use crate::limits::KEY_LIFE;
+use crate::path::Path;
+use crate::route::{self, Matched, Params};
+use crate::service::Service;
+
+/// The headers that say only how a body is written.
+const FORMAT_HEADERS: [&str; 2] = ["accept", "content-type"];
+const CONDITION_HEADERS: [&str; 4] =
+    ["if-match", "if-modified-since", "if-none-match", "if-unmodified-since"];
+/// What is escaped in the query of a read. Some servers take `;` for `&`.
+const ESCAPED: &AsciiSet = &CONTROLS.add(b';').add(b'\\');
+
+/// What becomes of a request.
+#[derive(Debug)]
+pub enum Plan {
+    /// It is sent without asking the gate.
+    Read(Outgoing),
+    /// It is submitted to the gate.
+    Write(Box<Write>),
+}
+
+/// A request to a service, without the credentials.
+#[derive(Debug, Clone)]
+pub struct Outgoing {
+    /// Such as `POST`.
+    pub method: String,
+    /// The path and the query.
+    pub target: String,
+    /// By their names in lower case.
+    pub headers: BTreeMap<String, String>,
+    /// Empty if there is none.
+    pub body: Bytes,
+}
+
+/// A request with the intent that describes it.
+#[derive(Debug)]
+pub struct Write {
+    /// The intent's resource.
+    pub resource: String,
+    /// The decoded body, with what the route adds to it.
+    pub payload: Box<RawValue>,
+    /// The rest of the request, under the key `http`.
+    pub metadata: Value,
+    /// What is sent unless a reviewer revises the payload.
+    pub outgoing: Outgoing,
+    pub(crate) action: String,
+    pub(crate) key_digest: Option<String>,
+    pub(crate) repeat_window: Duration,
+    format: Format,
+    shape: Shape,
+}
+
+/// How a payload is made from a body.
+#[derive(Debug)]
+enum Shape {
+    /// The body with these parameters as further fields.
+    Fields(Params),
+    /// An update of the record with this id, in the format of destinations.
+    Record(String),
+}
+
+/// A request that has been taken apart.
+struct Parsed {
+    method: String,
+    path: Path,
+    query: Pairs,
+    headers: BTreeMap<String, String>,
+    body: Body,
+}
+
+impl Service {
+    /// Decides what becomes of a request. `is_rebased` says that the client used another address
+    /// than the origin.
+    ///
+    /// # Errors
+    /// A request that is ambiguous or unsupported, or that a route refuses.
+    pub fn plan(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Plan, Refusal> {
+        refuse_unsupported(request)?;
+        let parsed = self.parse(request, is_rebased)?;
+        let found = route::find(&self.routes, &parsed.method, &parsed.path).map_err(|why| {
+            Refusal::new("refused", format!("The proxy does not relay this request. {why}"))
+        })?;
+        let format = parsed.body.format;
+        let is_body_expected = format == Format::None
+            || (self.formats.contains(&format) && !matches!(&*parsed.method, "GET" | "HEAD"));
+        let mut found = found.filter(|_| is_body_expected && !parsed.overrides_method());
+        let mut mutations = None;
+        if found.as_ref().is_some_and(|found| found.route.graphql) {
+            mutations = parsed.mutations();
+            found = found.filter(|_| mutations.is_some());
+        }
+        let is_query = mutations.as_ref().is_some_and(Vec::is_empty);
+        if is_query || found.as_ref().is_some_and(|found| found.route.read) {
+            let query = utf8_percent_encode(request.uri().query().unwrap_or_default(), ESCAPED);
+            return Ok(Plan::Read(parsed.into_outgoing(&query.to_string())));
+        }
+        let mut write = self.write(parsed, found)?;
+        if let Some(mutations) = mutations {
+            write.metadata["http"]["mutations"] = mutations.into();
+        }
+        if let Some(key) = header(request.headers(), &self.idempotency_header)? {
+            write.key_digest = Some(Digest::of(key.as_bytes()).to_string());
+            write.repeat_window = KEY_LIFE;
+            write.outgoing.headers.insert(self.idempotency_header.clone(), key);
+        }
+        Ok(Plan::Write(Box::new(write)))
+    }
+
+    fn parse(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Parsed, Refusal> {
+        let (sent, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
+        let prefixes = self.strip_prefixes.iter().filter(|_| is_rebased);
+        let mut rests = prefixes.filter_map(|prefix| sent.strip_prefix(prefix.as_str()));
+        let path = Path::parse(rests.find(|rest| rest.starts_with('/')).unwrap_or(sent));
+        let mut headers = BTreeMap::new();
+        let declared = self.forward_headers.iter().map(String::as_str);
+        for name in declared.chain(FORMAT_HEADERS).chain(CONDITION_HEADERS) {
+            headers.extend(header(request.headers(), name)?.map(|value| (name.to_owned(), value)));
+        }
+        let mut no_type = String::new();
+        let content_type = headers.get_mut("content-type").unwrap_or(&mut no_type);
+        let body = Body::decode(content_type, request.body().clone());
+        Ok(Parsed {
+            method: request.method().to_string(),
+            path: path.map_err(Refusal::bad_request)?,
+            query: form::decode(query.as_bytes()).map_err(Refusal::bad_request)?,
+            headers,
+            body: body.map_err(Refusal::bad_request)?,
+        })
+    }
+
+    fn write(&self, mut parsed: Parsed, found: Option<Matched<'_>>) -> Result<Write, Refusal> {
+        let query: Params = parsed.query.iter().cloned().collect();
+        if query.len() < parsed.query.len() {
+            return Err(Refusal::bad_request("a name occurs twice in the query of a write"));
+        }
+        let mapped = found.and_then(|found| {
+            Some((found.route.resource(&found.params)?, parsed.shape(&found, &query)?, found))
+        });
+        let repeats = mapped.as_ref().is_some_and(|(_, _, found)| found.route.repeats);
+        let (resource, shape, pattern, params) = match mapped {
+            Some((resource, shape, found)) => (resource, shape, found.pattern, found.params),
+            None => {
+                let resource = format!("http.{}.{}", self.name, parsed.method.to_lowercase());
+                (resource, Shape::Fields(Params::new()), &*parsed.path.text, Params::new())
+            }
+        };
+        let encoded_query = form::encode(&parsed.query);
+        Ok(Write {
+            resource,
+            // A standing approval is for one action, so it never covers another route.
+            action: format!("{} {pattern}", parsed.method),
+            payload: calls::json::raw(&shape.payload(parsed.body.value.take())),
+            metadata: json!({ "http": {
+                "service": self.name, "origin": self.origin, "method": parsed.method,
+                "path": parsed.path.text, "params": params, "query": query,
+                "headers": parsed.headers, "format": parsed.body.format,
+            } }),
+            key_digest: None,
+            repeat_window: if repeats { Duration::ZERO } else { self.repeat_window },
+            format: parsed.body.format,
+            shape,
+            outgoing: parsed.into_outgoing(&encoded_query),
+        })
+    }
+}
+
+impl Write {
+    /// The request for a payload that a reviewer has revised. Returns `None` if the revision
+    /// changes a value from the URL, or does not fit the body's format.
+    #[must_use]
+    pub fn revised(&self, payload: &Value) -> Option<Outgoing> {
+        let mut body = payload.clone();
+        match &self.shape {
+            Shape::Record(_) => body = body.pointer_mut("/records/0/set")?.take(),
+            Shape::Fields(added) => {
+                for name in added.keys() {
+                    body.as_object_mut()?.remove(name);
+                }
+            }
+        }
+        if self.shape.payload(body.clone()) != *payload {
+            return None;
+        }
+        Some(Outgoing { body: self.format.encode(body)?, ..self.outgoing.clone() })
+    }
+}
+
+impl Shape {
+    fn payload(&self, mut body: Value) -> Value {
+        match self {
+            Self::Record(id) => json!({ "records": [{ "id": id, "set": body }] }),
+            Self::Fields(added) => {
+                if let Some(members) = body.as_object_mut() {
+                    members.extend(added.iter().map(|(name, value)| (name.clone(), json!(value))));
+                }
+                body
+            }
+        }
+    }
+}
+
+impl Parsed {
+    /// Frameworks take another method from `_method`, and some services from `_HttpMethod` or
+    /// `method` in the query. In a body, an ordinary name such as `method` is only data.
+    fn overrides_method(&self) -> bool {
+        let is_named = |name: &str| name.to_ascii_lowercase().contains("method");
+        let is_special = |name: &str| !name.starts_with(char::is_alphanumeric);
+        let writes = |value: &str| {
+            matches!(&*value.trim().to_uppercase(), "POST" | "PUT" | "PATCH" | "DELETE" | "MERGE")
+        };
+        let mut fields = self.body.value.as_object().into_iter().flatten();
+        self.query.iter().any(|(name, value)| is_named(name) && (is_special(name) || writes(value)))
+            || fields.any(|(name, _)| is_special(name) && is_named(name))
+    }
+
+    /// The mutations in a GraphQL request, whichever operation it selects. Returns `None` if the
+    /// server may run something else, such as a stored query or a second document in the URL.
+    fn mutations(&self) -> Option<Vec<String>> {
+        let in_url = form::nest(&self.query).ok()?;
+        let fields = match self.body.format {
+            Format::None => in_url.as_object()?,
+            _ => self.body.value.as_object().filter(|_| self.query.is_empty())?,
+        };
+        let are_known = fields
+            .keys()
+            .all(|name| matches!(name.as_str(), "query" | "variables" | "operationName"));
+        let document = fields.get("query")?.as_str()?;
+        // Parsers disagree on whether a lone carriage return ends a comment.
+        if document.lines().any(|line| line.contains('\r')) {
+            return None;
+        }
+        let operations = graphql::operations(document)?;
+        (are_known && !operations.has_unnamed_mutation).then_some(operations.mutations)
+    }
+
+    /// Returns `None` if the route's payload would leave out or misstate a part of the request.
+    fn shape(&self, found: &Matched<'_>, query: &Params) -> Option<Shape> {
+        let Matched { route, params, .. } = found;
+        if !query.keys().all(|name| route.query.contains(name)) {
+            return None;
+        }
+        if let Some(name) = &route.record {
+            // A destination sends its own headers, so it would ignore a condition.
+            let is_plain = self.headers.keys().all(|name| FORMAT_HEADERS.contains(&name.as_str()));
+            let id = params.get(name).filter(|_| is_plain && self.body.value.is_object())?;
+            return Some(Shape::Record(id.clone()));
+        }
+        let mut added = Params::new();
+        for name in &route.to_payload {
+            let Some(value) = params.get(name).or_else(|| query.get(name)) else { continue };
+            if self.body.value.as_object()?.get(name).is_some_and(|sent| sent != value) {
+                return None;
+            }
+            added.insert(name.clone(), value.clone());
+        }
+        Some(Shape::Fields(added))
+    }
+
+    fn into_outgoing(self, query: &str) -> Outgoing {
+        let Self { method, path, headers, body, .. } = self;
+        let target = if query.is_empty() { path.text } else { format!("{}?{query}", path.text) };
+        Outgoing { method, target, headers, body: body.bytes }
+    }
+}
+
+fn refuse_unsupported(request: &Request<Bytes>) -> Result<(), Refusal> {
+    let headers = request.headers();
+    let text = |name: &str| {
+        let value = headers.get(name).map(|value| String::from_utf8_lossy(value.as_bytes()));
+        value.unwrap_or_default().to_ascii_lowercase()
+    };
+    let overrides = |name: &str| name.ends_with("method-override") || name == "x-http-method";
+    let what = if !route::is_method(request.method().as_str()) || request.method() == "CONNECT" {
+        "this method"
+    } else if !matches!(&*text("upgrade"), "" | "h2c") {
+        // A client that offers h2c goes on with HTTP/1.1.
+        "WebSockets or other protocol upgrades"
+    } else if headers.contains_key("signature") || text("authorization").contains("signature=") {
+        "signed requests"
+    } else if !matches!(&*text("content-encoding"), "" | "identity") {
+        "compressed request bodies"
+    } else if headers.keys().any(|name| overrides(name.as_str())) {
+        "headers that override the method"
+    } else {
+        return Ok(());
+    };
+    Err(Refusal::unsupported(what))
+}
+
+/// The lines of a header as one value, unless that is empty.
+fn header(headers: &HeaderMap, name: &str) -> Result<Option<String>, Refusal> {
+    let lines: Result<Vec<&str>, _> =
+        headers.get_all(name).iter().map(|line| line.to_str()).collect();
+    let lines =
+        lines.map_err(|_| Refusal::bad_request(format!("the header {name} is not ASCII")))?;
+    Ok(Some(lines.join(", ")).filter(|value| !value.is_empty()))
+}

@@ -1,0 +1,206 @@
+//! A service behind the proxy, from the user's entry and the shipped file that it uses.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use calls::Effect;
+use hyper::header::HeaderName;
+use serde::Deserialize;
+use serde_json::Value;
+use url::Url;
+
+use crate::body::Format;
+use crate::config::{Host, duration, is_plain};
+use crate::limits::KEY_LIFE;
+use crate::route::Route;
+
+const SHIPPED: [(&str, &str); 5] = [
+    ("github", include_str!("../services/github.yaml")),
+    ("hubspot", include_str!("../services/hubspot.yaml")),
+    ("salesforce", include_str!("../services/salesforce.yaml")),
+    ("slack", include_str!("../services/slack.yaml")),
+    ("stripe", include_str!("../services/stripe.yaml")),
+];
+/// Headers that carry a client's token, or that only the proxy may set.
+const OWN_HEADERS: [&str; 8] = [
+    "accept-encoding",
+    "authorization",
+    "connection",
+    "content-length",
+    "cookie",
+    "host",
+    "proxy-authorization",
+    "transfer-encoding",
+];
+
+/// Top-level fields of a JSON answer, each with the values that match.
+type AnswerFields = BTreeMap<String, Vec<Value>>;
+
+/// A service as it is written.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub(crate) struct ServiceEntry {
+    r#use: Option<String>,
+    origin: Option<String>,
+    aliases: Vec<Host>,
+    listen: Option<SocketAddr>,
+    credentials: Option<BTreeMap<String, String>>,
+    forward_headers: Option<Vec<String>>,
+    idempotency_header: Option<String>,
+    formats: Option<Vec<Format>>,
+    strip_prefixes: Option<Vec<String>>,
+    wait: Option<String>,
+    repeat_window: Option<String>,
+    timeout: Option<String>,
+    failed_without_effect: Option<Vec<u16>>,
+    failed_when: Option<AnswerFields>,
+    unknown_when: Option<AnswerFields>,
+    routes: Vec<Route>,
+}
+
+/// A checked service. The names of its headers are in lower case.
+pub struct Service {
+    pub(crate) name: String,
+    pub(crate) origin: String,
+    pub(crate) host: Host,
+    pub(crate) aliases: Vec<Host>,
+    pub(crate) listen: Option<SocketAddr>,
+    pub(crate) credentials: BTreeMap<String, String>,
+    pub(crate) forward_headers: Vec<String>,
+    pub(crate) idempotency_header: String,
+    pub(crate) formats: Vec<Format>,
+    pub(crate) strip_prefixes: Vec<String>,
+    pub(crate) wait: Duration,
+    pub(crate) repeat_window: Duration,
+    pub(crate) timeout: Duration,
+    pub(crate) routes: Vec<Route>,
+    failed_without_effect: Option<Vec<u16>>,
+    failed_when: AnswerFields,
+    unknown_when: AnswerFields,
+}
+
+/// The text of a service file that comes with the program.
+///
+/// # Errors
+/// An unknown name.
+pub fn shipped_service(name: &str) -> Result<&'static str, String> {
+    SHIPPED.iter().find(|(known, _)| *known == name).map(|(_, text)| *text).ok_or_else(|| {
+        let names = SHIPPED.map(|(name, _)| name).join(", ");
+        format!("there is no service file `{name}`; choose one of {names}")
+    })
+}
+
+impl Service {
+    /// Reads one entry of `services`.
+    ///
+    /// # Errors
+    /// The invalid key, and why.
+    pub fn from_yaml(name: &str, yaml: &str) -> Result<Self, String> {
+        Self::new(name, serde_yaml::from_str(yaml).map_err(|error| error.to_string())?)
+    }
+
+    pub(crate) fn new(name: &str, own: ServiceEntry) -> Result<Self, String> {
+        let base: ServiceEntry = match &own.r#use {
+            Some(file) => {
+                serde_yaml::from_str(shipped_service(file)?).map_err(|error| error.to_string())?
+            }
+            None => ServiceEntry::default(),
+        };
+        let (origin, host) = own
+            .origin
+            .or(base.origin)
+            .as_deref()
+            .and_then(origin)
+            .ok_or("set `origin` to a URL without a path, such as https://api.example.com")?;
+        let credentials = own.credentials.or(base.credentials).unwrap_or_default();
+        let forward_headers = own.forward_headers.or(base.forward_headers).unwrap_or_default();
+        let key_header = own.idempotency_header.or(base.idempotency_header);
+        let window = own.repeat_window.or(base.repeat_window);
+        let service = Self {
+            name: name.to_owned(),
+            origin,
+            host,
+            aliases: own.aliases,
+            listen: own.listen,
+            credentials: credentials
+                .into_iter()
+                .map(|(name, value)| (name.to_lowercase(), value))
+                .collect(),
+            forward_headers: forward_headers.iter().map(|name| name.to_lowercase()).collect(),
+            idempotency_header: key_header.as_deref().unwrap_or("Idempotency-Key").to_lowercase(),
+            formats: own.formats.or(base.formats).unwrap_or(vec![Format::Json, Format::Form]),
+            strip_prefixes: own.strip_prefixes.or(base.strip_prefixes).unwrap_or_default(),
+            wait: duration("wait", own.wait.or(base.wait), 10, 0..=3_600)?,
+            repeat_window: duration("repeat_window", window, 600, 1..=KEY_LIFE.as_secs())?,
+            timeout: duration("timeout", own.timeout.or(base.timeout), 120, 1..=600)?,
+            routes: own.routes.into_iter().chain(base.routes).collect(),
+            failed_without_effect: own.failed_without_effect.or(base.failed_without_effect),
+            failed_when: own.failed_when.or(base.failed_when).unwrap_or_default(),
+            unknown_when: own.unknown_when.or(base.unknown_when).unwrap_or_default(),
+        };
+        service.check().map(|()| service)
+    }
+
+    /// What a write with this answer has changed.
+    pub(crate) fn effect(&self, status: u16, body: &[u8]) -> Effect {
+        let is_read = !self.failed_when.is_empty() || !self.unknown_when.is_empty();
+        let json: Value =
+            if is_read { serde_json::from_slice(body).unwrap_or_default() } else { Value::Null };
+        let matches = |fields: &AnswerFields| {
+            fields
+                .iter()
+                .any(|(name, values)| json.get(name).is_some_and(|one| values.contains(one)))
+        };
+        let is_harmless = match &self.failed_without_effect {
+            Some(statuses) => statuses.contains(&status),
+            None => matches!(status, 301 | 307 | 308 | 400..=407 | 409..=498),
+        };
+        match status {
+            _ if matches(&self.unknown_when) => Effect::Unknown,
+            _ if is_harmless => Effect::Nothing,
+            200..=299 if matches(&self.failed_when) => Effect::Nothing,
+            200..=399 => Effect::Done,
+            _ => Effect::Unknown,
+        }
+    }
+
+    fn check(&self) -> Result<(), String> {
+        if !is_plain(&self.name) {
+            return Err("a service's name has up to 128 letters, digits, `_` and `-`".into());
+        }
+        let mut relayed = self.forward_headers.iter().chain([&self.idempotency_header]);
+        let mut names = relayed.clone().chain(self.credentials.keys());
+        if let Some(name) = names.find(|name| name.parse::<HeaderName>().is_err()) {
+            return Err(format!("`{name}` is not a header name"));
+        }
+        let is_own = |name: &&String| {
+            OWN_HEADERS.contains(&name.as_str()) || self.credentials.contains_key(*name)
+        };
+        if let Some(name) = relayed.find(is_own) {
+            return Err(format!("`{name}` cannot be forwarded, because only the proxy sets it"));
+        }
+        if self.forward_headers.contains(&self.idempotency_header) {
+            return Err("remove the idempotency header from `forward_headers`".into());
+        }
+        // Only secrets are removed from answers.
+        if let Some((name, _)) =
+            self.credentials.iter().find(|(_, text)| !text.contains("${secret:"))
+        {
+            return Err(format!("credentials.{name}: refer to a secret, as in ${{secret:NAME}}"));
+        }
+        if self.failed_without_effect.iter().flatten().any(|status| !(300..600).contains(status)) {
+            return Err("failed_without_effect: expected statuses from 300 to 599".into());
+        }
+        let mut routes = self.routes.iter().enumerate();
+        routes
+            .try_for_each(|(at, route)| route.check().map_err(|why| format!("routes[{at}]: {why}")))
+    }
+}
+
+fn origin(text: &str) -> Option<(String, Host)> {
+    let (name, url) = (outbound::host_of(text).ok()?, Url::parse(text).ok()?);
+    let origin = url.origin().ascii_serialization();
+    let host = Host { name, port: url.port_or_known_default()? };
+    (url.as_str() == format!("{origin}/")).then_some((origin, host))
+}

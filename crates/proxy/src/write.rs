@@ -1,0 +1,256 @@
+//! Takes a write through the gate: submit, wait, claim, send and report.
+//!
+//! The ledger decides whether a request is new, joins an open one or repeats one that has run, so
+//! proxies share no state. A request that has waited for an equal one simply submits again.
+//! Invariant: an approved write starts only for a client that is still waiting. Once it has
+//! started, it is finished and reported whatever the client does.
+
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use calls::json::raw;
+use calls::{Claim, Intent, Order, Outcome, Phase, Repeats, Submission};
+use hyper::StatusCode;
+use serde::Deserialize as _;
+use tokio::sync::{oneshot, watch};
+use tokio::time::{Instant, timeout};
+
+use crate::answer::{Refusal, Response, StoredAnswer, whole, with_intent};
+use crate::clients::Caller;
+use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX};
+use crate::plan::Write;
+use crate::upstream::{Failure, Upstream};
+
+/// The longest single wait for a decision.
+const LONG_POLL: Duration = Duration::from_secs(30);
+/// The wait for a step that ends no long poll, such as a preview.
+const SHORT_POLL: Duration = Duration::from_secs(1);
+
+pub(crate) struct Call {
+    pub(crate) write: Box<Write>,
+    pub(crate) caller: Caller,
+    pub(crate) upstream: Arc<Upstream>,
+    pub(crate) stopping: watch::Receiver<bool>,
+    /// Closed if the client has disconnected.
+    pub(crate) reply: oneshot::Sender<Result<Response, Refusal>>,
+}
+
+/// How a request goes on if the gate has not stopped it.
+enum Next {
+    Send(Box<Order>),
+    Answer(Box<Response>),
+}
+
+impl Call {
+    pub(crate) async fn run(mut self) {
+        let answer = match self.ask().await {
+            // Boxed, so that a waiting call does not take up the memory for sending.
+            Ok(Next::Send(order)) => return Box::pin(self.carry_out(order)).await,
+            Ok(Next::Answer(response)) => Ok(*response),
+            Err(refusal) => Err(refusal),
+        };
+        let _ = self.reply.send(answer);
+    }
+
+    async fn ask(&mut self) -> Result<Next, Refusal> {
+        let held_until = Instant::now() + self.upstream.service.wait;
+        for _ in 0..SUBMITS_MAX {
+            let write = &self.write;
+            let submission = Submission {
+                tool: &write.resource,
+                arguments: &write.payload,
+                key: client::fresh_key(),
+                origin: &write.metadata,
+                context: None,
+                claims: true,
+                user: None,
+                trace: None,
+                run: self.caller.run.as_deref(),
+                action: Some(&write.action),
+                repeats: Some(Repeats {
+                    window: write.repeat_window,
+                    key: write.key_digest.as_deref(),
+                }),
+            };
+            let (intent, order) = Box::pin(self.caller.gate.submit(submission)).await?;
+            if let Some(order) = order {
+                return Ok(Next::Send(order));
+            }
+            if let Some(next) = self.follow(intent, held_until).await? {
+                return Ok(next);
+            }
+        }
+        Err(Refusal::new("running", "Too many equal requests are running. This one did nothing."))
+    }
+
+    /// Follows an intent until there is an answer. Returns `None` if the request must submit again.
+    async fn follow(
+        &mut self,
+        mut intent: Intent,
+        held_until: Instant,
+    ) -> Result<Option<Next>, Refusal> {
+        let (gate, joined_in) = (self.caller.gate.clone(), intent.joined_in);
+        let is_own = joined_in.is_none_or(Phase::is_waiting);
+        let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
+        let (submitted_at, mut running_since) = (Instant::now(), None);
+        while !self.reply.is_closed() && !*self.stopping.borrow() {
+            let left = held_until.saturating_duration_since(Instant::now());
+            let wait = match intent.phase {
+                Phase::Held if !left.is_zero() => left.min(LONG_POLL),
+                Phase::Held if intent.awaits_preview && submitted_at.elapsed() < RUNNING_WAIT => {
+                    SHORT_POLL
+                }
+                // The gate remembers this request's key only if it joins an allowed intent.
+                Phase::Allowed if joined_in.is_some_and(|phase| phase != Phase::Allowed) => {
+                    return Ok(None);
+                }
+                Phase::Allowed | Phase::Claimed => {
+                    if running_since.get_or_insert_with(Instant::now).elapsed() > patience {
+                        break;
+                    }
+                    if let Some(order) = Box::pin(self.claim(&intent)).await? {
+                        return Ok(Some(Next::Send(order)));
+                    }
+                    SHORT_POLL
+                }
+                Phase::Succeeded | Phase::Failed => {
+                    let by_gate =
+                        gate.is_run_by_gate(&intent).await.map_err(|_| stopped(&intent))?;
+                    return if is_own && by_gate {
+                        run_by_gate(&intent).map(Some)
+                    } else {
+                        Ok(None)
+                    };
+                }
+                Phase::Duplicate => {
+                    let replayed = Box::pin(self.replay(&intent.id)).await;
+                    return replayed.map(Some).ok_or_else(|| stopped(&intent));
+                }
+                _ => break,
+            };
+            let changed = tokio::select! {
+                changed = gate.follow(&intent, wait) => changed,
+                () = self.reply.closed() => break,
+                _ = self.stopping.changed() => break,
+            };
+            match changed {
+                Ok(changed) => intent = changed,
+                Err(error) => {
+                    tracing::warn!(intent = intent.id, %error, "cannot read the intent");
+                    break;
+                }
+            }
+        }
+        Err(stopped(&intent))
+    }
+
+    /// Returns `None` if another request or the gate's own destination makes the write.
+    async fn claim(&self, intent: &Intent) -> Result<Option<Box<Order>>, Refusal> {
+        if intent.phase != Phase::Allowed {
+            return Ok(None);
+        }
+        match self.caller.gate.claim(&intent.id).await {
+            Ok(Claim::Granted(order)) => Ok(Some(order)),
+            Ok(Claim::Gone) => Ok(None),
+            Ok(Claim::Deferred(why)) => {
+                let message = format!("{} cannot start: {why}. Repeat it later.", intent.id);
+                Err(Refusal::new("deferred", message).about(&intent.id))
+            }
+            Err(error) => Err(Refusal::from(error).about(&intent.id)),
+        }
+    }
+
+    /// The answer that the first request with this idempotency key got.
+    async fn replay(&self, id: &str) -> Option<Next> {
+        let (gate, key_digest) = (&self.caller.gate, self.write.key_digest.as_ref()?);
+        let first = gate.read(id, Duration::ZERO).await.ok()??;
+        let result = gate.result(&first).await.ok()?;
+        let response = StoredAnswer::deserialize(&result["answer"]).ok()?.replay(key_digest)?;
+        Some(Next::Answer(Box::new(with_intent(response, id))))
+    }
+
+    async fn carry_out(self, order: Box<Order>) {
+        let (outcome, answer) = {
+            let mut sending = pin!(self.send(&order));
+            tokio::select! {
+                sent = &mut sending => sent,
+                // A late report still settles the doubt.
+                () = order.over() => sending.await,
+            }
+        };
+        // The client's next request should find the outcome, but must not wait for an election.
+        let mut report = pin!(order.report_again(&outcome));
+        let is_reported = timeout(REPORT_WAIT, &mut report).await.is_ok();
+        let _ = self.reply.send(answer.map_err(|refusal| refusal.about(&order.intent)));
+        if !is_reported {
+            report.await;
+        }
+    }
+
+    async fn send(&self, order: &Order) -> (Outcome, Result<Response, Refusal>) {
+        let (write, id) = (&self.write, &order.intent);
+        let request = if order.is_revised {
+            write.revised(&order.arguments)
+        } else {
+            Some(write.outgoing.clone())
+        };
+        let unfit = "the revised payload changes a value from the URL, or does not fit the body";
+        let sent = match request {
+            Some(request) => self.upstream.write(&request).await,
+            None => Err(Failure::NotSent(unfit.into())),
+        };
+        match sent {
+            Ok((head, body)) => {
+                let effect = self.upstream.service.effect(head.status, &body);
+                let mut outcome = Outcome::new(effect, "status", &raw(&head.status));
+                if let Some(key_digest) = write.key_digest.as_ref().filter(|_| head.status < 400) {
+                    let stored = StoredAnswer::new(key_digest, head.clone(), &body);
+                    outcome.result = outcome.result.with("answer", &stored);
+                }
+                (outcome, Ok(with_intent(head.apply_to(whole(body)), id)))
+            }
+            Err(Failure::NotSent(why)) => {
+                let message = format!("{id} was not sent: {why}. It may be repeated.");
+                (Outcome::not_done(&why), Err(Refusal::new("not_sent", message)))
+            }
+            Err(Failure::Lost(why)) => {
+                let message = format!("{} Cause: {why}.", calls::in_doubt(id));
+                (Outcome::unknown(&why), Err(Refusal::new("in_doubt", message)))
+            }
+        }
+    }
+}
+
+impl From<client::Error> for Refusal {
+    fn from(error: client::Error) -> Self {
+        if matches!(&error, client::Error::Refused(refusal) if refusal.status < 500) {
+            return Self::new("gate_refused", calls::not_asked(error));
+        }
+        tracing::warn!(%error, "a write was refused: the gate is unavailable");
+        let message = "The gate is unavailable, so the proxy has not sent this write. Repeat the \
+                       same request later; do not work around the gate.";
+        Self::new("gate_unavailable", message)
+    }
+}
+
+/// The answer for a write that a destination has made. The gate keeps the service's own answer.
+fn run_by_gate(intent: &Intent) -> Result<Next, Refusal> {
+    if intent.phase != Phase::Succeeded {
+        return Err(stopped(intent));
+    }
+    let mut response = with_intent(whole(Bytes::new()), &intent.id);
+    *response.status_mut() = StatusCode::NO_CONTENT;
+    Ok(Next::Answer(Box::new(response)))
+}
+
+fn stopped(intent: &Intent) -> Refusal {
+    let (code, advice) = match intent.phase {
+        Phase::Held => ("held", " Once it is approved, repeat the same request to run it."),
+        Phase::Allowed | Phase::Claimed => ("running", " Its outcome is not known yet."),
+        Phase::Succeeded => ("duplicate", " Do not repeat it."),
+        phase => (phase.name(), ""),
+    };
+    Refusal::new(code, intent.described() + advice).about(&intent.id)
+}
