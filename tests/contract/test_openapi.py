@@ -80,6 +80,7 @@ def test_request_types_have_the_members_that_the_parser_reads(shared_gate: Gate)
         "resources": [],
         "max_intents": 1,
         "node": 1,
+        "selection": {},
     }
     # These ignore unknown members, need a session, or have no members.
     lenient = {"SubmitRequest", "SimulateRequest", "ReportRequest", "SessionRequest", "Empty"}

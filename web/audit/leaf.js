@@ -74,6 +74,11 @@ const BODIES = {
     38: "preview_requested",
     39: ([[, , , fault = null, result]]) => [fault === null ? "preview_read" : "preview_failed",
         OUTCOMES[result] && { outcome: OUTCOMES[result] }],
+    70: ([[type, [first, steps, withdrawn]]]) => [
+        ["undo_started", { writes: first, steps, withdrawn }],
+        ["undo_step_submitted", { undo: intent(first) }],
+        ["undo_finished", { outcome: PHASES[first] }],
+    ][type],
     40: "execution_drifted",
     41: ([rollback]) => ["rollback_requested", { rollback: intent(rollback) }],
     42: ([[, probe = null]]) => [probe === null ? "destination_resumed" : "destination_paused"],

@@ -115,7 +115,10 @@ export const TOPICS = {
             ${count(c.cleared_fields)}.`}${AFTER_PREVIEW[outcome]}`,
         preview_failed: (m, { it }) => t`The gate could not preview
             ${it}.${AFTER_PREVIEW[m.outcome]}`,
-        intent_blocked: (_, { it }) => t`The gate blocked ${it}, because its statement cannot run.`,
+        intent_blocked: (_, { it }) => t`The gate blocked ${it} before it ran.`,
+        undo_started: (m, { it }) => t`The plan of ${it} was recorded. Writes to undo: ${m.writes}.`,
+        undo_step_submitted: (m, { it }) => t`The gate submitted ${it} as a step of an ${link(m.undo, "undo")}.`,
+        undo_finished: (m, { it }) => t`The gate finished ${it}${m.outcome === "failed" && ", but not every step succeeded"}.`,
         cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
         expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
         expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,

@@ -59,6 +59,19 @@ macro_rules! open_enums {
 }
 
 open_enums! {
+    /// What an undo does, or did, about a record or an intent.
+    UndoState {
+        Pending = "pending",
+        Restored = "restored",
+        Changed = "changed",
+        InDoubt = "in_doubt",
+        Running = "running",
+        Irreversible = "irreversible",
+        Blocked = "blocked",
+        Failed = "failed",
+        Deferred = "deferred",
+    }
+
     /// Where an intent is in its life cycle.
     Phase {
         Held = "held",

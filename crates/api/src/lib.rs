@@ -41,6 +41,7 @@ mod settings;
 mod statistics;
 mod submit;
 mod trail;
+mod undo;
 
 pub use agents::*;
 pub use approvals::*;
@@ -68,3 +69,4 @@ pub use settings::*;
 pub use statistics::*;
 pub use submit::*;
 pub use trail::*;
+pub use undo::*;

@@ -1,6 +1,6 @@
 //! Converts the body of a leaf to the metadata of its entry.
 
-use ledger::{DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafTree};
+use ledger::{DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafTree, LeafUndo};
 use types::{Effect, Outcome, Quota, QuotaSubject};
 
 use crate::members::{Metadata, PreviewCounts, RunningCall, ShadowRule};
@@ -69,6 +69,13 @@ impl<'a> From<&'a LeafBody> for Metadata<'a> {
                 counts: read.counts.map(preview_counts),
                 outcome: read.outcome.map(Outcome::name),
                 approval_digest: read.approval_digest.map(|digest| digest.to_string()),
+            },
+            LeafBody::Undo(undo) => match *undo {
+                LeafUndo::Started { writes, steps, withdrawn } => {
+                    Self::UndoStarted { writes, steps, withdrawn }
+                }
+                LeafUndo::StepOf(undo) => Self::UndoStep { undo: undo.to_string() },
+                LeafUndo::Finished(phase) => Self::UndoFinished { outcome: phase.name() },
             },
             LeafBody::RollbackBegan(rollback) => {
                 Self::RollbackBegan { rollback: rollback.to_string() }

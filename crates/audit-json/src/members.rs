@@ -67,6 +67,17 @@ pub(crate) enum Metadata<'a> {
         outcome: Option<&'a str>,
         approval_digest: Option<String>,
     },
+    UndoStarted {
+        writes: u64,
+        steps: u64,
+        withdrawn: u64,
+    },
+    UndoStep {
+        undo: String,
+    },
+    UndoFinished {
+        outcome: &'a str,
+    },
     RollbackBegan {
         rollback: String,
     },

@@ -17,6 +17,7 @@ mod released;
 mod request;
 mod send;
 mod tls;
+mod undo;
 
 pub use answer::{ApiResponse, TypedBody, decode};
 pub use backoff::Backoff;

@@ -196,11 +196,13 @@ error_codes! {
     NotSignedYet: "not_signed_yet", 409;
     NotTemporary: "not_temporary", 409;
     NotYetApplied: "not_yet_applied", 503;
+    NothingToUndo: "nothing_to_undo", 409;
     NothingWritten: "nothing_written", 409;
     OrderOver: "order_over", 409;
     OutOfService: "out_of_service", 503;
     OutcomeUnknown: "outcome_unknown", 503;
     Overloaded: "overloaded", 503;
+    PlanChanged: "plan_changed", 409;
     PolicyBlocks: "policy_blocks", 409;
     PolicyChanged: "policy_changed", 409;
     PolicyMoving: "policy_moving", 503;

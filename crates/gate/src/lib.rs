@@ -24,6 +24,7 @@ mod read;
 pub mod restore;
 mod tick;
 mod time;
+pub mod undo;
 
 pub use admin::administer::{NewKey, NewNamespace, NewPolicies, NewPrincipal, PolicyChange};
 pub use admin::checks::{

@@ -38,6 +38,7 @@ use crate::retention::redact;
 use crate::retries;
 use crate::secrets::{tokens, waits};
 use crate::transition::{Stop, Transition};
+use crate::undo;
 
 /// Runs one command.
 ///
@@ -126,6 +127,8 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::RetryLookups(command) => {
             retries::judge::retry(ledger, stamp, envelope.namespace, command)
         }
+        Command::StartUndo(command) => undo::start::start(ledger, stamp, envelope, command),
+        Command::AdvanceUndo(command) => undo::advance::advance(ledger, stamp, envelope, command),
         Command::SwitchBreaker(command) => breaker::switch(ledger, stamp, envelope, command),
         Command::EndorseKey(command) => checkpoint::endorse(ledger, stamp, command),
         Command::KeepCheckpoint(command) => checkpoint::keep(ledger, stamp, command),

@@ -36,6 +36,7 @@ mod session;
 pub mod table;
 mod transition;
 mod trial;
+mod undo;
 mod write_hash;
 mod writes;
 
@@ -168,5 +169,7 @@ pub use trial::forms::{ShadowJudged, ShadowVerdict, Share, TrialVerdict};
 pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };
+pub use undo::forms::{AdvanceUndo, StartUndo, UndoAction, UndoEvent, UndoRow, UndoTarget};
+pub use undo::marks::{LeafUndo, UndoPart};
 pub use write_hash::WriteHash;
 pub use writes::{Chores, Writes};

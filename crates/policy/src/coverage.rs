@@ -16,6 +16,9 @@ use crate::set::{GateRules, PolicySet};
 /// The trigger of a rollback; it matches every gate of the resource.
 pub const ROLLBACK_TRIGGER: &str = "rollback";
 
+/// The resource of an undo. Its trigger is that of a rollback, which no agent can send.
+pub const UNDO_RESOURCE: &str = "qgate.undo";
+
 /// What applies to an intent.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Coverage {

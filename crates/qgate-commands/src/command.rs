@@ -11,7 +11,7 @@ use crate::people::{grants, groups, queue};
 use crate::{
     agent, audit, bench, budget, channel, cluster, completion, context, destination, execution,
     freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota, sink,
-    verify, whoami,
+    undo, verify, whoami,
 };
 
 /// A parsed client command. Its options stay private to this crate.
@@ -97,6 +97,7 @@ enum Command {
     Cluster(cluster::ClusterCommand),
     Freeze(freeze::FreezeArgs),
     Unfreeze(freeze::UnfreezeArgs),
+    Undo(Box<undo::UndoArgs>),
     /// Manage legal holds, which prevent payloads from being erased.
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
@@ -194,6 +195,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Cluster(command) => Box::pin(cluster::run(global, command, program.recovery)),
         Command::Freeze(args) => Box::pin(freeze::freeze(global, args)),
         Command::Unfreeze(args) => Box::pin(freeze::unfreeze(global, args)),
+        Command::Undo(args) => Box::pin(undo::run(global, *args)),
         Command::Quota(command) => Box::pin(quota::run(global, command)),
         Command::Budget(command) => Box::pin(budget::run(global, command)),
         Command::LegalHold(command) => Box::pin(legal_hold::run(global, command)),

@@ -32,6 +32,7 @@ mod selection;
 mod setting;
 mod setting_dry_run;
 mod sink;
+mod undo;
 mod verify;
 mod whoami;
 mod witness;

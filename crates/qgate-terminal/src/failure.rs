@@ -38,6 +38,8 @@ pub enum Exit {
     Failed = 15,
     /// With `intent wait`: the outcome of the execution is unknown.
     InDoubt = 16,
+    /// An undo or a rollback has not restored everything.
+    Incomplete = 17,
 }
 
 impl Exit {

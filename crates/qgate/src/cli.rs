@@ -36,7 +36,9 @@ use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
         `intent wait` also uses:\n  \
         14  The wait timed out.\n  \
         15  The execution failed.\n  \
-        16  The outcome is in doubt."
+        16  The outcome is in doubt.\n\
+        `undo` and `intent rollback` also use:\n  \
+        17  Not everything was restored."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]

@@ -23,6 +23,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
             intents::feed::operations,
             intents::decision::operations,
             intents::diff::operations,
+            intents::undo::operations,
             audit::redactions::operations,
         ],
     ),

@@ -87,6 +87,8 @@ pub const SHELL_TARGETS_LEVEL: u32 = 16;
 pub const SELECTION_LEVEL: u32 = 16;
 /// A submit can ask to be refused if an equal one has run.
 pub const REPEATS_LEVEL: u32 = 16;
+/// Many writes can be undone with one decision.
+pub const UNDO_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

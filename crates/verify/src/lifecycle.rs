@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Leaf, LeafBody, LeafPeople, LeafRestore, LeafRetention, LeafRevision};
+use ledger::{Leaf, LeafBody, LeafPeople, LeafRestore, LeafRetention, LeafRevision, LeafUndo};
 use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, Outcome, Phase};
 
 use crate::fault::Fault;
@@ -56,6 +56,8 @@ struct Lifecycle {
     claim: Option<ExecutionId>,
     /// The last claim may have had an effect.
     is_in_doubt: bool,
+    /// It is an undo, which its submitter may approve and nobody claims.
+    is_undo: bool,
 }
 
 impl Lifecycles {
@@ -140,6 +142,7 @@ impl Lifecycles {
                 fence: LogIndex(0),
                 claim: None,
                 is_in_doubt: false,
+                is_undo: false,
             };
             let is_second = self.ended.contains(&id) || self.open.insert(id, life).is_some();
             return if is_second { Err(wrong("submitted twice")) } else { Ok(()) };
@@ -147,6 +150,13 @@ impl Lifecycles {
         if let LeafBody::Revised(revised) = &leaf.body {
             self.submitted = Some(leaf.sequence);
             self.windows.extend(revised.lists.windows.iter().map(|window| (id, beginning(window))));
+        }
+        // The receipt of a step has no leaves of its undo.
+        if let LeafBody::Undo(LeafUndo::StepOf(undo)) = &leaf.body
+            && (self.ended.contains(undo)
+                || self.open.get(undo).is_some_and(|life| !life.is_undo || !life.is_released))
+        {
+            return Err(wrong("a step of an undo that is not allowed"));
         }
         if self.ended.contains(&id) && is_a_step(&leaf.body) {
             return Err(wrong("an event after its end"));
@@ -183,7 +193,7 @@ impl Lifecycle {
         match &leaf.body {
             LeafBody::Approved { digest, votes, required, owner, .. } => {
                 let by = leaf.actor.ok_or("an approval without an approver")?;
-                if self.agent == Some(by) {
+                if self.agent == Some(by) && !self.is_undo {
                     return Err("approved by its submitter");
                 }
                 if *self.needed.get_or_insert(*required) != *required {
@@ -236,6 +246,15 @@ impl Lifecycle {
                 // After a change of policy people decide.
                 self.is_free = false;
             }
+            LeafBody::Undo(LeafUndo::Started { .. }) if self.is_released => {
+                return Err("an undo that needed no approval");
+            }
+            LeafBody::Undo(LeafUndo::Started { .. }) => self.is_undo = true,
+            LeafBody::Undo(LeafUndo::Finished(_)) => {
+                let has_run = self.is_undo && self.is_released;
+                return if has_run { Ok(false) } else { Err("finished, but not an allowed undo") };
+            }
+            LeafBody::OrderIssued { .. } if self.is_undo => return Err("an undo was claimed"),
             LeafBody::Revised(revised) => self.revised(revised)?,
             LeafBody::OrderIssued { execution, fence, .. } => {
                 if !self.is_released {
@@ -297,7 +316,7 @@ impl Lifecycle {
     /// The next approval takes the place of a delegator too.
     fn delegated(&mut self, by: Option<AgentId>, leaf: &LeafPeople) -> Result<(), &'static str> {
         let (Some(by), LeafPeople::DelegationUsed(_, from)) = (by, leaf) else { return Ok(()) };
-        if self.agent == Some(*from) {
+        if self.agent == Some(*from) && !self.is_undo {
             return Err("approved in the place of its submitter");
         }
         if self.approvers.contains_key(from) || self.delegators.values().any(|known| known == from)
@@ -371,6 +390,7 @@ fn is_a_step(body: &LeafBody) -> bool {
             | LeafBody::Resolved { .. }
             | LeafBody::GivenBack { .. }
             | LeafBody::Drifted(..)
+            | LeafBody::Undo(LeafUndo::Started { .. } | LeafUndo::Finished(_))
             | LeafBody::Restored(_)
     )
 }

@@ -5,7 +5,9 @@
 
 use audit_json::disclosure::{Field, commitments};
 use audit_json::times::iso;
-use ledger::{Leaf, LeafAccess, LeafBody, LeafPeople, LeafReason, LeafRetention, LeafRows};
+use ledger::{
+    Leaf, LeafAccess, LeafBody, LeafPeople, LeafReason, LeafRetention, LeafRows, LeafUndo,
+};
 use types::codec::decode;
 use types::name::visible;
 use types::{Effect, LookupAnswer, Outcome, Phase, Proposal, RuleSource};
@@ -18,12 +20,13 @@ const VALUE_CHARS_MAX: usize = 400;
 /// One line for each leaf, followed by one for each value that the leaf commits to.
 pub(crate) fn tell(leaves: &[Leaf], disclosed: Option<&Disclosed>) -> Vec<String> {
     let mut lines = Vec::new();
-    let has_standing_approval = leaves.iter().any(|leaf| match &leaf.body {
+    let has_earlier_approval = leaves.iter().any(|leaf| match &leaf.body {
         LeafBody::People(people) => matches!(**people, LeafPeople::StandingApplied(..)),
+        LeafBody::Undo(LeafUndo::StepOf(_)) => true,
         _ => false,
     });
     for leaf in leaves {
-        lines.push(format!("{}  {}", iso(leaf.time), sentence(leaf, has_standing_approval)));
+        lines.push(format!("{}  {}", iso(leaf.time), sentence(leaf, has_earlier_approval)));
         let Some(disclosed) = disclosed else { continue };
         for (field, _) in commitments(&leaf.body) {
             let value = disclosed.value(leaf, field);
@@ -35,11 +38,11 @@ pub(crate) fn tell(leaves: &[Leaf], disclosed: Option<&Disclosed>) -> Vec<String
     lines.iter().map(|line| visible(line)).collect()
 }
 
-fn sentence(leaf: &Leaf, has_standing_approval: bool) -> String {
+fn sentence(leaf: &Leaf, has_earlier_approval: bool) -> String {
     let who = leaf.actor.map_or("The gate".into(), |actor| actor.to_string());
     match &leaf.body {
         LeafBody::Submitted { .. } => {
-            format!("{who} {}", submitted(&leaf.body, has_standing_approval))
+            format!("{who} {}", submitted(&leaf.body, has_earlier_approval))
         }
         LeafBody::SubmissionContinued(_) => "The gate recorded the results of more rules.".into(),
         LeafBody::Evidence(evidence) => match (evidence.reads, evidence.context) {
@@ -123,6 +126,13 @@ fn execution_sentence(who: &str, leaf: &Leaf) -> String {
         LeafBody::Drifted(..) => {
             "The records had changed since the preview, so the gate had to read them again.".into()
         }
+        LeafBody::Undo(LeafUndo::Started { writes, steps, withdrawn }) => format!(
+            "It undoes {writes} write(s) in {steps} step(s), and withdrew {withdrawn} intent(s)."
+        ),
+        LeafBody::Undo(LeafUndo::StepOf(undo)) => {
+            format!("It is a step of the undo {undo}, whose receipt has the approvals.")
+        }
+        LeafBody::Undo(LeafUndo::Finished(phase)) => format!("The undo {}.", phase.name()),
         LeafBody::RollbackBegan(rollback) => format!("{who} requested the rollback {rollback}."),
         LeafBody::WebhookRegistered { .. } => format!("{who} registered a webhook for it."),
         LeafBody::DeliveryReported { notice, .. } => {
@@ -160,7 +170,7 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
     }
 }
 
-fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
+fn submitted(body: &LeafBody, has_earlier_approval: bool) -> String {
     let LeafBody::Submitted {
         phase, destination, policy_version, reasons, approvals_needed, ..
     } = body
@@ -170,7 +180,7 @@ fn submitted(body: &LeafBody, has_standing_approval: bool) -> String {
     let decision = match phase {
         Phase::Held if !body.holds_for_review() => "needed a preview to decide".into(),
         Phase::Held => format!("held it for {approvals_needed} approval(s)"),
-        Phase::Allowed if has_standing_approval => "required approval".into(),
+        Phase::Allowed if has_earlier_approval => "required approval".into(),
         other => format!("{} it", other.name()),
     };
     let rules = objections(reasons);

@@ -116,6 +116,13 @@ impl Replay {
         if leaf.namespace != self.namespace {
             return Ok(());
         }
+        // An undo and its steps use no budget, and no rule holds them.
+        if let Some(id) = leaf.intent.filter(|id| !self.open.contains_key(id))
+            && leaf.body.phase().is_some()
+            && self.head(state, id)?.undo.is_some()
+        {
+            return Ok(());
+        }
         let open = match (&leaf.body, leaf.intent) {
             (LeafBody::DestinationsApplied { version, .. }, _) => {
                 let engine = self.candidate.engine.clone();

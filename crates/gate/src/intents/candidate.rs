@@ -304,7 +304,7 @@ impl Candidate {
         }
     }
 
-    fn submit(&self) -> &Submit {
+    pub(crate) fn submit(&self) -> &Submit {
         match &self.envelope.command {
             Command::Submit(submit) => submit,
             _ => unreachable!("a candidate is made with a submit"),

@@ -208,7 +208,8 @@ impl<'l> Approver<'l> {
         let asked = *self.is_asker.entry(question).or_insert_with_key(|(asker, others)| {
             others.iter().flatten().chain([&self.id]).any(|one| asker.is(&self.persons, *one))
         });
-        Ok(asked || self.is_excluded(head, delegator, holders)?)
+        Ok((asked && !head.submitter_may_approve())
+            || self.is_excluded(head, delegator, holders)?)
     }
 
     /// Whether an excluded person is the voter or the delegator, or may hold the key. An admin has

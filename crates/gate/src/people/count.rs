@@ -172,7 +172,7 @@ pub fn may_approve(
     }
     let may = |one| {
         !outsiders.contains(&one)
-            && !asker.is(&persons, one)
+            && (head.submitter_may_approve() || !asker.is(&persons, one))
             && !head.approval.excluded().any(|(excluded, _)| persons.are_same(one, excluded))
     };
     Ok(Some(best_case(&mut roster, &persons, rule, may)?.taken()))

@@ -40,6 +40,7 @@ use crate::rows::{AgentRow, Content, Head};
 use crate::table;
 use crate::table::Table;
 use crate::transition::{Stop, Transition};
+use crate::undo::queries::undo_row;
 
 const PEOPLE: &str = "reviewer, operator or admin";
 
@@ -348,6 +349,8 @@ struct Subject {
     version: Option<u64>,
     /// The one that its newest order was made under.
     claimed: Option<u64>,
+    /// Whether it is a step of an undo of its own agent's writes.
+    undoes_own_writes: bool,
 }
 
 impl Subject {
@@ -366,6 +369,10 @@ impl Subject {
             content: state::shared_content(ledger, namespace, head)?,
             version: settings::destinations_version(ledger, namespace)?,
             claimed: order.and_then(|order| order.executor?.version),
+            undoes_own_writes: match head.step_of() {
+                Some(undo) => undo_row(ledger, namespace, undo)?.has_own_writes,
+                None => false,
+            },
         })
     }
 
@@ -373,6 +380,9 @@ impl Subject {
     /// count too, so that a change of documents ends no freeze.
     fn is_under(&self, ledger: &(impl Read + ?Sized), row: &FreezeRow) -> Result<bool, Fault> {
         if row.scope != FreezeScope::All && row.namespace != self.namespace {
+            return Ok(false);
+        }
+        if self.undoes_own_writes && matches!(row.scope, FreezeScope::Agent(_)) {
             return Ok(false);
         }
         if self.fits(ledger, &row.scope, self.version, true)? {

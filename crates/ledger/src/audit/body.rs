@@ -5,10 +5,8 @@
 use alloc::{boxed::Box, string::String, vec::Vec};
 
 use minicbor::{Decode, Encode};
-use types::{
-    AgentId, AgentStatus, DeliveryId, Digest, Effect, ExecutionId, FreezeId, IntentId, KeyId,
-    LogIndex, LogTime, NodeId, Notice, Outcome, Phase, Role, WebhookId,
-};
+use types::{AgentId, AgentStatus, DeliveryId, Digest, Effect, ExecutionId, FreezeId, IntentId};
+use types::{KeyId, LogIndex, LogTime, NodeId, Notice, Outcome, Phase, Role, WebhookId};
 
 use super::leaf::{LeafBreaker, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention};
 use super::{leaf::LeafRows, leaf::LeafTree, restore::LeafRestore};
@@ -496,4 +494,7 @@ pub enum LeafBody {
     /// A gate in shadow mode would have stopped the intent; from feature level 13 on.
     #[n(66)]
     Shadow(#[n(0)] Box<super::leaf::LeafShadow>),
+    /// See [`crate::LeafUndo`].
+    #[n(70)]
+    Undo(#[n(0)] crate::undo::marks::LeafUndo),
 }

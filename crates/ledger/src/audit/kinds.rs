@@ -9,11 +9,12 @@ use crate::audit::leaf::{LeafReason, LeafRetention, LeafTree};
 use crate::intents::preview;
 use crate::people::events::LeafPeople;
 use crate::rows::outward::DeliveryStatus;
+use crate::undo::marks::LeafUndo;
 
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 91] = [
+    pub const KINDS: [&str; 94] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -37,6 +38,7 @@ impl LeafBody {
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
         "standing_approval_revoked", "evidence_recorded", "standing_approval_bounded",
         "shadow_objected", "intent_blocked", "intent_opened", "receipt_disclosed", "audit_exported",
+        "undo_started", "undo_step_submitted", "undo_finished",
     ];
 
     /// The kind of [`LeafBody::Revised`].
@@ -113,6 +115,9 @@ impl LeafBody {
             }
             Self::DestinationPausedOrResumed(_) => "destination_resumed",
             Self::RollbackBegan(_) => "rollback_requested",
+            Self::Undo(LeafUndo::Started { .. }) => "undo_started",
+            Self::Undo(LeafUndo::StepOf(_)) => "undo_step_submitted",
+            Self::Undo(LeafUndo::Finished(_)) => "undo_finished",
             Self::RowsWanted => "preview_requested",
             Self::RowsRead(read) if read.fault.is_none() => "preview_read",
             Self::RowsRead(_) => "preview_failed",
@@ -161,6 +166,7 @@ impl LeafBody {
             Self::Submitted { phase, .. }
             | Self::Ended { phase, .. }
             | Self::Reported { phase, .. }
+            | Self::Undo(LeafUndo::Finished(phase))
             | Self::Resolved { phase, .. } => Some(*phase),
             Self::Allowed | Self::GivenBack { .. } => Some(Phase::Allowed),
             Self::PolicyChanged { .. } | Self::Drifted(..) | Self::Revised(_) => Some(Phase::Held),

@@ -194,6 +194,12 @@ pub enum Command {
     /// The leader has read a held intent's failed look-ups again; from feature level 16 on.
     #[n(94)]
     RetryLookups(#[n(0)] Box<crate::retries::forms::RetryLookups>),
+    /// A person starts an undo; from feature level 16 on.
+    #[n(110)]
+    StartUndo(#[n(0)] Box<crate::undo::forms::StartUndo>),
+    /// The leader submits the next step of an undo, or ends it.
+    #[n(111)]
+    AdvanceUndo(#[n(0)] Box<crate::undo::forms::AdvanceUndo>),
     /// The executor opens or closes a circuit breaker.
     #[n(34)]
     SwitchBreaker(#[n(0)] Box<SwitchBreaker>),

@@ -12,6 +12,7 @@ use types::{FreezeScope, Proposal, QuotaSubject};
 use crate::access::forms::ChangeAccess;
 use crate::command::Command;
 use crate::reply::Refusal;
+use crate::undo::forms::UndoAction;
 
 /// Accepts a command if leaves have room for its names.
 ///
@@ -23,10 +24,14 @@ pub(crate) fn check(command: &Command) -> Result<(), Refusal> {
 
 fn are_short(command: &Command) -> bool {
     match command {
-        Command::Submit(submit) => {
-            let Proposal { destination, policy, .. } = &submit.proposal;
-            is_short(destination) && policy.as_deref().is_none_or(is_short)
-        }
+        Command::Submit(submit) => has_short_names(&submit.proposal),
+        Command::StartUndo(start) => has_short_names(&start.submit.proposal),
+        Command::AdvanceUndo(advance) => match &advance.action {
+            UndoAction::RestoreRecords(step, _) | UndoAction::RestoreCall(step, _) => {
+                has_short_names(&step.proposal)
+            }
+            UndoAction::Skip | UndoAction::Finish => true,
+        },
         Command::Bootstrap(new) => is_short(&new.cluster_id),
         Command::RecoverAdmin(_, admin) => is_short(&admin.name),
         Command::RestoreCluster(new) => is_short(&new.cluster_id),
@@ -105,6 +110,10 @@ fn are_short(command: &Command) -> bool {
         | Command::KeepCosigned(_)
         | Command::DoubtAll => true,
     }
+}
+
+fn has_short_names(proposal: &Proposal) -> bool {
+    is_short(&proposal.destination) && proposal.policy.as_deref().is_none_or(is_short)
 }
 
 /// The names of rules: each reason of a submit has its gate or policy, and its file.

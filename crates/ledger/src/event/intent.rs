@@ -1,4 +1,4 @@
-//! Events of open intents that leave their phase as it is.
+//! Events of open intents that leave their phase as it is, and those of undos.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -22,6 +22,8 @@ pub enum OpenEvent {
     },
     /// A person replaced the payload of a held intent.
     Revised(Box<Revision>),
+    /// An undo has started, advanced or finished.
+    Undo(IntentId, crate::undo::forms::UndoEvent),
     /// An intent is added to the index of twins, if it is joinable and not there yet. No leaf.
     TwinIndexed {
         /// Which.

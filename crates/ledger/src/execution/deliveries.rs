@@ -31,6 +31,7 @@ use crate::table;
 use crate::table::DueKind;
 use crate::table::outward::posted_messages;
 use crate::transition::{Stop, Transition};
+use crate::undo::queries::undo_row;
 
 /// Delay before each attempt, in milliseconds.
 const WAITS_MS: [u64; DELIVERY_ATTEMPTS_MAX as usize] = [0, 5_000, 30_000, 120_000, 600_000];
@@ -365,21 +366,29 @@ fn listening_at(
     }
     let content = state::content(ledger, namespace, head.id, head.revision)?;
     let resource = &content.proposal.destination;
+    let undo = head.is_undo().then(|| undo_row(ledger, namespace, head.id)).transpose()?;
+    // An undo also goes to the channels that cover all of its resources.
+    let wants = |channel: &Channel, notice: Notice| {
+        channel.wants(notice, resource)
+            || undo.as_ref().is_some_and(|row| {
+                row.targets.iter().all(|one| channel.wants(notice, &one.resource))
+            })
+    };
     let wanted = channels.iter().filter(|channel| {
-        let Some(groups) = &channel.groups else { return channel.wants(notice, resource) };
+        let Some(groups) = &channel.groups else { return wants(channel, notice) };
         let needs = &head.approval.rule.all_of;
         // Where no rule names a group, the approvers are those who can see the intent.
         let mut admitted = head.approval.rule.restrictions.iter().flat_map(|one| &one.groups);
         let is_admitted = needs.is_empty() && admitted.any(|group| groups.contains(group));
         if is_admitted || needs.iter().any(|need| groups.contains(&need.group)) {
-            return channel.wants(notice, resource);
+            return wants(channel, notice);
         }
         let mut escalations = needs.iter().filter_map(|need| need.escalation.as_ref());
         let is_brought_in = escalations
             .any(|one| groups.contains(&one.to) && head.submitted_at.plus_ms(one.after_ms) <= at);
         // For these people the intent is held from the escalation on.
-        let is_new = notice == Notice::Escalated && channel.wants(Notice::Held, resource);
-        is_brought_in && (is_new || channel.wants(notice, resource))
+        let is_new = notice == Notice::Escalated && wants(channel, Notice::Held);
+        is_brought_in && (is_new || wants(channel, notice))
     });
     Ok(wanted.map(|channel| channel.name.clone()).collect())
 }

@@ -283,7 +283,16 @@ pub(crate) fn resolve(
     if head.phase != Phase::InDoubt {
         return Err(Refusal::NotInDoubt { id, phase: head.phase }.into());
     }
-    if crate::intents::approve::asked_for_it(ledger, envelope.namespace, &head, &person, key.id)? {
+    // Whoever starts an undo does not make its writes, and may be the only reviewer.
+    if head.undo.is_none()
+        && crate::intents::approve::asked_for_it(
+            ledger,
+            envelope.namespace,
+            &head,
+            &person,
+            key.id,
+        )?
+    {
         return Err(Refusal::SelfApproval { id }.into());
     }
     let (phase, effect) = if command.succeeded {

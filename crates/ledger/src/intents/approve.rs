@@ -226,7 +226,7 @@ pub(crate) fn check_independent(
     asked: bool,
 ) -> Result<(), Stop> {
     let id = head.id;
-    if asked_for_it(ledger, namespace, head, person, credential)? {
+    if !head.submitter_may_approve() && asked_for_it(ledger, namespace, head, person, credential)? {
         return Err(Refusal::SelfApproval { id }.into());
     }
     let excluded = Exclusions::new(ledger, namespace).for_voter(head, person)?;
@@ -345,7 +345,7 @@ fn vote(
     }
     let (by, name) = (Some(person.id), voter.shown_name());
     let decided = Decided { at: stamp.time, by, name, reason, rejection: None };
-    let runs_by = settings::runs_by(ledger, namespace, head)?;
+    let runs_by = settings::runs_by(ledger, namespace, head)?.filter(|_| !head.is_undo());
     events.push(Event::Allowed { intent: id, decided, runs_by });
     let reply = Reply::Approved { intent: id, at: stamp.time, already: false, votes: Some(votes) };
     Ok(Transition { reply, events, effects: alloc::vec![Effect::PhaseChanged(id)] })

@@ -6,6 +6,7 @@ pub(crate) mod end;
 pub(crate) mod exclusions;
 pub(crate) mod expire;
 pub(crate) mod expired;
+mod first_head;
 pub(crate) mod guard;
 pub(crate) mod guarded_rollback;
 pub(crate) mod invalid_statement;

@@ -153,7 +153,7 @@ pub(crate) fn ask(
     let before = row(ledger, namespace, id)?;
     let content = state::content(ledger, namespace, id, head.revision)?;
     let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
-    if !serving.is_some_and(|found| found.reads_rows()) {
+    if head.is_undo() || !serving.is_some_and(|found| found.reads_rows()) {
         return Err(Refusal::NoRows { id }.into());
     }
     if before.is_some_and(|row| row.wanted.is_some()) {

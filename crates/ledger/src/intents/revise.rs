@@ -117,7 +117,7 @@ pub(crate) fn revise(
 }
 
 fn fault(head: &Head, before: &Content, judged: &Judged) -> Option<RevisionFault> {
-    if before.proposal.undoes.is_some() {
+    if before.proposal.undoes.is_some() || head.is_undo() {
         return Some(RevisionFault::Rollback);
     }
     if head.revised.is_some_and(|times| times >= REVISIONS_MAX) {

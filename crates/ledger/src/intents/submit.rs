@@ -8,13 +8,13 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use policy::Facts;
 use policy::visibility::Restriction;
-use policy::{ApprovalRule, Facts};
 use types::codec::encode;
 use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::{
-    Destination, Digest, NamespaceId, Outcome, Phase, Reason, Role, RuleSource, SourceLocation,
-    Stamp, StandingId,
+    Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
+    SourceLocation, Stamp, StandingId,
 };
 
 use crate::admin::settings;
@@ -23,9 +23,10 @@ use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
 use crate::intents::duplicates::{bound_key_digest, key_used, window_open};
+use crate::intents::first_head::first_head;
 use crate::intents::join::join;
 use crate::intents::judge::{
-    Judged, PolicyInForce, approval_digest_with, by_policy, judge, judge_again, policy_in_force,
+    Judged, PolicyInForce, approval_digest_with, judge, judge_again, policy_in_force,
 };
 use crate::intents::preview;
 use crate::intents::repeats::unless_repeated;
@@ -42,7 +43,7 @@ use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
-use crate::rows::{AgentRow, ApprovalState, Content, Decision, Head, KeyRow};
+use crate::rows::{AgentRow, Content, Decision, Head, KeyRow};
 use crate::rules::events::RulesEvent;
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
@@ -170,7 +171,7 @@ fn admitted(
         _ => Phase::Held,
     };
     let new = NewIntent { content, phase, reads_rows, bound_key, runs_by, standing };
-    let mut done = accepted(stamp, namespace, command, (agent, key), judged, new);
+    let mut done = accepted(stamp, namespace, command, (agent, key.id), judged, new);
     done.events.extend(evidence(command));
     done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(command.intent)));
@@ -193,14 +194,14 @@ pub(super) fn how_counted(ledger: &impl Read, facts: &Facts) -> Result<Option<St
 }
 
 /// The event that commits to the look-ups and the context of a submit, if it has any.
-fn evidence(command: &Submit) -> Option<Event> {
+pub(crate) fn evidence(command: &Submit) -> Option<Event> {
     let (intent, answers) = (command.intent, command.facts.answers());
     let recorded = || RulesEvent::EvidenceRecorded { intent, answers: answers.to_vec() };
     (!answers.is_empty() || command.context.is_some()).then(|| Event::Rules(Box::new(recorded())))
 }
 
 /// What policy and the agent's own row say of it.
-fn judgement(
+pub(crate) fn judgement(
     ledger: &impl Read,
     stamp: Stamp,
     envelope: &Envelope,
@@ -242,7 +243,7 @@ fn judgement(
 }
 
 /// The first reply to the same request, or a request for another id.
-fn resent(
+pub(crate) fn resent(
     ledger: &impl Read,
     namespace: NamespaceId,
     command: &Submit,
@@ -287,19 +288,19 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
 }
 
 /// An intent that is about to be stored.
-struct NewIntent {
-    content: Content,
-    phase: Phase,
+pub(crate) struct NewIntent {
+    pub(crate) content: Content,
+    pub(crate) phase: Phase,
     /// Its target is read before anybody decides.
-    reads_rows: bool,
-    bound_key: Option<Digest>,
+    pub(crate) reads_rows: bool,
+    pub(crate) bound_key: Option<Digest>,
     /// The destination whose connector runs it once it is allowed.
-    runs_by: Option<Digest>,
-    standing: Option<StandingId>,
+    pub(crate) runs_by: Option<Digest>,
+    pub(crate) standing: Option<StandingId>,
 }
 
 /// The proposal with the decision of policy, and whether its target is read first.
-fn content(
+pub(crate) fn content(
     stamp: Stamp,
     command: &Submit,
     judged: &mut Judged,
@@ -339,11 +340,11 @@ fn content(
     (content, reads_rows)
 }
 
-fn accepted(
+pub(crate) fn accepted(
     stamp: Stamp,
     namespace: NamespaceId,
     command: &Submit,
-    (agent, key): (&AgentRow, &KeyRow),
+    (agent, key): (&AgentRow, KeyId),
     judged: Judged,
     NewIntent { content, phase, reads_rows, bound_key, runs_by, standing }: NewIntent,
 ) -> Transition {
@@ -351,7 +352,7 @@ fn accepted(
     let has_windows = phase != Phase::Blocked && !judged.windows.is_empty();
     let by_policy = judged.expires_after_ms.filter(|_| phase == Phase::Held);
     let expires_at = stamp.time.plus_ms(by_policy.unwrap_or(command.proposal.expires_in_ms));
-    let first = first_head(stamp, command, (agent, key), phase, judged.approvals);
+    let first = first_head(stamp, command, agent.id, key, phase, judged.approvals);
     let order_key = judged.order_key;
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
     let proposal = encode(&content.proposal);
@@ -372,55 +373,5 @@ fn accepted(
             is_joinable: command.joins == Some(true),
             rows: reads_rows.then_some(RowsWanted { may_allow: true, is_void: false }),
         }],
-    }
-}
-
-/// The head of a new intent, without windows and without a connector that runs it.
-fn first_head(
-    stamp: Stamp,
-    command: &Submit,
-    (agent, key): (&AgentRow, &KeyRow),
-    phase: Phase,
-    rule: ApprovalRule,
-) -> Head {
-    let was_allowed = phase == Phase::Allowed;
-    Head {
-        id: command.intent,
-        revision: 1,
-        agent: agent.id,
-        credential: key.id,
-        phase,
-        submitted_at: stamp.time,
-        expires_at: stamp.time.plus_ms(command.proposal.expires_in_ms),
-        request_digest: command.request_digest,
-        approval: ApprovalState {
-            rule,
-            votes: Vec::new(),
-            digest: Digest([0; 32]),
-            digests: 1,
-            involved: None,
-        },
-        decided: (phase != Phase::Held).then(|| by_policy(stamp.time)),
-        effect: None,
-        was_allowed,
-        has_windows: false,
-        first_leaf: 0,
-        changed_index: stamp.index,
-        changed_at: stamp.time,
-        attempts: 0,
-        execution: None,
-        runs_by: None,
-        link: None,
-        allowed_at: was_allowed.then_some(stamp.time),
-        number: 0,
-        undone_by: None,
-        order_key: None,
-        join_key: None,
-        revised: None,
-        standing: None,
-        escalated_at: None,
-        rejected_through: None,
-        booked_at: None,
-        counts_in_shadow: None,
     }
 }

@@ -98,6 +98,17 @@ pub enum PeopleRefusal {
          reviewer or an admin"
     )]
     ResumesOtherResources,
+    /// The plan of an undo differs from the one that the person confirmed.
+    #[n(60)]
+    #[error(
+        "the plan has changed since it was shown, so nothing was started; review the new plan, and \
+         freeze the agent first if it is still writing"
+    )]
+    PlanChanged,
+    /// The plan of an undo has no step and no open intent.
+    #[n(61)]
+    #[error("the selection has nothing that can be restored or withdrawn; see its plan")]
+    NothingToUndo,
 }
 
 /// Why a person cannot see an intent. The text follows "is".

@@ -27,6 +27,8 @@ use crate::rows::{AgentRow, Head};
 use crate::rules::grounds::Stake;
 use crate::table;
 use crate::transition::Stop;
+use crate::undo::forms::UndoRow;
+use crate::undo::queries::undo_row;
 
 /// What a principal can see of an intent.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -109,7 +111,29 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
         if is_submitter || self.executes(head)? {
             return Ok(Sight::Open);
         }
-        self.sight_of_write(&head.approval.rule.restrictions, resource, trigger)
+        let restrictions = &head.approval.rule.restrictions;
+        if head.is_undo() {
+            return self
+                .sight_of_undo(restrictions, &undo_row(self.ledger, self.namespace, head.id)?);
+        }
+        self.sight_of_write(restrictions, resource, trigger)
+    }
+
+    /// An undo is hidden if a write to any of its resources would be.
+    pub(crate) fn sight_of_undo(
+        &self,
+        restrictions: &[Restriction],
+        row: &UndoRow,
+    ) -> Result<Sight, Fault> {
+        let mut sight = Sight::Open;
+        for target in &row.targets {
+            match self.sight_of_write(restrictions, &target.resource, None)? {
+                Sight::Open => {}
+                Sight::Admitted => sight = Sight::Admitted,
+                hidden @ Sight::Hidden(_) => return Ok(hidden),
+            }
+        }
+        Ok(sight)
     }
 
     /// What they could see of somebody else's write that is judged with these restrictions.

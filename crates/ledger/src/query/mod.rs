@@ -75,6 +75,7 @@ pub use crate::query::tree::{
 };
 pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
+pub use crate::release::undo::step_objection;
 pub use crate::retention::legal_hold::in_force as legal_holds;
 pub use crate::retention::pause::retention_paused_until;
 pub use crate::retries::queries::{is_retry_over, lookup_retries, lookup_retry, retry_span_ms};
@@ -84,3 +85,5 @@ pub use crate::rules::queries::{budget_page, budgets_of};
 pub use crate::secrets::tokens::oauth_tokens;
 pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};
 pub use crate::trial::shadow::shadow_verdict;
+pub use crate::undo::advance::may_restore_call;
+pub use crate::undo::queries::{is_under_way, undo_row, undo_step, unfinished_undos};

@@ -72,7 +72,7 @@ pub fn offer(
     for id in ids {
         found.next = IntentId(id.0.saturating_add(1));
         let Some(head) = head(ledger, namespace, id)? else { continue };
-        if !is_sought(ledger, sought, &head)? {
+        if head.is_undo() || !is_sought(ledger, sought, &head)? {
             continue;
         }
         let has_turn = sought.restores.is_empty()

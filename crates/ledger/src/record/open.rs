@@ -37,6 +37,7 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::Joined(*credential);
                 self.leaf(stamp, namespace, Some(agent), Some(*intent), body, &detail)
             }
+            OpenEvent::Undo(undo, event) => self.record_undo(stamp, namespace, *undo, event),
             OpenEvent::Revised(revision) => self.revised(stamp, namespace, revision),
             OpenEvent::TwinIndexed { intent, digest } => {
                 self.index_twin(namespace, *intent, digest)

@@ -67,7 +67,8 @@ impl<R: Read> Recorder<R> {
         match rows {
             // People are asked once they can see what it would change.
             Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,
-            None if head.phase == Phase::Held => {
+            // An undo is announced once its row is stored, which selects its channels.
+            None if head.phase == Phase::Held && !head.is_undo() => {
                 self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
             }
             None => {}

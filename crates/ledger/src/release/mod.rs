@@ -5,14 +5,17 @@
 //! verdict. A retry after a doubt repeats a write that was released, and is not decided again.
 //!
 //! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
-//! released only by votes that meet the intent's own rule.
+//! released only by votes that meet the intent's own rule, or that of its undo.
 
 mod changes;
 mod context;
 mod rejudge;
+pub(crate) mod undo;
+
+use alloc::vec::Vec;
 
 use policy::ApprovalRule;
-use types::Outcome;
+use types::{Outcome, Reason};
 
 pub(crate) use context::{Context, Stored};
 pub(crate) use rejudge::{Claimant, before_vote};
@@ -23,7 +26,7 @@ use crate::people::roster::{Ballot, Roster};
 use crate::people::rows::StandingRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::rows::Decision;
+use crate::rows::{Decision, Head};
 use crate::rules::check::Pending;
 use crate::rules::verdict::{self, LastVote};
 use crate::transition::{Stop, Transition};
@@ -37,6 +40,8 @@ pub(crate) enum Request<'r> {
     Standing { rule: &'r ApprovalRule, grant: &'r StandingRow },
     /// People have cast these votes. The last one has just passed [`before_vote`].
     Votes { intent: Stored<'r>, votes: &'r [Vote], pending: &'r mut Pending },
+    /// An undo submits it, and policy has given these reasons. The verdict's own is put first.
+    Step { undo: &'r Head, resource: &'r str, reasons: &'r mut Vec<Reason> },
     /// It was allowed, and is claimed for its first attempt.
     Claim { intent: Stored<'r>, by: Claimant },
 }
@@ -70,12 +75,18 @@ pub(crate) fn decide(
             if !is_met(context, Ballot { votes, ..Ballot::of(intent.head) })? {
                 return Ok(Verdict::Withheld);
             }
+            if intent.head.is_undo() {
+                return Ok(Verdict::Released(None));
+            }
             let Context { ledger, namespace, stamp } = *context;
             let Stored { head, facts, .. } = intent;
             match verdict::at_last_vote(ledger, stamp, (namespace, head), facts, pending)? {
                 LastVote::Allows(replaced) => Verdict::Released(replaced),
                 LastVote::AsksAgain(again) => Verdict::Instead(again),
             }
+        }
+        Request::Step { undo, resource, reasons } => {
+            Verdict::released_if(undo::covers(context, undo, resource, reasons)?)
         }
         Request::Claim { intent, by } => match rejudge::before_claim(context, intent, by)? {
             Some(instead) => Verdict::Instead(instead),

@@ -17,6 +17,7 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::changes::{Comparison, has_other_groups};
 use crate::release::context::{Context, Stored};
+use crate::release::undo;
 use crate::reply::{Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
@@ -70,6 +71,9 @@ pub(crate) fn before_vote(
     context: &Context<'_, impl Read>,
     intent: Stored<'_>,
 ) -> Result<Option<Transition>, Fault> {
+    if intent.head.is_undo() {
+        return undo::before_vote(context, intent.head);
+    }
     let mut review = Review::new(context, intent.head)?;
     review.reads_again = review.content.decision.retries_lookups();
     review.run(intent.facts)
@@ -81,6 +85,16 @@ pub(super) fn before_claim(
     Stored { head, facts }: Stored<'_>,
     by: Claimant,
 ) -> Result<Option<Transition>, Fault> {
+    let is_gates_step = head.step_of().is_some() && head.runs_by.is_some();
+    if head.is_undo() || (is_gates_step && by == Claimant::Caller) {
+        let refusal = Refusal::NotAllowed { id: head.id, phase: head.phase };
+        return Ok(Some(Transition::reply(Reply::Refused(refusal))));
+    }
+    if let Some(id) = head.step_of()
+        && state::expect_head(context.ledger, context.namespace, id)?.phase != Phase::Allowed
+    {
+        return Ok(Some(undo::withdraw(head.id, context.stamp.time)));
+    }
     let mut review = Review::new(context, head)?;
     let has_new_answers = facts.is_some_and(|facts| !facts.answers().is_empty());
     if review.content.decision.lookups().is_none() && !has_new_answers {
@@ -145,6 +159,9 @@ impl<'r, R: Read> Review<'r, R> {
         else {
             return Ok(Some(Transition::reply(Reply::FactsNeeded { version: policy.version })));
         };
+        if let Some(id) = head.step_of() {
+            return undo::before_claim(self.context, id, head, facts);
+        }
         let has_other_rules = facts.rules_digest != earlier.rules_digest;
         if !has_other_rules && !self.has_unseen_destination() && !must_judge {
             return Ok(self.refusal());

@@ -29,6 +29,7 @@ use crate::rows::retention::Redaction;
 use crate::rows::{Content, Head};
 use crate::table;
 use crate::transition::{Stop, Transition};
+use crate::undo;
 
 /// Replaces erased texts.
 pub(crate) const REDACTED: &str = "redacted";
@@ -113,7 +114,12 @@ pub(crate) fn still_needed(
     }
     // If the rollback fails, another one needs the same rows.
     match rollback::standing(ledger, namespace, head)? {
-        Some(id) => Ok(not_over(&state::expect_head(ledger, namespace, id)?)),
+        Some(id) => {
+            let other = state::expect_head(ledger, namespace, id)?;
+            // When a step of an undo ends, retention comes back only to the write that it names.
+            let named = state::shared_content(ledger, namespace, &other)?.proposal.undoes;
+            Ok(not_over(&other).filter(|_| named == Some(head.id)))
+        }
         None => Ok(None),
     }
 }
@@ -131,8 +137,9 @@ fn copies(
         _ => None,
     });
     let mut found = Vec::new();
+    let undos = undo::queries::copies(ledger, namespace, head)?;
     // The newest one is known, however long the trail is.
-    for id in rollbacks.chain(head.undone_by).chain(content.proposal.undoes) {
+    for id in rollbacks.chain(head.undone_by).chain(content.proposal.undoes).chain(undos) {
         if found.contains(&id) {
             continue;
         }

@@ -37,6 +37,7 @@ pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
 use crate::rows::retention::Redaction;
 use crate::rules::grounds::Grounds;
+use crate::undo::marks::UndoPart;
 
 /// The cluster's own row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -230,6 +231,9 @@ pub struct Head {
     /// Present while it has a share in the counters of gates in shadow mode.
     #[n(32)]
     pub counts_in_shadow: Option<bool>,
+    /// Its part in an undo; from feature level 16 on.
+    #[n(40)]
+    pub undo: Option<UndoPart>,
 }
 
 impl Head {

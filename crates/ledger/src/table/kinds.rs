@@ -175,6 +175,14 @@ pub enum Table {
     Lookups = 94,
     /// Cluster: held intents whose look-ups are retried, by their first audit leaf.
     LookupRetries = 130,
+    /// Undos, by their intent.
+    Undos = 150,
+    /// The rollbacks that undos have submitted, by undo and step.
+    UndoSteps = 151,
+    /// The undos whose plans contain values of a write, by write and undo.
+    UndosOfWrites = 152,
+    /// Cluster: the undos that the leader has yet to finish, by namespace and undo.
+    UnfinishedUndos = 153,
     /// Cluster: the encrypted tokens of OAuth grants, by the grant's digest.
     OAuthTokens = 95,
     /// Destinations whose secrets the executor cannot get, by name.

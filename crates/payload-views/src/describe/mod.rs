@@ -180,6 +180,8 @@ fn parse(intent: &Described<'_>) -> Result<Option<Value>, Option<u64>> {
     let kind = intent.proposal.payload_kind;
     let bytes = match intent.payload {
         _ if intent.is_erased => return Err(Some(0)),
+        // A few fields of a plan would say nothing about it.
+        _ if titles::is_undo(intent.proposal) => return Err(None),
         _ if kind == PayloadKind::Absent => return Ok(None),
         bytes => bytes.ok_or(None)?,
     };

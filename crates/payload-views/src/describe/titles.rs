@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use payloads::reading::statements::{graphql, sql};
 use payloads::shell;
+use policy::coverage::{ROLLBACK_TRIGGER, UNDO_RESOURCE};
 use serde_json::Value;
 use types::limits::{SQL_TOKENS_MAX, TITLE_VALUE_CHARS_MAX};
 use types::{PayloadKind, Proposal};
@@ -26,9 +27,17 @@ pub(super) fn unread(intent: &Described<'_>) -> String {
     let resource = plain(&intent.proposal.destination);
     match intent.payload {
         _ if intent.is_erased => format!("Call {resource} with a payload that was erased"),
+        _ if is_undo(intent.proposal) => types::name::visible(&intent.proposal.action),
         Some(_) => format!("Call {resource} with a payload that is too large to summarize"),
         None => format!("Call {resource}"),
     }
+}
+
+/// The gate writes the action of an undo, which serves as its title.
+pub(super) fn is_undo(proposal: &Proposal) -> bool {
+    proposal.destination == UNDO_RESOURCE
+        && proposal.trigger.as_deref() == Some(ROLLBACK_TRIGGER)
+        && proposal.undoes.is_none()
 }
 
 pub(super) fn default(

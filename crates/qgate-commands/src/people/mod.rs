@@ -20,7 +20,7 @@ pub(crate) fn id<T: FromStr<Err = ParseIdError> + ToString>(text: &str) -> Resul
 }
 
 /// Continues if the person at the terminal says yes; `instead` says what a script does.
-fn confirm(output: Output, question: &str, instead: &str) -> Result<(), Failure> {
+pub(crate) fn confirm(output: Output, question: &str, instead: &str) -> Result<(), Failure> {
     if output.is_json() || !std::io::stdin().is_terminal() {
         let what = "no terminal to ask for confirmation: nothing was decided";
         return Err(Failure::usage(what).next(instead));

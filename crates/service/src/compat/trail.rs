@@ -225,7 +225,7 @@ fn lines(leaf: &Leaf, detail: &LeafDetail, content: &Content) -> Vec<Line> {
         LeafBody::RollbackBegan(rollback) => {
             vec![line(leaf.body.kind(), actor, details!(rollback = rollback.to_string()))]
         }
-        LeafBody::People(_) | LeafBody::Evidence(_) => {
+        LeafBody::People(_) | LeafBody::Evidence(_) | LeafBody::Undo(_) => {
             vec![line(leaf.body.kind(), actor, from_leaf(audit_json::metadata(&leaf.body)))]
         }
         other => vec![line(other.kind(), actor, EventDetails::default())],

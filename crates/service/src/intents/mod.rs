@@ -19,4 +19,5 @@ pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod submit;
 pub(crate) mod submitted;
+pub(crate) mod undo;
 pub(crate) mod view;

@@ -178,6 +178,8 @@ fn of_people(refusal: &PeopleRefusal, message: &str) -> Problem {
         PeopleRefusal::Hidden(..) | PeopleRefusal::WouldBeHidden(..) => {
             problem(ErrorCode::IntentRestricted)
         }
+        PeopleRefusal::PlanChanged => problem(ErrorCode::PlanChanged),
+        PeopleRefusal::NothingToUndo => problem(ErrorCode::NothingToUndo),
         PeopleRefusal::Ended => problem(ErrorCode::StandingApprovalEnded),
         PeopleRefusal::Superseded => problem(ErrorCode::Unauthorized),
         PeopleRefusal::NotAProgram

@@ -117,12 +117,19 @@ impl Tally {
                 if later.is_undecided(&reasons) {
                     return Ok(ControlFlow::Continue(()));
                 }
-                let submitted = Judgement {
+                let mut submitted = Judgement {
                     decision: later.decision(phase),
                     version: policy_version,
                     reasons: reasons.into_iter().chain(later.more_reasons.drain(..)).collect(),
                 };
                 self.count_request(submitted.decision, time, actor);
+                // Approved repairs must not suggest that a rule is too strict.
+                let names_rules = submitted.decision != Decision::Allowed || later.shadow.is_some();
+                if names_rules && is_repair(state, self.namespace, id)? {
+                    submitted.reasons.clear();
+                    self.count_intent(state, id, time, submitted, &later)?;
+                    return Ok(ControlFlow::Continue(()));
+                }
                 if let Some(shadow) = &later.shadow {
                     self.count_shadow(state, id, &submitted, shadow)?;
                 }
@@ -321,6 +328,12 @@ impl Tally {
         }
         Ok(&self.catalogs[&version])
     }
+}
+
+/// Whether an intent is a rollback or an undo.
+fn is_repair(state: &dyn Read, namespace: NamespaceId, id: IntentId) -> Result<bool, Fault> {
+    let Some(head) = query::head(state, namespace, id)? else { return Ok(false) };
+    Ok(head.is_undo() || query::content(state, namespace, id, 1)?.proposal.undoes.is_some())
 }
 
 impl LaterEvents {

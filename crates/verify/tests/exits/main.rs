@@ -9,6 +9,7 @@ mod retries;
 mod saved;
 mod standing;
 mod stream;
+mod undo;
 
 use std::fs;
 use std::process::Command;

@@ -1,0 +1,148 @@
+//! Undos, which restore what a selection of intents wrote.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use crate::{Phase, Selection, UndoState};
+
+/// A request for the plan of an undo.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UndoPlanRequest {
+    /// The intents to undo. At least one filter is required.
+    pub selection: Selection,
+    /// The maximum number of items to return. The default is 200.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub limit: Option<u64>,
+}
+
+/// A request to start an undo.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UndoRequest {
+    /// The selection that the plan was made for.
+    pub selection: Selection,
+    /// The `digest` of the plan that you reviewed.
+    pub digest: String,
+    /// The reason, which approvers see.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+}
+
+/// What an undo would do, given the targets' current values.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UndoPlan {
+    /// The digest that confirms this plan. For an undo that has been started, its approval digest.
+    pub digest: String,
+    /// A summary in one line.
+    pub title: String,
+    /// The number of writes whose changes the plan contains.
+    pub writes: u64,
+    /// The resources of the selected intents.
+    pub resources: Vec<String>,
+    /// The number of held and allowed intents that are withdrawn when the undo starts.
+    pub open: u64,
+    /// The number of people who must approve.
+    pub approvals_required: u32,
+    /// The groups from which approvals are required.
+    pub approver_groups: Vec<String>,
+    /// The number of items, including those beyond the limit.
+    pub total: u64,
+    /// The number of items in each state that has any.
+    pub counts: BTreeMap<String, u64>,
+    /// The items, beginning with those that will not be restored.
+    pub items: Vec<UndoItem>,
+}
+
+/// The progress or the result of an undo.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Undo {
+    /// The id of the undo. Approve, reject or cancel it like any other intent.
+    pub intent_id: String,
+    /// A summary in one line.
+    pub title: String,
+    /// The selection, unless the undo has been redacted.
+    #[schema(required)]
+    pub selection: Option<Selection>,
+    /// The reason of the person who started it.
+    #[schema(required)]
+    pub reason: Option<String>,
+    /// The phase of the undo. It stays `allowed` while its steps run.
+    #[schema(value_type = String)]
+    pub phase: Phase,
+    /// The digest that an approval names.
+    pub approval_digest: String,
+    /// The number of approvals so far.
+    pub approvals: u64,
+    /// The number of people who must approve.
+    pub approvals_required: u32,
+    /// Whether it has ended, and none of its steps is running.
+    pub done: bool,
+    /// Whether it is done and has restored every item.
+    pub complete: bool,
+    /// The number of rollbacks in its plan.
+    pub steps: u64,
+    /// How many of them have ended.
+    pub steps_done: u64,
+    /// What keeps it from continuing, for people.
+    #[schema(required)]
+    pub waiting_for: Option<String>,
+    /// The number of intents that it has withdrawn.
+    pub withdrawn: u64,
+    /// The number of items that have their earlier values again.
+    pub restored: u64,
+    /// The number of items.
+    pub total: u64,
+    /// The number of items in each state that has any.
+    pub counts: BTreeMap<String, u64>,
+    /// The items that are neither restored nor pending, up to the limit.
+    pub rest: Vec<UndoItem>,
+}
+
+/// A record in an undo, or a whole intent if the gate does not know its records.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UndoItem {
+    /// One of `pending`, `restored`, `changed`, `in_doubt`, `running`, `irreversible`, `blocked`,
+    /// `failed` or `deferred`.
+    #[schema(value_type = String)]
+    pub state: UndoState,
+    /// The resource. It is empty if the intent was hidden from the person who planned the undo.
+    pub resource: String,
+    /// The id of the record.
+    #[schema(required)]
+    pub record: Option<String>,
+    /// What the undo does: `update`, `insert`, `delete` or `call`.
+    #[schema(required)]
+    pub operation: Option<String>,
+    /// The newest selected intent that wrote it.
+    pub intent_id: String,
+    /// The rollback that restores it, once that has been submitted.
+    #[schema(required)]
+    pub step_id: Option<String>,
+    /// Why it has this state.
+    #[schema(required)]
+    pub reason: Option<String>,
+    /// Its net change.
+    pub fields: Vec<UndoField>,
+}
+
+/// The net change of one field.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct UndoField {
+    /// The name of the field, or of the guarded function.
+    pub field: String,
+    /// The value that the selected intents left.
+    pub written: Value,
+    /// The value that the undo puts back.
+    pub restores: Value,
+    /// The value at the target, if it was read.
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
+    pub current: Option<Value>,
+    /// Whether somebody else has changed it since, so that it is kept.
+    pub changed: bool,
+}
+
+fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Value>, D::Error> {
+    Value::deserialize(deserializer).map(Some)
+}

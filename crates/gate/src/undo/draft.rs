@@ -1,0 +1,161 @@
+//! Sorts the selected intents into those to restore, those to withdraw, and the rest.
+
+use ledger::{AgentRow, Head, Read, Sight, UndoRow, UndoTarget, Viewer, query};
+use policy::ApprovalRule;
+use policy::visibility::Restriction;
+use types::{Effect, IntentId, LogIndex, LogTime, NamespaceId, Phase};
+
+use crate::errors::GateError;
+use crate::restore::History;
+use crate::undo::plan::{Cause, Omitted, Plan, Step, Work};
+
+/// The bytes of payloads and earlier values that one plan is made from.
+const LOADED_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The intents that one command withdraws.
+const WITHDRAWN_MAX: usize = 10_000;
+
+pub(super) const NO_ROOM: &str = "It does not fit into this undo; repeat the undo afterwards";
+const TOO_LARGE: &str = "The selection is too large; undo its earlier part with `until` afterwards";
+const HIDDEN: &str = "It is hidden from the person who planned the undo; ask somebody who sees it";
+const RUNNING: &str = "It was still running; repeat the undo once it has ended";
+const IN_DOUBT: &str = "Its outcome is unknown; check the target, resolve it, and repeat the undo";
+const UNKNOWN_EFFECT: &str = "It failed with an unknown effect; check the target";
+const UNCLAIMED: &str = "It was allowed but never claimed; check whether its agent made the write";
+const DELIVERED: &str = "It was handed to another system, so the gate does not know what changed";
+const NO_DESTINATION: &str = "Its destination no longer writes records; restore the destination";
+const ATTEMPTED: &str = "Another rollback of it is open or may have run; check that rollback";
+
+/// What the ledger knows about the intents of a selection.
+#[derive(Default)]
+pub struct Draft {
+    /// The restricted intents whose content the plan discloses.
+    pub restricted: Vec<IntentId>,
+    pub(super) plan: Plan,
+    pub(super) row: UndoRow,
+    /// A rule with the restrictions of the intents.
+    pub(super) rule: ApprovalRule,
+    pub(super) history: History,
+    /// The guarded calls, each with the position of its claim in the log.
+    pub(super) calls: Vec<(LogIndex, Step)>,
+    call_bytes: usize,
+}
+
+/// Why an intent is left out, if it is.
+type Omission = Option<(Cause, &'static str)>;
+
+impl Draft {
+    /// Reads the selected intents, which come newest first.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn read(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        starter: &AgentRow,
+        now: LogTime,
+        selected: &[Head],
+    ) -> Result<Self, GateError> {
+        let (mut draft, viewer) = (Self::default(), Viewer::new(state, namespace, starter, now)?);
+        for head in selected.iter().filter(|head| head.undo.is_none()) {
+            let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
+            let (resource, policy) = (proposal.destination, proposal.policy);
+            let serving = query::serving(state, namespace, &resource)?;
+            let is_open = matches!(head.phase, Phase::Held | Phase::Allowed);
+            let mut omission = match head.phase {
+                _ if proposal.undoes.is_some() && is_open => None,
+                // Undoing a rollback would bring the damage back.
+                _ if proposal.undoes.is_some() => continue,
+                Phase::Allowed | Phase::Expired if head.was_allowed && serving.is_none() => {
+                    Some((Cause::InDoubt, UNCLAIMED))
+                }
+                _ if is_open || head.has_written() => None,
+                _ if query::is_under_way(state, namespace, head)? => {
+                    Some((Cause::Running, RUNNING))
+                }
+                Phase::InDoubt => Some((Cause::InDoubt, IN_DOUBT)),
+                Phase::Failed if head.effect != Some(Effect::None) => {
+                    Some((Cause::InDoubt, UNKNOWN_EFFECT))
+                }
+                Phase::Delivered => Some((Cause::Irreversible, DELIVERED)),
+                _ => continue,
+            };
+            match viewer.sight(head)? {
+                Sight::Hidden(_) => {
+                    draft.omit(head.id, "", Cause::Deferred, HIDDEN);
+                    continue;
+                }
+                Sight::Admitted if head.has_written() => draft.restricted.push(head.id),
+                Sight::Admitted | Sight::Open => {}
+            }
+            if head.has_written() {
+                omission = draft.add_write(state, namespace, head, &resource)?;
+            } else if is_open && draft.plan.withdraws.len() < WITHDRAWN_MAX {
+                draft.plan.withdraws.push(head.id.to_string());
+            } else if is_open {
+                omission = Some((Cause::Deferred, NO_ROOM));
+            }
+            if let Some((cause, reason)) = omission {
+                draft.omit(head.id, &resource, cause, reason);
+            }
+            draft.rule.restrict(head.approval.rule.restrictions.iter().map(Restriction::settled));
+            draft.row.has_own_writes |= head.agent == starter.id;
+            let destination = serving.map(|found| found.digest);
+            let target = UndoTarget { resource, policy, destination };
+            if !draft.row.targets.contains(&target) {
+                draft.row.targets.push(target);
+            }
+        }
+        Ok(draft)
+    }
+
+    pub(super) fn omit(&mut self, id: IntentId, resource: &str, cause: Cause, reason: &str) {
+        let (intent, resource, reason) = (id.to_string(), resource.into(), reason.into());
+        self.plan.omitted.push(Omitted { intent, resource, cause, reason });
+    }
+
+    fn add_write(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: &Head,
+        resource: &str,
+    ) -> Result<Omission, GateError> {
+        if self.history.bytes() + self.call_bytes > LOADED_BYTES_MAX {
+            return Ok(Some((Cause::Deferred, TOO_LARGE)));
+        }
+        let Some(kept) = query::kept_states(state, namespace, head)? else {
+            let serving = query::serving(state, namespace, resource)?;
+            if !serving.is_some_and(|found| found.reads_rows())
+                && query::preview(state, namespace, head.id)?.is_some()
+            {
+                return Ok(Some((Cause::Irreversible, NO_DESTINATION)));
+            }
+            let refused = self.history.add(state, namespace, head)?;
+            return Ok(refused.map(|why| (Cause::Irreversible, why.reason())));
+        };
+        let rollback = head.undone_by.map(|id| query::head(state, namespace, id)).transpose()?;
+        let is_restored = rollback.flatten().is_some_and(|one| one.phase == Phase::Succeeded);
+        if is_restored || kept.before == kept.after {
+            return Ok(None);
+        }
+        if !query::may_restore_call(&state, namespace, head.id)? {
+            return Ok(Some((Cause::InDoubt, ATTEMPTED)));
+        }
+        self.call_bytes += kept.before.len() + kept.after.len();
+        let work = Work::Call {
+            function: kept.function,
+            from: serde_json::from_str(&kept.after).unwrap_or_default(),
+            to: serde_json::from_str(&kept.before).unwrap_or_default(),
+        };
+        let order = head.execution.map(|id| query::order(state, namespace, id)).transpose()?;
+        let claimed_at = order.flatten().map_or(head.changed_index, |order| order.fence);
+        let step = Step {
+            resource: resource.into(),
+            writes: vec![head.id.to_string()],
+            work,
+            warning: None,
+        };
+        self.calls.push((claimed_at, step));
+        Ok(None)
+    }
+}

@@ -1,0 +1,15 @@
+//! Undos: planning one for a selection of intents, starting it, and submitting its steps.
+//!
+//! A [`Draft`] sorts the selected intents. [`crate::Gate::plan_undo`] turns it into a [`Plan`],
+//! which becomes the payload of the undo. After the approval, [`run_undos`] works through it.
+
+mod draft;
+mod plan;
+mod run;
+mod start;
+mod steps;
+
+pub use draft::Draft;
+pub use plan::{Cause, Omitted, Plan, Step, Work};
+pub use run::{Advance, awaited, run_undos};
+pub use start::{Confirmation, PlannedUndo};

@@ -1,0 +1,183 @@
+//! Completes the plan of an undo, and starts the undo once a person has confirmed that plan.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use ledger::{Command, PeopleRefusal, Refusal, Reply, RequestKey, StartUndo, UndoRow, query};
+use policy::ApprovalRule;
+use policy::coverage::UNDO_RESOURCE;
+use serde_json::{Map, Value};
+use types::codec::encode;
+use types::levels::UNDO_LEVEL;
+use types::limits::BODY_BYTES_MAX;
+use types::{Digest, IntentId};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+use crate::intents::candidate::Candidate;
+use crate::intents::rollback::rollback_request;
+use crate::intents::submit::TRIES_MAX;
+use crate::people::caller::{Caller, CommandReply};
+use crate::read::Freshness;
+use crate::undo::draft::Draft;
+use crate::undo::plan::{Plan, Work, ids};
+use crate::undo::steps::Cutter;
+
+/// The time in which an undo must be approved and run.
+const EXPIRES_IN_MS: u64 = 24 * 60 * 60 * 1_000;
+
+/// A plan, with what the ledger needs to know about it.
+pub struct PlannedUndo {
+    /// The plan.
+    pub plan: Plan,
+    /// Its resources and its number of steps.
+    pub row: UndoRow,
+    /// Who must approve it.
+    pub rule: ApprovalRule,
+    /// What a person confirms.
+    pub digest: Digest,
+}
+
+/// A person's request to start an undo.
+pub struct Confirmation {
+    /// The digest of the plan that they saw.
+    pub digest: String,
+    /// The filters that they used.
+    pub selection: Value,
+    /// Their reason.
+    pub reason: Option<String>,
+    /// The `Idempotency-Key` header.
+    pub request_key: Option<RequestKey>,
+}
+
+impl PlannedUndo {
+    /// The names of its resources, sorted.
+    #[must_use]
+    pub fn resources(&self) -> Vec<String> {
+        let mut names: Vec<_> = self.row.targets.iter().map(|one| one.resource.clone()).collect();
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+
+    /// One line that says what it does.
+    #[must_use]
+    pub fn title(&self) -> String {
+        let writes = match self.plan.writes().len() {
+            1 => "1 write".to_owned(),
+            count => format!("{count} writes"),
+        };
+        let written: BTreeSet<_> = self.plan.all_steps().map(|step| &step.resource).collect();
+        match Vec::from_iter(written).as_slice() {
+            [] => format!("Undo {writes}"),
+            [only] => format!("Undo {writes} to {only}"),
+            all => format!("Undo {writes} to {} resources", all.len()),
+        }
+    }
+}
+
+impl Gate {
+    /// Plans the steps of an undo. It changes nothing.
+    ///
+    /// # Errors
+    /// [`GateError`], also if the cluster's feature level is too low.
+    pub async fn plan_undo(
+        self: &Arc<Self>,
+        caller: &Caller,
+        mut draft: Draft,
+    ) -> Result<PlannedUndo, GateError> {
+        self.need_level(UNDO_LEVEL, "an undo").await?;
+        let history = std::mem::take(&mut draft.history);
+        let changes = self.pool().run(history.bytes(), move || history.net_changes()).await?;
+        let changes = self.order_changes(caller.namespace, changes).await;
+        let (starter, now) = (caller.clone(), self.known_time().await?);
+        let planning = self.read_aside(caller.reader(), move |gate, state, _| {
+            let in_force = gate.engines.in_view(state, starter.namespace)?;
+            let cutter = Cutter {
+                state,
+                starter: &starter,
+                in_force: &in_force,
+                now,
+                draft: &mut draft,
+                bytes: 0,
+                deferred: BTreeMap::new(),
+            };
+            cutter.cut(&changes)?;
+            let Draft { plan, mut row, rule, .. } = draft;
+            row.steps = plan.steps.len() as u64;
+            let rule = row.strictest_rule(in_force.engine.set(), rule);
+            // The plan has no selection yet, so `--since 2h` gives the same digest a minute later.
+            let digest = Digest::of_parts(&[b"undo", &plan.to_bytes(), &encode(&row.targets)]);
+            Ok(PlannedUndo { plan, row, rule, digest })
+        });
+        planning.await
+    }
+
+    /// Holds an undo for approval, and withdraws the open intents of its plan.
+    ///
+    /// # Errors
+    /// [`GateError`]; refusals are answers.
+    pub async fn start_undo(
+        &self,
+        caller: &Caller,
+        planned: PlannedUndo,
+        confirmation: Confirmation,
+    ) -> Result<CommandReply, GateError> {
+        let Confirmation { digest, selection, reason, request_key } = confirmation;
+        let is_empty = planned.plan.steps.is_empty() && planned.plan.withdraws.is_empty();
+        let refusal = if digest == planned.digest.to_string() {
+            is_empty.then_some(PeopleRefusal::NothingToUndo)
+        } else {
+            Some(PeopleRefusal::PlanChanged)
+        };
+        let is_confirmed = refusal.is_none();
+        // A retry finds another plan, because the first attempt has withdrawn intents.
+        let known = self.read(Freshness::LOCAL, |state, _| match &request_key {
+            Some(key) => Ok(query::knows_request(state, caller.namespace, key)?),
+            None => Ok(false),
+        });
+        let (is_retry, point) = known.await?;
+        if let Some(refusal) = refusal.filter(|_| !is_retry) {
+            let reply = Reply::Refused(Refusal::People(refusal));
+            return Ok(CommandReply { reply, index: point.index, term: point.term });
+        }
+        // The plan is added afterwards, so that no rule spends time on it.
+        let mut request =
+            rollback_request(UNDO_RESOURCE.into(), IntentId(0), Value::Null, Map::new(), reason);
+        request.proposal.undoes = None;
+        request.proposal.action = planned.title();
+        request.proposal.expires_in_ms = EXPIRES_IN_MS;
+        let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
+        let candidate = Candidate::new(IntentId(0), caller, request, &in_force, None, self.now());
+        let mut submit = candidate.submit().clone();
+        let building = self.pool().run(BODY_BYTES_MAX, move || {
+            let plan = Plan { selection, ..planned.plan };
+            let records = plan.steps.iter().map(|step| match &step.work {
+                Work::Records { records, .. } => records.len() as u64,
+                Work::Call { .. } => 1,
+            });
+            submit.facts.record_count = Some(records.sum());
+            submit.labels = None;
+            submit.payload = Some(plan.to_bytes());
+            submit.proposal.payload_digest = submit.payload.as_deref().map(Digest::of);
+            Box::new(StartUndo {
+                submit,
+                row: planned.row,
+                restrictions: planned.rule.restrictions,
+                writes: plan.writes(),
+                open: ids(&plan.withdraws).collect(),
+                is_confirmed,
+            })
+        });
+        let mut start = building.await?;
+        for _ in 0..TRIES_MAX {
+            start.submit.intent = IntentId(self.ids.next());
+            let answer =
+                self.command(caller, request_key, Command::StartUndo(start.clone())).await?;
+            if answer.reply != Reply::IdTaken {
+                return Ok(answer);
+            }
+        }
+        Err(GateError::NoFreeId)
+    }
+}

@@ -1,0 +1,163 @@
+//! The keys of undos, and queries on them.
+
+use alloc::vec::Vec;
+
+use policy::coverage::coverage;
+use policy::{ApprovalRule, PolicySet, RuleKind};
+use types::codec::decode;
+use types::{IntentId, NamespaceId, Phase};
+
+use crate::query::state;
+use crate::read::{Direction, Fault, Read, missing};
+use crate::rows::Head;
+use crate::table::{self, Table};
+use crate::undo::forms::UndoRow;
+use crate::undo::marks::UndoPart;
+
+impl Head {
+    /// Whether it is an undo, whose payload is a plan.
+    #[must_use]
+    pub fn is_undo(&self) -> bool {
+        self.undo == Some(UndoPart::Whole)
+    }
+
+    /// The undo that it is a step of.
+    #[must_use]
+    pub fn step_of(&self) -> Option<IntentId> {
+        if let Some(UndoPart::StepOf(undo)) = self.undo { Some(undo) } else { None }
+    }
+
+    /// Whether its submitter may approve it. Whoever starts an undo chooses none of its values.
+    #[must_use]
+    pub fn submitter_may_approve(&self) -> bool {
+        self.is_undo() && !self.approval.rule.excludes_revisers
+    }
+}
+
+impl UndoRow {
+    /// Adds to a rule what any gate of the undo's resources demands of approvers, whatever its
+    /// trigger, condition or environment.
+    #[must_use]
+    pub fn strictest_rule(&self, set: &PolicySet, mut rule: ApprovalRule) -> ApprovalRule {
+        for target in &self.targets {
+            // A rollback of records names no policy, so the default policy may judge it.
+            let scopes = [None, target.policy.as_deref()]
+                .into_iter()
+                .flat_map(|policy| coverage(set, &target.resource, None, policy).scopes);
+            for one in scopes.flat_map(|scope| set.rules_of(scope)) {
+                match &one.kind {
+                    RuleKind::RequireApprovals(needed) => rule.add(needed.count, &needed.all_of),
+                    RuleKind::ReviserMayApprove(may) => rule.excludes_revisers |= !may,
+                    RuleKind::RequireDigest(must) => rule.requires_digest |= must,
+                    _ => {}
+                }
+            }
+            // A gate with a condition restricts an undo only if it restricts one of the writes.
+            let gates = set.restricting_gates(&target.resource, None);
+            let gates = gates.filter(|gate| gate.when.is_none());
+            rule.restrict(gates.filter_map(|gate| gate.restriction()));
+        }
+        rule
+    }
+}
+
+/// The row of an intent that is an undo.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read; so for every function here.
+pub fn undo_row(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    undo: IntentId,
+) -> Result<UndoRow, Fault> {
+    state::row(ledger, &row_key(namespace, undo), |bytes| decode(bytes, "undo"))?
+        .ok_or_else(|| missing("an undo"))
+}
+
+/// The rollback of a step, if it was submitted.
+///
+/// # Errors
+/// See [`undo_row`].
+pub fn undo_step(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    undo: IntentId,
+    number: u64,
+) -> Result<Option<IntentId>, Fault> {
+    state::row(ledger, &step_key(namespace, undo, number), |bytes| decode(bytes, "undo step"))
+}
+
+/// The undos of all namespaces that the leader has yet to finish.
+///
+/// # Errors
+/// See [`undo_row`].
+pub fn unfinished_undos(
+    ledger: &(impl Read + ?Sized),
+) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
+    let from = table::prefix(NamespaceId::CLUSTER, Table::UnfinishedUndos);
+    let mut found = Vec::new();
+    ledger.scan(&from, &table::end_of(&from), Direction::Ascending, &mut |key, _| {
+        found.extend(table::last_in_namespace(key).map(|(home, id)| (home, IntentId(id))));
+        state::go_on(true)
+    })?;
+    Ok(found)
+}
+
+/// Whether an intent is about to run, is running, or is in doubt and will be retried.
+///
+/// # Errors
+/// See [`undo_row`].
+pub fn is_under_way(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<bool, Fault> {
+    Ok(match head.phase {
+        Phase::Allowed | Phase::Claimed => true,
+        Phase::InDoubt => ledger.get(&table::runnable(namespace, head.id))?.is_some(),
+        _ => false,
+    })
+}
+
+/// The undos whose plans have values of an intent, or the steps if it is an undo itself.
+pub(crate) fn copies(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Vec<IntentId>, Fault> {
+    let mut found = Vec::from_iter(head.step_of());
+    let from = table::with_u64(namespace, Table::UndosOfWrites, head.id.0);
+    ledger.scan(&from, &table::end_of(&from), Direction::Ascending, &mut |key, _| {
+        found.extend(table::last_u64(key).map(IntentId));
+        state::go_on(true)
+    })?;
+    if head.is_undo() {
+        for number in 0..undo_row(ledger, namespace, head.id)?.next {
+            found.extend(undo_step(ledger, namespace, head.id, number)?);
+        }
+    }
+    Ok(found)
+}
+
+pub(super) fn row_key(namespace: NamespaceId, undo: IntentId) -> Vec<u8> {
+    table::with_u64(namespace, Table::Undos, undo.0)
+}
+
+pub(super) fn step_key(namespace: NamespaceId, undo: IntentId, number: u64) -> Vec<u8> {
+    let mut key = table::with_u64(namespace, Table::UndoSteps, undo.0);
+    key.extend(number.to_be_bytes());
+    key
+}
+
+pub(super) fn write_key(namespace: NamespaceId, write: IntentId, undo: IntentId) -> Vec<u8> {
+    let mut key = table::with_u64(namespace, Table::UndosOfWrites, write.0);
+    key.extend(undo.0.to_be_bytes());
+    key
+}
+
+pub(super) fn unfinished_key(namespace: NamespaceId, undo: IntentId) -> Vec<u8> {
+    let mut key = table::prefix(NamespaceId::CLUSTER, Table::UnfinishedUndos);
+    key.extend(namespace.0.to_be_bytes());
+    key.extend(undo.0.to_be_bytes());
+    key
+}

@@ -1,0 +1,57 @@
+//! Records the events of undos.
+
+use types::{Effect, IntentId, NamespaceId, Phase, Stamp};
+
+use crate::audit::LeafBody;
+use crate::audit::leaf::LeafDetail;
+use crate::execution::deliveries::Attribution;
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::record::Recorder;
+use crate::undo::forms::UndoEvent;
+use crate::undo::marks::LeafUndo;
+use crate::undo::queries::{row_key, step_key, unfinished_key, write_key};
+
+impl<R: Read> Recorder<R> {
+    pub(crate) fn record_undo(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        undo: IntentId,
+        event: &UndoEvent,
+    ) -> Result<(), Fault> {
+        let (intent, leaf) = match event {
+            UndoEvent::Started { row, writes, withdrawn } => {
+                self.ledger.put_encoded(row_key(namespace, undo), row);
+                self.ledger.put(unfinished_key(namespace, undo), []);
+                for write in writes {
+                    self.ledger.put(write_key(namespace, *write, undo), []);
+                }
+                let head = state::expect_head(&self.ledger, namespace, undo)?;
+                let content = state::content(&self.ledger, namespace, undo, head.revision)?;
+                self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&content))?;
+                let writes = writes.len() as u64;
+                (undo, LeafUndo::Started { writes, steps: row.steps, withdrawn: *withdrawn })
+            }
+            UndoEvent::Advanced(row) => {
+                self.ledger.put_encoded(row_key(namespace, undo), row);
+                let Some(step) = row.last else { return Ok(()) };
+                let number = row.next.saturating_sub(1);
+                self.ledger.put_encoded(step_key(namespace, undo, number), &step);
+                (step, LeafUndo::StepOf(undo))
+            }
+            UndoEvent::Finished(phase) => {
+                self.ledger.delete(unfinished_key(namespace, undo));
+                let Some(phase) = *phase else { return Ok(()) };
+                let mut head = state::expect_head(&self.ledger, namespace, undo)?;
+                head.effect = (phase == Phase::Failed).then_some(Effect::Partial);
+                let by_gate = Attribution { actor: "system", reason: None };
+                self.tell(stamp, namespace, &head, phase, &by_gate)?;
+                self.change_phase(stamp, namespace, head, phase)?;
+                (undo, LeafUndo::Finished(phase))
+            }
+        };
+        let body = LeafBody::Undo(leaf);
+        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())
+    }
+}

@@ -1,0 +1,139 @@
+//! Starts an undo: holds its plan for people, and withdraws the open intents of its selection.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+use alloc::vec::Vec;
+
+use policy::ApprovalRule;
+use types::{Digest, KeyId, Outcome, Phase, Role, Stamp};
+
+use crate::command::{Envelope, Submit};
+use crate::credential::principal_who;
+use crate::event::Event;
+use crate::event::intent::OpenEvent;
+use crate::intents::judge::{Judged, policy_in_force};
+use crate::intents::{preview, submit};
+use crate::people::refusals::PeopleRefusal;
+use crate::people::viewer::{Sight, Viewer, head_for};
+use crate::read::Read;
+use crate::release::Context;
+use crate::release::undo::RULE;
+use crate::reply::Effect;
+use crate::rows::{AgentRow, Decided};
+use crate::transition::{Stop, Transition};
+use crate::undo::forms::{StartUndo, UndoEvent};
+use crate::undo::marks::UndoPart;
+
+/// An undo or a step that is about to be stored.
+pub(super) struct NewPart<'p> {
+    pub(super) part: UndoPart,
+    pub(super) starter: &'p AgentRow,
+    pub(super) credential: KeyId,
+    pub(super) phase: Phase,
+    pub(super) destination: Option<Digest>,
+    pub(super) is_run_by_gate: bool,
+}
+
+/// Starts an undo.
+///
+/// # Errors
+/// Refused for others than reviewers and admins, if a part of the plan is hidden from the caller,
+/// and if the plan is out of date.
+pub(crate) fn start(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &StartUndo,
+) -> Result<Transition, Stop> {
+    let (namespace, undo) = (envelope.namespace, command.submit.intent);
+    if let Some(reply) = submit::resent(ledger, namespace, &command.submit)? {
+        return Ok(Transition::reply(reply));
+    }
+    let (starter, key) =
+        principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
+    if !command.is_confirmed {
+        return Err(PeopleRefusal::PlanChanged.into());
+    }
+    let judged = held(ledger, envelope, command)?;
+    let viewer = Viewer::new(ledger, namespace, &starter, stamp.time)?;
+    if let Sight::Hidden(by) = viewer.sight_of_undo(&judged.approvals.restrictions, &command.row)? {
+        return Err(PeopleRefusal::WouldBeHidden(undo, by).into());
+    }
+    let new = NewPart {
+        part: UndoPart::Whole,
+        starter: &starter,
+        credential: key.id,
+        phase: Phase::Held,
+        destination: None,
+        is_run_by_gate: false,
+    };
+    let mut done = new.store(&Context { ledger, namespace, stamp }, &command.submit, judged);
+    let open: BTreeSet<_> = command.open.iter().copied().collect();
+    let (row, writes) = (command.row.clone(), command.writes.clone());
+    let started = UndoEvent::Started { row, writes, withdrawn: open.len() as u64 };
+    done.events.push(Event::Open(OpenEvent::Undo(undo, started)));
+    for intent in open {
+        let head = head_for(ledger, namespace, &starter, intent, stamp.time)?;
+        if !matches!(head.phase, Phase::Held | Phase::Allowed) {
+            return Err(PeopleRefusal::PlanChanged.into());
+        }
+        let decided = Decided {
+            at: stamp.time,
+            by: Some(starter.id),
+            name: starter.name.clone(),
+            reason: Some(format!("Withdrawn by the undo {undo}")),
+            rejection: None,
+        };
+        done.events.push(Event::Ended { intent, phase: Phase::Cancelled, decided });
+        done.effects.push(Effect::PhaseChanged(intent));
+    }
+    Ok(done)
+}
+
+fn held(ledger: &impl Read, envelope: &Envelope, command: &StartUndo) -> Result<Judged, Stop> {
+    let policy = policy_in_force(ledger, envelope.namespace)?;
+    let rule = ApprovalRule { restrictions: command.restrictions.clone(), ..Default::default() };
+    let message = "An undo needs approval, which covers all of its rollbacks";
+    Ok(Judged {
+        outcome: Outcome::Hold,
+        reasons: alloc::vec![preview::reason(RULE, message.into())],
+        unchecked: Vec::new(),
+        windows: Vec::new(),
+        approvals: command.row.strictest_rule(&policy.set, rule),
+        expires_after_ms: None,
+        duplicate: None,
+        policy_version: policy.version,
+        policy_digest: policy.digest,
+        order_key: None,
+        counted_in: Vec::new(),
+        rate_limit_ends_at: None,
+        grounds: None,
+    })
+}
+
+impl NewPart<'_> {
+    pub(super) fn store(
+        &self,
+        context: &Context<'_, impl Read>,
+        command: &Submit,
+        mut judged: Judged,
+    ) -> Transition {
+        // Nothing waits for a preview: a rollback names the values that it replaces.
+        let (mut content, reads_rows) = submit::content(context.stamp, command, &mut judged, None);
+        content.decision.destination = self.destination;
+        let new = submit::NewIntent {
+            content,
+            phase: self.phase,
+            reads_rows,
+            bound_key: None,
+            runs_by: self.destination.filter(|_| self.is_run_by_gate),
+            standing: None,
+        };
+        let by = (self.starter, self.credential);
+        let mut done = submit::accepted(context.stamp, context.namespace, command, by, judged, new);
+        if let Some(Event::Submitted { head, .. }) = done.events.first_mut() {
+            head.undo = Some(self.part);
+        }
+        done
+    }
+}

@@ -1,0 +1,230 @@
+//! `qgate undo`: shows the plan for a selection, starts and approves the undo, and follows it.
+
+use std::time::Duration;
+
+use api::{Phase, UndoItem, UndoState};
+use clap::Args;
+use client::{Client, Decision};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::global::Global;
+use qgate_terminal::output::{Column, Output, cell, filled, harmless, json, narrow_table_of};
+use types::IntentId;
+
+use crate::people::{confirm, id};
+use crate::selection::{SelectionArgs, as_options};
+
+const FIRST_PAUSE: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(1);
+
+const ITEMS: &[Column<UndoItem>] = &[
+    ("state", |item| cell(&item.state)),
+    ("resource", |item| filled(&item.resource)),
+    ("record", |item| Some(item.record.as_ref().unwrap_or(&item.intent_id).clone())),
+    ("details", |item| filled(&details(item))),
+];
+
+const STATES: [(UndoState, &str); 8] = [
+    (UndoState::Pending, "will be restored"),
+    (UndoState::Restored, "already restored"),
+    (UndoState::Changed, "changed by others since; their values are kept"),
+    (UndoState::InDoubt, "in doubt"),
+    (UndoState::Running, "still running"),
+    (UndoState::Irreversible, "cannot be undone"),
+    (UndoState::Blocked, "blocked by a rule"),
+    (UndoState::Deferred, "left for another undo"),
+];
+
+/// Restore what a selection of intents wrote, and withdraw those that have not run.
+///
+/// The command shows the plan first. Confirming it counts as your approval. Values that others have
+/// changed since are kept. The exit code is 10 if the undo needs more approvals, and 17 if it did
+/// not restore everything.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  \
+    qgate undo --agent enrichment-bot --since 3d\n  \
+    qgate undo --agent enrichment-bot --run nightly-42 --dry-run\n  \
+    qgate undo --show int_2c2846cac3071a90")]
+pub(crate) struct UndoArgs {
+    #[command(flatten)]
+    selection: SelectionArgs,
+    /// Only show the plan
+    #[arg(long, conflicts_with_all = ["yes", "digest"])]
+    dry_run: bool,
+    /// Confirm the plan with this digest, as --dry-run prints it, e.g. 8f0fa505…
+    #[arg(long, value_name = "DIGEST", conflicts_with = "yes")]
+    digest: Option<String>,
+    /// Confirm the plan without asking
+    #[arg(long)]
+    yes: bool,
+    /// Reason for the undo, shown to its approvers, e.g. 'blanked lead scores'
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    /// Leave the approval to others
+    #[arg(long)]
+    no_approve: bool,
+    /// Do not wait for the undo to end
+    #[arg(long)]
+    no_wait: bool,
+    /// Maximum number of records to list, e.g. 1000
+    #[arg(long, value_name = "N", default_value_t = 20)]
+    limit: u64,
+    /// Show an undo that has been started, and follow it, e.g. int_2c2846cac3071a90
+    #[arg(long, value_name = "ID", value_parser = id::<IntentId>)]
+    #[arg(conflicts_with_all = ["dry_run", "digest", "yes", "reason", "no_approve"])]
+    show: Option<String>,
+}
+
+pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
+    let (client, output) = (global.client()?, global.output());
+    let selection = args.selection.resolve(&client).await?;
+    if selection.is_empty() == args.show.is_none() {
+        return Err(Failure::usage("name either the intents to undo, or an undo with --show")
+            .next("for example: qgate undo --agent NAME --since 2h"));
+    }
+    if let Some(id) = &args.show {
+        if !output.is_json() && client.undo(id, 0).await?.data.phase == Phase::Held {
+            print_plan(output, &client.undo_plan(id, args.limit).await?.data);
+        }
+        return follow(&client, output, id, &args).await;
+    }
+    let request = api::UndoPlanRequest { selection: selection.clone(), limit: Some(args.limit) };
+    let answer = client.plan_undo(&request).await?;
+    let plan = &answer.data;
+    print_plan(output, plan);
+    let has_work = plan.open > 0 || has_values_to_restore(plan);
+    let command = format!("qgate undo{} --digest {}", as_options(&selection), plan.digest);
+    if args.dry_run || !has_work {
+        if output.is_json() {
+            json(&answer.body);
+        }
+        let is_complete = count(plan, &UndoState::Restored) == plan.total;
+        let next = format!("to start it: {command}");
+        output.say(if has_work { &next } else { "nothing can be restored or withdrawn" });
+        return Ok(if args.dry_run || is_complete { Exit::Done } else { Exit::Incomplete });
+    }
+    if !args.yes && args.digest.is_none() {
+        let verbs = if args.no_approve { "Start" } else { "Start and approve" };
+        confirm(output, &format!("{verbs} this undo?"), &command)?;
+    }
+    let digest = args.digest.clone().unwrap_or_else(|| plan.digest.clone());
+    let request = api::UndoRequest { selection, digest, reason: args.reason.clone() };
+    let undo = client.start_undo(&request).await?.data;
+    output.say(&format!("started {}", undo.intent_id));
+    if !args.no_approve {
+        let decision = Decision { digest: Some(undo.approval_digest), ..Decision::default() };
+        match client.approve(&undo.intent_id, &decision).await {
+            Ok(_) => {}
+            Err(client::Error::Refused(why)) => {
+                output.remark(&harmless(&format!("your approval did not count: {}", why.message)));
+            }
+            Err(error) => return Err(lost(&undo.intent_id, error)),
+        }
+    }
+    follow(&client, output, &undo.intent_id, &args).await
+}
+
+async fn follow(client: &Client, output: Output, id: &str, args: &UndoArgs) -> Outcome {
+    let (mut pause, mut last_line) = (FIRST_PAUSE, String::new());
+    let answer = loop {
+        let answer = client.undo(id, args.limit).await.map_err(|error| lost(id, error))?;
+        let undo = &answer.data;
+        if undo.done || undo.phase == Phase::Held || args.no_wait {
+            break answer;
+        }
+        let waiting = undo.waiting_for.as_ref().map(|what| format!(", waiting for {what}"));
+        let (done, steps) = (undo.steps_done, undo.steps);
+        let line = format!("{done} of {steps} steps done{}", waiting.unwrap_or_default());
+        if line != last_line {
+            output.remark(&harmless(&line));
+            last_line = line;
+        }
+        tokio::time::sleep(pause).await;
+        pause = PAUSE_MAX.min(pause + FIRST_PAUSE);
+    };
+    if output.is_json() {
+        json(&answer.body);
+    }
+    Ok(print_result(output, &answer.data))
+}
+
+fn lost(id: &str, error: client::Error) -> Failure {
+    Failure::from(error).next(format!("see how far the undo is with: qgate undo --show {id}"))
+}
+
+/// A record that others have changed may have further fields, which are restored.
+fn has_values_to_restore(plan: &api::UndoPlan) -> bool {
+    let is_kept = |item: &&UndoItem| {
+        item.state == UndoState::Changed && item.fields.iter().all(|field| field.changed)
+    };
+    let kept = plan.items.iter().filter(is_kept).count() as u64;
+    count(plan, &UndoState::Pending) + count(plan, &UndoState::Changed) > kept
+}
+
+fn count(plan: &api::UndoPlan, state: &UndoState) -> u64 {
+    plan.counts.get(state.as_str()).copied().unwrap_or(0)
+}
+
+fn print_plan(output: Output, plan: &api::UndoPlan) {
+    output.say(&harmless(&plan.title));
+    print_items(output, &plan.items, plan.total);
+    let counts = STATES.map(|(state, text)| (count(plan, &state), text));
+    for (number, text) in counts.into_iter().chain([(plan.open, "not yet run, to be withdrawn")]) {
+        if number > 0 {
+            output.say(&format!("{number:>7}  {text}"));
+        }
+    }
+    let groups = filled(&plan.approver_groups.join(", ")).map(|names| format!(" ({names})"));
+    let groups = harmless(&groups.unwrap_or_default());
+    output.say(&format!("approvals required: {}{groups}\n", plan.approvals_required));
+}
+
+fn print_result(output: Output, undo: &api::Undo) -> Exit {
+    let api::Undo { intent_id: id, restored, total, approvals, approvals_required, .. } = undo;
+    if undo.phase == Phase::Held {
+        output.say(&format!("held with {approvals} of {approvals_required} approvals"));
+        output.say(&format!("to review or follow it: qgate undo --show {id}"));
+        let digest = &undo.approval_digest;
+        output.say(&format!("to approve it: qgate intent approve {id} --digest {digest}"));
+        return Exit::Held;
+    }
+    if !undo.done {
+        output.say(&format!("running; to follow it: qgate undo --show {id}"));
+        return Exit::Done;
+    }
+    let Some(selection) = &undo.selection else {
+        output.say(&format!("{}; its plan and its result have been erased", undo.phase));
+        return Exit::Done;
+    };
+    if !matches!(undo.phase, Phase::Succeeded | Phase::Failed) {
+        output.say(&format!("the undo ended early: {}", undo.phase));
+    }
+    output.say(&format!("restored {restored} of {total}"));
+    if undo.complete {
+        return Exit::Done;
+    }
+    print_items(output, &undo.rest, total.saturating_sub(*restored));
+    output.say(&harmless(&format!("to try the rest again: qgate undo{}", as_options(selection))));
+    Exit::Incomplete
+}
+
+fn print_items(output: Output, items: &[UndoItem], total: u64) {
+    if !items.is_empty() {
+        output.say(&format!("\n{}", narrow_table_of(items, ITEMS)));
+    }
+    match total.saturating_sub(items.len() as u64) {
+        0 => output.say(""),
+        more => output.say(&format!("and {more} more; raise --limit to see them\n")),
+    }
+}
+
+fn details(item: &UndoItem) -> String {
+    let fields = item.fields.iter().map(|one| match (&one.current, one.changed) {
+        (Some(current), true) => format!("{}: keeps {current}", one.field),
+        (None, true) => format!("{}: kept", one.field),
+        (_, false) => format!("{}: {} -> {}", one.field, one.written, one.restores),
+    });
+    let operation = item.operation.clone().filter(|name| name != "update");
+    let is_explained = item.fields.iter().any(|one| one.changed && one.current.is_some());
+    let reason = item.reason.clone().filter(|_| !is_explained);
+    operation.into_iter().chain(fields).chain(reason).collect::<Vec<_>>().join("; ")
+}
