@@ -246,6 +246,25 @@ def test_executions(gate: Gate) -> None:
     gate.get(f"/v1/intents/{frozen}")
 
 
+def test_undos(gate: Gate, remote: Remote) -> None:
+    remote.documents["/1"] = {"id": 1, "name": "Ada"}
+    url = f"{{url: '{remote.url}/{{{{ record.id }}}}'}}"
+    destinations = {"crm": f"{{kind: rest, read: {url}, write: {url}}}"}
+    gate.put("/v1/destinations", {"destinations": destinations}, record=False)
+    gate.apply("gates: [{name: crm, resource: crm, policies: [require_approval_over: 5]}]")
+    path = gate.submit("crm", {"records": [{"id": 1, "set": {"name": "Bo"}}]})
+    gate.until(path, lambda intent: intent["phase"] == "succeeded")
+    remote.documents["/1"]["name"] = "Cy"
+    selected = {"selection": {"resource": "crm"}}
+    plan = gate.post("/v1/undos/plan", {**selected, "limit": 5})
+    gate.post("/v1/undos", {**selected, "digest": "outdated"}, status=409)
+    undo = gate.post("/v1/undos", {**selected, "digest": plan["digest"], **REASON})["intent_id"]
+    gate.get(f"/v1/undos/{undo}/plan")
+    gate.post(f"/v1/intents/{undo}/approve", {}, record=False)
+    gate.until(f"/v1/undos/{undo}", lambda shown: shown["done"])
+    gate.get(f"/v1/undos/{undo}")
+
+
 def test_previews(gate: Gate, remote: Remote) -> None:
     remote.documents["/1"] = {"id": 1, "name": "Ada", "phone": "555", "total": 9.5}
     url = f"{{url: '{remote.url}/{{{{ record.id }}}}'}}"

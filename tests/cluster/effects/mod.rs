@@ -27,3 +27,4 @@ mod secrets;
 mod sinks;
 mod statements;
 mod tokens;
+mod undo_command;

@@ -44,7 +44,7 @@ inventory! {
         DecideInSlack IssueLink DecideByLink Reject Cancel Revise ChangeStanding ChangeDelegation
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
-        RetryLookups;
+        RetryLookups StartUndo AdvanceUndo;
     excluded "it concerns authentication, and every step has a known caller":
         RotateKey SignIn SignOut ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":

@@ -35,6 +35,38 @@ fn rules_on_content_ignore_the_values_that_a_write_replaces() {
 }
 
 #[test]
+fn an_undo_overrules_holds_but_not_blocks_stricter_approvers_or_a_stop() {
+    let put = |rule| Step::EditPolicy { gate: 0, edit: Edit::Put(rule) };
+    let stop = Step::End(2, Ending::Withdraw { agent: STARTER_AS_AGENT });
+    let cases = [
+        (put(Rule::HoldAlways), Phase::Claimed),
+        (Step::Freeze(FreezeScope::Agent(0)), Phase::Claimed),
+        (Step::Freeze(FreezeScope::Resource(Resource::Mandate)), Phase::Allowed),
+        (put(Rule::BlockAmountOver(1)), Phase::Blocked),
+        (put(Rule::Approvers(Approvers::AnyTwo)), Phase::Blocked),
+        (stop, Phase::Cancelled),
+    ];
+    let wrong = Fields { amount: Some(Amount::Number(900)), ..Fields::PLAIN };
+    for (change, expected) in cases {
+        let mut steps = [
+            submit(1, Resource::Mandate, wrong),
+            Claim(1),
+            Report(1, Attempt::Succeeded),
+            Step::StartUndo(2),
+            Step::Approve(2, STARTER.into(), Channel::Key),
+            Step::AdvanceUndo { undo: 2, step: 3 },
+            change,
+            Claim(3),
+        ];
+        assert_eq!(phases(&[Rule::HoldOrgWide], &steps)[2], expected, "{steps:?}");
+        // The same change, before the step is submitted.
+        steps.swap(5, 6);
+        let step = phases(&[Rule::HoldOrgWide], &steps).get(2).copied();
+        assert_eq!(step.unwrap_or(Phase::Cancelled), expected, "{steps:?}");
+    }
+}
+
+#[test]
 fn an_intent_that_is_allowed_twice_hides_no_other_from_hold_after() {
     let rule = Rule::HoldAfter(Order { resource: Resource::Debit, blocks: false });
     let debit = |name| submit(name, Resource::Debit, Fields::PLAIN);

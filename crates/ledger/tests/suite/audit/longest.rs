@@ -130,13 +130,13 @@ fn of_orders() -> Vec<LeafBody> {
         })),
         LeafBody::Drifted(EXECUTION, SOME),
         LeafBody::RollbackBegan(INTENT),
-        LeafBody::Undo(ledger::LeafUndo::Started {
+        LeafBody::Undo(LeafUndo::Started {
             writes: u64::MAX,
             steps: u64::MAX,
             withdrawn: u64::MAX,
         }),
-        LeafBody::Undo(ledger::LeafUndo::StepOf(INTENT)),
-        LeafBody::Undo(ledger::LeafUndo::Finished(Phase::Failed)),
+        LeafBody::Undo(LeafUndo::StepOf(INTENT)),
+        LeafBody::Undo(LeafUndo::Finished(Phase::Failed)),
         LeafBody::RowsWanted,
         LeafBody::ApprovalVoided(AGENT),
     ]

@@ -6,3 +6,4 @@ pub(crate) mod golden_decisions;
 pub(crate) mod levels;
 pub(crate) mod packing;
 pub(crate) mod replay;
+mod undo;

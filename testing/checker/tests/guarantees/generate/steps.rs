@@ -18,9 +18,10 @@ const PROGRESS: [(usize, Maker); 5] = [
 ];
 
 /// The other steps, each with the percentage of histories that have it, and its weight there.
-const OPTIONAL: [(usize, usize, Maker); 18] = [
+const OPTIONAL: [(usize, usize, Maker); 19] = [
     (20, 3, Steps::batch),
     (50, 20, Steps::roll_back),
+    (50, 30, Steps::undo),
     (25, 6, Steps::approve_many),
     (25, 4, Steps::revise),
     (30, 2, Steps::end),
@@ -113,6 +114,28 @@ impl Steps {
             one.request.resource == Resource::Mandate && one.phase == Phase::Succeeded
         })?;
         Some(Step::RollBack { original, rollback: self.name() })
+    }
+
+    fn undo(&mut self, model: &Model) -> Option<Step> {
+        let Some(undo) = model.intents.values().rfind(|one| one.is_undo()) else {
+            self.intent(model, |one| {
+                one.request.resource == Resource::Mandate && one.phase == Phase::Succeeded
+            })?;
+            return Some(Step::StartUndo(self.name()));
+        };
+        let is_busy = |one: &Intent| {
+            one.request.agent == STARTER_AS_AGENT && !one.is_undo() && one.phase.is_open()
+        };
+        let is_due = undo.phase == Phase::Allowed && !model.intents.values().any(is_busy);
+        match self.dice.below(20) {
+            0 => Some(Step::StartUndo(self.name())),
+            1 => Some(Step::End(undo.name, Ending::Withdraw { agent: STARTER_AS_AGENT })),
+            4.. if undo.phase == Phase::Held => {
+                Some(Step::Approve(undo.name, self.vote(model), Channel::Key))
+            }
+            4.. if !is_due => None,
+            _ => Some(Step::AdvanceUndo { undo: undo.name, step: self.name() }),
+        }
     }
 
     fn approve(&mut self, model: &Model) -> Option<Step> {

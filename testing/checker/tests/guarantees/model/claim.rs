@@ -14,6 +14,18 @@ const LOOKUP_AGE_MAX: Seconds = 5;
 impl Model {
     pub(super) fn claimed(&mut self, order: Option<Fields>, view: &View) -> Check {
         let (now, intent) = (self.now, &self.intents[&view.name]);
+        if intent.is_undo() {
+            return Stops.forbids(order.is_some(), "an undo was claimed");
+        }
+        if let Some(undo) = intent.step_of
+            && intent.phase == Phase::Allowed
+            && matches!(view.phase, Phase::Held | Phase::Blocked | Phase::Cancelled)
+        {
+            NoNeedlessHold.forbids(view.phase == Phase::Held, "a step was held")?;
+            self.step_may_end(intent, undo)?;
+            self.intent(view.name).end_without_effect(view.phase, now);
+            return Ok(());
+        }
         match order {
             Some(fields) => {
                 let differs = fields != intent.request.fields;
@@ -69,6 +81,9 @@ impl Model {
 
     /// Checks that the release still covers what the rules say, with a look-up that is new enough.
     fn may_run(&self, intent: &Intent, has_read: bool) -> Check {
+        if let Some(undo) = intent.step_of {
+            return self.step_may_run(intent, undo);
+        }
         let fresh = self.is_covered(intent, &self.judge_with(intent, None));
         if has_read || release(intent).by == Authority::People {
             return fresh;

@@ -50,6 +50,7 @@ pub(crate) struct Intent {
     /// Whether a gate with `visible_to` has applied to it. No edit or revision undoes that.
     pub(super) is_restricted: bool,
     pub(super) is_redacted: bool,
+    pub(super) step_of: Option<Name>,
 }
 
 /// How an intent was allowed. This is also its booking in budgets and order rules.
@@ -96,12 +97,17 @@ impl Intent {
             is_joinable: false,
             is_restricted: false,
             is_redacted: false,
+            step_of: None,
         }
     }
 
     /// The rules that applied to it when it was last judged.
     pub(crate) fn rules(&self) -> impl Iterator<Item = Rule> {
         self.shown.rules.iter().map(|(_, rule)| *rule)
+    }
+
+    pub(crate) fn is_undo(&self) -> bool {
+        self.request.agent == STARTER_AS_AGENT && self.step_of.is_none()
     }
 
     pub(crate) fn was_allowed(&self) -> bool {

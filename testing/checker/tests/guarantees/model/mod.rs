@@ -16,6 +16,7 @@ mod retry;
 mod review;
 mod standing;
 mod submit;
+mod undo;
 mod violation;
 
 use std::collections::BTreeMap;
@@ -73,6 +74,13 @@ impl Model {
                     self.bind(*request, *mode, answer);
                 }
             }
+            Event::UndoStarted { name, request, selected } => {
+                self.undo_started(*name, *request, selected)?;
+            }
+            Event::StepSubmitted { undo, request, view } => {
+                self.step_submitted(*undo, *request, view)?;
+            }
+            Event::UndoFinished(name) => self.undo_finished(*name)?,
             Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,
@@ -119,7 +127,7 @@ impl Model {
     }
 
     fn others(&self, intent: &Intent) -> impl Iterator<Item = &Intent> {
-        self.intents.values().filter(move |other| other.name != intent.name)
+        self.intents.values().filter(move |other| other.name != intent.name && !other.is_undo())
     }
 
     fn is_in_window(&self, moment: Moment) -> bool {

@@ -7,7 +7,7 @@ pub(crate) struct People {
     /// Reviewers who are suspended or demoted.
     pub(crate) absent: Vec<Reviewer>,
     pub(crate) delegations: Vec<Delegation>,
-    pub(crate) is_agent_suspended: [bool; 2],
+    pub(crate) is_agent_suspended: [bool; 3],
     /// When somebody last lost or gained the right to approve.
     pub(super) changed_at: Moment,
     /// Whether any policy so far had `visible_to`, so that the gate may refuse outsiders.
@@ -60,7 +60,7 @@ impl People {
         Self {
             absent: Vec::new(),
             delegations: Vec::new(),
-            is_agent_suspended: [false; 2],
+            is_agent_suspended: [false; 3],
             changed_at: Moment::default(),
             may_be_restricted: false,
             departures: Vec::new(),
@@ -71,6 +71,9 @@ impl People {
 
     pub(super) fn change(&mut self, change: &PeopleChange, now: Moment) {
         self.changed_at = now;
+        if let PeopleChange::Suspend(STARTER) | PeopleChange::Reinstate(STARTER) = change {
+            self.is_agent_suspended[STARTER_AS_AGENT] = matches!(change, PeopleChange::Suspend(_));
+        }
         match *change {
             PeopleChange::Suspend(who) | PeopleChange::Demote(who) => {
                 self.absent.push(who);

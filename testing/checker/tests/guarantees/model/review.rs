@@ -15,6 +15,10 @@ impl Model {
             if intent.phase != Phase::Held {
                 continue;
             }
+            if intent.is_undo() {
+                self.undo_voted(cast, is_accepted, view)?;
+                continue;
+            }
             let verdict = self.judge_with(intent, intent.shown.lookup);
             // In a decision on many, any of the others can be the reason for a refusal.
             if views.len() == 1 && view.phase == Phase::Held {

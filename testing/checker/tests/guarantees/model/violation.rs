@@ -18,6 +18,7 @@ pub(super) enum Guarantee {
     Stops = 11,
     NoNeedlessHold = 12,
     Erasure = 14,
+    Undo = 15,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

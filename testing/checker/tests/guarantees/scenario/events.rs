@@ -10,6 +10,17 @@ pub(crate) enum Event {
         mode: SubmitMode,
         answer: Answer,
     },
+    UndoStarted {
+        name: Name,
+        request: Request,
+        selected: Vec<Name>,
+    },
+    StepSubmitted {
+        undo: Name,
+        request: Request,
+        view: View,
+    },
+    UndoFinished(Name),
     /// An attempt to approve one intent, or several together.
     Voted {
         vote: Vote,

@@ -6,6 +6,10 @@ use super::{BankChange, Edit, Fields, Request, Resource, Seconds};
 /// stay the same while a history shrinks. A step that uses an unknown name does nothing.
 pub(crate) type Name = usize;
 
+/// The reviewer who starts undos, and the number that stands for her as the agent of a request.
+pub(crate) const STARTER: Reviewer = Reviewer::Cat;
+pub(crate) const STARTER_AS_AGENT: usize = 2;
+
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Step {
     Submit(Name, Request, SubmitMode),
@@ -13,6 +17,13 @@ pub(crate) enum Step {
     RollBack {
         original: Name,
         rollback: Name,
+    },
+    /// Starts an undo of agent 0's writes to the first mandate.
+    StartUndo(Name),
+    /// The leader tries to submit the next step of an undo, or to finish it.
+    AdvanceUndo {
+        undo: Name,
+        step: Name,
     },
     Approve(Name, Vote, Channel),
     ApproveMany(Vec<Name>, Vote),

@@ -51,7 +51,8 @@ impl System {
     }
 
     pub(super) async fn roll_back(&mut self, original: Name, rollback: Name) -> Option<()> {
-        let Submitted { id, request, .. } = *self.intents.get(&original)?;
+        let Submitted { id, request, .. } =
+            *self.intents.get(&original).filter(|one| one.request.agent != STARTER_AS_AGENT)?;
         let agent = &self.principals.agents[request.agent];
         let reply = accepted(self.gate.roll_back(agent, id, None, None).await)?;
         let Reply::Submitted(head, _) = &reply else { panic!("a rollback got {reply:?}") };

@@ -103,6 +103,7 @@ impl System {
         let Submitted { id, request, .. } = self.intents[&name];
         let writes = |attempt| matches!(attempt, Attempt::Succeeded | Attempt::FailedHalfway);
         if request.resource == Resource::Mandate
+            && request.agent != STARTER_AS_AGENT
             && writes(attempt)
             && self.previewed_row(id) != Some(self.current_row(&request)?)
         {

@@ -11,6 +11,7 @@ mod json;
 mod log;
 mod reviewers;
 mod setup;
+mod undo;
 mod views;
 mod yaml;
 
@@ -89,6 +90,8 @@ impl System {
             Step::Submit(name, request, mode) => self.submit(name, request, mode).await,
             Step::SubmitBatch(ref requests) => self.submit_batch(requests).await,
             Step::RollBack { original, rollback } => self.roll_back(original, rollback).await,
+            Step::StartUndo(name) => self.start_undo(name).await,
+            Step::AdvanceUndo { undo, step } => self.advance_undo(undo, step).await,
             Step::Approve(name, vote, channel) => self.approve(name, vote, channel).await,
             Step::ApproveMany(ref names, vote) => self.approve_many(names, vote).await,
             Step::Revise(name, by, fields) => self.revise(name, by, fields).await,

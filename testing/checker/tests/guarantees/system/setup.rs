@@ -12,7 +12,7 @@ use types::{LogIndex, LogTime, Role};
 
 use super::log::{MemoryLog, NODE, State};
 use super::{Principals, System, Target, answered, yaml};
-use crate::scenario::{Group, PeopleChange, Policy, Reviewer};
+use crate::scenario::{Group, PeopleChange, Policy, Reviewer, STARTER};
 
 /// The year 2100, so that a deadline which the gate compared with the wall clock would be noticed.
 const START: LogTime = LogTime(4_102_444_800_000);
@@ -113,7 +113,7 @@ async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {
         answered(gate.authenticate(key.reveal()))
     };
     let worker = register("worker", Role::Worker, None).await;
-    let agents = vec![
+    let mut agents = vec![
         register("agent-0", Role::Agent, Some("Owner")).await,
         register("agent-1", Role::Agent, None).await,
     ];
@@ -122,5 +122,6 @@ async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {
         let owner = (who == Reviewer::AnnAgain).then_some("Ann");
         reviewers.push(register(&format!("{who:?}"), Role::Reviewer, owner).await);
     }
+    agents.push(reviewers[STARTER as usize].clone());
     Principals { admin, worker, agents, reviewers }
 }

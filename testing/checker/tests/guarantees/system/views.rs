@@ -19,7 +19,10 @@ impl System {
 
     /// The states of the review page that an intent is in, as `tests/browser/states.json` has them.
     pub(crate) fn page_states(&self, name: Name) -> Vec<String> {
-        let Some(head) = self.head(name) else { return Vec::new() };
+        // Undos have a page and a browser test of their own.
+        let Some(head) = self.head(name).filter(|head| head.undo.is_none()) else {
+            return Vec::new();
+        };
         let Content { decision, proposal, redacted, .. } = self.content(&head);
         let (phase, is_held) = (head.phase.name(), phase(&head) == Phase::Held);
         let mut states =

@@ -1,0 +1,29 @@
+//! The stored forms of undos.
+
+use ledger::{AdvanceUndo, Command, LeafBody, LeafUndo, UndoAction, UndoPart, UndoRow, UndoTarget};
+use types::codec::encode;
+use types::digest::hex;
+use types::{IntentId, Phase};
+
+#[test]
+fn undos_keep_their_bytes() {
+    let id = IntentId(5);
+    let targets =
+        vec![UndoTarget { resource: "a".into(), policy: Some("b".into()), destination: None }];
+    let row =
+        UndoRow { targets, has_own_writes: true, steps: 3, next: 2, last: Some(id), succeeded: 1 };
+    let finish = AdvanceUndo { undo: id, number: 3, action: UndoAction::Finish };
+    let started = LeafUndo::Started { writes: 3, steps: 2, withdrawn: 1 };
+    let cases = [
+        (encode(&row), "86818261616162f503020501"),
+        (encode(&UndoPart::Whole), "820080"),
+        (encode(&UndoPart::StepOf(id)), "82018105"),
+        (encode(&Command::AdvanceUndo(finish.into())), "82186f81830503820380"),
+        (encode(&LeafBody::Undo(started)), "82184681820083030201"),
+        (encode(&LeafUndo::StepOf(id)), "82018105"),
+        (encode(&LeafUndo::Finished(Phase::Failed)), "82028106"),
+    ];
+    for (bytes, expected) in cases {
+        assert_eq!(hex(&bytes), expected);
+    }
+}

@@ -1,0 +1,133 @@
+//! An undo needs the strictest approval of its resource, and releases no step that a rule blocks.
+//!
+//! The undos here cover one record, so each has at most one step.
+
+use super::Guarantee::{NoNeedlessHold, Undo};
+use super::intent::{Authority, Release};
+use super::judge::Verdict;
+use super::people::{CastVote, Quorum};
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+const UNDO_EXPIRY: Seconds = 24 * 3_600;
+
+impl Model {
+    pub(super) fn undo_started(
+        &mut self,
+        name: Name,
+        request: Request,
+        selected: &[Name],
+    ) -> Check {
+        Undo.forbids(self.people.absent.contains(&STARTER), "a former reviewer started an undo")?;
+        let (now, mut quorum) = (self.now, self.strictest(Quorum::default()));
+        for name in selected {
+            let one = self.intent(*name);
+            let is_copied = one.phase == Phase::Succeeded && one.request.undoes().is_none();
+            quorum.insiders_only |= is_copied && one.is_restricted;
+            if one.phase.is_waiting() {
+                one.end_unclaimed(Phase::Cancelled, now);
+            }
+        }
+        let mut undo = Intent::new(name, request, now);
+        (undo.shown.quorum, undo.shown.gates) = (quorum, self.policy.gates.clone());
+        undo.expires_at = now.time + UNDO_EXPIRY;
+        // The starter may approve wherever a reviser may.
+        undo.revisers.push(STARTER);
+        self.intents.insert(name, undo);
+        Ok(())
+    }
+
+    pub(super) fn undo_voted(&mut self, cast: CastVote, is_accepted: bool, view: &View) -> Check {
+        let quorum = self.strictest(self.intents[&view.name].shown.quorum);
+        let undo = self.intent(view.name);
+        if view.asks_again {
+            undo.hold();
+            undo.shown.quorum = quorum;
+        } else if is_accepted {
+            let is_blind = cast.vote.digest == NamedDigest::Outdated;
+            Undo.forbids(is_blind, "a vote counted for another version of an undo")?;
+            undo.votes.push(cast);
+        }
+        if view.phase == Phase::Allowed {
+            let undo = &self.intents[&view.name];
+            let approvals = self.people.count(&undo.votes, undo);
+            Undo.forbids(!quorum.is_met_by(&approvals), "too few people approved an undo")?;
+            let verdict = Verdict::default();
+            self.intent(view.name).allow(Release { by: Authority::People, approvals, verdict });
+        }
+        Ok(())
+    }
+
+    pub(super) fn step_submitted(&mut self, undo: Name, request: Request, view: &View) -> Check {
+        Undo.forbids(self.step_of(undo).is_some(), "a step was submitted twice")?;
+        let is_approved = self.intents[&undo].phase == Phase::Allowed;
+        Undo.forbids(!is_approved, "an undo that is not allowed submitted a step")?;
+        let mut step = Intent::new(view.name, request, self.now);
+        (step.step_of, step.expires_at) = (Some(undo), self.intents[&undo].expires_at);
+        step.shown = self.judge_step(&step);
+        if view.phase == Phase::Allowed {
+            self.step_may_run(&step, undo)?;
+            let verdict = step.shown.clone();
+            step.allow(Release { by: Authority::People, approvals: Vec::new(), verdict });
+        } else {
+            self.step_may_end(&step, undo)?;
+            step.end_without_effect(Phase::Blocked, self.now);
+        }
+        self.intents.insert(view.name, step);
+        Ok(())
+    }
+
+    pub(super) fn undo_finished(&mut self, undo: Name) -> Check {
+        let (now, step) = (self.now, self.step_of(undo).map(|step| (step.name, step.phase)));
+        match (self.intents[&undo].phase, step) {
+            (Phase::Held, _) | (Phase::Allowed, Some((_, Phase::Allowed | Phase::Claimed))) => {
+                return Undo.forbids(true, "an undo finished too early");
+            }
+            (Phase::Allowed, None | Some((_, Phase::Succeeded))) => {
+                self.intent(undo).end(Phase::Succeeded, now);
+            }
+            (Phase::Allowed, _) => self.intent(undo).end(Phase::Failed, now),
+            (_, Some((step, Phase::Allowed))) => {
+                self.intent(step).end_unclaimed(Phase::Cancelled, now);
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    pub(super) fn step_may_run(&self, step: &Intent, undo: Name) -> Check {
+        let undo = &self.intents[&undo];
+        Undo.forbids(undo.phase != Phase::Allowed, "a step ran after its undo was stopped")?;
+        let quorum = self.strictest(Quorum::default());
+        let is_met = undo.release.as_ref().is_some_and(|one| quorum.is_met_by(&one.approvals));
+        Undo.forbids(!is_met, "a step ran that now needs other approvers")?;
+        self.judge_step(step).check_not_blocked()
+    }
+
+    /// Checks that the gate has a reason to end a step without running it.
+    pub(super) fn step_may_end(&self, step: &Intent, undo: Name) -> Check {
+        let has_same_policy = self.intents[&undo].shown.gates == self.policy.gates;
+        let must_run = has_same_policy && self.step_may_run(step, undo).is_ok();
+        NoNeedlessHold.forbids(must_run, "a step was stopped for no reason")
+    }
+
+    /// A step is neither checked against budgets nor booked in them.
+    fn judge_step(&self, step: &Intent) -> Verdict {
+        let mut verdict = self.judge_with(step, None);
+        verdict.objections.retain(|one| !matches!(one.rule, Some(Rule::Budget(_))));
+        verdict.charges.clear();
+        verdict
+    }
+
+    fn strictest(&self, mut quorum: Quorum) -> Quorum {
+        for gate in self.policy.enforced(Resource::Mandate) {
+            gate.rules.iter().for_each(|rule| quorum.add(*rule));
+            quorum.insiders_only |= gate.is_restricted && gate.when.is_none();
+        }
+        quorum
+    }
+
+    fn step_of(&self, undo: Name) -> Option<&Intent> {
+        self.intents.values().find(|one| one.step_of == Some(undo))
+    }
+}

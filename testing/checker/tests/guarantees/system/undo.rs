@@ -1,0 +1,66 @@
+//! The calls of the reviewer who starts an undo, and of the leader that runs it.
+
+use gate::undo::{Advance, Confirmation, Draft, Plan};
+use ledger::{Head, Reply, Viewer, query};
+use serde_json::Value;
+use types::levels::UNDO_LEVEL;
+
+use super::{NS, Submitted, System, accepted, answered, json};
+use crate::scenario::*;
+
+const UNDO: Request = Request {
+    agent: STARTER_AS_AGENT,
+    resource: Resource::Mandate,
+    account: 0,
+    fields: Fields::PLAIN,
+    extra: Some(Extra::Undoes(Fields::PLAIN)),
+};
+
+impl System {
+    pub(super) async fn start_undo(&mut self, name: Name) -> Option<()> {
+        (answered(self.gate.feature_level()) >= UNDO_LEVEL).then_some(())?;
+        let (starter, now) = (self.reviewer(STARTER), self.time_in(0));
+        let matching = self.intents.iter().rev().filter(|(_, Submitted { id, request, .. })| {
+            (request.agent, request.resource, request.account) == (0, UNDO.resource, UNDO.account)
+                && self.query(|state| Viewer::new(state, NS, &starter.agent, now)?.sees(*id))
+        });
+        let selected: Vec<Name> = matching.map(|(name, _)| *name).collect();
+        let heads: Vec<Head> = selected.iter().filter_map(|name| self.head(*name)).collect();
+        let draft = self.query(|state| Ok(Draft::read(state, NS, &starter.agent, now, &heads)));
+        let planned = answered(self.gate.plan_undo(starter, answered(draft)).await);
+        let confirmation = Confirmation {
+            digest: planned.digest.to_string(),
+            selection: Value::Null,
+            reason: None,
+            request_key: None,
+        };
+        let reply = accepted(self.gate.start_undo(starter, planned, confirmation).await)?;
+        let Reply::Submitted(head, _) = &reply else { panic!("an undo got {reply:?}") };
+        self.remember(name, head, UNDO);
+        self.emit(Event::UndoStarted { name, request: UNDO, selected })
+    }
+
+    pub(super) async fn advance_undo(&mut self, undo: Name, step: Name) -> Option<()> {
+        let head = self.head(undo).filter(Head::is_undo)?;
+        let plan = answered(self.query(|state| Ok(Plan::read(state, NS, &head))));
+        match answered(self.gate.advance_undo(NS, head.id, &plan.unwrap_or_default()).await) {
+            Advance::Waits(_) => return None,
+            Advance::Finished => return self.emit(Event::UndoFinished(undo)),
+            Advance::Continues => {}
+        }
+        let id = self.query(|state| query::undo_row(state, NS, head.id)).last?;
+        let head = self.query(|state| query::head(state, NS, id))?;
+        let record = self.stored_record(&head);
+        let extra = Some(Extra::Undoes(json::parse_fields(&record["before"])));
+        let request = Request { fields: json::parse_fields(&record["set"]), extra, ..UNDO };
+        self.remember(step, &head, request);
+        let view = self.view(step)?;
+        self.emit(Event::StepSubmitted { undo, request, view })
+    }
+
+    fn remember(&mut self, name: Name, head: &Head, request: Request) {
+        let (id, first_digest) = (head.id, head.approval.digest);
+        let round = (first_digest, head.approval.digests);
+        self.intents.insert(name, Submitted { id, request, first_digest, round });
+    }
+}
