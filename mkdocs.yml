@@ -98,6 +98,7 @@ nav:
       - Review:
           - guides/review/page.md
           - guides/review/previews.md
+          - guides/review/undo.md
           - guides/review/approvals.md
           - guides/review/standing.md
           - guides/review/privacy.md
@@ -186,4 +187,5 @@ nav:
           - development/decisions/0029-budgets-in-the-log.md
           - development/decisions/0030-typed-operations.md
           - development/decisions/0032-declared-resources.md
+          - development/decisions/0033-undo.md
           - development/decisions/0034-http-proxy.md
