@@ -124,6 +124,7 @@ nav:
           - guides/operate/encryption.md
           - guides/operate/traces.md
           - guides/operate/load-testing.md
+          - guides/operate/backup.md
           - guides/operate/recovery.md
           - guides/operate/channels.md
           - guides/operate/sign-in.md
@@ -189,3 +190,4 @@ nav:
           - development/decisions/0032-declared-resources.md
           - development/decisions/0033-undo.md
           - development/decisions/0034-http-proxy.md
+          - development/decisions/0035-continuous-backup.md

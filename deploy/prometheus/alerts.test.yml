@@ -31,6 +31,9 @@ tests:
       - {series: 'gate_wal_stall_seconds{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_poisoned{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_erasure_pending_seconds{cluster="c", instance="a"}', values: 43200x200}
+      - {series: 'gate_backup_age_seconds{cluster="c", instance="a"}', values: 2x200}
+      - {series: 'gate_backup_age_seconds{cluster="c", instance="b"}', values: 900x200}
+      - {series: 'gate_backup_maintenance_failing{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_checksum_failures_total{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_process_open_fds{cluster="c", instance="a"}', values: 80x200}
       - {series: 'gate_process_max_fds{cluster="c", instance="a"}', values: 65536x200}
@@ -461,6 +464,28 @@ tests:
         exp_samples:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateErasureOverdue"}', value: 1}
+
+  - name: GateBackupStale
+    interval: 15s
+    input_series:
+      - {series: 'gate_backup_age_seconds{cluster="c", instance="a"}', values: 0+15x60}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateBackupStale"}', value: 1}
+
+  - name: GateBackupMaintenanceFails
+    interval: 15s
+    input_series:
+      - {series: 'gate_backup_maintenance_failing{cluster="c", instance="a"}', values: 1x130}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateBackupMaintenanceFails"}', value: 1}
 
   - name: GateFilesRunOut  # No limit is 0, which is no alert.
     interval: 15s

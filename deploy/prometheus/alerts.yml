@@ -203,6 +203,20 @@ groups:
         annotations:
           summary: "Redacted data is still in the files of {{ $labels.instance }}"
           description: "It must be gone within 24 hours. The node's log says why the erasure failed."
+      - alert: GateBackupStale
+        expr: min by (cluster) (gate_backup_age_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup of {{ $labels.cluster }} is {{ $value | humanizeDuration }} old"
+          description: "A restore would lose that much. The leader's log says why uploads fail."
+      - alert: GateBackupMaintenanceFails
+        expr: gate_backup_maintenance_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot take a base backup or expire old ones"
+          description: "Old data stays in the bucket, and restores get slower. See the node's log."
       - alert: GateFilesRunOut
         expr: gate_process_open_fds / (gate_process_max_fds > 0) > 0.8
         for: 10m

@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod audited;
+mod backed_up;
 mod budgets;
 mod disk;
 mod effects;

@@ -39,6 +39,18 @@ pub struct Cluster {
     /// The active feature level.
     #[schema(required)]
     pub feature_level: Option<u32>,
+    /// The continuous backup. It is absent if the node is not configured for one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backup: Option<ContinuousBackup>,
+}
+
+/// The state of the continuous backup.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ContinuousBackup {
+    /// How many seconds of history a restore would lose. It is null until the node knows of a
+    /// complete backup.
+    #[schema(required)]
+    pub age_seconds: Option<u64>,
 }
 
 /// A node of the cluster. The measured values are null if the node does not respond.

@@ -187,8 +187,17 @@ pub struct Status {
     pub certificates: Vec<(&'static str, LogTime)>,
     /// The last time that this node transferred leadership because of its disk.
     pub given_away: Option<HandOver>,
+    /// The continuous backup, if this node is configured for one.
+    pub backup: Option<BackupStatus>,
     /// Warnings for operators, as far as this node knows.
     pub warnings: Vec<Warning>,
+}
+
+/// How current the continuous backup is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct BackupStatus {
+    /// How much history a restore would lose; `None` until a complete backup is known.
+    pub age: Option<Duration>,
 }
 
 /// A leadership transfer.

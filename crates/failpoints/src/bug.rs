@@ -85,11 +85,13 @@ pub enum Bug {
     JoinMissesClaimed,
     /// The approvals of an intent still count after its payload was revised.
     RevisionKeepsVotes,
+    /// A segment of the backup whose name is taken counts as uploaded, whatever it contains.
+    UploadAssumedStored,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 41] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -130,6 +132,7 @@ impl Bug {
         Self::ClaimIgnoresNonce,
         Self::JoinMissesClaimed,
         Self::RevisionKeepsVotes,
+        Self::UploadAssumedStored,
     ];
 
     /// Its name on the command line.
@@ -175,6 +178,7 @@ impl Bug {
             Self::ClaimIgnoresNonce => "claim-ignores-nonce",
             Self::JoinMissesClaimed => "join-misses-claimed",
             Self::RevisionKeepsVotes => "revision-keeps-votes",
+            Self::UploadAssumedStored => "upload-assumed-stored",
             Self::ForkSigned => "fork-signed",
         }
     }

@@ -62,8 +62,8 @@ pub use command::audit::{EndorseKey, KeepCheckpoint};
 pub use command::breaker::SwitchBreaker;
 pub use command::cluster::{ChangeCluster, ClusterChange, NewNode};
 pub use command::codec::{
-    BatchHeader, BatchWork, batch_level, batch_work, decode_batch, encode_batch, level_needed,
-    sender_of,
+    BatchHeader, BatchWork, batch_level, batch_time, batch_work, decode_batch, encode_batch,
+    level_needed, sender_of,
 };
 pub use command::freeze::Settled;
 pub use command::freeze::{Freeze, SettleFreezes, Unfreeze};

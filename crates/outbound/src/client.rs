@@ -65,7 +65,7 @@ pub struct OutboundAnswer {
     pub body: Vec<u8>,
     /// The body was longer than what is kept of it.
     pub truncated: bool,
-    headers: HeaderMap,
+    pub(crate) headers: HeaderMap,
 }
 
 /// Why there is no answer.
@@ -287,7 +287,7 @@ pub(crate) fn message(
 }
 
 /// Writes the message and reads the answer on one connection, which ends with it.
-async fn exchange(
+pub(crate) async fn exchange(
     stream: Box<dyn Stream>,
     message: Request<Full<Bytes>>,
     keeps: usize,

@@ -235,7 +235,9 @@ impl ValueSource {
         Ok(source::read(&source).await?.as_str().to_owned())
     }
 
-    fn read(&self, base: &Path) -> Option<SecretSource> {
+    /// The source, if exactly one is set. Files are relative to `base`.
+    #[must_use]
+    pub fn read(&self, base: &Path) -> Option<SecretSource> {
         match (&self.env, &self.file, &self.command) {
             (Some(name), None, None) => Some(SecretSource::Env(name.clone())),
             (None, Some(file), None) => Some(SecretSource::File(base.join(file))),

@@ -26,6 +26,7 @@ mod source;
 mod spelling;
 mod target;
 mod token_store;
+mod transfer;
 
 pub use address::{AddressRefused, AddressRule, BadNetwork};
 pub use client::{Client, NotSent, OutboundAnswer, OutboundRequest, SendError};

@@ -33,6 +33,14 @@ pub enum SecretSource {
 }
 
 impl SecretSource {
+    /// Reads a value that the node itself uses, and that no document can refer to.
+    ///
+    /// # Errors
+    /// Why there is no value.
+    pub async fn read(&self) -> Result<Zeroizing<String>, String> {
+        read(self).await
+    }
+
     /// Why it can never have a value.
     pub(crate) fn fault(&self) -> Option<&'static str> {
         let is_complete = match self {

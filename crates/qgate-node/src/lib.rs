@@ -2,6 +2,7 @@
 //! data.
 #![forbid(unsafe_code)]
 
+mod bucket_backup;
 pub mod config;
 mod inspect;
 pub mod keys;
@@ -16,6 +17,7 @@ mod serve;
 #[cfg(target_os = "linux")]
 mod service_manager;
 
+pub use crate::bucket_backup::check_backup;
 pub use crate::inspect::{InspectArgs, inspect};
 pub use crate::keys::admin_recovery::recover_admin;
 pub use crate::listeners::BIND_WITHIN;

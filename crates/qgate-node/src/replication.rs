@@ -9,10 +9,11 @@ use qgate_terminal::authority_dir::PeerTls;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use replica::raft::NodeAddress;
-use replica::{Begin, JoinPlan, StartError};
+use replica::{BackupSettings, Begin, JoinPlan, StartError};
 use tls::{Files, Identity};
 use types::{LogTime, NodeId};
 
+use crate::config::egress::Egress;
 use crate::config::{Config, Join, Profile, disk_limits};
 
 /// Bytes of the file with a join token.
@@ -100,6 +101,14 @@ pub(crate) fn replica_config(
         None => Begin::Resume,
     };
     Ok(replica)
+}
+
+/// The settings of continuous backup, if it is on.
+pub(crate) fn backup_settings(
+    config: &Config,
+    egress: &Egress,
+) -> Result<Option<BackupSettings>, Failure> {
+    config.backup.as_ref().map(|backup| backup.settings(egress, &config.base)).transpose()
 }
 
 /// A token is signed with the data key of its cluster, so a wrong key is detected.

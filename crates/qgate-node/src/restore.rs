@@ -3,13 +3,21 @@
 //! Invariant: both work offline. They fill an empty data directory, on which the node of the
 //! configuration starts.
 
+use std::path::PathBuf;
+
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::output::{Column, Output, cell, note};
 use qgate_terminal::recovery::{BeginArgs, ForceNewArgs, RestoreArgs};
-use replica::{RestoreError, RestoreReason, Source, StoreError, restore_cluster};
+use replica::{
+    BucketSource, RestoreError, RestoreReason, Restored, Source, StoreError, restore_cluster,
+    restore_from_bucket,
+};
 use serde_json::{Value, json};
+use types::LogTime;
+use types::levels::PRECAUTION_LEVEL;
 
+use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
 use crate::config::Config;
 use crate::keys::data_key;
 use crate::replication::{identity, replica_config};
@@ -19,6 +27,7 @@ const BEGUN: &[Column<Value>] = &[
     ("continues", |row| cell(&row["old_cluster_id"])),
     ("last entry", |row| cell(&row["last_index"])),
     ("of term", |row| cell(&row["last_term"])),
+    ("written at", |row| cell(&row["last_time"])),
     ("audit leaves", |row| cell(&row["tree_size"])),
     ("put in doubt", |row| cell(&row["in_doubt"])),
     ("node", |row| cell(&row["node_id"])),
@@ -27,49 +36,102 @@ const BEGUN: &[Column<Value>] = &[
 
 /// Runs `qgate cluster restore`.
 pub fn restore(output: Output, args: RestoreArgs) -> Outcome {
-    begin(output, &Source::Backup(args.from), args.begin)
+    if args.from.to_string_lossy().contains("://") {
+        return on_own_runtime(move || from_bucket(output, args));
+    }
+    if args.at.is_some() || args.cluster.is_some() {
+        let what = "--at and --cluster need a continuous backup, but --from is not a URL";
+        return Err(Failure::usage(what).next("write s3://BUCKET/PREFIX or file:///DIRECTORY"));
+    }
+    from_files(output, &Source::Backup(args.from), args.begin)
 }
 
 /// Runs `qgate cluster force-new`.
 pub fn force_new(output: Output, args: ForceNewArgs) -> Outcome {
-    begin(output, &Source::Node(args.from), args.begin)
+    from_files(output, &Source::Node(args.from), args.begin)
 }
 
-fn begin(output: Output, from: &Source, args: BeginArgs) -> Outcome {
-    let config = Config::load(&args.config).map_err(Failure::usage)?;
-    if config.cluster.join.is_some() {
-        let what = "cluster.join is for a node that joins a cluster, and this one creates one";
-        return Err(Failure::usage(what).next("remove it from the configuration"));
-    }
-    // The old one: no other key decrypts what is sealed in the state.
-    let data_key = data_key::load(&config.data_key_file, false)?;
-    let settings = replica_config(&config, &data_key, identity(&config)?, true)?;
-    files::make_private_dir(&config.data_dir)
-        .map_err(|error| Failure::refused(error.to_string()))?;
-    let words = RestoreReason { by: args.by, reason: args.reason };
-    let begun = restore_cluster(&settings, from, &words).map_err(|error| failed(&error))?;
-    let body = json!({
-        "cluster_id": begun.cluster_id,
-        "old_cluster_id": begun.old_cluster_id,
-        "last_index": begun.last_index.0,
-        "last_term": begun.last_term,
-        "tree_size": begun.tree_size,
-        "in_doubt": begun.in_doubt,
-        "node_id": config.node.id,
-        "data_dir": config.data_dir.display().to_string(),
-    });
-    output.fields(&body, &body, BEGUN);
-    note(&format!(
-        "start it with `qgate serve --config {}`; it executes nothing until somebody has checked \
-         what is in doubt and ended the freeze (`qgate freeze --list`)",
-        args.config.display()
-    ));
+fn from_files(output: Output, from: &Source, args: BeginArgs) -> Outcome {
+    let node = NewNode::prepare(args)?;
+    let restored = restore_cluster(&node.settings, from, &node.words);
+    node.report(output, &restored.map_err(|error| failed(&error))?);
     Ok(Exit::Done)
+}
+
+async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
+    let (node, report) = (NewNode::prepare(args.begin)?, reporter(output));
+    let source = BucketSource {
+        bucket: bucket_backup::open(&node.config, Some(&args.from.to_string_lossy()))?,
+        cluster: args.cluster,
+        at: args.at.map(|time| LogTime(u64::try_from(time.as_millisecond()).unwrap_or(0))),
+        report: &report,
+    };
+    let restored = restore_from_bucket(&node.settings, &source, &node.words).await;
+    node.report(output, &restored.map_err(|error| failed(&error))?);
+    Ok(Exit::Done)
+}
+
+/// The first node of the new cluster.
+struct NewNode {
+    config_file: PathBuf,
+    config: Config,
+    settings: replica::Config,
+    words: RestoreReason,
+}
+
+impl NewNode {
+    fn prepare(args: BeginArgs) -> Result<Self, Failure> {
+        let config = Config::load(&args.config).map_err(Failure::usage)?;
+        if config.cluster.join.is_some() {
+            let what = "cluster.join is for a node that joins a cluster, and this one creates one";
+            return Err(Failure::usage(what).next("remove it from the configuration"));
+        }
+        // The old one: no other key decrypts what is sealed in the state.
+        let data_key = data_key::load(&config.data_key_file, false)?;
+        let settings = replica_config(&config, &data_key, identity(&config)?, true)?;
+        files::make_private_dir(&config.data_dir)
+            .map_err(|error| Failure::refused(error.to_string()))?;
+        let words = RestoreReason { by: args.by, reason: args.reason };
+        Ok(Self { config_file: args.config, config, settings, words })
+    }
+
+    fn report(&self, output: Output, restored: &Restored) {
+        let body = json!({
+            "cluster_id": restored.cluster_id,
+            "old_cluster_id": restored.old_cluster_id,
+            "last_index": restored.last_index.0,
+            "last_term": restored.last_term,
+            "last_time": time_text(restored.last_time),
+            "tree_size": restored.tree_size,
+            "in_doubt": restored.in_doubt,
+            "node_id": self.config.node.id,
+            "data_dir": self.config.data_dir.display().to_string(),
+        });
+        output.fields(&body, &body, BEGUN);
+        note(&format!(
+            "start it with `qgate serve --config {}`; it executes nothing until somebody has \
+             checked what is in doubt and ended the freeze (`qgate freeze --list`)",
+            self.config_file.display()
+        ));
+        let level = restored.feature_level;
+        if level < PRECAUTION_LEVEL {
+            note(&format!(
+                "warning: at feature level {level}, a retry of a lost request can write twice; run \
+                 `qgate cluster raise-level` before agents reconnect"
+            ));
+        } else {
+            note(
+                "intents with an idempotency key, a deduplication rule or a budget are held for \
+                 review until the precaution expires, or you run `qgate cluster end-precaution`",
+            );
+        }
+    }
 }
 
 fn failed(error: &RestoreError) -> Failure {
     let failure = Failure::refused(error.to_string());
     match error {
+        RestoreError::Bucket(error) => bucket_backup::failed(error),
         RestoreError::IdUsed { .. } => {
             failure.next("set another node.id, e.g. the highest plus one")
         }

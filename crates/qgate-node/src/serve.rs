@@ -40,7 +40,7 @@ use crate::listeners;
 use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::metrics_listener::MetricsListener;
 use crate::open_files;
-use crate::replication::{check_identity, identity, replica_config};
+use crate::replication::{backup_settings, check_identity, identity, replica_config};
 #[cfg(target_os = "linux")]
 use crate::service_manager;
 
@@ -116,7 +116,9 @@ pub fn serve(args: ServeArgs) -> Outcome {
 async fn run(args: ServeArgs) -> Outcome {
     let config = Config::load(&args.config).map_err(Failure::usage)?;
     if args.check {
-        sign_in::issuers(&config, &outward(&config)?)?;
+        let outward = outward(&config)?;
+        sign_in::issuers(&config, &outward)?;
+        backup_settings(&config, &outward)?;
         for (name, listener) in config.listeners() {
             if let Some(warning) = listener.certificate(name)?.and_then(|tls| tls.warning()) {
                 note(&format!("warning: {warning}"));
@@ -192,7 +194,7 @@ async fn run(args: ServeArgs) -> Outcome {
 }
 
 /// Where calls and notifications may go, and with which secrets.
-fn outward(config: &Config) -> Result<Egress, Failure> {
+pub(crate) fn outward(config: &Config) -> Result<Egress, Failure> {
     let Config { outbound, secrets, sinks, audit, base, .. } = config;
     let outward = Egress::of(outbound, secrets, sinks, base);
     outward.and_then(|all| all.with_witnesses(&audit.witnesses)).map_err(unusable)
@@ -217,6 +219,7 @@ impl Node {
         // First, so that a configuration that cannot be used leaves the disk unchanged.
         let outward = outward(config)?;
         let issuers = sign_in::issuers(config, &outward)?;
+        let backup = backup_settings(config, &outward)?;
         let has_data = check_data(config)?;
         let may_make_key = !has_data && config.cluster.join.is_none();
         let data_key = data_key::load(&config.data_key_file, may_make_key)?;
@@ -226,7 +229,8 @@ impl Node {
         if let Some(identity) = &identity {
             tasks.push(tokio::spawn(identity.watch(RELOAD_EVERY)));
         }
-        let settings = replica_config(config, &data_key, identity, has_data)?;
+        let mut settings = replica_config(config, &data_key, identity, has_data)?;
+        settings.backup = backup;
         let replica = Replica::start(settings, peers).await.map_err(|error| {
             let what = format!("node {} cannot start: {error}", config.node.id);
             if error.is_disk_full() { Failure::disk_full(what) } else { Failure::refused(what) }

@@ -1,5 +1,5 @@
-//! The options of `qgate cluster restore`, `force-new` and `recover-admin`. They are parsed with
-//! the client commands, and carried out by the node's code.
+//! The options of `qgate cluster restore`, `check-backup`, `force-new` and `recover-admin`. They
+//! are parsed with the client commands, and carried out by the node's code.
 
 use std::path::PathBuf;
 
@@ -14,6 +14,8 @@ use crate::output::Output;
 pub struct Recovery {
     /// Runs `qgate cluster restore`.
     pub restore: fn(Output, RestoreArgs) -> Outcome,
+    /// Runs `qgate cluster check-backup`.
+    pub check_backup: fn(Output, CheckBackupArgs) -> Outcome,
     /// Runs `qgate cluster force-new`.
     pub force_new: fn(Output, ForceNewArgs) -> Outcome,
     /// Runs `qgate cluster recover-admin`.
@@ -23,18 +25,47 @@ pub struct Recovery {
 /// Restore a backup into an empty data directory, as a new single-node cluster. This works offline.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate cluster restore --config node.yaml \
-    --from backup-00000000000000012345 \\\n    --by \"Ada Lovelace\" --reason \"the site burnt \
+    --from s3://acme-backups/gate \\\n    --by \"Ada Lovelace\" --reason \"the site burnt \
     down\"\n\n\
     The new node needs the old cluster's data key, and an id that no old node had. If it uses\n\
     peer.tls, it also needs a certificate for a new cluster id. The new cluster starts frozen,\n\
     and executes no intents until a person ends the freeze (docs/recovery.md).")]
 pub struct RestoreArgs {
-    /// Directory of the backup, e.g. backup-00000000000000012345
-    #[arg(long, value_name = "DIR")]
+    /// URL of a continuous backup, or a directory from `qgate cluster backup`, e.g.
+    /// s3://acme-backups/gate. For S3, the configuration needs the endpoint and the credentials in
+    /// `backup.bucket`
+    #[arg(long, value_name = "URL|DIR")]
     pub from: PathBuf,
+    /// Restore the state of this time instead of the newest state, e.g. 2027-01-31T14:05:00Z
+    #[arg(long, value_name = "TIME")]
+    pub at: Option<jiff::Timestamp>,
+    /// Id or folder of the cluster to restore, if the URL has several, e.g. 3f9c0a7e
+    #[arg(long, value_name = "ID")]
+    pub cluster: Option<String>,
     /// What both commands take.
     #[command(flatten)]
     pub begin: BeginArgs,
+}
+
+/// Check a continuous backup: read all its objects, and build its newest state in a temporary
+/// directory. Exits with 1 if an object is missing or changed.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate cluster check-backup --config node.yaml\n\n\
+    The command only reads the bucket, and does not contact the cluster.")]
+pub struct CheckBackupArgs {
+    /// Configuration file that names the bucket and the data key, e.g. node.yaml
+    #[arg(long, value_name = "FILE")]
+    pub config: PathBuf,
+    /// URL to check instead of the configured one, e.g. s3://acme-backups/gate
+    #[arg(long, value_name = "URL")]
+    pub from: Option<String>,
+    /// Id or folder of the cluster to check, if the URL has several, e.g. 3f9c0a7e
+    #[arg(long, value_name = "ID")]
+    pub cluster: Option<String>,
+    /// Directory with room for a copy of the state, instead of the system's temporary one, e.g.
+    /// ./scratch
+    #[arg(long, value_name = "DIR")]
+    pub scratch: Option<PathBuf>,
 }
 
 /// Create a new cluster from one surviving node, after a majority of nodes is permanently lost.

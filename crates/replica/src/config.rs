@@ -16,6 +16,7 @@ use types::limits::{
     SNAPSHOT_BYTES, SNAPSHOT_BYTES_PER_SECOND, SNAPSHOT_ENTRIES,
 };
 
+use crate::backup::settings::BackupSettings;
 use crate::clock::{MachineTime, TimeSource};
 use crate::health::disk::DiskLimits;
 use crate::raft::types::NodeAddress;
@@ -144,6 +145,8 @@ pub struct Config {
     pub disk: DiskLimits,
     /// Where it writes backups on request.
     pub backup_dir: Option<PathBuf>,
+    /// Continuous backup, which is off by default.
+    pub backup: Option<BackupSettings>,
     /// Options of its log.
     pub log: LogOptions,
     /// Source of time.
@@ -177,6 +180,7 @@ impl Config {
             // The operator decides whether a node has a ballast.
             disk: DiskLimits { ballast_bytes: Some(0), ..DiskLimits::default() },
             backup_dir: None,
+            backup: None,
             log: LogOptions::default(),
             time: Arc::new(MachineTime),
         }

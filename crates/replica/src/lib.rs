@@ -5,6 +5,7 @@
 //! Invariant: Raft's own types stay inside this crate, and what it stores has our own encoding.
 #![forbid(unsafe_code)]
 
+mod backup;
 pub mod clock;
 mod config;
 mod gate_log;
@@ -28,12 +29,16 @@ mod shared;
 mod snapshots;
 mod status;
 
+pub use backup::error::BackupError;
+pub use backup::read::{BucketSource, CheckedBackup, ReadProgress, check_backup};
+pub use backup::settings::BackupSettings;
 pub use config::JoinPlan;
 pub use config::{Begin, Config, ERASURE_DELAY_MAX, Profile, master_key};
 pub use health::disk::DiskLimits;
 pub use membership::begin::StartError;
 pub use membership::restore::{
     RestoreError, RestoreReason, Restored, Source, is_unfinished, restore_cluster,
+    restore_from_bucket,
 };
 pub use node::Replica;
 pub use raft::ahead::Ahead;

@@ -66,6 +66,8 @@ pub(crate) struct ReplicaMeters {
     is_encrypted: Gauge,
     is_rewriting: Gauge,
     erasure_pending: Gauge,
+    backup_age: Gauge,
+    backup_maintenance_failing: Gauge,
 }
 
 impl Default for ReplicaMeters {
@@ -97,6 +99,8 @@ impl Default for ReplicaMeters {
             is_encrypted: telemetry::STORAGE_ENCRYPTED.gauge(&[]),
             is_rewriting: telemetry::STORAGE_REWRITING.gauge(&[]),
             erasure_pending: telemetry::ERASURE_PENDING_SECONDS.gauge(&[]),
+            backup_age: telemetry::BACKUP_AGE_SECONDS.gauge(&[]),
+            backup_maintenance_failing: telemetry::BACKUP_MAINTENANCE_FAILING.gauge(&[]),
         }
     }
 }
@@ -167,6 +171,8 @@ impl ReplicaMeters {
         // Zero says that nothing waits, but it is also the age of what has just begun to wait.
         let pending = pending.map(|age| age.max(Duration::from_millis(1)));
         self.erasure_pending.set(pending.unwrap_or_default().as_secs_f64());
+        self.backup_age.set(core.backup_age().map_or(f64::NAN, |age| age.as_secs_f64()));
+        self.backup_maintenance_failing.set(u8::from(core.is_backup_maintenance_failing()));
     }
 }
 

@@ -22,6 +22,8 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use types::NodeId;
 
+use crate::backup::shared::BackupState;
+use crate::backup::upload;
 use crate::config::{Begin, Config};
 use crate::health::degradation::Degradation;
 use crate::health::disk;
@@ -184,6 +186,7 @@ impl Replica {
             handing_over: Mutex::new(None),
             receiving: tokio::sync::Mutex::default(),
             backing_up: Arc::default(),
+            backup: BackupState::default(),
             reads,
             stopping,
             fault: watch::Sender::new(None),
@@ -217,6 +220,9 @@ impl Replica {
         tasks.push(tokio::spawn(join::keep_known(core.clone())));
         if let Begin::Join(plan) = core.config.begin.clone() {
             tasks.push(tokio::spawn(join::run(core.clone(), plan, is_known)));
+        }
+        if let Some(settings) = core.config.backup.clone() {
+            tasks.push(tokio::spawn(upload::run(core.clone(), settings)));
         }
         let peer_server = Mutex::new(None);
         if let Some(listener) = listener {
@@ -262,6 +268,11 @@ impl Replica {
 
     /// Stops the node: answers what waits, and releases the disk.
     pub async fn shutdown(&self) {
+        // No other node may be left to upload the last entries.
+        if self.core.leading_term().is_some() && self.core.is_healthy() {
+            let applied = self.core.listeners.progress.borrow().index.0;
+            self.core.wait_for_upload(applied).await;
+        }
         self.core.stopping.send_replace(true);
         self.core.queue.close();
         if self.core.raft.shutdown().await.is_err() {

@@ -16,6 +16,7 @@ use store::state::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
 use types::levels::{ENCRYPTION_LEVEL, FIRST_FEATURE_LEVEL};
 
+use crate::backup::shared::BackupState;
 use crate::config::Config;
 use crate::health::degradation::Degradation;
 use crate::health::disk::DiskWatch;
@@ -51,6 +52,7 @@ pub(crate) struct Core {
     pub(crate) receiving: tokio::sync::Mutex<()>,
     /// Held while a backup is written.
     pub(crate) backing_up: Arc<tokio::sync::Mutex<()>>,
+    pub(crate) backup: BackupState,
     pub(crate) reads: mpsc::Sender<Ask>,
     pub(crate) stopping: watch::Sender<bool>,
     pub(crate) fault: watch::Sender<Option<String>>,

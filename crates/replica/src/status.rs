@@ -53,6 +53,7 @@ pub(crate) fn of(core: &Core) -> Status {
         profile: core.config.profile.name(),
         certificates: certificates(core),
         given_away: core.strain.last(),
+        backup: None,
         warnings: Vec::new(),
     };
     drop(metrics);
@@ -60,7 +61,8 @@ pub(crate) fn of(core: &Core) -> Status {
     let (healthy, mut warnings) = (core.is_healthy(), strain::warnings(core));
     warnings.extend(core.clock_warnings());
     warnings.extend(lag::warnings(core));
-    Status { healthy, own: Some(own), warnings, ..status }
+    warnings.extend(core.backup_warnings());
+    Status { healthy, own: Some(own), backup: core.backup_status(), warnings, ..status }
 }
 
 fn certificates(core: &Core) -> Vec<(&'static str, types::LogTime)> {

@@ -145,7 +145,8 @@ impl StoreError {
     }
 
     /// Whether other bytes were read back than had been written.
-    pub(crate) fn is_damage(&self) -> bool {
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
         match self {
             Self::Database { source, .. } => source.kind() == ErrorKind::Corruption,
             other => matches!(other, Self::Damaged(_)),

@@ -44,6 +44,28 @@ impl MasterKey {
     pub fn with_others(self, others: Vec<Secret>) -> Self {
         Self { others, ..self }
     }
+
+    /// Encrypts an object that leaves the node, with a storage key of its own. The result is
+    /// `length (1 byte) ‖ encrypted key ‖ value`, and decrypts only under the same name.
+    #[must_use]
+    pub fn seal_object(&self, name: &str, content: &[u8]) -> Vec<u8> {
+        let keys = Keyring::load(self, None).expect("there is nothing to decrypt");
+        keys.renew();
+        let stored = keys.take_changed().expect("it has a new key");
+        let mut sealed = Vec::with_capacity(1 + stored.len() + content.len() + SEAL_BYTES);
+        sealed.push(u8::try_from(stored.len()).expect("one key is short"));
+        sealed.extend(stored);
+        keys.seal(name.as_bytes(), &mut sealed, |out| out.extend_from_slice(content));
+        sealed
+    }
+
+    /// Decrypts such an object. `None` if it was changed or renamed, or has another master key.
+    #[must_use]
+    pub fn open_object(&self, name: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+        let (length, rest) = sealed.split_first()?;
+        let (stored, value) = rest.split_at_checked(usize::from(*length))?;
+        Keyring::load(self, Some(stored)).ok()?.open(name.as_bytes(), value)
+    }
 }
 
 impl fmt::Debug for MasterKey {

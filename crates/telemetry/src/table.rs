@@ -322,6 +322,11 @@ table! {
     /// Reports how long redacted data or an old key has been waiting to be erased from the node's
     /// files. The value is 0 if nothing is waiting.
     ERASURE_PENDING_SECONDS: Gauge in Seconds, "gate_erasure_pending_seconds" [];
+    /// Reports how many seconds of history a restore from the continuous backup would lose. It is
+    /// the node's uptime until the node knows of a complete backup, and NaN if backup is off.
+    BACKUP_AGE_SECONDS: Gauge in Seconds, "gate_backup_age_seconds" [];
+    /// Is 1 on the leader if its last attempt to take a base backup or to expire old ones failed.
+    BACKUP_MAINTENANCE_FAILING: Gauge in Count, "gate_backup_maintenance_failing" [];
     /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];
     /// Reports the total size of RocksDB's data files (SST files).

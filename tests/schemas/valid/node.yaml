@@ -4,6 +4,17 @@ data_dir: data
 data_key_file: data.key
 admin_key_file: admin.key
 backup_dir: backups
+backup:
+  bucket:
+    url: s3://backups/gate
+    endpoint: http://127.0.0.1:8333
+    region: eu-west-1
+    access_key_id: {env: BACKUP_KEY_ID}
+    secret_access_key: {file: backup.secret}
+    session_token: {command: [cat, backup.token]}
+    instance_credentials: false
+  retention_seconds: 600
+  base_interval_seconds: 86400
 executor_drain_seconds: 60
 erasure_delay_seconds: 3600
 disk_reserve_bytes: 1000000

@@ -270,6 +270,7 @@ impl Log for MemoryLog {
             own: Some(own(applied)),
             profile: "lan",
             certificates: Vec::new(),
+            backup: None,
             given_away: Some(HandOver {
                 why: "slow_disk",
                 to: Some(NodeId(2)),

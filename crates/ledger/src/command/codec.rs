@@ -119,6 +119,12 @@ pub fn batch_level(batch: &[u8]) -> Option<u32> {
     decoder.u32().ok()
 }
 
+/// The time that the leader gave a batch, if this build can read the batch.
+#[must_use]
+pub fn batch_time(batch: &[u8]) -> Option<LogTime> {
+    open_batch(batch).ok().map(|(header, _)| header.time)
+}
+
 /// The API key that sent an encoded command, if one did.
 #[must_use]
 pub fn sender_of(command: &[u8]) -> Option<KeyId> {

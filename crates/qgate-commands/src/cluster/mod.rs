@@ -10,7 +10,9 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{
     Column, bytes, cell, harmless, line, micros, narrow_table_of, note, table_of, wrapped,
 };
-use qgate_terminal::recovery::{ForceNewArgs, RecoverAdminArgs, Recovery, RestoreArgs};
+use qgate_terminal::recovery::{
+    CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, Recovery, RestoreArgs,
+};
 use types::limits::CLUSTER_CHANGE_MS_MAX;
 
 use crate::agent::seconds;
@@ -29,6 +31,10 @@ const CLUSTER: &[Column<api::Cluster>] = &[
     ("committed", |row| cell(&row.committed_index)),
     ("applied", |row| cell(&row.applied_index)),
     ("level", |row| cell(&row.feature_level)),
+    ("backup age", |row| {
+        let age = row.backup.as_ref()?.age_seconds;
+        Some(age.map_or_else(|| "no complete backup known".into(), |age| format!("{age} s")))
+    }),
 ];
 
 const NODES: &[Column<api::Node>] = &[
@@ -116,6 +122,7 @@ pub(crate) enum ClusterCommand {
     /// do this in the background. The file `data.key` does not change.
     #[command(after_help = "Example: qgate cluster rotate-storage-keys")]
     RotateStorageKeys,
+    CheckBackup(CheckBackupArgs),
     Restore(RestoreArgs),
     ForceNew(ForceNewArgs),
     RecoverAdmin(RecoverAdminArgs),
@@ -176,6 +183,7 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
             note("a node has finished when its metric gate_storage_rewriting is 0 again");
             Ok(exit)
         }
+        ClusterCommand::CheckBackup(args) => (recovery.check_backup)(global.output(), args),
         ClusterCommand::Restore(args) => (recovery.restore)(global.output(), args),
         ClusterCommand::ForceNew(args) => (recovery.force_new)(global.output(), args),
         ClusterCommand::RecoverAdmin(args) => (recovery.recover_admin)(global.output(), args),

@@ -247,6 +247,7 @@ impl Ports {
             disk_stop_bytes: None,
             disk_ballast_bytes: Some(0),
             backup_dir: Some(backup_dir),
+            backup: None,
             base: PathBuf::new(),
             admin_key_file: initialise.then(|| PathBuf::from("admin.key")),
         }

@@ -193,6 +193,13 @@ impl Egress {
         Ok(Self { roots, ..self.clone() }.client())
     }
 
+    /// A client for the node's own buckets. It ignores `outbound.allow`, because a network that is
+    /// listed there is open to destinations too.
+    pub(crate) fn bucket_client(&self) -> Client {
+        let anywhere = AddressRule::new(&["0.0.0.0/0", "::/0"]).expect("these are networks");
+        Client::new(anywhere, self.roots.clone()).with_proxy(self.proxy.clone())
+    }
+
     /// What sending to channels and webhooks needs.
     pub(crate) fn channels(&self) -> Arc<notifier::Context> {
         let (client, secrets) = self.client();

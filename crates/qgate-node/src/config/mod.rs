@@ -6,9 +6,11 @@
 //! Invariant: a configuration that was loaded is safe to serve: no plain text beyond this machine
 //! unless it says so, no open registration beyond this machine at all.
 
+pub mod backup;
 pub(crate) mod disk_limits;
 pub mod egress;
 mod listener;
+pub(crate) mod object_storage;
 pub mod secret_sources;
 pub(crate) mod sign_in;
 pub mod sink_files;
@@ -58,8 +60,11 @@ pub struct Config {
     /// The file to which a new cluster writes its first admin key. The default is `admin.key` in
     /// `data_dir`.
     pub admin_key_file: Option<PathBuf>,
-    /// The directory to which this node writes backups. Without it, the node cannot make backups.
+    /// The directory to which this node writes the backups of `qgate cluster backup`.
     pub backup_dir: Option<PathBuf>,
+    /// Continuous backup to object storage, which is off by default. It must be the same on all
+    /// nodes.
+    pub backup: Option<backup::Backup>,
     /// How many seconds a node that is shutting down waits for running calls to targets to finish.
     #[serde(default = "executor_drain_seconds")]
     #[schemars(range(max = EXECUTOR_DRAIN_MS_MAX / 1_000))]

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use clap::Args;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::output::Output;
-use qgate_terminal::recovery::{ForceNewArgs, RecoverAdminArgs, RestoreArgs};
+use qgate_terminal::recovery::{CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, RestoreArgs};
 
 const NEXT: &str = "use a release package, or build qgate again without --no-default-features";
 
@@ -41,6 +41,10 @@ pub(crate) fn inspect(_: Output, _: &InspectArgs) -> Outcome {
 
 pub(crate) fn restore(_: Output, _: RestoreArgs) -> Outcome {
     unavailable("cluster restore")
+}
+
+pub(crate) fn check_backup(_: Output, _: CheckBackupArgs) -> Outcome {
+    unavailable("cluster check-backup")
 }
 
 pub(crate) fn force_new(_: Output, _: ForceNewArgs) -> Outcome {

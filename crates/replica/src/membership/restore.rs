@@ -1,4 +1,4 @@
-//! Restoring a cluster: from a backup, or from the data of one node of a lost majority.
+//! Restoring a cluster: from a backup, a bucket, or the data of one node of a lost majority.
 //!
 //! The new cluster is written as files into an empty data directory, on which a node starts as on
 //! its own. Promise: the source is only read; an interrupted restore leaves a directory on which no
@@ -23,6 +23,8 @@ use types::codec::encode;
 use types::levels::FIRST_FEATURE_LEVEL;
 use types::{LogIndex, LogTime, NamespaceId, NodeId, Salt};
 
+use crate::backup::error::BackupError;
+use crate::backup::read::BucketSource;
 use crate::config::Config;
 use crate::health::service;
 use crate::membership::begin;
@@ -75,6 +77,10 @@ pub struct Restored {
     /// The term of that entry: of two logs the one that ends in a higher term is newer, and only
     /// within one term the longer one.
     pub last_term: u64,
+    /// The log time of that entry.
+    pub last_time: LogTime,
+    /// The active feature level.
+    pub feature_level: u32,
     /// Number of leaves in its audit tree; the next one records the restore.
     pub tree_size: u64,
     /// Allowed intents that are in doubt now.
@@ -112,6 +118,9 @@ pub enum RestoreError {
     /// The source data.
     #[error(transparent)]
     Replay(#[from] ReplayError),
+    /// The backup in a bucket.
+    #[error(transparent)]
+    Bucket(#[from] BackupError),
     /// Node ids are never reused.
     #[error(
         "node {} has served in cluster {cluster_id}; ids are never reused, so give this node \
@@ -160,23 +169,30 @@ pub fn restore_cluster(
     words: &RestoreReason,
 ) -> Result<Restored, RestoreError> {
     let dir = &config.data_dir;
-    if let Some(name) = others(dir)?.into_iter().next() {
-        return Err(RestoreError::NotEmpty { dir: dir.clone(), name });
-    }
-    let unfinished = dir.join(UNFINISHED);
-    let failed = |source| RestoreError::File { path: unfinished.clone(), source };
-    fs::create_dir_all(dir).map_err(failed)?;
-    // Of two attempts at once one succeeds, and the other removes nothing.
-    File::create_new(&unfinished).map_err(failed)?;
-    let begun = sync(dir).map_err(failed).and_then(|()| {
-        let begun = begun(config, from, words)?;
-        fs::remove_file(&unfinished).and_then(|()| sync(dir)).map_err(failed)?;
-        Ok(begun)
-    });
-    if begun.is_err() {
-        clear(dir);
-    }
-    begun
+    let attempt = Attempt::begin(dir)?;
+    let (state, copy_of) = match from {
+        Source::Backup(from) => {
+            (Backup::open(from)?.unpack(dir, &config.master_key())?, CopyOf::Backup)
+        }
+        Source::Node(from) => (state_of(from, config)?, CopyOf::Node),
+    };
+    let restored = begun(config, state, copy_of, words)?;
+    attempt.finish().map(|()| restored)
+}
+
+/// The same as [`restore_cluster`], from a continuous backup. It blocks its thread for long times.
+///
+/// # Errors
+/// [`RestoreError`]; the data directory is left empty then.
+pub async fn restore_from_bucket(
+    config: &Config,
+    from: &BucketSource<'_>,
+    words: &RestoreReason,
+) -> Result<Restored, RestoreError> {
+    let attempt = Attempt::begin(&config.data_dir)?;
+    let state = from.state(&config.data_dir, &config.master_key()).await?;
+    let restored = begun(config, state, CopyOf::Backup, words)?;
+    attempt.finish().map(|()| restored)
 }
 
 /// Whether a restore into a directory is running or was interrupted. No node starts there.
@@ -185,13 +201,48 @@ pub fn is_unfinished(data_dir: &Path) -> bool {
     data_dir.join(UNFINISHED).exists()
 }
 
-fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restored, RestoreError> {
-    let (state, copy_of) = match from {
-        Source::Backup(dir) => {
-            (Backup::open(dir)?.unpack(&config.data_dir, &config.master_key())?, CopyOf::Backup)
+/// A data directory that a restore is filling. It is emptied unless the restore finishes.
+struct Attempt<'d> {
+    dir: &'d Path,
+    is_finished: bool,
+}
+
+impl<'d> Attempt<'d> {
+    fn begin(dir: &'d Path) -> Result<Self, RestoreError> {
+        if let Some(name) = others(dir)?.into_iter().next() {
+            return Err(RestoreError::NotEmpty { dir: dir.to_owned(), name });
         }
-        Source::Node(dir) => (state_of(dir, config)?, CopyOf::Node),
-    };
+        let failed = |source| RestoreError::File { path: dir.join(UNFINISHED), source };
+        fs::create_dir_all(dir).map_err(failed)?;
+        // Of two attempts at once one succeeds, and the other removes nothing.
+        File::create_new(dir.join(UNFINISHED)).map_err(failed)?;
+        let attempt = Self { dir, is_finished: false };
+        sync(dir).map_err(failed)?;
+        Ok(attempt)
+    }
+
+    fn finish(mut self) -> Result<(), RestoreError> {
+        let path = self.dir.join(UNFINISHED);
+        let removed = fs::remove_file(&path).and_then(|()| sync(self.dir));
+        self.is_finished = removed.is_ok();
+        removed.map_err(|source| RestoreError::File { path, source })
+    }
+}
+
+impl Drop for Attempt<'_> {
+    fn drop(&mut self) {
+        if !self.is_finished {
+            clear(self.dir);
+        }
+    }
+}
+
+fn begun(
+    config: &Config,
+    state: StateStore,
+    copy_of: CopyOf,
+    words: &RestoreReason,
+) -> Result<Restored, RestoreError> {
     let identity = begin::first_of_a_cluster(config)?;
     let old = state.with_view(|view, _| SourceCluster::of(view, config))?;
     let old = old.map_err(ApplyError::Fault)?.ok_or(RestoreError::NoCluster)?;
@@ -206,7 +257,7 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
         return Err(RestoreError::OtherKey(old.cluster_id));
     }
     let mut writer = Writer::behind(&state, config)?;
-    let last_index = writer.applied.index();
+    let (last_index, last_time) = (writer.applied.index(), writer.applied.time);
     let last_term = writer.applied.log_id.map_or(0, |id| id.leader_id.term);
     writer.members(config, &identity)?;
     let mut salt = [0; 32];
@@ -231,6 +282,8 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
         old_cluster_id: old.cluster_id,
         last_index,
         last_term,
+        last_time,
+        feature_level: old.feature_level,
         tree_size: old.tree_size,
         in_doubt,
     })
@@ -240,6 +293,7 @@ fn begun(config: &Config, from: &Source, words: &RestoreReason) -> Result<Restor
 struct SourceCluster {
     cluster_id: String,
     tree_size: u64,
+    feature_level: u32,
     knows_node: bool,
     /// The configured data key is its own, or nothing sealed shows otherwise.
     opens: bool,
@@ -254,7 +308,8 @@ impl SourceCluster {
         // Need not be opened: sealed data shows by itself that another key was used.
         let opens = sealed
             .is_none_or(|sealed| config.data_key.unseal("", &sealed) != Err(UnsealError::OtherKey));
-        Ok(Some(Self { cluster_id: cluster.id, tree_size, knows_node, opens }))
+        let feature_level = query::feature_level(view)?;
+        Ok(Some(Self { cluster_id: cluster.id, tree_size, feature_level, knows_node, opens }))
     }
 }
 

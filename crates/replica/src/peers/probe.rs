@@ -13,7 +13,7 @@ use ledger::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::{ProbeReply, ProbeRequest};
 use tonic::Status;
-use types::LogIndex;
+use types::{LogIndex, LogTime};
 
 use crate::clock::Reading;
 use crate::config::{Profile, VERSION};
@@ -83,6 +83,8 @@ impl Core {
             behind: self.is_behind(),
             data_key_id: self.config.data_key.id(),
             other_data_key_ids: self.config.data_key.others().map(|key| key.id()).collect(),
+            backup_uploaded: self.backup.uploaded(),
+            backup_complete_at_ms: self.backup.complete_at().map(|time| time.0),
         }
     }
 
@@ -169,6 +171,7 @@ pub(super) async fn look(
     let own = before.wall_us.saturating_add(half);
     let clock_offset_us = reply.wall_us.cast_signed().saturating_sub(own.cast_signed());
     core.lag.saw_applied(reply.applied, Instant::now());
+    core.backup.advance(reply.backup_uploaded, reply.backup_complete_at_ms.map(LogTime));
     let seen = PeerStatus {
         round_trip,
         clock_offset_us,

@@ -79,6 +79,7 @@ async fn erase(core: &Core, unerased: Unerased) -> Result<(), StoreError> {
     let rotation = change.filter(|_| unerased.is_urgent);
     purge(core, applied.unwrap_or(0), rotation).await;
     blocking(&core.log, move |log| log.erase_purged(change)).await?;
+    let _none_is_uploaded = core.backup.uploading_base.lock().await;
     let _none_arrives = core.receiving.lock().await;
     blocking(&core.state, StateStore::finish_erasure).await
 }
@@ -87,6 +88,7 @@ async fn erase(core: &Core, unerased: Unerased) -> Result<(), StoreError> {
 async fn purge(core: &Core, index: u64, change: Option<KeyChange>) {
     let has_old_key = || change.is_some_and(|change| core.log.has_entries_before(change));
     let last = change.map_or(index, |change| index.max(change.next_index.saturating_sub(1)));
+    core.wait_for_upload(last).await;
     while core.log.purged() < Some(index) || has_old_key() {
         let (applied, snapshot) = core.applied_and_snapshot();
         // These fail only if Raft has stopped, and then this task is aborted.

@@ -73,7 +73,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         // after it, or it would need another snapshot when it has installed this one.
         let by_entries = snapshot.saturating_sub(core.config.log_kept_entries);
         let by_bytes = marks.end_of_old(bytes, core.config.log_kept_bytes).unwrap_or(0);
-        let index = by_entries.max(by_bytes);
+        let index = by_entries.min(core.purge_limit(snapshot)).max(by_bytes);
         if purged < index.min(snapshot)
             && !core.peers.tallies.is_sending()
             && core.raft.trigger().purge_log(index).await.is_err()

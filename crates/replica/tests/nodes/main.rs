@@ -2,6 +2,7 @@
 //! minute to build.
 #![cfg(test)]
 
+mod backup;
 mod catching_up;
 mod clocks;
 mod cluster;

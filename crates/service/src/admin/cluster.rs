@@ -61,6 +61,9 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
         lead_given_away: status.given_away.as_ref().map(given_away),
         warnings,
         feature_level,
+        backup: status.backup.map(|backup| api::ContinuousBackup {
+            age_seconds: backup.age.map(|age| age.as_secs()),
+        }),
     })
     .at(ReadPoint { index: status.applied, term: status.term }))
 }

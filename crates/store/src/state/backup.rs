@@ -15,7 +15,7 @@ use crate::files;
 use crate::keyring::MasterKey;
 
 use super::StateStore;
-use super::snapshot::Snapshot;
+use super::snapshot::{Held, Snapshot};
 
 /// The snapshot in a backup's directory.
 const STATE: &str = "state";
@@ -144,14 +144,22 @@ impl StateStore {
             Ok(made)
         });
         // The copy may also have been damaged by the disk that it was written to.
-        if made.as_ref().is_err_and(StoreError::is_damage)
-            && let Err(error) = snapshot.verify_contents(&self.is_closing)
-        {
-            self.damage.note_error(&error);
+        if made.as_ref().is_err_and(StoreError::is_damage) {
+            _ = self.verify_snapshot(&snapshot);
         }
         let (copy, manifest) = made.inspect_err(|_| _ = files::remove(&unfinished))?;
         let snapshot = Snapshot { dir: dir.join(STATE), ..copy };
         Ok(Backup { dir, manifest, snapshot })
+    }
+
+    /// Reads all of a snapshot of this state, and records any damage as the state's.
+    ///
+    /// # Errors
+    /// As [`Held::verify_contents`], which ends early when the node stops.
+    pub fn verify_snapshot(&self, snapshot: &Held) -> Result<(), StoreError> {
+        snapshot.verify_contents(&self.is_closing).inspect_err(|error| {
+            self.damage.note_error(error);
+        })
     }
 }
 

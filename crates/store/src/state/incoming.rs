@@ -94,6 +94,12 @@ fn keep_only(dir: &Path, wanted: &Manifest) -> Result<(), StoreError> {
 }
 
 impl Incoming {
+    /// The manifest that was announced.
+    #[must_use]
+    pub fn manifest(&self) -> &Manifest {
+        &self.manifest
+    }
+
     /// The files that are still missing.
     ///
     /// # Errors

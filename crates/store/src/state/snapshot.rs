@@ -335,7 +335,10 @@ impl StateStore {
     }
 
     /// Publishes a snapshot like [`Self::checkpoint`], and keeps its files while others replace it.
-    pub(super) fn held_checkpoint(&self) -> Result<Held, StoreError> {
+    ///
+    /// # Errors
+    /// As [`Self::checkpoint`] and [`Snapshot::hold`].
+    pub fn held_checkpoint(&self) -> Result<Held, StoreError> {
         let published = self.checkpoint()?;
         let _stays = self.replacing.read_recursive();
         self.latest_snapshot()?.unwrap_or(published).hold()

@@ -126,6 +126,7 @@ impl Log for MemoryLog {
             own: None,
             profile: "lan",
             certificates: Vec::new(),
+            backup: None,
             given_away: None,
             warnings: Vec::new(),
         }

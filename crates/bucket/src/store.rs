@@ -1,0 +1,96 @@
+//! A [`Bucket`] on one of the stores of `object_store`.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use futures::stream::{self, BoxStream};
+use futures::{StreamExt as _, TryStreamExt as _};
+use object_store::local::LocalFileSystem;
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutMode};
+use url::Url;
+
+use crate::s3::S3Access;
+use crate::{Bucket, BucketError};
+
+/// Opens `s3://BUCKET/PREFIX` or `file:///DIRECTORY`, without making a request. `access` is called
+/// only for S3.
+///
+/// # Errors
+/// What is wrong with the URL or the access.
+pub fn open(
+    url: &str,
+    access: impl FnOnce() -> Result<S3Access, String>,
+) -> Result<Arc<dyn Bucket>, String> {
+    let invalid =
+        || "the URL must have the form s3://BUCKET/PREFIX or file:///DIRECTORY".to_owned();
+    let parsed = Url::parse(url).map_err(|_| invalid())?;
+    let has_more = parsed.authority().contains(['@', ':']) || url.contains(['?', '#']);
+    if has_more || !url.contains("://") {
+        return Err(invalid());
+    }
+    let prefix = Path::from_url_path(parsed.path()).map_err(|_| invalid())?;
+    let store: Box<dyn ObjectStore> = match (parsed.scheme(), parsed.host_str()) {
+        ("s3", Some(name)) => Box::new(PrefixStore::new(access()?.connect(name)?, prefix)),
+        ("file", None) if !prefix.is_root() => {
+            let files = LocalFileSystem::new().with_fsync(true).with_automatic_cleanup(true);
+            Box::new(PrefixStore::new(files, prefix))
+        }
+        _ => return Err(invalid()),
+    };
+    Ok(Arc::new(Store(store)))
+}
+
+struct Store(Box<dyn ObjectStore>);
+
+#[async_trait]
+impl Bucket for Store {
+    async fn create(&self, name: &str, content: Bytes) -> Result<bool, BucketError> {
+        match self.0.put_opts(&Path::from(name), content.into(), PutMode::Create.into()).await {
+            Ok(_) => Ok(true),
+            Err(Error::AlreadyExists { .. }) => Ok(false),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    async fn get(&self, name: &str) -> Result<Option<Bytes>, BucketError> {
+        match self.0.get(&Path::from(name)).await {
+            Ok(object) => Ok(Some(object.bytes().await?)),
+            Err(Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    fn list(&self, folder: &str) -> BoxStream<'static, Result<String, BucketError>> {
+        let objects = self.0.list(Some(&Path::from(folder)));
+        objects.map_ok(|object| String::from(object.location)).map_err(BucketError::from).boxed()
+    }
+
+    async fn folders(&self) -> Result<Vec<String>, BucketError> {
+        let listing = self.0.list_with_delimiter(None).await?;
+        Ok(listing.common_prefixes.into_iter().map(String::from).collect())
+    }
+
+    async fn delete(&self, names: Vec<String>) -> Result<(), BucketError> {
+        let paths = stream::iter(names).map(|name| Ok(Path::from(name))).boxed();
+        let mut results = self.0.delete_stream(paths);
+        while let Some(result) = results.next().await {
+            match result {
+                Ok(_) | Err(Error::NotFound { .. }) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok(())
+    }
+}
+
+impl From<Error> for BucketError {
+    fn from(error: Error) -> Self {
+        let text = error.to_string();
+        // After its message, S3 may repeat the request with its session token.
+        let message = text.split_inclusive("</Message>").next().unwrap_or_default();
+        Self(message.replace(char::is_control, " "))
+    }
+}

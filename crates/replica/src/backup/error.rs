@@ -1,0 +1,77 @@
+//! Why a backup in a bucket cannot be written or read.
+
+use bucket::BucketError;
+use store::StoreError;
+use types::LogTime;
+
+/// Why a backup in a bucket cannot be written or read.
+#[derive(Debug, thiserror::Error)]
+pub enum BackupError {
+    /// A request failed.
+    #[error(transparent)]
+    Bucket(#[from] BucketError),
+    /// The local disk, or the files of a base backup.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The backup refers to an object that does not exist.
+    #[error("the object {0} is missing")]
+    Missing(String),
+    /// An object does not decrypt.
+    #[error("the object {0} was changed, or is encrypted with another data key")]
+    Changed(String),
+    /// An intact object has an unknown format.
+    #[error("the object {0} was written by a newer version; use that version")]
+    Newer(String),
+    /// The log was purged before it was uploaded, or the newest segment was lost.
+    #[error("the backup has a gap before {0}, because uploads were interrupted")]
+    Gap(String),
+    /// Entries are missing although no gap was recorded.
+    #[error("the object {0} does not continue the one before it")]
+    Unconnected(String),
+    /// The log in the bucket is not a beginning of this node's log.
+    #[error(
+        "{0} has entries that this node's log lacks; unless the leader has just changed, a copy \
+         of this cluster wrote them, so give this cluster another backup.bucket.url"
+    )]
+    Diverged(String),
+    /// The replay cannot go beyond a time.
+    #[error("{cause}")]
+    EndsEarly {
+        /// A restore to this time would succeed.
+        at: LogTime,
+        /// What stops it.
+        cause: Box<Self>,
+    },
+    /// The requested time is before the oldest base backup, which has this time.
+    #[error("the backup does not go back that far")]
+    BeginsLater(LogTime),
+    /// No cluster has completed a base backup there.
+    #[error("no complete backup was found")]
+    NotFound,
+    /// The folders, each with the time of its last upload if it can be read.
+    #[error("the bucket has backups of several clusters, and none of them replaces all others")]
+    SeveralClusters(Vec<(String, Option<LogTime>)>),
+    /// Anything else.
+    #[error("{0}")]
+    Other(String),
+}
+
+impl BackupError {
+    /// Whether the objects are at fault, so that a retry would not help.
+    #[must_use]
+    pub fn is_damage(&self) -> bool {
+        match self {
+            Self::Missing(_)
+            | Self::Changed(_)
+            | Self::Gap(_)
+            | Self::Unconnected(_)
+            | Self::EndsEarly { .. } => true,
+            Self::Store(error) => error.is_damage(),
+            _ => false,
+        }
+    }
+
+    pub(super) fn other(error: impl std::fmt::Display) -> Self {
+        Self::Other(format!("{error}"))
+    }
+}

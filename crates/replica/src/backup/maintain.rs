@@ -1,0 +1,165 @@
+//! Takes base backups when they are due, looks for lost objects, and deletes what has expired.
+//!
+//! Invariant: a base expires only after the newest one and all segments since have been read back.
+//! An object of this cluster is deleted only after a stored catalog has dropped it.
+
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+use types::LogTime;
+
+use crate::backup::base;
+use crate::backup::chain::Chain;
+use crate::backup::error::BackupError;
+use crate::backup::folder::{BASE, Folder, HEAD, LOG};
+use crate::backup::segment::{Base, Catalog};
+
+/// The longest time between two sweeps. One also follows each base backup and each election.
+const SWEEP_EVERY: Duration = Duration::from_secs(60 * 60);
+
+/// The longest delay after a failure.
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(5 * 60);
+
+const POLL_EVERY: Duration = Duration::from_millis(100);
+
+/// Runs until it is dropped.
+pub(super) async fn run(chain: &Chain) {
+    let (mut next_sweep, mut delay) = (Instant::now(), Duration::ZERO);
+    loop {
+        let result = step(chain, &mut next_sweep).await;
+        chain.core.backup.is_maintenance_failing.store(result.is_err(), Ordering::Relaxed);
+        delay = match result {
+            Ok(()) => chain.settings.upload_every,
+            Err(error) => {
+                tracing::warn!(%error, "the maintenance of the backup failed, retrying");
+                let longest = RETRY_AFTER_MAX.min(chain.settings.base_every);
+                (2 * delay).max(chain.settings.upload_every).min(longest)
+            }
+        };
+        sleep(delay).await;
+    }
+}
+
+async fn step(chain: &Chain, next_sweep: &mut Instant) -> Result<(), BackupError> {
+    let mut catalog = wait_for(chain, |catalog| catalog.last_index <= chain.applied()).await;
+    let due = ago(chain, chain.settings.base_every);
+    if chain.usable_base(&catalog).is_none_or(|base| base.time <= due) {
+        if catalog.current_base().is_none() && !catalog.bases.is_empty() {
+            tracing::warn!("the backup has a gap, and is out of date until it has a new base");
+        }
+        tracing::info!("uploading a base backup");
+        let base = base::upload(chain, catalog.number).await?;
+        chain.wanted.lock().base = Some(base);
+        catalog = wait_for(chain, |catalog| !catalog.accepts(base.segment)).await;
+        if catalog.bases.contains(&base) {
+            tracing::info!(index = base.index, parts = base.parts, "base backup complete");
+        }
+        *next_sweep = Instant::now();
+    }
+    if Instant::now() >= *next_sweep {
+        sweep(chain, &catalog).await?;
+        *next_sweep = Instant::now() + SWEEP_EVERY;
+    }
+    Ok(())
+}
+
+/// Waits until this node has a majority, and a stored catalog that meets a condition.
+async fn wait_for(chain: &Chain, is_ready: impl Fn(&Catalog) -> bool) -> Catalog {
+    loop {
+        let confirmed = chain.confirmed.lock().clone();
+        if let Some(catalog) = confirmed
+            && is_ready(&catalog)
+            && chain.core.hears_majority()
+        {
+            return catalog;
+        }
+        sleep(POLL_EVERY).await;
+    }
+}
+
+fn ago(chain: &Chain, span: Duration) -> LogTime {
+    let span_ms = u64::try_from(span.as_millis()).unwrap_or(u64::MAX);
+    LogTime(chain.core.now().0.saturating_sub(span_ms))
+}
+
+async fn sweep(chain: &Chain, catalog: &Catalog) -> Result<(), BackupError> {
+    let folder = &chain.folder;
+    let Some(newest) = catalog.current_base() else { return delete_unused(folder, catalog).await };
+    // The first call succeeds if the head was lost.
+    if folder.create_head(catalog.number).await? && folder.create_head(catalog.number).await? {
+        return Err(BackupError::other(
+            "the store ignores If-None-Match, so two leaders could overwrite each other's objects; \
+             use a store that supports conditional writes",
+        ));
+    }
+    // A wrong date must not expire anything.
+    let is_paused = !chain.core.retention_pause().is_zero();
+    let cutoff = if is_paused { LogTime(0) } else { ago(chain, chain.settings.retention) };
+    let keep_from = catalog.base_at(cutoff).map_or(0, |base| base.segment);
+    let is_trimmed = |catalog: &Catalog| catalog.bases.iter().all(|base| base.segment >= keep_from);
+    let ancestors = expired_ancestors(folder, catalog, cutoff).await?;
+    let expires = !is_trimmed(catalog) || !ancestors.is_empty();
+    if expires || !is_listed(folder, newest, catalog.number).await? {
+        let verified = folder.verify(newest, catalog.number).await;
+        if verified.as_ref().is_err_and(BackupError::is_damage) {
+            chain.wanted.lock().damaged = Some(newest.segment);
+        }
+        verified?;
+    }
+    chain.wanted.lock().keep_from = keep_from;
+    delete_unused(folder, &wait_for(chain, is_trimmed).await).await?;
+    for (ancestor, last) in ancestors {
+        ancestor.delete_if(BASE, |_, _| true).await?;
+        ancestor.delete_if(HEAD, |_, _| true).await?;
+        // The last segment stays to the end, so that an interrupted deletion is taken up again.
+        ancestor.delete_if(LOG, |number, _| number != last).await?;
+        ancestor.delete_if(LOG, |_, _| true).await?;
+        tracing::info!(folder = ancestor.name(), "deleted the expired backup of a former cluster");
+    }
+    Ok(())
+}
+
+/// Whether all objects exist that a restore from this base up to segment `last` needs.
+async fn is_listed(folder: &Folder, base: Base, last: u64) -> Result<bool, BackupError> {
+    let (prefix, needed) = (folder.base_prefix(base), base.segment + 1..=last);
+    let mut found = 0;
+    folder.visit(BASE, |_, name| found += u64::from(name.starts_with(&prefix))).await?;
+    folder.visit(LOG, |number, _| found += u64::from(needed.contains(&number))).await?;
+    Ok(found == base.parts + last - base.segment)
+}
+
+/// Deletes what neither this catalog nor any later one can refer to.
+async fn delete_unused(folder: &Folder, catalog: &Catalog) -> Result<(), BackupError> {
+    let kept: Vec<String> = catalog.bases.iter().map(|base| folder.base_prefix(*base)).collect();
+    let is_unused = |segment: u64, name: &str| {
+        !catalog.accepts(segment) && !kept.iter().any(|prefix| name.starts_with(prefix))
+    };
+    let oldest = catalog.bases.first().map_or(0, |base| base.segment);
+    folder.delete_if(BASE, is_unused).await?;
+    folder.delete_if(LOG, |number, _| number <= oldest).await?;
+    folder.delete_if(HEAD, |number, _| number < catalog.number).await
+}
+
+/// The backups that this cluster replaced before `cutoff`, each with its last readable segment.
+/// An ancestor that has written since the restore was not lost: the restore was a rehearsal.
+async fn expired_ancestors(
+    own: &Folder,
+    catalog: &Catalog,
+    cutoff: LogTime,
+) -> Result<Vec<(Folder, u64)>, BackupError> {
+    let mut expired = Vec::new();
+    if catalog.ancestors.is_empty() || own.created_at > cutoff {
+        return Ok(expired);
+    }
+    for folder in Folder::all(&own.bucket, &own.key).await? {
+        if folder.created_at >= own.created_at || !catalog.ancestors.contains(&folder.cluster_id) {
+            continue;
+        }
+        let last = folder.catalog(folder.last_number(LOG).await?).await?;
+        if let Some(last) = last.filter(|last| last.time <= own.created_at) {
+            expired.push((folder, last.number));
+        }
+    }
+    Ok(expired)
+}

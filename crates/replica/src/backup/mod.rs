@@ -1,0 +1,13 @@
+//! Continuous backup to a bucket, and the way back. Decision 35 explains the design.
+
+pub(crate) mod age;
+mod base;
+mod chain;
+pub(crate) mod error;
+mod folder;
+mod maintain;
+pub(crate) mod read;
+mod segment;
+pub(crate) mod settings;
+pub(crate) mod shared;
+pub(crate) mod upload;
