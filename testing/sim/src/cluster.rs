@@ -27,6 +27,7 @@ use store::log::SyncDelay;
 use tokio::sync::watch;
 use types::{LogTime, NodeId};
 
+use crate::backup::Backup;
 use crate::clock::{Clocks, Drift};
 use crate::moves::Moves;
 use crate::outage::Outage;
@@ -76,6 +77,7 @@ pub(crate) struct Cluster {
     pub(crate) has_budgets: bool,
     pub(crate) moves: Moves,
     pub(crate) outage: Outage,
+    pub(crate) backup: Option<Backup>,
 }
 
 /// All API keys.
@@ -138,6 +140,9 @@ pub(crate) struct Counts {
     /// Upgrades that turned encryption on, and rotations of the storage keys.
     pub(crate) upgrades: u64,
     pub(crate) rotations: u64,
+    /// Requests to the bucket that failed, and states that were built from it.
+    pub(crate) bucket_faults: u64,
+    pub(crate) restores: u64,
     /// Terms with at least one answer.
     pub(crate) terms: BTreeSet<u64>,
 }
@@ -163,6 +168,7 @@ impl fmt::Display for Counts {
         let Self { claimed, joined, revised, .. } = self;
         write!(f, "{claimed} claimed, {joined} joined, {revised} revised, ")?;
         write!(f, "{} upgrades, {} rotations, ", self.upgrades, self.rotations)?;
+        write!(f, "{} bucket-faults, {} restores, ", self.bucket_faults, self.restores)?;
         write!(f, "{} terms", terms.len())
     }
 }
@@ -249,6 +255,7 @@ impl Cluster {
             has_budgets,
             moves,
             outage: Outage::default(),
+            backup: None,
         }
     }
 
@@ -362,6 +369,7 @@ impl Cluster {
         if id == 2 {
             config.round_trip_min = Duration::from_millis(16);
         }
+        config.backup = self.backup.as_ref().map(Backup::settings);
         // Few, so that a node that was down needs a snapshot.
         config.snapshot_entries = 200;
         config.log_kept_entries = 50;

@@ -101,6 +101,30 @@ pub(crate) async fn judge(cluster: &Cluster) {
     cluster.judged(checked);
 }
 
+/// Checks that the backup catches up after the faults, and gives the audit log of the nodes.
+pub(crate) async fn judge_backup(cluster: &Cluster) {
+    let Some(backup) = &cluster.backup else { return };
+    let (admin, ends) = (cluster.admin_key.reveal(), now() + 2 * SETTLES_WITHIN);
+    let mut wanted = None;
+    loop {
+        let node = cluster.nodes()[0];
+        let restored = backup.restore(&cluster.data_key).await;
+        if let Some(entries) = rows(node, admin, "/v1/audit/entries", "entries", "after").await {
+            // The log may still grow, so the backup has to reach only its first size.
+            let sizes = *wanted.get_or_insert(entries.len() as u64)..=entries.len() as u64;
+            if let Some(restored) = restored.filter(|found| sizes.contains(&found.tree_size)) {
+                let mut leaves = leaves(&entries);
+                leaves.retain(|(sequence, _)| *sequence < restored.tree_size);
+                let log = NodeAuditLog { node, root: restored.tree_root.to_string(), leaves };
+                let checked = audit::check(&[log], &[]);
+                return checked.expect("the backup gives the audit log of the nodes");
+            }
+        }
+        assert!(now() < ends, "the backup does not catch up");
+        tokio::time::sleep(Duration::from_secs(2)).await;
+    }
+}
+
 /// What all nodes return once they agree, and what the target had done by then.
 struct Settled {
     shown: Vec<NodeAuditLog>,

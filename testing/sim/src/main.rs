@@ -5,6 +5,7 @@
 //! node reads comes from the seed or from simulated time.
 #![forbid(unsafe_code)]
 
+mod backup;
 mod changes;
 mod clock;
 mod cluster;
@@ -107,7 +108,9 @@ fn main() -> ExitCode {
     let (drift, is_to_be_damaged) = (Drift::of(args.seed), damage::befalls(args.seed));
     let has_budgets = refunds::are_in_run(args.seed);
     let moves = Moves::of(args.seed, is_to_be_damaged);
-    let cluster = Rc::new(Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves));
+    let mut cluster = Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves);
+    cluster.backup = backup::Backup::for_seed(args.seed);
+    let cluster = Rc::new(cluster);
     let operator = Operator::of(args.seed);
     for id in NODES {
         let cluster = cluster.clone();

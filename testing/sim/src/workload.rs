@@ -106,6 +106,9 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
         let cluster = cluster.clone();
         asking.push(tokio::task::spawn_local(async move { mistakes::run(&cluster).await }));
     }
+    if cluster.backup.is_some() {
+        asking.push(tokio::task::spawn_local(watch_backup(cluster.clone())));
+    }
     if cluster.has_budgets {
         let cluster = cluster.clone();
         asking.push(tokio::task::spawn_local(async move { refunds::run(&cluster, &keys).await }));
@@ -118,7 +121,19 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
         worker.await?;
     }
     judge::judge(&cluster).await;
+    judge::judge_backup(&cluster).await;
     Ok(())
+}
+
+/// Restores from the bucket again and again while nodes and uploads fail.
+async fn watch_backup(cluster: Rc<Cluster>) {
+    let Some(backup) = &cluster.backup else { return };
+    while !cluster.is_over() {
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        let restored = backup.restore(&cluster.data_key).await;
+        cluster.count(|counts| counts.restores += u64::from(restored.is_some()));
+    }
+    cluster.count(|counts| counts.bucket_faults = backup.end_faults());
 }
 
 /// Submits one call of a lead after the other.
