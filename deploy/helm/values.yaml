@@ -12,12 +12,34 @@ image:
   # The names of Secrets with credentials for the registry.
   pullSecrets: []
 
-# The number of nodes: 3 or 5, or 1 for a trial.
+# The number of nodes: 3 or 5, or 1 for a trial. With `peers.addresses`, it can also be 2.
 replicas: 3
 
 # The id of each pod's node, in the order of the pods. The default is 1, 2, 3 and so on. Node 1
 # creates the cluster. An id is never used twice, so a pod that lost its volume needs a new one.
 nodeIds: []
+
+# The region of this release's nodes, and their priority for leadership. The highest one leads.
+region: ""
+priority: 0
+
+# For a gate that spans several Kubernetes clusters, with one release in each.
+peers:
+  # The host:port of every node of all releases, by node id. A node reads them when it starts.
+  addresses: {}
+  # The URL of another release, from which new nodes request their join tokens.
+  joinEndpoint: ""
+  # The networks from which the network policy admits other nodes, such as 10.8.0.0/16.
+  allowFrom: []
+  # A Service RELEASE-peer-<ordinal> for port 4002 of each pod.
+  service:
+    enabled: false
+    type: LoadBalancer
+    annotations: {}
+
+# Makes the first pod restore a continuous backup instead of creating an empty cluster. The keys are
+# options of `qgate cluster restore`: from, by and reason, and optionally at and cluster.
+restore: {}
 
 # With `automatic`, new nodes request their own join tokens, and hooks run on each install and
 # upgrade. With `manual`, you provide a token in the Secret RELEASE-join, and the chart needs no

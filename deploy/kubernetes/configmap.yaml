@@ -11,7 +11,7 @@ data:
   node-ids: "1 2 3"
   # start.sh fills in the names between @ signs, and appends settings.yaml.
   node.yaml: |
-    node: {id: @ID@}
+    node: {id: @ID@, region: "", priority: 0}
     data_dir: /var/lib/quorum-gate/data
     backup_dir: /var/lib/quorum-gate/backups
     admin_key_file: /var/lib/quorum-gate/admin.key
@@ -26,7 +26,7 @@ data:
     metrics: {listen: "0.0.0.0:4003", plaintext: true}
     peer:
       listen: "0.0.0.0:4002"
-      advertise: "@HOST@:4002"
+      advertise: "@PEER@"
       tls:
         ca: /etc/quorum-gate/nodes/ca.pem
         certificate: /etc/quorum-gate/nodes/node-@ID@.pem
@@ -60,12 +60,28 @@ data:
         echo "$POD_NAME has no node id: add one to node-ids of the ConfigMap" >&2
         exit 2
     fi
+    peer=$host:4002
+    if [ -s /etc/quorum-gate/config/peer-addresses ]; then
+        others=''
+        while read -r node address; do
+            if [ "$node" = "$id" ]; then
+                peer=$address
+            else
+                others="${others:+$others, }$node: \"$address\""
+            fi
+        done </etc/quorum-gate/config/peer-addresses
+    fi
 
-    has_data() { [ -d "$state/data/raft" ]; }
+    has_data() { [ -d "$state/data/raft" ] && [ ! -e "$state/data/unfinished" ]; }
 
     # The marker or a join token, even an expired one, shows that the cluster exists.
-    may_create_cluster() {
-        [ "$id" = 1 ] && [ ! -s "$provided_token" ] && [ ! -e /etc/quorum-gate/created/created ]
+    is_created() { [ -s "$provided_token" ] || [ -e /etc/quorum-gate/created/created ]; }
+
+    may_create_cluster() { [ "$id" = 1 ] && ! is_created; }
+
+    must_restore() {
+        [ -s /etc/quorum-gate/config/restore-from ] && [ "$POD_NAME" = "$name-0" ] &&
+            ! has_data && ! is_created
     }
 
     # wait_for FILE DESCRIPTION: the kubelet adds the files of a new Secret to a running pod.
@@ -89,15 +105,23 @@ data:
     [ ! -s "$requested_token" ] || token=$requested_token
     if may_create_cluster; then
         begin="initialise: true\n  ask_first: {$others}"
-    elif has_data && [ ! -s "$token" ]; then
+    elif must_restore || { has_data && [ ! -s "$token" ]; }; then
         begin='initialise: false'
     else
         wait_for "$token" "its token, in the Secret $name-join"
         begin="join: {ask: {$others}, token_file: $token}"
     fi
 
-    sed "s|@ID@|$id|g; s|@ORDINAL@|${POD_NAME##*-}|g; s|@HOST@|$host|g; s|@BEGIN@|$begin|" \
-        /etc/quorum-gate/config/node.yaml >"$config"
+    sed -e "s|@ID@|$id|g; s|@ORDINAL@|${POD_NAME##*-}|g; s|@HOST@|$host|g; s|@PEER@|$peer|" \
+        -e "s|@BEGIN@|$begin|" /etc/quorum-gate/config/node.yaml >"$config"
     cat /etc/quorum-gate/config/settings.yaml >>"$config"
+    if must_restore; then
+        [ ! -e "$state/data/unfinished" ] || rm -r "$state/data"
+        set --
+        for file in /etc/quorum-gate/config/restore-*; do
+            set -- "$@" "--${file##*-}=$(cat "$file")"
+        done
+        qgate cluster restore --config "$config" "$@"
+    fi
     # Its output is the first admin's key, which must not reach the logs.
     exec qgate serve --config "$config" >/dev/null

@@ -21,7 +21,7 @@ spec:
       labels:
         app.kubernetes.io/name: quorum-gate
       annotations:
-        checksum/config: a5c7bb7a1bd138916f78d6271c402a096f28bd8038a2af4bed033622fe6e51a1
+        checksum/config: 278526b1e3b060241321fa8b2a5ab0ae5515470075df0a752a67ba8d2ed11896
     spec:
       # The sum of preStop (5 s), executor_drain_seconds, and 30 s for the rest of a shutdown.
       terminationGracePeriodSeconds: 165

@@ -30,6 +30,15 @@ EVERYTHING: Manifest = {
     "image": {"digest": "sha256:" + "0" * 64, "pullSecrets": ["registry"]},
     "replicas": 5,
     "nodeIds": [6, 2, 3, 4, 20270101],
+    "region": "007",
+    "priority": 20_000_000,
+    "peers": {
+        "addresses": {str(node): f"n{node}.gate.example:4002" for node in [6, 2, 3, 4, 20270101]},
+        "joinEndpoint": "https://gate.example:4000",
+        "allowFrom": ["10.8.0.0/16"],
+        "service": {"enabled": True, "annotations": {"note": TEXT}},
+    },
+    "restore": {"from": "file:///backup", "by": "Ada", "reason": TEXT},
     "storage": {"size": "1.5Ti", "className": "fast"},
     "secretNames": {"nodes": "keys", "tls": "123", "admin": "true"},
     "certManager": {
@@ -44,6 +53,7 @@ EVERYTHING: Manifest = {
     "secrets": {"crm_key": {"secretName": "crm", "key": "token", "hosts": ["*.crm.example"]}},
     "config": {
         "cluster": {"profile": "regional", "snapshot_bytes_per_second": 20_000_000},
+        "backup": {"bucket": {"url": "file:///backup"}, "retention_seconds": 2_592_000},
         "disk_quota_bytes": 100_000_000_000,
         "executor_drain_seconds": 300,
         "secrets": {"phone": {"command": ["echo", TEXT], "hosts": ["phone.example"]}},
@@ -107,6 +117,7 @@ def test_text_stays_text(everything: list[Manifest]) -> None:
     assert pod["metadata"]["annotations"]["note"] == TEXT
     assert pod["spec"]["containers"][0]["env"][-1]["value"] == TEXT
     assert find(everything, "Service", "gate")["metadata"]["annotations"]["note"] == TEXT
+    assert find(everything, "ConfigMap", "gate")["data"]["restore-reason"] == TEXT
     policies = find(everything, "ConfigMap", "gate-policies")["data"]
     assert policies == {"crm.yaml": TEXT, "007.yaml": " indented"}
 
@@ -117,6 +128,7 @@ def test_settings_reach_the_configuration(everything: list[Manifest]) -> None:
     text = files["node.yaml"].replace("@ID@", "6").replace("@BEGIN@", "")
     config = yaml.safe_load(text + files["settings.yaml"])
     jsonschema.validate(config, json.loads((ROOT / "schemas/node.schema.json").read_text()))
+    assert config["node"] == {"id": 6, "region": "007", "priority": 20_000_000}
     mounted = {"file": "/etc/quorum-gate/secrets/crm_key", "hosts": ["*.crm.example"]}
     assert config["secrets"].pop("crm_key") == mounted
     assert {key: config[key] for key in EVERYTHING["config"]} == EVERYTHING["config"]
@@ -179,6 +191,7 @@ def test_packaged_charts_are_complete(everything: list[Manifest], tmp_path: Path
 
 
 SECRET = {"secretName": "crm", "key": "token", "hosts": ["crm.example"]}
+SPANNING = {"replicas": 1, "peers": {"addresses": {"1": "a:1", "2": "b:1", "3": "c:1"}}}
 
 
 @pytest.mark.parametrize(
@@ -189,6 +202,11 @@ SECRET = {"secretName": "crm", "key": "token", "hosts": ["crm.example"]}
         ({"nodeIds": [1, 2, 2]}, "nodeIds"),
         ({"nodeIds": [0, 1, 2]}, "nodeIds"),
         ({"nodeIds": [1, 2]}, "one id for each of the replicas"),
+        (SPANNING | {"nodeIds": [4]}, "lacks node 4"),
+        (SPANNING | {"nodeIds": [2]}, "set peers.joinEndpoint"),
+        (SPANNING | {"certManager": CERT_MANAGER}, "the same CA"),
+        ({"restore": EVERYTHING["restore"]}, "never used"),
+        ({"restore": {"from": "file:///backup"}, "nodeIds": [4, 5, 6]}, "reason"),
         ({"image": {"tag": 1.10}}, "tag"),
         ({"image": {"repository": "registry.example:5000/gate:1.0"}}, "repository"),
         ({"storage": {"size": "100 GB"}}, "size"),

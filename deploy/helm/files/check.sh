@@ -10,7 +10,8 @@ fi
 voters=$(echo "$status" | grep -c '"role": "voter"')
 if [ "$voters" -gt "$REPLICAS" ]; then
     echo "the cluster has $voters voters, but replicas is $REPLICAS:" \
-        "first remove the others with \`qgate cluster remove\`" >&2
+        "first remove the others with \`qgate cluster remove\`," \
+        'or list the nodes of all releases in peers.addresses' >&2
     exit 1
 fi
 if [ -n "$CLUSTER_ID" ] && ! echo "$status" | grep -q "\"cluster_id\": \"$CLUSTER_ID\""; then

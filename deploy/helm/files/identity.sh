@@ -21,12 +21,28 @@ if [ -z "$id" ]; then
     echo "$POD_NAME has no node id: add one to node-ids of the ConfigMap" >&2
     exit 2
 fi
+peer=$host:4002
+if [ -s /etc/quorum-gate/config/peer-addresses ]; then
+    others=''
+    while read -r node address; do
+        if [ "$node" = "$id" ]; then
+            peer=$address
+        else
+            others="${others:+$others, }$node: \"$address\""
+        fi
+    done </etc/quorum-gate/config/peer-addresses
+fi
 
-has_data() { [ -d "$state/data/raft" ]; }
+has_data() { [ -d "$state/data/raft" ] && [ ! -e "$state/data/unfinished" ]; }
 
 # The marker or a join token, even an expired one, shows that the cluster exists.
-may_create_cluster() {
-    [ "$id" = 1 ] && [ ! -s "$provided_token" ] && [ ! -e /etc/quorum-gate/created/created ]
+is_created() { [ -s "$provided_token" ] || [ -e /etc/quorum-gate/created/created ]; }
+
+may_create_cluster() { [ "$id" = 1 ] && ! is_created; }
+
+must_restore() {
+    [ -s /etc/quorum-gate/config/restore-from ] && [ "$POD_NAME" = "$name-0" ] &&
+        ! has_data && ! is_created
 }
 
 # wait_for FILE DESCRIPTION: the kubelet adds the files of a new Secret to a running pod.

@@ -3,7 +3,7 @@
 umask 077
 key=/etc/quorum-gate/admin/admin.key
 
-if has_data && ! may_create_cluster; then
+if must_restore || { has_data && ! may_create_cluster; }; then
     exit 0
 fi
 wait_for "$key" 'admin.key, in the Secret with the admin key'
@@ -19,6 +19,9 @@ if may_create_cluster; then
     # The node gives the first admin the key that it finds in its admin_key_file.
     echo "$QGATE_API_KEY" >/run/quorum-gate/admin.key
     exit 0
+fi
+if [ -s /etc/quorum-gate/config/join-endpoint ]; then
+    QGATE_ENDPOINT=$(cat /etc/quorum-gate/config/join-endpoint)
 fi
 echo "node $id requests a join token from $QGATE_ENDPOINT" >&2
 until qgate cluster token >"$requested_token"; do sleep 2; done

@@ -99,6 +99,29 @@ serviceAccountName: {{ quote . }}
 {{- if and .Values.certManager.nodes.enabled (not .Values.certManager.nodes.clusterId) -}}
 {{- fail "certManager.nodes.clusterId is required: for a new cluster, use `openssl rand -hex 16`" -}}
 {{- end -}}
+{{- $ids := include "gate.nodeIds" . | splitList " " -}}
+{{- if (.Values.peers).addresses -}}
+{{- range $ids -}}
+{{- if not (hasKey $.Values.peers.addresses .) -}}
+{{- fail (printf "peers.addresses must list every node, but lacks node %s" .) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
+{{- if gt (len (default dict (.Values.peers).addresses)) (len $ids) -}}
+{{- range $kind, $certificates := .Values.certManager -}}
+{{- if and $certificates.enabled (not $certificates.issuerRef) -}}
+{{- fail (printf "all releases of a gate need the same CA: set certManager.%s.issuerRef" $kind) -}}
+{{- end -}}
+{{- end -}}
+{{- if not (or (has "1" $ids) .Values.restore (.Values.peers).joinEndpoint (eq .Values.bootstrap "manual")) -}}
+{{- fail "set peers.joinEndpoint to the URL of another release, so that these nodes can join it" -}}
+{{- end -}}
+{{- else if eq (len $ids) 2 -}}
+{{- fail "replicas can be 2 only if peers.addresses lists further nodes" -}}
+{{- end -}}
+{{- if and .Values.restore (has "1" $ids) -}}
+{{- fail "a restored cluster needs nodeIds that were never used, such as [4, 5, 6]" -}}
+{{- end -}}
 {{- with .Values.policies -}}
 {{- if and .files .configMapName -}}
 {{- fail "set either policies.files or policies.configMapName, not both" -}}

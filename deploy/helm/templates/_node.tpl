@@ -3,7 +3,7 @@
 {{- $automatic := eq .Values.bootstrap "automatic" -}}
 # start.sh fills in the names between @ signs, and appends settings.yaml.
 node.yaml: |
-  node: {id: @ID@}
+  node: {id: @ID@, region: {{ .Values.region | default "" | quote }}, priority: {{ int64 .Values.priority }}}
   data_dir: /var/lib/quorum-gate/data
   backup_dir: /var/lib/quorum-gate/backups
   admin_key_file: {{ ternary "/run" "/var/lib" $automatic }}/quorum-gate/admin.key
@@ -18,7 +18,7 @@ node.yaml: |
   metrics: {listen: "0.0.0.0:4003", plaintext: true}
   peer:
     listen: "0.0.0.0:4002"
-    advertise: "@HOST@:4002"
+    advertise: "@PEER@"
     tls:
       {{- if .Values.certManager.nodes.enabled }}
       ca: /etc/quorum-gate/peer/@ORDINAL@-ca.crt

@@ -3,7 +3,7 @@
 {{- $wait := "qgate health --ready --wait 10m" -}}
 {{- $clusterId := ternary .Values.certManager.nodes.clusterId "" .Values.certManager.nodes.enabled -}}
 {{- $env := list
-    (dict "name" "REPLICAS" "value" (toString .Values.replicas))
+    (dict "name" "REPLICAS" "value" (max .Values.replicas (len (default dict (.Values.peers).addresses)) | toString))
     (dict "name" "CLUSTER_ID" "value" $clusterId) -}}
 {{- /* It does not guard rollbacks, because a refused rollback leaves the release pending. */ -}}
 {{ include "gate.job" (dict "root" . "name" "check" "events" "pre-upgrade" "weight" 0

@@ -13,6 +13,9 @@ spec:
       from:
         - podSelector:
             matchLabels: {{ include "gate.selector" . }}
+        {{- range (.Values.peers).allowFrom }}
+        - ipBlock: {cidr: {{ quote . }}}
+        {{- end }}
     # This is the namespace of your Prometheus.
     - ports: [{port: metrics}]
       from:

@@ -24,3 +24,22 @@ spec:
   ports:
     - {name: peer, port: 4002, targetPort: peer}
     - {name: metrics, port: 4003, targetPort: metrics}
+{{- if ((.Values.peers).service).enabled }}
+{{- range $ordinal := until (int .Values.replicas) }}
+---
+# Nodes in other Kubernetes clusters reach one pod through this Service.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "gate.metadata" (list $ (printf "-peer-%d" $ordinal)) | nindent 2 }}
+  {{- with $.Values.peers.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ $.Values.peers.service.type }}
+  publishNotReadyAddresses: true
+  selector: {statefulset.kubernetes.io/pod-name: {{ $.Release.Name }}-{{ $ordinal }}}
+  ports:
+    - {name: peer, port: 4002, targetPort: peer}
+{{- end }}
+{{- end }}

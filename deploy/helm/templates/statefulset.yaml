@@ -77,7 +77,8 @@ spec:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             periodSeconds: 2
             timeoutSeconds: 2
-            failureThreshold: 300
+            {{- /* A restore may take up to a day. */}}
+            failureThreshold: {{ empty .Values.restore | ternary 300 43200 }}
           # This is not /readyz, because a restart does not help a node that has no majority.
           livenessProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
