@@ -53,6 +53,10 @@ pub struct Order {
     #[serde(default)]
     #[schema(required)]
     pub run_by: String,
+    /// The guarded function whose earlier state was reported, if the call has changed that state.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undo_function: Option<String>,
     /// The intent's resource.
     pub destination: String,
     /// The name of the action that the agent wants to perform. The default is the name of the

@@ -76,11 +76,14 @@ pub(crate) fn order_view(
     let result = report.map_or(account, |report| report.result.as_deref());
     let result: Option<Value> = result.and_then(|result| serde_json::from_str(result).ok());
     let executed_at = report.map(|report| report.executed_at.map_or(report.at, LogTime));
+    let states = report.and_then(|report| report.states.as_deref());
+    let states = states.filter(|kept| kept.before != kept.after);
     api::Order {
         execution_id: order.id.to_string(),
         intent_id: order.intent.to_string(),
         mode: order.mode.clone(),
         run_by: if order.executor.is_some() { "gate" } else { "caller" }.into(),
+        undo_function: states.map(|kept| kept.function.clone()),
         destination: proposal.destination.clone(),
         action: proposal.action.clone(),
         payload_ref: format!("/v1/intents/{}", order.intent),
