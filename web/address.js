@@ -34,6 +34,10 @@ export function intentAddress(id) {
     return `#/intent/${encodeURIComponent(id)}`;
 }
 
+export function agentAddress(id) {
+    return `#/agent/${encodeURIComponent(id)}`;
+}
+
 /** The rule on a line of a policy file, in a version or else in the active one. */
 export function ruleAddress({ file, line }, version, more) {
     return address("policies", { version, file, line, ...more });

@@ -1,10 +1,11 @@
 // Budgets: what each key has used, and when there is room again.
 //
-// Promise: amounts are shown digit for digit as the gate wrote them; the page never calculates.
+// Promise: amounts are shown digit for digit as the gate wrote them. Only the bars are rounded.
 
 import { address, ruleAddress } from "./address.js";
 import { ask, every } from "./api.js";
 import { el, fill, head, long, refill, table } from "./dom.js";
+import { budgetBar } from "./statistics/figures.js";
 import { decimal, localTime, when } from "./words.js";
 
 const LOOK_EVERY_MS = 10_000;
@@ -57,7 +58,7 @@ const COLUMNS = {
     ],
     Key: ({ key }) => (key === null ? el("span", { class: "quiet" }, "Erased")
         : key && el("code", { class: "key" }, long(key, KEY_CHARS))),
-    Used: ({ used, unit }) => amount(used, unit),
+    Used: (row) => el("div", { class: "used" }, amount(row.used, row.unit), row.max !== null && budgetBar(row)),
     Requested: ({ asked, unit }) => amount(asked, unit),
     Limit: ({ max, unit }) => amount(max, unit) ?? el("span", { class: "quiet" }, "Depends on the intent"),
     Status: state,

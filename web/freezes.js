@@ -1,6 +1,7 @@
 // What is allowed and not carried out for now: freezes, which people start and end, and
 // destinations that do not answer.
 
+import { agentAddress } from "./address.js";
 import { ask, every, skip } from "./api.js";
 import { askPerson } from "./dialog.js";
 import { button, el, facts, fill, head, prose, refill, table } from "./dom.js";
@@ -36,7 +37,7 @@ export async function freezes({ root, query, me, signal }) {
         const text = JSON.stringify(rows);
         if (text === drawn) return;
         drawn = text;
-        refill(standing, rows.length > 0 ? rows.map((row) => freeze(row, me, () => act(end, row)))
+        refill(standing, rows.length > 0 ? rows.map((row) => freeze(row, me, () => act(endFreeze, row)))
             : el("p", { class: "none" }, "There are no active freezes."));
     };
     const act = async (work, row) => {
@@ -51,11 +52,11 @@ export async function freezes({ root, query, me, signal }) {
     const asked = { scope: query.get("scope"), match: query.get("match") };
     fill(root,
         head("Freezes",
-            me.freezes && button("Freeze …", () => act(begin, asked), { class: "bad", "data-decides": true })),
+            me.freezes && button("Freeze …", () => act(beginFreeze, asked), { class: "bad", "data-decides": true })),
         el("p", { class: "quiet" }, "A freeze pauses execution. Intents can still be approved, and run once it ends."),
         standing, paused);
     every(LOOK_EVERY_MS, signal, read);
-    if (asked.match && me.freezes) act(begin, asked);
+    if (asked.match && me.freezes) act(beginFreeze, asked);
 }
 
 /** The name stays unknown for those who may not read the agent. */
@@ -67,7 +68,8 @@ async function withAgentName(row, me, signal) {
 
 function freeze(row, me, end) {
     const { scope, match, name, votes, persons_to_unfreeze: persons } = row;
-    const covers = match === null ? SCOPES[scope][0] : [`${capitalized(scope)} `, name ?? el("code", null, match)];
+    const covers = match === null ? SCOPES[scope][0]
+        : [`${capitalized(scope)} `, name ? el("a", { href: agentAddress(match) }, name) : el("code", null, match)];
     return el("article", { class: "sheet" },
         el("h2", null, covers, " ",
             row.settled || el("span", { class: "mark warn" }, "A call may still start")),
@@ -84,7 +86,8 @@ function freeze(row, me, end) {
             button("End freeze …", end, { id: row.id, "data-decides": true })));
 }
 
-async function begin({ scope, match }, me) {
+/** With the `name` of what is to be frozen, the dialog does not ask for a scope. */
+export async function beginFreeze({ scope, match, name: known }, me) {
     const may = Object.entries(SCOPES).filter(([name]) => name !== "all" || me.freezesAll);
     const which = el("input", { id: "match", name: "match", required: true, value: match });
     const label = el("label", { for: "match" });
@@ -100,14 +103,14 @@ async function begin({ scope, match }, me) {
         [["", "Until it is ended manually"], [1, "1 hour"], [4, "4 hours"], [24, "1 day"]]
             .map(([value, title]) => el("option", { value }, title)));
     const answer = await askPerson({
-        title: "Start a freeze?", tone: "bad", action: "Freeze it", isNeeded: true,
+        title: known ? `Freeze ${known}?` : "Start a freeze?", tone: "bad", action: "Freeze it", isNeeded: true,
         about: el("p", null, "Until the freeze ends, nothing that it covers starts."),
-        fields: [el("label", { for: "scope" }, "Scope"), what, label, which,
+        fields: [!known && [el("label", { for: "scope" }, "Scope"), what, label, which],
             el("label", { for: "hours" }, "Duration"), span],
         reason: "Reason, for those it affects",
         send: ({ hours, ...freeze }) => {
             const until = hours && later(hours * HOUR_MS);
-            return ask("PUT", ["v1", "freezes"], { body: { ...freeze, until } });
+            return ask("PUT", ["v1", "freezes"], { body: { ...known && { scope, match }, ...freeze, until } });
         },
     });
     if (answer === undefined) return undefined;
@@ -123,7 +126,7 @@ async function begin({ scope, match }, me) {
     ];
 }
 
-async function end(row) {
+export async function endFreeze(row) {
     const answer = await askPerson({
         title: "End this freeze?", action: "End the freeze", reason: "Reason, for the audit log (optional)",
         about: el("p", null, "Intents that were allowed during the freeze will run immediately."),

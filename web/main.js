@@ -5,17 +5,15 @@
 
 import { place, rememberRows, returnTo, takePlace } from "./address.js";
 import { Problem, ask, connection, every, isExact, session, skip } from "./api.js";
-import { budgets } from "./budgets.js";
 import { cluster } from "./cluster.js";
 import { button, el, fill, problem, refill } from "./dom.js";
 import { freezes } from "./freezes.js";
-import { forget, say, tell, tellProblem } from "./messages.js";
+import { forget, keepFocus, say, tell, tellProblem } from "./messages.js";
 import { learnNodes, watchConnection } from "./outage.js";
 import { people } from "./people/people.js";
 import { standing } from "./people/standing.js";
 import { finishSignIn, resume, signIn, signOut, whoAmI } from "./person.js";
 import { held } from "./queue/held.js";
-import { intents } from "./queue/intents.js";
 import { goNext, offerNext } from "./queue/next.js";
 import { queue } from "./queue/queue.js";
 import { listenForShortcuts, showShortcuts } from "./shortcuts.js";
@@ -24,17 +22,19 @@ import { count, counted, moveTimes } from "./words.js";
 /** By the first word after `#/`: what shows it, and its name in the bar for those who see it. */
 const VIEWS = {
     queue: { show: queue, name: "Queue", isFor: () => true },
-    intents: { show: intents, name: "Intents", isFor: () => true },
+    intents: { show: onDemand("find", "intents"), name: "Intents", isFor: () => true },
     overview: { show: onDemand("statistics", "overview"), name: "Overview", isFor: (me) => me.reads },
     policies: { show: onDemand("statistics", "policies"), name: "Policies", isFor: (me) => me.reads },
     standing: { show: standing, name: "Standing", title: "Standing approvals", isFor: (me) => me.reads },
     people: { show: people, name: "People", isFor: (me) => me.reads },
-    budgets: { show: budgets, name: "Budgets", isFor: (me) => me.reads },
+    budgets: { show: onDemand(".", "budgets"), name: "Budgets", isFor: (me) => me.reads },
     freezes: { show: freezes, name: "Freezes", isFor: () => true },
     audit: { show: onDemand("audit", "audit"), name: "Audit", isFor: (me) => me.reads },
     cluster: { show: cluster, name: "Cluster", isFor: (me) => me.seesCluster },
     held: { show: held, isFor: () => false, under: "queue" },
     intent: { show: onDemand("intent", "intent"), isFor: () => false },
+    agent: { show: onDemand("find", "agent"), isFor: () => false, under: "intents" },
+    undo: { show: onDemand("undo", "undo"), isFor: () => false, under: "intents" },
     // Its token is used in place of a key.
     link: { show: onDemand("intent", "link"), isFor: () => false, isOpen: true },
 };
@@ -101,6 +101,7 @@ async function show() {
         const linked = !field && main.querySelector(".linked-to");
         const first = (field && document.getElementById(field)) || linked || main.querySelector("h1");
         first?.focus({ preventScroll: true });
+        keepFocus();
         if (linked) linked.scrollIntoView({ block: "center" });
     } catch (error) {
         if (!signal.aborted) fail(error, signal);

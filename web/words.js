@@ -127,6 +127,9 @@ export function verifiedMark() {
     return el("span", { class: "mark good" }, "Verified user");
 }
 
+/** The resource of the intents that are undos. */
+export const UNDO_RESOURCE = "qgate.undo";
+
 /** The effect of a failure. */
 export const EFFECTS = {
     none: "nothing was done",

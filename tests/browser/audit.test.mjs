@@ -147,7 +147,7 @@ test("the audit page", async (t) => {
             since: "2025-07-01T07:30:00.000Z", until: "2998-12-31T23:00:00.000Z",
         });
         assert.equal(await page.getByLabel("Since").inputValue(), "2025-07-01T09:30");
-        await rows.getByRole("link", { name: bulk }).click();
+        await rows.getByRole("link", { name: /records (in|to) crm.contacts$/ }).click();
         await page.locator("main .head", { hasText: bulk }).waitFor();
 
         await shown("actor=nobody");

@@ -234,7 +234,7 @@ test("a phone has room for every view", async (t) => {
     await gate.ask("PUT", "/v1/freezes", { scope: "resource", match: "phone.*", reason: "x".repeat(200) });
     const page = await openPage(t, gate, { key: gate.keys.admin, viewport: PHONE });
     for (const [view, words] of [
-        ["queue", "crm.contacts"], ["intents", "Approved by"], [`intent/${id}`, "Fields cleared 705"],
+        ["queue", "crm.contacts"], ["intents", "Newest first"], [`intent/${id}`, "Fields cleared 705"],
         ["freezes", "End freeze …"], ["cluster", "Leader"],
     ]) {
         await page.goto(`${gate.url}/#/${view}`);

@@ -104,6 +104,14 @@ test("a rollback is told by its phase", async (t) => {
     assert.equal(crm.rows.get("c1").phone, "555-0101");
     await visit(page, id);
     await reads(story(page), "rollback. It was carried out");
+
+    await visit(page, second);
+    await reads(page, /Partly restored.* Restored 1 of 2 records.* c2/);
+    await checkScreen(page, "rollback-partial");
+    crm.rows.set("c2", { id: "c2", phone: "" });
+    await press(page, "Repeat for the rest …");
+    await press(page, "Submit the rollback");
+    await reads(page, /Awaiting approval.* c2 phone "" "555-0102"/);
 });
 
 test("a person ends a doubt and a freeze", async (t) => {

@@ -202,7 +202,8 @@ test("a mixed queue", async (t) => {
         assert.equal(await agent.getByText("crm.deals").count(), 0);
         await checkScreen(agent, "queue-of-an-agent");
         await agent.getByRole("link", { name: "Intents", exact: true }).click();
-        await agent.getByLabel("Status").selectOption("rejected");
+        await agent.getByLabel("Status", { exact: true }).selectOption("rejected");
+        await press(agent, "Search");
         await agent.getByRole("row", { name: "billing.refunds" }).waitFor({ state: "detached" });
         await sees(agent, done);
     });

@@ -96,14 +96,17 @@ test("similar requests", async (t) => {
         const { created_at: created } = await gate.intent(refunds[40]);
         const day = (later) => new Date(Date.parse(created) + (14 + 24 * later) * 3_600_000).toISOString().slice(0, 10);
         await visit("intents");
-        for (const [label, value, rows] of [
-            ["Search", "KENJI", 1], ["Approved by", "nobody", 0], ["Approved by", name, 1],
-            ["From", day(1), 0], ["From", day(0), 1], ["To", day(-1), 0], ["To", day(0), 1],
+        const found = page.getByRole("table", { name: "Newest first" }).locator("tbody tr:only-child");
+        const [none, refused] = [page.locator(".none"), page.locator("main [role=alert]")];
+        for (const [label, value, result] of [
+            ["Text", "KENJI", found], ["Approved by", "nobody", none], ["Approved by", name, found],
+            ["Agent", "nobody", refused], ["Agent", "", found],
+            ["Since", `${day(1)}T00:00`, none], ["Since", `${day(-1)}T00:00`, found],
+            ["Until", `${day(0)}T00:00`, none], ["Until", `${day(1)}T00:00`, found],
         ]) {
-            const field = page.getByLabel(label, { exact: true });
-            await field.fill(value);
-            if (label.length > "From".length) await field.press("Enter");
-            await page.locator(rows === 0 ? ".none" : "tbody tr:only-child").waitFor();
+            await page.getByLabel(label, { exact: true }).fill(value);
+            await press(page, "Search");
+            await result.waitFor();
         }
         await checkScreen(page, "intents-search");
     });

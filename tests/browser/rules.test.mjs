@@ -72,6 +72,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await page.locator("#entries summary").click();
         await reads(part(page, "Audit trail"), "look-ups and context recorded");
         assert.equal(await page.locator("main img").count(), 0);
+        await reads(page.locator("aside"), /What the gate looked up.* Approve …/);
         await checkScreen(page, "rules-held");
         await press(page, "Approve …");
         await reads(page.getByRole("dialog"), "Over budget daily");
@@ -146,6 +147,8 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(page.getByRole("row", { name: /ada/ }), "199.99 USD 500 USD Within limit");
         await reads(page.getByRole("row", { name: /\bcy\b/ }),
             "550 USD 500 USD Used up Requires approval Available again");
+        const width = async (part) => (await page.getByRole("row", { name: /ada/ }).locator(part).boundingBox()).width;
+        assert.equal(Math.round(await width(".fill") / await width(".meter") * 10), 4);
         await checkScreen(page, "budgets");
         await gate.submitAll(Array.from({ length: 101 }, credit));
         await page.getByRole("link", { name: "credits" }).first().click();

@@ -42,7 +42,7 @@ test("a gate that has decided requests", async (t) => {
         await sees(page, "3 entries in view.");
         await page.goBack();
         await page.getByRole("link", { name: LONG_NAME }).click();
-        await sees(page, "9 entries in view.");
+        await sees(page.getByRole("table", { name: "Runs" }), "9 intents");
     });
 
     await t.test("the chart is read with the keyboard, and as a table", async (t) => {
@@ -59,7 +59,7 @@ test("a gate that has decided requests", async (t) => {
         await plot.press("End");
         while (/Allowed 0 Held 0/.test(await spoken())) await plot.press("ArrowLeft");
         await plot.press("Enter");
-        await sees(page, /^\d+ entr(y|ies) in view/);
+        await sees(page, /^\d+ intents?$|entr(y|ies) in view/);
     });
 
     await t.test("columns are local days, also when the clocks change", async (t) => {

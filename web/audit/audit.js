@@ -27,7 +27,7 @@ export async function audit({ root, query, signal, say }) {
     const list = new EntryList(filters, signal, say);
     // A filter that the gate refuses leaves the form in place, so that it can be corrected.
     const refusal = await list.read().catch((error) => {
-        if (error.status !== 400) throw error;
+        if (![400, 409].includes(error.status)) throw error;
         return problem(error);
     });
     if (signal.aborted) return;
@@ -61,7 +61,7 @@ class EntryList {
         try {
             for (let requests = 0; requests < REQUESTS_MAX; requests += 1) {
                 const limit = PAGE_ROWS - found.length;
-                const query = { ...filters, order: "newest", limit, cursor: this.#cursor };
+                const query = { ...filters, order: "newest", titles: true, limit, cursor: this.#cursor };
                 const page = await ask("GET", ["v1", "audit", "entries"], { query, signal });
                 found.push(...page.entries);
                 this.#cursor = page.cursor;
@@ -123,11 +123,11 @@ function row(check, at) {
     };
 }
 
-function aboutIntent({ sequence, intent_id: id, agent, agent_id, record_count, redacted }, at) {
+function aboutIntent({ sequence, intent_id: id, title, agent, agent_id, record_count, redacted }, at) {
     const link = el("a", {
         href: intentAddress(id), id: `intent-of-${exact(sequence)}`, "data-row": "audit",
-        "data-at": at,
-    }, id);
+        "data-at": at, title: id,
+    }, el("bdi", { "data-sent": true }, title ?? id));
     const parts = [
         agent_id && ["from ", el("bdi", null, agent ?? agent_id)],
         typeof record_count === "number" && counted(record_count, "record").replace(" ", "\u00a0"),
@@ -145,10 +145,10 @@ function showDetails({ entry, fields, state }) {
         [el("code", null, long(text(signed), REASON_CHARS)),
             !isSame && [" ", el("span", { class: "mark bad" }, "The entry differs")]],
     ];
-    const { actor, reason, resource, agent, record_count: records, previous, metadata } = entry;
+    const { actor, reason, title, resource, agent, record_count: records, previous, metadata } = entry;
     const rest = Object.entries(metadata ?? {})
         .filter(([name]) => !compared.some((field) => field.name === name));
-    const added = Object.entries({ actor, reason, resource, agent, records })
+    const added = Object.entries({ actor, reason, title, resource, agent, records })
         .filter(([, value]) => value !== undefined);
     return inform(`Entry ${exact(entry.sequence)}`,
         el("div", { class: `notice ${tone}` }, meaning),

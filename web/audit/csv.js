@@ -42,8 +42,12 @@ export function csv(entries, marks) {
     ]);
     marks?.forEach((mark, at) => rows[at].push(mark));
     const header = marks ? [...COLUMNS, "check"] : COLUMNS;
-    const lines = [header, ...rows].map((row) => `${row.map(cell).join(",")}\r\n`);
-    return BYTE_ORDER_MARK + lines.join("");
+    return spreadsheet([header, ...rows]);
+}
+
+/** The text of a CSV file with these rows of values. */
+export function spreadsheet(rows) {
+    return BYTE_ORDER_MARK + rows.map((row) => `${row.map(cell).join(",")}\r\n`).join("");
 }
 
 /** Details as JSON, with the name of each principal before its id, as in `rita (agt_…)`. */
@@ -54,6 +58,7 @@ function withNames(details, { names = {} }) {
 
 function cell(value) {
     if ((value ?? null) === null) return "";
+    if (typeof value === "number" || JSON.isRawJSON(value)) return exact(value);
     const text = inert(typeof value === "string" ? value : exact(value));
     return /[",\r\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -7,7 +7,7 @@ import { intentAddress } from "../address.js";
 import { el } from "../dom.js";
 import { CHANNELS, LINK_NAME } from "../intent/story.js";
 import { inWords, more } from "../intent/trail.js";
-import { EFFECTS, count, counted, decimal, localTime } from "../words.js";
+import { EFFECTS, UNDO_RESOURCE, count, counted, decimal, localTime } from "../words.js";
 import { awaitsPreview } from "./leaf.js";
 import { fromBase64 } from "./proof.js";
 
@@ -116,9 +116,13 @@ export const TOPICS = {
         preview_failed: (m, { it }) => t`The gate could not preview
             ${it}.${AFTER_PREVIEW[m.outcome]}`,
         intent_blocked: (_, { it }) => t`The gate blocked ${it} before it ran.`,
-        undo_started: (m, { it }) => t`The plan of ${it} was recorded. Writes to undo: ${m.writes}.`,
-        undo_step_submitted: (m, { it }) => t`The gate submitted ${it} as a step of an ${link(m.undo, "undo")}.`,
-        undo_finished: (m, { it }) => t`The gate finished ${it}${m.outcome === "failed" && ", but not every step succeeded"}.`,
+        undo_started: (m) => t`The gate recorded a plan to undo ${counted(m.writes, "write")} in
+            ${counted(m.steps, "step")}.${m.withdrawn > 0
+            && ` It cancelled ${counted(m.withdrawn, "intent")} that had not run.`}`,
+        undo_step_submitted: (m, { it }) => t`The gate submitted ${it} as a step of an
+            ${link(m.undo, "undo")}.`,
+        undo_finished: (m) => t`The gate finished the undo${m.outcome === "failed"
+            && ", but not every step succeeded"}.`,
         cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
         expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
         expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,
@@ -275,7 +279,8 @@ export function sentence(entry) {
     const isPrincipal = Object.values(entry.names ?? {}).includes(entry.actor);
     const actor = standIns.includes(entry.actor) && !isPrincipal ? null : entry.actor;
     const who = actor ? strong(actor) : entry.actor_id ? name(entry.actor_id) : "The gate";
-    const it = entry.resource ? t`the write to ${strong(entry.resource)}` : "an intent";
+    const it = entry.resource === UNDO_RESOURCE ? "the undo"
+        : entry.resource ? t`the write to ${strong(entry.resource)}` : "an intent";
     const context = { who, it, name, before: entry.previous, entry };
     const tell = SENTENCES.get(entry.event_type) ?? other;
     try {

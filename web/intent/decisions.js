@@ -13,32 +13,35 @@ import { isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
 import { runs } from "./running.js";
 import { ROOM, sent } from "../sent/sent.js";
-import { person, reasonOf, unnamed } from "./story.js";
+import { isRepeatable } from "../undo/rollback.js";
+import { person, reasonOf, undoOf, unnamed } from "./story.js";
 import { inShort, isRead, isStatement, missing } from "./summary.js";
 
 const ON_RECORD = "Reason, for the audit trail";
 
 /** The section: who is still needed, and the buttons for `me`. `act` runs one of them. */
 export function decision(shown, me, act) {
-    const { intent, diff } = shown, { phase, approval } = intent;
+    const { intent, diff, order, undo } = shown, { phase, approval } = intent;
     const isHeld = phase === "held", mayDecide = me.decides && isHeld;
     const isOpen = isHeld || phase === "allowed" && intent.execution_id === null;
     const isWritten = phase === "succeeded" || phase === "failed" && intent.effect === "partial";
+    const hasEarlierValues = diff.state === "observed" && !diff.statement || order?.undo_function;
     const isMine = me.decides || intent.sender_agent_id === me.id;
     const counts = mayDecide && approvesInOwnName(intent);
     const mayApprove = counts || mayDecide && approval?.on_behalf_of.length > 0;
     const main = mayDecide ? answers(shown, mayApprove || diff.state === "pending")
         : me.decides && phase === "in_doubt" ? [resolve] : [];
     const others = [
-        [mayDecide && intent.undoes === null, "Revise the payload …", revise],
+        [mayDecide && intent.undoes === null && !undo, "Revise the payload …", revise],
         [mayDecide && diff.state !== "claimed", "Refresh the preview …", refresh],
         [counts, "Decide on another device …", makeLink],
-        [isMine && isOpen, "Cancel the request …", cancel],
-        [isMine && isWritten && diff.state === "observed" && !diff.statement && intent.rolled_back_by === null,
-            "Roll back …", putBack],
+        [isMine && isOpen, undo ? "Stop the undo …" : "Cancel the request …", cancel],
+        [isMine && isWritten && hasEarlierValues && intent.rolled_back_by === null,
+            intent.undoes ? "Reverse this rollback …" : "Roll back …", putBack],
+        [isMine && isRepeatable(intent) && !undoOf(shown), "Repeat for the rest …", putBackAgain],
     ].filter(([may]) => may).map(([, name, work]) => button(shown, name, work, act));
     if (!isHeld && main.length + others.length === 0) return null;
-    const standing = mayDecide && intent.is_coverable && diff.state !== "pending"
+    const standing = mayDecide && !undo && intent.is_coverable && diff.state !== "pending"
         && !intent.rejected_before && (counts || approval?.you_approved)
         && el("a", { href: `#/standing?like=${encodeURIComponent(intent.id)}` }, "Give a standing approval …");
     const whyNot = mayDecide && !mayApprove && !approval?.you_approved && diff.state !== "pending"
@@ -62,7 +65,7 @@ export function answers(shown, mayApprove) {
     const { intent } = shown;
     return [
         mayApprove && !missing(shown)?.fails && !isBlockedNow(intent) && approve,
-        !intent.undoes && intent.may_request_changes !== false && requestChanges, reject,
+        !intent.undoes && !shown.undo && intent.may_request_changes !== false && requestChanges, reject,
     ].filter(Boolean);
 }
 
@@ -129,7 +132,7 @@ function about(shown) {
         again && el("div", { class: "notice warn" }, el("strong", null, "An equal request was already approved: "),
             el("code", null, again.id), ` (${PHASES[again.phase]?.[0] ?? again.phase}). `,
             "Approving this one does the same again."),
-        sent(shown, ROOM.dialog),
+        shown.undo?.about() ?? sent(shown, ROOM.dialog),
         facts([
             ["Changes", (isRead(diff) || isStatement(diff)) && inShort(diff)],
             ["Over budget", exceeded.join(", ")],
@@ -158,7 +161,7 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
     // The dialog says so.
     const repeat = approved(shown.intent) !== undefined;
     const asking = askPerson({
-        title: "Approve this request?", about: about(shown), isWide: true,
+        title: "Approve this request?", about: about(shown), isWide: !shown.undo,
         fields: [inWhoseName(shown.intent), confirmation(shown)], reason: `${ON_RECORD} (optional)`,
         action: "Approve", tone: isApprovalInviting(shown) ? "act" : "wary", endsWith: isOver,
         send: ({ reason, principal }, once) => ask("POST", [...path, "approve"], {
@@ -214,10 +217,12 @@ async function requestChanges(shown, { path, as } = byIntent(shown)) {
     return answer && "You requested changes. The agent can send a corrected request.";
 }
 
-async function cancel({ intent }) {
+async function cancel({ intent, undo }) {
     const answer = await askPerson({
-        title: "Cancel this request?", tone: "bad", action: "Cancel the request", endsWith: isOver,
-        about: el("p", null, "It is withdrawn and never carried out. The agent may submit it again."),
+        title: undo ? "Stop this undo?" : "Cancel this request?", tone: "bad", endsWith: isOver,
+        action: undo ? "Stop the undo" : "Cancel the request",
+        about: el("p", null, undo ? "No further step begins. What is restored stays, and you can repeat the undo later."
+            : "It is withdrawn and never carried out. The agent may submit it again."),
         reason: `${ON_RECORD} (optional)`,
         send: ({ reason }, once) => post(intent, "cancel", { reason }, once),
     });
@@ -261,14 +266,18 @@ async function refresh({ intent }) {
 }
 
 /** Returns the id of the intent that rolls back. */
-export async function putBack({ intent }) {
+export async function putBack({ intent }, title = "Roll back what it wrote?") {
     const answer = await askPerson({
-        title: "Roll back what it wrote?", action: "Submit the rollback", reason: `${ON_RECORD} (optional)`,
+        title, action: "Submit the rollback", reason: `${ON_RECORD} (optional)`,
         about: el("p", null, "This creates an intent of its own, which somebody else approves. ",
             "Later changes of others stay."),
         send: ({ reason }, once) => post(intent, "rollback", { reason }, once),
     });
     return answer?.intentId;
+}
+
+export function putBackAgain({ intent }) {
+    return putBack({ intent: { id: intent.undoes } }, "Roll back the rest?");
 }
 
 /** Creates a link that carries one decision, for a device without a key. */

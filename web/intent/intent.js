@@ -6,13 +6,15 @@
 import { Problem, ask } from "../api.js";
 import { isAsking } from "../dialog.js";
 import { el, fill, head, notice, problem, prose } from "../dom.js";
-import { PHASES, counted, mark } from "../words.js";
+import { rollbackResult } from "../undo/rollback.js";
+import { StartedUndo } from "../undo/started.js";
+import { PHASES, UNDO_RESOURCE, counted, mark } from "../words.js";
 import { concerns } from "./concerns.js";
-import { decision, isFinal, putBack } from "./decisions.js";
+import { decision, isFinal, putBack, putBackAgain } from "./decisions.js";
 import { whatChanged } from "./differences.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
 import { batchOf } from "./payload.js";
-import { asked, facing, heading, reasons, shadow } from "./question.js";
+import { asked, facing, folded, heading, reasons, shadow } from "./question.js";
 import { readDiff, recordList, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
@@ -31,6 +33,9 @@ const REFUSALS = new Map([
     ["approval_digest_mismatch", "Nothing was decided: it changed while you looked."],
     ["policy_changed", "Nothing was decided: the gate judged it again, and the result is not the one that you saw."],
 ]);
+
+/** The payload of an undo is its plan, so the records that the gate derives from it mean nothing. */
+const NO_DIFF = { state: "claimed", counts: null, total: 0, next: null, summary: { records: 0, missing_records: 0 } };
 
 /** `#/intent/ID`; `?from=50` begins after that many records. */
 export async function intent({ root, rest, query, me, signal, say, tell, decided }) {
@@ -75,16 +80,29 @@ class Page {
         const { id, me, signal } = this;
         for (let turn = 0; turn < READS_MAX; turn += 1) {
             const [found, diff] = await Promise.all([
-                ask("GET", ["v1", "intents", id], { signal }), readDiff(id, signal),
+                ask("GET", ["v1", "intents", id], { signal }), this.undo ? NO_DIFF : readDiff(id, signal),
             ]);
-            if (found.approval_digest !== diff.approval_digest) continue;
+            const undo = found.resource === UNDO_RESOURCE && me.reads ? await this.readUndo() : undefined;
+            if (!undo && found.approval_digest !== diff.approval_digest) continue;
             const events = found.auditTrail.concat(await readTrail(id, found.audit_next, signal));
             const [order, rollbacks, standing] = await Promise.all([
                 readOrder(found, signal), readRollbacks(events, signal), readStanding(found, me, signal),
             ]);
-            return { intent: found, diff, events, order, rollbacks, standing };
+            return { intent: found, diff: undo ? NO_DIFF : diff, events, order, rollbacks, standing, undo };
         }
         throw new Problem({ message: "It keeps changing.", next: "Try again in a moment." });
+    }
+
+    /** Undefined if the intent only has the resource of an undo. */
+    async readUndo() {
+        const undo = this.undo ?? new StartedUndo(this.id, this.me, this.signal);
+        try {
+            await undo.update();
+            this.undo = undo;
+        } catch (error) {
+            if (error.status !== 404) throw error;
+        }
+        return this.undo;
     }
 
     /** Draws it. Its notices stay until there are others, or until it has another phase. */
@@ -92,7 +110,7 @@ class Page {
         const { root, me, view, signal } = this;
         const open = new Set(Array.from(root.querySelectorAll("details[open]"), (node) => node.id));
         const focused = root.contains(document.activeElement) && document.activeElement.id;
-        const { intent: found, diff, events } = shown;
+        const { intent: found, diff, events, undo } = shown;
         this.notices = notices ?? (found.phase === this.shown?.intent.phase ? this.notices : []);
         // A filter may have no control any more.
         if (found.approval_digest !== this.shown?.intent.approval_digest) {
@@ -102,18 +120,21 @@ class Page {
         const parts = { view, signal, changed: () => this.ask() }, batch = batchOf(found, diff);
         // Values that were read at the target take the place of a batch's own list, since there is room for one.
         const mails = batch && diff.state === "claimed" ? recordList({ ...shown, diff: batch }, parts) : undefined;
-        // A change that made the gate ask again must be seen before the buttons.
+        // A change that made the gate ask again needs the room of the wide column.
         const hasNewLookups = Boolean(found.lookups?.previous);
         fill(root, heading(shown),
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
                 found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
             el("div", { class: "columns" },
-                el("div", null, asked(shown, mails), revised(shown), hasNewLookups && lookups(shown), story(shown)),
-                el("aside", null, reasons(shown, me), context(shown), decision(shown, me, (work) => this.act(work)),
-                    shadow(shown, me), budgetsUsed(shown), !hasNewLookups && lookups(shown), running(shown, me),
-                    facing(shown, me)),
-                el("div", null, statement(shown), !mails && records(shown, parts), trail(found.id, events))));
+                el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found), asked(shown, mails),
+                    revised(shown), hasNewLookups && lookups(shown), story(shown)]),
+                el("aside", null, !undo && reasons(shown, me), !hasNewLookups && lookups(shown), context(shown),
+                    decision(shown, me, (work) => this.act(work)),
+                    shadow(shown, me), budgetsUsed(shown), undo ? story(shown) : running(shown, me), facing(shown, me)),
+                el("div", null, statement(shown), !mails && records(shown, parts),
+                    undo && found.payload && folded("payload", "View the plan as JSON", found.payload),
+                    trail(found.id, events))));
         for (const id of open) document.getElementById(id)?.setAttribute("open", "");
         if (focused) document.getElementById(focused)?.focus({ preventScroll: true });
         if (diff.state === "pending") this.say("The target is being read.");
@@ -130,7 +151,7 @@ class Page {
             return;
         }
         if (said === undefined || signal.aborted) return;
-        if (work === putBack) {
+        if (work === putBack || work === putBackAgain) {
             location.hash = `#/intent/${encodeURIComponent(said)}`;
             return;
         }
@@ -185,6 +206,7 @@ class Page {
             }
             if (signal.aborted || document.hidden || isAsking() || this.isOutdated) continue;
             try {
+                if (this.undo?.isRunning) await this.undo.update();
                 const { events, rollbacks } = this.shown;
                 const news = await readTrail(id, events.at(-1).sequence, signal);
                 const later = rollbacks.some(isOpen) ? await readRollbacks(events, signal) : rollbacks;
@@ -196,7 +218,9 @@ class Page {
     }
 
     endsSoon() {
-        const { intent: { phase }, diff } = this.shown;
+        const { intent: { phase }, diff, undo } = this.shown;
+        // Each poll of an undo makes the gate read all of its steps.
+        if (undo?.status.steps > 1) return false;
         return diff.state === "pending" || phase === "claimed" || phase === "allowed";
     }
 

@@ -5,6 +5,7 @@
 
 import { ask } from "../api.js";
 import { el, fill, notice, problem } from "../dom.js";
+import { UNDO_RESOURCE } from "../words.js";
 import { concerns } from "./concerns.js";
 import { answers, mainButtons } from "./decisions.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
@@ -69,6 +70,8 @@ function view(shown, me, trouble, act) {
     const { intent } = shown;
     return el("div", { class: "linked" },
         heading(shown), trouble, missing(shown)?.node, concerns(shown),
+        intent.resource === UNDO_RESOURCE && notice("", "To compare this plan with the current values, ",
+            el("a", { href: `#/intent/${intent.id}` }, me ? "open the undo" : "sign in"), "."),
         asked(shown), reasons(shown, me), context(shown), preview(shown, me),
         budgetsUsed(shown), lookups(shown),
         intent.phase === "held" ? el("section", { class: "sheet", id: "decision", "aria-label": "Decision" },

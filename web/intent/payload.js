@@ -25,6 +25,10 @@ export function mailsOf(intent, diff) {
     return batches.get(intent);
 }
 
+export function isGuardedRollback({ undoes, payload }) {
+    return Boolean(undoes) && isObject(payload) && ["function", "from", "to"].every((name) => name in payload);
+}
+
 /** A payload that is one message as a mail; else null. */
 export function singleMail({ payload, view, carried_out_by: by }, diff) {
     const isOne = view?.kind === "mail" || diff.summary.records <= RECIPIENTS_MAX;
@@ -54,7 +58,7 @@ export function batchOf(intent, diff) {
 
 /** Whether the gate's records tell more than the payload does: they were read at the target, or are a long list. */
 export function isTelling(intent, diff) {
-    if (diff.state !== "claimed" || diff.summary.cleared_fields > 0) return true;
+    if (diff.state !== "claimed" || diff.summary.cleared_fields > 0 || isGuardedRollback(intent)) return true;
     return diff.total > 1 && LISTS.includes(intent.view?.kind ?? "fields") && singleMail(intent, diff) === null;
 }
 

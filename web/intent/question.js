@@ -1,9 +1,10 @@
 // The heading of an intent, what its agent sent, the result of policy rule by rule, and its details.
 
-import { ruleAddress } from "../address.js";
+import { address, agentAddress, ruleAddress } from "../address.js";
 import { el, facts, prose } from "../dom.js";
 import { count, counted, decimal, exact, localTime, mark, verifiedMark, when } from "../words.js";
 import { ROOM, sent } from "../sent/sent.js";
+import { undoOf } from "./story.js";
 
 /** Places of a reason that are shown at once. */
 const HITS = 3;
@@ -50,15 +51,28 @@ function agentOf({ intent, events = [] }) {
 export function heading(shown) {
     const { id, title, resource, phase, undoes, on_behalf_of: principal, created_at: at, expires_at: expires } =
         shown.intent;
+    const whole = undoOf(shown);
     return el("div", { class: "head titled" },
         el("h1", { tabindex: "-1", "data-sent": true }, title ?? resource),
-        shown.intent.changes_requested ? el("span", { class: "mark bad" }, "Changes requested") : mark(phase),
+        phaseMark(shown),
         el("p", { class: "quiet" }, "Requested by ", el("strong", null, agentOf(shown)),
             principal && [" for ", shown.intent.on_behalf_of_verified && [verifiedMark(), " "],
                 el("strong", null, principal)],
             at && [" ", when(at)],
-            undoes && [" to roll back ", el("a", { href: `#/intent/${undoes}` }, "an earlier intent")],
+            whole ? [" as a step of ", el("a", { href: `#/intent/${whole}` }, "an undo")]
+                : undoes && [" to roll back ", el("a", { href: `#/intent/${undoes}` }, "an earlier intent")],
             ["held", "allowed"].includes(phase) && [" · Expires ", when(expires)], " · ", el("code", null, id)));
+}
+
+/** A rollback or an undo can succeed or fail with only a part restored, which matters more than its phase. */
+function phaseMark({ intent, undo }) {
+    const { phase, changes_requested: wantsChanges, rollback_result: result } = intent;
+    if (wantsChanges) return el("span", { class: "mark bad" }, "Changes requested");
+    const { restored, total = result?.records } = undo?.status ?? result ?? {};
+    if (["succeeded", "failed"].includes(phase) && restored < total) {
+        return el("span", { class: "mark warn" }, restored > 0 ? "Partly restored" : "Not restored");
+    }
+    return mark(undo && phase === "allowed" ? "claimed" : phase);
 }
 
 /** The result of each rule, the most severe first. */
@@ -165,12 +179,13 @@ function recordCount({ estimated_records: estimated, record_count: own }, { stat
 
 /** All other properties of the intent. */
 export function facing(shown, me) {
-    const { intent, diff } = shown, { sender_agent_id: agent, estimated_value_usd: value } = intent;
+    const { intent, diff } = shown, { sender_agent_id: agent, estimated_value_usd: value, run } = intent;
     const name = agentOf(shown), code = (text) => text && el("code", null, text);
     return el("section", { "aria-labelledby": "known" },
         el("h2", { id: "known" }, "Details"),
         facts([
-            ["Agent", me.reads ? el("a", { href: `#/intents?agent=${encodeURIComponent(agent)}` }, name) : name],
+            [shown.undo ? "Started by" : "Agent", me.reads ? el("a", { href: agentAddress(agent) }, name) : name],
+            ["Run", run && el("a", { href: address("intents", { agent, run }), "data-sent": true }, run)],
             ["Records", recordCount(intent, diff)],
             ["In the payload", intent.counted && prose(intent.counted)],
             ["Value", value !== null && `${decimal(exact(value))} USD, as reported by the agent`],

@@ -82,7 +82,7 @@ function values({ field, before, after, clears, stays, unfilled }, op, { words, 
 }
 
 /** Both texts, with what differs between their common beginning and end marked. */
-function differing(before, after) {
+export function differing(before, after) {
     const [one, two] = [Array.from(before), Array.from(after)];
     const least = Math.min(one.length, two.length);
     if (Math.max(one.length, two.length) > VALUE_CHARS) {

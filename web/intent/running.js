@@ -3,6 +3,7 @@
 import { ask } from "../api.js";
 import { el, facts, prose } from "../dom.js";
 import { HELD_BACK, count, localTime } from "../words.js";
+import { isGuardedRollback } from "./payload.js";
 import { isOpen } from "./story.js";
 
 /** Who carries it out, and when; null where the reader may not know. */
@@ -47,7 +48,9 @@ export function running({ intent, events, order }, me) {
         back !== null && el("p", { class: "notice warn" }, HELD_BACK[back] ?? back, intent.frozen_by &&
             [" ", el("a", { href: "#/freezes" }, el("code", null, intent.frozen_by))]),
         isAhead && by === null && me.reads
-            && el("p", null, "Once it is allowed, the agent or a worker carries it out."),
+            && el("p", null, "Once it is allowed, ",
+                isGuardedRollback(intent) ? "it waits for a worker that restores this function."
+                    : "the agent or a worker carries it out."),
         facts([
             ...plan,
             ["Waiting because", why(intent, events)],

@@ -58,6 +58,10 @@ export function readRollbacks(events, signal) {
 
 export const isOpen = ({ phase }) => OPEN.includes(phase);
 
+/** The id of the undo of which an intent is a step, if it is one. */
+export const undoOf = ({ events = [] }) =>
+    events.find((event) => event.event_type === "undo_step_submitted")?.metadata.undo;
+
 /** The standing approval that let it pass, while the gate still lists it. */
 export async function readStanding({ standing_approval_id: id }, me, signal) {
     if (!id || !me.reads) return null;
@@ -114,13 +118,14 @@ function approvals({ intent, events, standing }) {
         return [["good", at, "Allowed by a ", el("a", { href: "#/standing", title: id }, "standing approval"), givers,
             "."]];
     }
+    if (at && undoOf({ events })) return [["good", at, "Allowed by the approval of its undo."]];
     if (votes.length === 0) return at ? [["good", at, "Allowed by policy, without a person."]] : [];
     return votes.map((vote, place) => ["good", vote.at, "Approved by ", person(vote),
         needed > 1 && ` (${place + 1} of ${needed})`, ".", reasonOf(vote, events), unnamed(vote)]);
 }
 
 /** How it ended without being carried out. */
-function ending({ intent }) {
+function ending({ intent, undo }) {
     const { phase, decided, approved_at: allowed, changed_at: at } = intent;
     const by = decided?.by && [" by ", person(decided)];
     const told = {
@@ -128,16 +133,17 @@ function ending({ intent }) {
         cancelled: ["", "Cancelled", by],
         superseded: ["", "Replaced by another intent"],
         blocked: ["bad", "Blocked by policy"],
-        expired: ["", `Expired before it was ${allowed ? "started" : "decided"}`],
+        expired: ["", `Expired before it was ${!allowed ? "decided" : undo ? "finished" : "started"}`],
     }[phase];
     if (!told) return null;
     const [tone, ...text] = told;
-    return [tone, decided?.at ?? at, text, ". It was not carried out.",
+    return [tone, decided?.at ?? at, text, undo && allowed ? ". No further step began." : ". It was not carried out.",
         by && !DEFAULT_REASONS.includes(decided.reason) && quoted(decided.reason)];
 }
 
 function execution(shown) {
     const { intent: { phase, effect, changed_at: changed }, events, order } = shown;
+    if (shown.undo) return ["succeeded", "failed"].includes(phase) ? [["", changed, "The gate finished it."]] : [];
     const last = (...kinds) => events.findLast((event) => kinds.includes(event.event_type));
     const [reported, doubt, resolved] = [
         last("execution_succeeded", "execution_failed"), last("execution_in_doubt"), last("execution_resolved"),
@@ -163,7 +169,7 @@ function execution(shown) {
         case "in_doubt": return [inDoubt];
         case "succeeded": case "delivered":
             return [["good", at, "Carried out by ", runner, isGate ? "." : ", by its own report.", isGate && left
-                && detail(`${counted(left.count, "field")} that others had changed stayed as they were.`)]];
+                && detail(`It kept ${counted(left.count, "field")} that others had changed.`)]];
         case "failed":
             return [["bad", at, "Tried by ", runner, `, and failed: ${EFFECTS[effect] ?? EFFECTS.unknown}.`,
                 typeof error === "string" && why(error)]];

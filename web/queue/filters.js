@@ -57,21 +57,6 @@ export function textField(query, name, title, placeholder, key) {
     return labelled(title, field);
 }
 
-/** A day that is picked applies at once. One that is typed applies with Enter, or when the field is left. */
-export function dayField(query, name, title) {
-    let isTyped = false;
-    const apply = () => field.value !== (query.get(name) ?? "") && go({ [name]: field.value });
-    const field = el("input", {
-        id: name, type: "date", value: query.get(name), max: "9999-12-31",
-        onpointerdown: () => { isTyped = false; }, onchange: () => isTyped || apply(), onblur: () => isTyped && apply(),
-        onkeydown: ({ key }) => {
-            isTyped = key !== "Enter";
-            if (!isTyped) apply();
-        },
-    });
-    return labelled(title, field);
-}
-
 /** `options` are pairs of value and title. */
 export function selectField(query, name, title, options) {
     const option = ([value, words]) => el("option", { value, selected: value === query.get(name) }, words);

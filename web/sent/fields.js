@@ -25,7 +25,11 @@ export class Parts {
         return typeof pointer === "string" ? namesOf(pointer).reduce(member, this.payload) : undefined;
     }
 
-    /** Returns a part if it `fits`; the caller must then show all of it. */
+    /**
+     * Returns a part if it `fits`; the caller must then show all of it.
+     *
+     * @param {(part: unknown) => boolean} [fits]
+     */
     take(pointer, fits = (part) => typeof part === "string") {
         const part = this.at(pointer);
         if (part === undefined || !fits(part)) return undefined;

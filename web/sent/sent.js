@@ -6,11 +6,12 @@
 import { el } from "../dom.js";
 import { counted, decimal, verifiedMark } from "../words.js";
 import { letterOf } from "../intent/mails.js";
-import { mailsOf, singleMail, unfilledOf } from "../intent/payload.js";
+import { isGuardedRollback, mailsOf, singleMail, unfilledOf } from "../intent/payload.js";
 import { Parts, entries, fields } from "./fields.js";
 import { code } from "./lines.js";
+import { httpRequest } from "./request.js";
 import { isObject, paged, value } from "./text.js";
-import { VIEWS } from "./views.js";
+import { VIEWS, restoring } from "./views.js";
 
 /** How much is shown before somebody asks for more. */
 export const ROOM = {
@@ -25,12 +26,14 @@ export function sent({ intent, diff }, room, batch) {
     const { label, body } = layout({ intent, diff }, parts, { room, batch });
     const names = keyFields.map(({ name }) => name);
     const rank = ([path]) => (names.includes(path.join(".")) ? names.indexOf(path.join(".")) : names.length);
+    const request = !intent.undoes && httpRequest(intent, room);
+    if (request?.isEmpty) parts.take("", isObject);
     const rest = payload === null ? [] : parts.rest().sort((one, other) => rank(one) - rank(other));
     return el("div", { class: "sent" },
-        el("p", { class: "top" }, el("strong", null, label), " ",
+        el("p", { class: "top" }, el("strong", null, request ? "HTTP request" : label), " ",
             el("span", null, "Resource ", el("code", { "data-sent": true }, resource))),
-        labels(intent, room), money(intent.view?.amount), body, fields(rest, room, unfilled),
-        (metadata ?? null) !== null && fields(entries(metadata, ["metadata"]), room));
+        labels(intent, room), money(intent.view?.amount), request?.head, body, fields(rest, room, unfilled),
+        request ? request.rest : (metadata ?? null) !== null && fields(entries(metadata, ["metadata"]), room));
 }
 
 /** The declared amount. The fields that it is made of follow as they were sent. */
@@ -64,6 +67,7 @@ function layout({ intent, diff }, parts, { room, batch }) {
         const reported = claimed > 0 && ` It reports ${counted(claimed, "record")}.`;
         return { label: "No payload", body: note(words, !redacted && reported) };
     }
+    if (isGuardedRollback(intent)) return restoring(parts, room);
     const fitting = Object.hasOwn(VIEWS, view?.kind) && VIEWS[view.kind](parts, view, room);
     if (fitting) return fitting;
     if (typeof payload === "string") {

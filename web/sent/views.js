@@ -59,6 +59,19 @@ function http(parts, { parts: places }) {
     };
 }
 
+/** The rollback of a guarded call, as the difference between its two states. */
+export function restoring(parts, room) {
+    const [from, to] = ["/from", "/to"].map((place) => JSON.stringify(parts.take(place, () => true), null, 2));
+    return {
+        label: "Rollback of a guarded call",
+        body: [
+            bar(pathOf(parts.take("/function"))),
+            note("A worker restores the earlier state (+), if the target still has the written one (−)."),
+            block(difference(from, to), room),
+        ],
+    };
+}
+
 function file(parts, { parts: places }, room) {
     const content = parts.take(places.content);
     if (content === undefined) return null;

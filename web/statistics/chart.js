@@ -12,8 +12,10 @@ const GRID_LINES = 4;
 const LAST_TICK = 0.92;
 const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumFractionDigits: 1 });
 
-const entriesOf = ({ since, until }) =>
-    address("audit", { since, until, kind: "intent_submitted,duplicate_refused" });
+/** Duplicates are not intents, so only the audit log has them. */
+const requestsOf = ({ since, until, counts }) => (counts.duplicates > sum(counts) / 2
+    ? address("audit", { since, until, kind: "intent_submitted,duplicate_refused" })
+    : address("intents", { since, until, group_by: "agent" }));
 
 /** `columns` are those of a period, and `totals` their sums. */
 export function decisionChart(columns, totals) {
@@ -21,7 +23,7 @@ export function decisionChart(columns, totals) {
     const top = axisTop(Math.max(...columns.map(({ counts }) => sum(counts))));
     const stacks =
         columns.map(({ counts }) => el("span", { class: "stack" }, segments(counts, names, top)));
-    const legend = el("p", { class: "legend" });
+    const legend = el("p", { class: "legend" }), opener = el("p", { class: "opener" });
     const plot = el("div", {
         class: "plot", id: "plot", role: "slider", tabindex: "0", "aria-label": "Time in the chart",
         "aria-describedby": "plot-help", "aria-valuemin": "0", "aria-valuemax": columns.length - 1,
@@ -32,6 +34,8 @@ export function decisionChart(columns, totals) {
         fill(legend, el("strong", null, title), names.toReversed().map((name) => [" ",
             el("span", { class: "part" }, swatch(name), `${DECISIONS[name]} `,
                 el("b", null, count(counts[name] ?? 0)))]));
+        // A finger only chooses a column, so it needs a link to open it.
+        if (columns[at]) fill(opener, sum(counts) > 0 && el("a", { href: requestsOf(columns[at]) }, `Open ${title}`));
         plot.setAttribute("aria-valuenow", at ?? columns.length - 1);
         plot.setAttribute("aria-valuetext", legend.textContent);
     };
@@ -46,8 +50,9 @@ export function decisionChart(columns, totals) {
         el("div", { class: "chart" },
             el("div", { class: "levels", "aria-hidden": "true" }, levels), plot,
             el("div", { class: "ticks", "aria-hidden": "true" }, ticks)),
+        opener,
         el("p", { id: "plot-help", hidden: true },
-            "The arrow keys choose a time. Enter opens its requests in the audit log."),
+            "The arrow keys choose a time. Enter opens its requests."),
         el("details", null, el("summary", null, "View as a table"),
             asTable(columns, names.toReversed())),
     ];
@@ -71,7 +76,7 @@ function listen(plot, columns, show) {
         show(at);
     };
     const open = () => {
-        if (at !== null && sum(columns[at].counts) > 0) location.hash = entriesOf(columns[at]);
+        if (at !== null && sum(columns[at].counts) > 0) location.hash = requestsOf(columns[at]);
     };
     const point = ({ clientX, pointerType }) => {
         const { left, width } = plot.getBoundingClientRect();
@@ -103,7 +108,7 @@ function listen(plot, columns, show) {
 
 function asTable(columns, names) {
     const rows = columns.filter(({ counts }) => sum(counts) > 0).toReversed().map((column) => ({
-        cells: [el("a", { href: entriesOf(column) }, column.title),
+        cells: [el("a", { href: requestsOf(column) }, column.title),
             ...names.map((name) => count(column.counts[name]))],
     }));
     return [table("Decisions over time", ["Time", ...names.map((name) => DECISIONS[name])], rows),

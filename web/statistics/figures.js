@@ -4,7 +4,7 @@
 // 0% or 100% unless it is exactly that.
 
 import { intentAddress, ruleAddress } from "../address.js";
-import { el } from "../dom.js";
+import { el, prose } from "../dom.js";
 import { count } from "../words.js";
 
 /** Decisions as they are stacked, from the baseline. Each has a colour and a pattern. */
@@ -16,6 +16,7 @@ export const REVIEWS = {
     approved: "Approved", revised: "Approved after a revision", rejected: "Rejected",
     expired: "Expired", cancelled: "Cancelled", waiting: "Awaiting approval",
 };
+const NAME_CHARS = 60;
 /** Rules that have no text in a policy file. */
 const UNWRITTEN = {
     awaiting_review: "No other rule of the policy decided",
@@ -77,6 +78,16 @@ export function bar(counts, whole, names = Object.keys(counts)) {
     return el("span", { class: "meter", "aria-hidden": "true" }, segments(counts, names, whole));
 }
 
+/** The share of its limit that a key of a budget has used. It is rounded, and only for bars and ranks. */
+export function budgetShare({ used, max, exceeded }) {
+    return exceeded ? 1 : Number(max) > 0 ? Number(used) / Number(max) : 0;
+}
+
+export function budgetBar(row) {
+    const series = !row.exceeded ? "time" : row.outcome === "block" ? "blocked" : "held";
+    return bar({ [series]: budgetShare(row) }, 1);
+}
+
 export function swatch(name) {
     return el("span", { class: `swatch fill is-${name}`, "aria-hidden": "true" });
 }
@@ -90,12 +101,21 @@ export function breakdown(counts, titles) {
     return Object.entries(titles).map(part);
 }
 
-/** What a rule says: its text in the policy, or words for one that has none. */
-export function ruleText({ key, source }) {
+/** What people call a rule: its message, or else the start of its text in the policy. */
+export function ruleName(rule) {
+    const { key, message, source } = rule;
+    if (message) return el("span", { "data-sent": true }, prose(message));
     if (!source) return el("span", null, Object.hasOwn(UNWRITTEN, key) ? UNWRITTEN[key] : key);
-    // A budget is an item of a list, and its key is on a line above.
-    const text = source.includes(key) ? source : `${key}:\n${source.replace(/^/gm, "  ")}`;
-    return el("code", { class: "rule-text", "data-sent": true }, text);
+    const budget = key === "budgets" && /\bname: *["']?([^\n,"'}#]+)/.exec(source)?.[1];
+    if (budget) return el("span", { "data-sent": true }, `Budget ${budget.trim()}`);
+    const line = ruleSource(rule).replace(/\s+/g, " ");
+    return el("code", { "data-sent": true },
+        line.length > NAME_CHARS ? `${line.slice(0, NAME_CHARS)}…` : line);
+}
+
+/** The text of a rule in the policy. A budget is an item of a list, and its key is on a line above. */
+export function ruleSource({ key, source }) {
+    return source.includes(key) ? source : `${key}:\n${source.replace(/^/gm, "  ")}`;
 }
 
 /** The Policies page at the rule of some statistics. */

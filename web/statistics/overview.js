@@ -1,12 +1,12 @@
 // The overview: what policy decided in a period, what people then did, and which budgets are tight.
 
-import { address } from "../address.js";
+import { address, agentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { el, fill, head, problem } from "../dom.js";
 import { count, counted, decimal, localTime, when } from "../words.js";
 import { decisionChart } from "./chart.js";
 import {
-    DECISIONS, REVIEWS, bar, breakdown, duration, percent, ruleText, statisticsAddress, sum,
+    DECISIONS, REVIEWS, bar, breakdown, budgetBar, budgetShare, duration, percent, ruleName, statisticsAddress, sum,
 } from "./figures.js";
 import {
     auditAddress, columnsOf, coverage, periodField, periodOf, readStatistics,
@@ -94,7 +94,7 @@ function stoppedByRule({ rules }, period) {
     if (stopping.length === 0) return none("No rule stopped a request in this period.");
     return ranking(stopping.slice(0, RULES_SHOWN).map((one) => ({
         name: el("a", { href: statisticsAddress(one, period), class: "clamp" },
-            ruleText(one.rule)),
+            ruleName(one.rule)),
         figure: count(sum(one, names)),
         meter: bar(one, sum(stopping[0], names), names),
         details: [breakdown(one, STOPS), el("span", { class: "origin" },
@@ -128,7 +128,7 @@ function agents(found) {
     if (found.agents.length === 0) return none("No agent made a request in this period.");
     const titles = { ...DECISIONS, ...STOPS, standing: "By standing approval" };
     return ranking(found.agents.map(({ agent_id: agent, name, decisions }) => ({
-        name: el("a", { href: auditAddress(found, { agent, kind: REQUESTS }), class: "one-line" },
+        name: el("a", { href: agentAddress(agent), class: "one-line" },
             el("bdi", { "data-sent": true }, name ?? agent)),
         figure: count(sum(decisions)),
         meter: bar(decisions, sum(found.agents[0].decisions), Object.keys(DECISIONS)),
@@ -147,14 +147,12 @@ async function tightBudgets(signal) {
         after = page.next;
     }
     if (all.length === 0 && after === null) return none("The active policies have no budgets.");
-    const shareOf = ({ used, max, exceeded }) =>
-        (exceeded ? 1 : Number(max) > 0 ? Number(used) / Number(max) : 0);
-    const near = all.filter((one) => shareOf(one) >= NEAR_LIMIT)
-        .sort((one, other) => shareOf(other) - shareOf(one));
+    const near = all.filter((one) => budgetShare(one) >= NEAR_LIMIT)
+        .sort((one, other) => budgetShare(other) - budgetShare(one));
     const rest = near.length - BUDGETS_SHOWN;
     return [
         near.length === 0 ? none("No budget has used half of its limit.")
-            : ranking(near.slice(0, BUDGETS_SHOWN).map((one) => budgetRow(one, shareOf(one)))),
+            : ranking(near.slice(0, BUDGETS_SHOWN).map(budgetRow)),
         rest > 0 && el("p", { class: "fine" },
             `${counted(rest, "more key has", "more keys have")} used at least half.`),
         after !== null && el("p", { class: "fine" },
@@ -162,13 +160,14 @@ async function tightBudgets(signal) {
     ];
 }
 
-function budgetRow({ gate, budget, key, used, max, unit, window, exceeded, room_at: at }, share) {
+function budgetRow(row) {
+    const { gate, budget, key, used, max, unit, window, exceeded, room_at: at } = row;
     return {
         name: el("span", { class: "one-line" },
             el("a", { href: address("budgets", { gate, budget }) }, budget),
             key && [" for ", el("code", { "data-sent": true, title: key }, key)]),
-        figure: exceeded ? el("span", { class: "mark warn" }, "Used up") : percent(share, 1),
-        meter: bar({ [exceeded ? "held" : "time"]: share }, 1),
+        figure: exceeded ? el("span", { class: "mark warn" }, "Used up") : percent(budgetShare(row), 1),
+        meter: budgetBar(row),
         details: [`${decimal(used)} of ${decimal(max)}${unit ? `\u00a0${unit}` : ""} ${window}`,
             exceeded && at && [" · Available again ", when(at)]],
     };

@@ -6,7 +6,7 @@ import { address } from "../address.js";
 import { ask } from "../api.js";
 import { el, fill, head, notice, problem, refill } from "../dom.js";
 import { count, counted, localTime } from "../words.js";
-import { examples, percent, ruleText, statisticsAddress, sum } from "./figures.js";
+import { examples, percent, ruleName, statisticsAddress, sum } from "./figures.js";
 import { fileView, history, tabs } from "./history.js";
 import { auditAddress, coverage, periodField, periodOf, readStatistics } from "./period.js";
 import { STOPS, decidedByPeople, isRoutine, ruleTable } from "./rules.js";
@@ -117,7 +117,7 @@ class RulesView {
         if (all.length === 0 || set.version !== set.active_version) return null;
         const item = (one) => el("li", null,
             el("a", { href: statisticsAddress(one, period), class: "one-line" },
-                ruleText(one.rule)),
+                ruleName(one.rule)),
             el("p", { class: "fine" }, "People approved ",
                 percent(one.reviews.approved, decidedByPeople(one)),
                 ` of ${counted(decidedByPeople(one), "intent")} unchanged. `,

@@ -3,7 +3,7 @@
 import { el, table } from "../dom.js";
 import { count } from "../words.js";
 import {
-    REVIEWS, bar, breakdown, examples, percent, ruleText, statisticsAddress, sum,
+    REVIEWS, bar, breakdown, examples, percent, ruleName, ruleSource, statisticsAddress, sum,
 } from "./figures.js";
 import { auditAddress } from "./period.js";
 
@@ -55,13 +55,16 @@ function aboutRule(rule, counts, { isShadow, isUnlisted, period, linked, set, sh
         isUnlisted && place
             ? el("a", { href: statisticsAddress(counts, period) }, place,
                 ` in version ${counts.policy_version}`)
-            : place,
+            : !rule.source && place,
         sharesLine && el("code", null, rule.key),
         rule.environment && ["only in ", el("bdi", null, rule.environment)],
         inShadow > 0 && `would have stopped ${count(inShadow)} in shadow mode`,
         counts && examples(isShadow ? counts.shadow.examples : counts.examples),
     ];
-    return el("div", null, ruleText(rule),
+    const name = !rule.source ? ruleName(rule) : el("details", { open: rule.id === linked },
+        el("summary", null, ruleName(rule)), el("p", { class: "fine" }, place),
+        el("pre", null, ruleSource(rule)));
+    return el("div", { class: "rule" }, name,
         el("p", { class: "fine" },
             rule.id === linked && [el("span", { class: "mark linked-mark" }, mark), " "],
             notes.filter(Boolean).map((note, at) => [at > 0 && " · ", note])));

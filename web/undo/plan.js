@@ -1,0 +1,39 @@
+// What the person who starts an undo and those who approve it are told about its plan.
+
+import { address } from "../address.js";
+import { ask, skip } from "../api.js";
+import { el } from "../dom.js";
+import { selectionLine } from "../find/selection.js";
+import { counted } from "../words.js";
+import { stateTiles } from "./items.js";
+
+/** @import { Selection, UndoPlan } from "../api-types.js" */
+
+/** The most items that the gate sends. */
+export const ITEMS_MAX = 100_000;
+
+/**
+ * The selection in words, with the agent's name in place of its id.
+ *
+ * @param {Selection} selection
+ * @param {AbortSignal} signal
+ */
+export async function describeSelection(selection, signal) {
+    const agent = selection.agent?.startsWith("agt_")
+        ? await ask("GET", ["v1", "agents", selection.agent], { signal }).catch(skip) : undefined;
+    return el("p", null, selectionLine({ ...selection, agent: agent?.name ?? selection.agent }),
+        el("a", { href: address("intents", selection), class: "to-selection" }, "View the intents"));
+}
+
+/** @param {UndoPlan} plan */
+export function planSummary({ counts, items }) {
+    const pending = items.filter(({ state }) => state === "pending");
+    const deletes = pending.filter(({ operation }) => operation === "delete").length;
+    const unread = pending.filter(({ operation, reason }) => operation === "call" || reason).length;
+    return el("div", null, stateTiles(counts),
+        deletes > 0 && el("p", null, el("strong", { class: "cleared" },
+            `This deletes ${counted(deletes, "record")}`), " that the selected intents created."),
+        unread > 0 && el("p", null, `The gate has not read the current values of ${counted(unread, "record")}.`),
+        pending.length > 0 && el("p", { class: "quiet" },
+            "Each value is checked right before it is restored. If somebody else has changed it, it stays."));
+}

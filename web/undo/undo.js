@@ -1,0 +1,114 @@
+// The plan of an undo, and its confirmation.
+//
+// Invariant: looking at a plan changes no data, and a confirmation names the digest of the plan on the screen.
+
+import { address, intentAddress } from "../address.js";
+import { ask, skip } from "../api.js";
+import { askPerson } from "../dialog.js";
+import { button, el, fill, head, notice, problem } from "../dom.js";
+import { selectionOf } from "../find/selection.js";
+import { keepFocus } from "../messages.js";
+import { counted, isPast, later } from "../words.js";
+import { itemList } from "./items.js";
+import { ITEMS_MAX, describeSelection, planSummary } from "./plan.js";
+
+/** @import { Undo, UndoPlan } from "../api-types.js" */
+/** @import { Filters, ViewParts } from "../view.js" */
+
+/**
+ * `#/undo?agent=agt_1&run=nightly-7`.
+ *
+ * @param {ViewParts} parts
+ */
+export async function undo({ root, query, signal }) {
+    const selection = selectionOf(query), described = await describeSelection(selection, signal);
+    /** @param {HTMLElement} [warning] */
+    const show = async (warning) => {
+        if (signal.aborted) return;
+        fill(root, el("p", { class: "quiet", role: "status" }, "Comparing the writes with the current values …"));
+        try {
+            /** @type {UndoPlan} */
+            const plan = await ask("POST", ["v1", "undos", "plan"], { body: { selection, limit: ITEMS_MAX }, signal });
+            const start = () => confirm(selection, plan).then(
+                (id) => id && !signal.aborted && location.replace(intentAddress(id)),
+                () => show(planChanged(selection)));
+            fill(root,
+                el("div", { class: "head titled" }, el("h1", { tabindex: "-1", "data-sent": true }, plan.title),
+                    el("span", { class: "mark" }, "Not started"), described),
+                el("div", { id: "notices" }, warning),
+                el("div", { class: "columns" },
+                    el("div", null, el("section", null, el("h2", null, "What this undo would do"), planSummary(plan),
+                        plan.total === 0 && el("p", null, "The selected intents have left nothing to restore."))),
+                    el("aside", null, decision(plan, start)),
+                    el("div", null, itemList("Net change of each record", plan.items, plan.total))));
+        } catch (error) {
+            if (signal.aborted) return;
+            fill(root, head("Undo"), problem(error, button("Try again", () => show(warning)),
+                el("a", { href: address("intents", selection) }, "Change the selection")));
+        }
+        keepFocus();
+    };
+    await show();
+}
+
+/**
+ * Even a frozen agent can go on submitting, which would change the plan again and again.
+ *
+ * @param {Filters} selection
+ */
+function planChanged(selection) {
+    const href = address("undo", { ...selection, until: later(0) });
+    return notice("warn", "Nothing was started, because the selected intents have changed. This is the new plan. ",
+        !isPast(selection.until) && el("a", { href }, "Leave out intents that arrive from now on"));
+}
+
+/**
+ * @param {UndoPlan} plan
+ * @param {() => void} start
+ */
+function decision(plan, start) {
+    // Of a record that somebody has changed, the other fields are still restored.
+    const hasWork = plan.open > 0 || plan.counts.pending > 0 || plan.items.some(({ state, operation, fields }) =>
+        state === "changed" && operation === "update" && fields.some(({ changed }) => !changed));
+    return el("section", { class: "sheet", id: "decision", "aria-labelledby": "decide" },
+        el("h2", { id: "decide" }, "Decision"),
+        !hasWork ? el("p", null, "There is nothing that an undo can restore.") : [terms(plan),
+            el("p", { class: "actions first" },
+                button("Undo …", start, { class: "act", "data-key": "a", "data-decides": true }))]);
+}
+
+/** @param {UndoPlan} plan */
+function terms({ open, approvals_required: needed, approver_groups: groups }) {
+    return [
+        open > 0 && el("p", null, "Starting it cancels ", el("strong", null, counted(open, "intent")),
+            ` that ${open === 1 ? "has" : "have"} not run yet.`),
+        el("p", null, `It runs after ${counted(needed, "approval")}`,
+            groups.length > 0 && [", including from ", el("strong", null, groups.join(" and "))],
+            ". Your confirmation counts as an approval if the policy allows that."),
+    ];
+}
+
+/**
+ * Returns the id of the undo, unless the person goes back. It fails only if the plan has changed.
+ *
+ * @param {Filters} selection
+ * @param {UndoPlan} plan
+ * @returns {Promise<string | undefined>}
+ */
+function confirm(selection, plan) {
+    /** @type {(values: {reason?: string}, once: string) => Promise<string>} */
+    const send = async ({ reason }, once) => {
+        /** @type {Undo} */
+        const { intent_id: id, approval_digest: digest } =
+            await ask("POST", ["v1", "undos"], { body: { selection, digest: plan.digest, reason }, once });
+        // Without this vote the undo waits in the queue, and its page says who may approve it.
+        await ask("POST", ["v1", "intents", id, "approve"], { body: { digest, repeat: true } }).catch(skip);
+        return id;
+    };
+    return askPerson({
+        title: `${plan.title}?`, action: "Start and approve", send,
+        about: el("div", { class: "about", tabindex: "-1", autofocus: true }, planSummary(plan), terms(plan)),
+        reason: "Reason, for approvers and the audit trail (optional)",
+        endsWith: (/** @type {{code?: string}} */ { code }) => code === "plan_changed",
+    });
+}
