@@ -122,7 +122,7 @@ export const TOPICS = {
         undo_step_submitted: (m, { it }) => t`The gate submitted ${it} as a step of an
             ${link(m.undo, "undo")}.`,
         undo_finished: (m) => t`The gate finished the undo${m.outcome === "failed"
-            && ", but not every step succeeded"}.`,
+            && ", but did not restore everything"}.`,
         cancelled: (_, { who, it }) => t`${who} cancelled ${it}.`,
         expiring: (_, { it }) => t`The gate reminded reviewers that ${it} expires soon.`,
         expired: (_, { it }) => t`Time ran out for ${it}, so it expired.`,

@@ -64,6 +64,7 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     assert_eq!(plan["counts"], json!({ "blocked": 1, "changed": 1, "pending": 2 }));
     let first = undo(&confirming(&plan), 17);
     assert_eq!(first["counts"], json!({ "blocked": 1, "changed": 1, "restored": 2 }));
+    assert_eq!(first["phase"], "failed");
     assert_eq!(scores(&crm), json!([70, 55, 1, 70]));
     node.in_phase(&held, "cancelled").await;
     let budgets = node.admin.send(Request::get(&["v1", "budgets"])).await.unwrap().body;

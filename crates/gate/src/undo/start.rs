@@ -105,6 +105,7 @@ impl Gate {
             cutter.cut(&changes)?;
             let Draft { plan, mut row, rule, .. } = draft;
             row.steps = plan.steps.len() as u64;
+            row.is_partial = !plan.blocked.is_empty() || !plan.omitted.is_empty();
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             // The plan has no selection yet, so `--since 2h` gives the same digest a minute later.
             let digest = Digest::of_parts(&[b"undo", &plan.to_bytes(), &encode(&row.targets)]);

@@ -57,7 +57,8 @@ pub(crate) fn advance(
     let context = Context { ledger, namespace, stamp };
     let done = match &command.action {
         UndoAction::Finish => {
-            let phase = if row.succeeded == row.steps { Phase::Succeeded } else { Phase::Failed };
+            let is_whole = !row.is_partial && row.succeeded == row.steps;
+            let phase = if is_whole { Phase::Succeeded } else { Phase::Failed };
             return Ok(with(nothing, UndoEvent::Finished(Some(phase))));
         }
         UndoAction::RestoreRecords(step, writes) => {

@@ -30,6 +30,9 @@ pub struct UndoRow {
     /// How many of the steps before `last` have succeeded.
     #[n(5)]
     pub succeeded: u64,
+    /// Whether its plan leaves out something that was selected, so that it cannot succeed.
+    #[n(6)]
+    pub is_partial: bool,
 }
 
 /// A resource of an undo.

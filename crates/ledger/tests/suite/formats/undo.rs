@@ -10,12 +10,19 @@ fn undos_keep_their_bytes() {
     let id = IntentId(5);
     let targets =
         vec![UndoTarget { resource: "a".into(), policy: Some("b".into()), destination: None }];
-    let row =
-        UndoRow { targets, has_own_writes: true, steps: 3, next: 2, last: Some(id), succeeded: 1 };
+    let row = UndoRow {
+        targets,
+        has_own_writes: true,
+        steps: 3,
+        next: 2,
+        last: Some(id),
+        succeeded: 1,
+        is_partial: false,
+    };
     let finish = AdvanceUndo { undo: id, number: 3, action: UndoAction::Finish };
     let started = LeafUndo::Started { writes: 3, steps: 2, withdrawn: 1 };
     let cases = [
-        (encode(&row), "86818261616162f503020501"),
+        (encode(&row), "87818261616162f503020501f4"),
         (encode(&UndoPart::Whole), "820080"),
         (encode(&UndoPart::StepOf(id)), "82018105"),
         (encode(&Command::AdvanceUndo(finish.into())), "82186f81830503820380"),

@@ -80,7 +80,7 @@ impl Model {
             Event::StepSubmitted { undo, request, view } => {
                 self.step_submitted(*undo, *request, view)?;
             }
-            Event::UndoFinished(name) => self.undo_finished(*name)?,
+            Event::UndoFinished { undo, is_partial } => self.undo_finished(*undo, *is_partial)?,
             Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,

@@ -77,13 +77,13 @@ impl Model {
         Ok(())
     }
 
-    pub(super) fn undo_finished(&mut self, undo: Name) -> Check {
+    pub(super) fn undo_finished(&mut self, undo: Name, is_partial: bool) -> Check {
         let (now, step) = (self.now, self.step_of(undo).map(|step| (step.name, step.phase)));
         match (self.intents[&undo].phase, step) {
             (Phase::Held, _) | (Phase::Allowed, Some((_, Phase::Allowed | Phase::Claimed))) => {
                 return Undo.forbids(true, "an undo finished too early");
             }
-            (Phase::Allowed, None | Some((_, Phase::Succeeded))) => {
+            (Phase::Allowed, None | Some((_, Phase::Succeeded))) if !is_partial => {
                 self.intent(undo).end(Phase::Succeeded, now);
             }
             (Phase::Allowed, _) => self.intent(undo).end(Phase::Failed, now),

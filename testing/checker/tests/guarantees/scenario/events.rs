@@ -20,7 +20,11 @@ pub(crate) enum Event {
         request: Request,
         view: View,
     },
-    UndoFinished(Name),
+    /// `is_partial` says whether its plan shows anything that it leaves out.
+    UndoFinished {
+        undo: Name,
+        is_partial: bool,
+    },
     /// An attempt to approve one intent, or several together.
     Voted {
         vote: Vote,

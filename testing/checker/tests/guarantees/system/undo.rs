@@ -42,10 +42,12 @@ impl System {
 
     pub(super) async fn advance_undo(&mut self, undo: Name, step: Name) -> Option<()> {
         let head = self.head(undo).filter(Head::is_undo)?;
-        let plan = answered(self.query(|state| Ok(Plan::read(state, NS, &head))));
-        match answered(self.gate.advance_undo(NS, head.id, &plan.unwrap_or_default()).await) {
+        let plan =
+            answered(self.query(|state| Ok(Plan::read(state, NS, &head)))).unwrap_or_default();
+        let is_partial = plan.blocked.len() + plan.omitted.len() > 0;
+        match answered(self.gate.advance_undo(NS, head.id, &plan).await) {
             Advance::Waits(_) => return None,
-            Advance::Finished => return self.emit(Event::UndoFinished(undo)),
+            Advance::Finished => return self.emit(Event::UndoFinished { undo, is_partial }),
             Advance::Continues => {}
         }
         let id = self.query(|state| query::undo_row(state, NS, head.id)).last?;
