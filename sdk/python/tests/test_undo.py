@@ -64,6 +64,23 @@ def test_reviewers_see_a_rollback_and_released_workers_do_not(real: DevGate, rel
     assert real.reviewer.intent(rollback).phase == "allowed"
 
 
+def test_a_rule_against_the_call_says_how_to_exempt_its_rollback(real: DevGate) -> None:
+    notes = Notes(real.agent)
+    path = f"/v1/intents/{notes.write('a', 'wrong')}/rollback"
+
+    def block_when(condition: str) -> None:
+        gate = f'{{name: stop, resource: {notes.resource}, policies: [block_when: "{condition}"]}}'
+        real.admin.request("PUT", "/v1/policies/stop.yaml", yaml=f"gates: [{gate}]")
+
+    block_when("payload.text == 'wrong'")
+    body = {"selection": {"resource": notes.resource}}
+    (item,) = real.reviewer.request("POST", "/v1/undos/plan", body)["items"]
+    assert item["state"] == "blocked" and "`!rollback`" in item["reason"]
+    assert "`!rollback`" in real.reviewer.request("POST", path, {})["reasons"][0]["message"]
+    block_when("!rollback && payload.text == 'wrong'")
+    assert real.reviewer.request("POST", path, {})["phase"] == "allowed"
+
+
 def test_the_earlier_state_is_searched_and_erased(real: DevGate) -> None:
     notes = Notes(real.agent)
     notes.texts["a"] = text = f"private{uuid.uuid4().hex}"

@@ -120,9 +120,12 @@ impl Cutter<'_> {
         let Self { state, starter, in_force, now, .. } = *self;
         let (namespace, agent) = starter.who();
         let Some(request) = step.request(state, namespace)? else { return Ok(Forecast::Unknown) };
+        let proposal = request.proposal.clone();
         let candidate = Candidate::new(IntentId(0), starter, request, in_force, None, now);
         let facts = candidate.facts();
-        Ok(match query::step_objection(&state, namespace, agent, now, facts.clone())? {
+        let mut objection = query::step_objection(&state, namespace, agent, now, facts.clone())?;
+        query::explain_blocked_rollback(state, namespace, &proposal, objection.as_mut_slice())?;
+        Ok(match objection {
             None => Forecast::Passes,
             Some(reason) if reason.outcome == Outcome::Hold && reason.rule != BLOCK_UNCHECKED => {
                 Forecast::Warned(format!("A blocking rule was not checked. {}", reason.message))

@@ -4,7 +4,7 @@
 //! and a call has at most one that may have had an effect.
 
 use types::codec::encode;
-use types::{Digest, Effect, IntentId, NamespaceId, Phase, Proposal, Role};
+use types::{Digest, Effect, IntentId, NamespaceId, Outcome, Phase, Proposal, Reason, Role};
 
 use crate::intents::turn;
 use crate::query::state;
@@ -59,6 +59,28 @@ pub(crate) fn restored_by(
 ) -> Result<Option<KeptStates>, Fault> {
     let Some(call) = proposal.undoes else { return Ok(None) };
     kept_states(ledger, namespace, &state::expect_head(ledger, namespace, call)?)
+}
+
+/// Adds advice to the reasons that block a guarded rollback. A rule that was added to stop a wrong
+/// call also matches the rollback of that call.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn explain_blocked_rollback(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    proposal: &Proposal,
+    reasons: &mut [Reason],
+) -> Result<(), Fault> {
+    for reason in reasons.iter_mut().filter(|reason| reason.outcome == Outcome::Block) {
+        if restored_by(ledger, namespace, proposal)?.is_some() {
+            reason.message.push_str(
+                " (Rules see the arguments of the call that is rolled back. To exempt rollbacks, \
+                 add `!rollback` to the rule's condition or to its gate's `when`.)",
+            );
+        }
+    }
+    Ok(())
 }
 
 /// Checks the claim of an allowed intent. `restores` says whether it asks for a guarded rollback.

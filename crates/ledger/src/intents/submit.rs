@@ -24,6 +24,7 @@ use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
 use crate::intents::duplicates::{bound_key_digest, key_used, window_open};
 use crate::intents::first_head::first_head;
+use crate::intents::guarded_rollback::explain_blocked_rollback;
 use crate::intents::join::join;
 use crate::intents::judge::{
     Judged, PolicyInForce, approval_digest_with, judge, judge_again, policy_in_force,
@@ -214,6 +215,7 @@ pub(crate) fn judgement(
         // It opens no window and matches none.
         Some(first) => {
             let mut judged = judge_again(ledger, agent.id, stamp.time, policy, facts)?;
+            explain_blocked_rollback(ledger, namespace, &command.proposal, &mut judged.reasons)?;
             // Its payload has only records, so it takes its order and readers from the original.
             let Head { approval, .. } = state::expect_head(ledger, namespace, first)?;
             let order_key = rollback::order_key(ledger, namespace, first)?;

@@ -30,7 +30,7 @@ pub use crate::audit::sinks::{sink_lag, sink_row, sink_rows, sinks, stretch};
 pub use crate::audit::witness::{cosigned, head_with, shown_head};
 pub use crate::execution::breaker::{breaker, paused_destinations};
 pub use crate::intents::approve::{approval_objection, void_votes};
-pub use crate::intents::guarded_rollback::kept_states;
+pub use crate::intents::guarded_rollback::{explain_blocked_rollback, kept_states};
 pub use crate::intents::judge::policy_set;
 pub use crate::intents::request_keys::is_known as knows_request_key;
 pub use crate::intents::turn::before_it;
