@@ -21,6 +21,7 @@ const TOKEN: &str = "token-of-the-client";
 const SECRET: &str = "canary-credential-4711";
 const POLICY: &str = "gates:
   - {name: refunds, resource: refund, policies: [require_approval_when: int(payload.amount) > 100]}
+  - {name: all, resource: '*', policies: [require_approval_over: 100]}
   - {name: contacts, resource: contacts, policies: [require_approval_if_clears: {over: 0}]}
 ";
 const CONFIG: &str = "
@@ -209,6 +210,8 @@ async fn two_proxies_tell_retries_from_new_writes() {
         ("500",  "b", "in_doubt",  8),
         ("cut",  "",  "in_doubt",  9),
         ("cut",  "",  "in_doubt",  9),
+        ("302",  "",  "302",       10),
+        ("302",  "",  "in_doubt",  10),
     ];
     let mut answers = Vec::new();
     for (at, (path, key, code, count)) in steps.into_iter().enumerate() {
@@ -224,17 +227,17 @@ async fn two_proxies_tell_retries_from_new_writes() {
     let keys = ["a", "a", "b", "b", "c", "", ""].into_iter().enumerate();
     futures::future::join_all(keys.map(|(at, key)| setup.proxies[at % 2].post("200", 2, key)))
         .await;
-    assert_eq!(setup.bodies()[9..], ["amount=2"; 4]);
+    assert_eq!(setup.bodies()[10..], ["amount=2"; 4]);
 
     // This client leaves without reading its answer.
     let (mut stream, _) = setup.proxies[0].connect("shop.localhost:443", TOKEN).await;
     let request = "POST /200 HTTP/1.1\r\nAccept: */*\r\nIdempotency-Key: a\r\nContent-Length: 8\r\n\
                    Content-Type: application/x-www-form-urlencoded\r\n\r\namount=3";
     stream.write_all(request.as_bytes()).await.unwrap();
-    eventually("the write arrives", || async { setup.bodies().get(13).cloned() }).await;
+    eventually("the write arrives", || async { setup.bodies().get(14).cloned() }).await;
     drop(stream);
     assert_eq!(setup.proxies[1].post("200", 3, "a").await.code, "200");
-    assert_eq!(setup.bodies().len(), 14);
+    assert_eq!(setup.bodies().len(), 15);
 }
 
 #[tokio::test]
@@ -262,8 +265,7 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     assert_eq!(setup.bodies(), ["amount=150", "amount=500"]);
 }
 
-// The CRM must answer while `qgate undo` blocks the test's thread.
-#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[tokio::test]
 async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     let setup = Setup::start().await;
     let crm = Crm::start(&[json!({ "id": "1", "phone": "555" })]).await;
@@ -282,8 +284,8 @@ async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     assert_eq!(update(Value::Null).await.code, "204");
     assert_eq!(update(Value::Null).await.code, "duplicate");
     assert_eq!((crm.state().writes, setup.bodies().len()), (2, 0));
-    setup.review(&["intent", "rollback", &held.intent]);
-    eventually("the rollback", || async { (crm.rows()[0]["phone"] == "556").then_some(()) }).await;
+    setup.review(&["undo", "--run", "run-7", "--yes"]);
+    assert_eq!(crm.rows()[0]["phone"], "555");
 }
 
 #[tokio::test]

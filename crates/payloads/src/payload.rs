@@ -440,5 +440,13 @@ impl<'a> View<'a> {
     }
 }
 
+impl Subject<'_> {
+    /// Whether it is a request for which the HTTP proxy has no route.
+    #[must_use]
+    pub fn is_unmapped_request(&self) -> bool {
+        self.metadata.is_some_and(|metadata| metadata["http"]["unmapped"] == true)
+    }
+}
+
 #[cfg(test)]
 mod tests;

@@ -275,7 +275,8 @@ impl Engine {
             rules_digest,
             record_count: counting.count,
             claimed_count: proposal.record_count_claim,
-            covered: is_covered,
+            // A wide rule must not allow a request that has missed its route in the HTTP proxy.
+            covered: is_covered && !subject.is_unmapped_request(),
             peer_uncovered: proposal.peer_spelling && proposal.policy.is_none() && !is_covered,
             trigger_unmatched: coverage.trigger_unmatched,
             policy_missing,

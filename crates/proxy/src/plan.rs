@@ -1,7 +1,7 @@
 //! Decides whether a request reads or writes, and turns a write into an intent.
 //!
 //! A request that fits no route, or that has parts which its route does not declare, is *unmapped*:
-//! it gets a resource that no shipped policy covers.
+//! it is marked in its metadata, so that the gate holds it whatever the policy allows.
 //! Invariant: apart from its idempotency key, all that a write sends is in its payload or metadata.
 
 use std::collections::BTreeMap;
@@ -156,6 +156,7 @@ impl Service {
         let mapped = found.and_then(|found| {
             Some((found.route.resource(&found.params)?, parsed.shape(&found, &query)?, found))
         });
+        let is_unmapped = mapped.is_none();
         let repeats = mapped.as_ref().is_some_and(|(_, _, found)| found.route.repeats);
         let (resource, shape, pattern, params) = match mapped {
             Some((resource, shape, found)) => (resource, shape, found.pattern, found.params),
@@ -165,7 +166,7 @@ impl Service {
             }
         };
         let encoded_query = form::encode(&parsed.query);
-        Ok(Write {
+        let mut write = Write {
             resource,
             // A standing approval is for one action, so it never covers another route.
             action: format!("{} {pattern}", parsed.method),
@@ -180,7 +181,11 @@ impl Service {
             format: parsed.body.format,
             shape,
             outgoing: parsed.into_outgoing(&encoded_query),
-        })
+        };
+        if is_unmapped {
+            write.metadata["http"]["unmapped"] = true.into();
+        }
+        Ok(write)
     }
 }
 

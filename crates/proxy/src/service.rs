@@ -160,7 +160,7 @@ impl Service {
             _ if matches(&self.unknown_when) => Effect::Unknown,
             _ if is_harmless => Effect::Nothing,
             200..=299 if matches(&self.failed_when) => Effect::Nothing,
-            200..=399 => Effect::Done,
+            200..=299 | 303 => Effect::Done,
             _ => Effect::Unknown,
         }
     }
