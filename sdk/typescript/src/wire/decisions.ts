@@ -32,6 +32,7 @@ interface components {
             run_by: string;
             status: string;
             traceparent?: string;
+            undo_function?: string;
         };
         Diagnostic: {
             column: number;

@@ -31,6 +31,7 @@ interface components {
             revision?: number;
             sequence: number;
             submitted_at?: string;
+            title?: string;
             trace_id?: string;
         };
         Change: {

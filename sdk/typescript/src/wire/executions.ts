@@ -32,6 +32,7 @@ interface components {
             run_by: string;
             status: string;
             traceparent?: string;
+            undo_function?: string;
         };
         Evidence: {
             approved_intent_hash: string;
@@ -82,6 +83,7 @@ interface components {
             run_by: string;
             status: string;
             traceparent?: string;
+            undo_function?: string;
         };
         Redaction: {
             at: string;

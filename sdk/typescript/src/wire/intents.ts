@@ -219,7 +219,9 @@ interface components {
             revision: number;
             risk_level: string;
             risk_score: number;
+            rollback_result?: components["schemas"]["RollbackResult"];
             rolled_back_by: string | null;
+            run?: string;
             sender_agent_id: string;
             sensitivity_tags: string;
             shadow?: components["schemas"]["ShadowDecision"];
@@ -326,6 +328,11 @@ interface components {
             intent: string;
             reason: string | null;
         };
+        RollbackResult: {
+            left: components["schemas"]["UnrestoredRecord"][];
+            records: number;
+            restored: number;
+        };
         ShadowDecision: {
             outcome: string;
             reasons: components["schemas"]["Reason"][];
@@ -333,6 +340,12 @@ interface components {
         TooFewApprovers: {
             needed: number;
             possible: number;
+        };
+        UnrestoredRecord: {
+            fields: string[];
+            reason: string;
+            record: string;
+            state: string;
         };
         Vote: {
             agent_id: string;

@@ -12,9 +12,9 @@ export type SubmitRequest = components["schemas"]["SubmitRequest"];
 interface components {
     schemas: {
         ClaimRequest: {
-            restores?: string[] | null;
             destinations?: string[] | null;
             lease?: string | null;
+            restores?: string[] | null;
             wait?: string | null;
         };
         DecideRequest: {
@@ -30,12 +30,17 @@ interface components {
             lease?: string | null;
             mode?: string | null;
         };
+        KeptStates: {
+            after: unknown;
+            before: unknown;
+            function: string;
+        };
         ReportRequest: {
-            undo?: unknown;
             effect?: string | null;
             executed_at?: string | null;
             result?: Record<string, unknown>;
             status: string;
+            undo?: components["schemas"]["KeptStates"] | null;
         };
         ResolveRequest: {
             effect?: string | null;
@@ -65,6 +70,7 @@ interface components {
             record_count?: number | null;
             request_key?: string | null;
             resource?: string | null;
+            run?: string | null;
             sensitivity_tags?: string[] | null;
             trigger?: string | null;
         };
