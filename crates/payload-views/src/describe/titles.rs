@@ -48,7 +48,11 @@ pub(super) fn default(
 ) -> String {
     let resource = plain(&proposal.destination);
     if let Some(undone) = proposal.undoes {
-        return format!("Roll back {undone} in {resource}");
+        // A step of an undo restores the records of many writes, and names only one of them.
+        return match layout.part("records").and_then(|part| part.value.as_array()).map(Vec::len) {
+            Some(count @ 2..) => format!("Roll back {count} records in {resource}"),
+            _ => format!("Roll back {undone} in {resource}"),
+        };
     }
     let Some(payload) = payload else { return format!("Call {resource} without a payload") };
     if proposal.payload_kind == PayloadKind::Reference {
