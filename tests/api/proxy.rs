@@ -249,7 +249,9 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     assert_eq!(hasty.post("200", 500, "second").await.intent, held.intent);
     setup.review(&["intent", "revise", &held.intent, "--payload", r#"{"amount":150}"#, "--yes"]);
     setup.approve(&held.intent).await;
-    assert_eq!(setup.node.in_phase(&held.intent, "allowed").await["run"], "run-7");
+    let intent = setup.node.agent.get(&["v1", "intents", &held.intent]).await.unwrap().body;
+    assert_eq!(intent["phase"], "allowed");
+    assert_eq!(intent["run"], "run-7");
     for (key, code) in [("third", "200"), ("third", "200"), ("first", "duplicate")] {
         assert_eq!(hasty.post("200", 500, key).await.code, code, "{key}");
     }

@@ -12,6 +12,7 @@ use calls::{Gate, Keep, Nonces};
 use hyper::header::HeaderValue;
 use types::Digest;
 
+use crate::agent::Agent;
 use crate::config::{Config, is_plain};
 
 /// Separates a token from the name of a run. It needs no escaping in a URL.
@@ -19,12 +20,12 @@ pub(crate) const RUN_SEPARATOR: char = '~';
 const TOKEN_CHARS_MIN: usize = 16;
 
 /// By the digests of their tokens, so that the time of a comparison says nothing about a token.
-pub(crate) struct Clients(BTreeMap<Digest, Arc<Gate>>);
+pub(crate) struct Clients(BTreeMap<Digest, Arc<Agent>>);
 
 /// An authenticated client.
 #[derive(Clone)]
 pub(crate) struct Caller {
-    pub(crate) gate: Arc<Gate>,
+    pub(crate) agent: Arc<Agent>,
     pub(crate) run: Option<String>,
 }
 
@@ -35,7 +36,7 @@ impl Clients {
             let token = token(config, name).await?;
             let invalid = |why: String| format!("clients.{name}.api_key: {why}");
             let api_key = entry.api_key.value(&config.base).await.map_err(invalid)?;
-            let agent = Gate {
+            let agent = Agent::new(Gate {
                 client: gate.with_key(&api_key).map_err(|error| invalid(error.to_string()))?,
                 prefix: String::new(),
                 expires_in: config.expires_in,
@@ -43,7 +44,7 @@ impl Clients {
                 origin_keys: &["http"],
                 lease: Some(config.lease),
                 nonces: Nonces::default(),
-            };
+            });
             let is_taken = clients.insert(Digest::of(token.as_bytes()), Arc::new(agent)).is_some();
             if is_taken || token == api_key {
                 return Err(format!("clients.{name}.token: use a value that nothing else uses"));
@@ -66,8 +67,8 @@ impl Clients {
 
     fn find(&self, credential: &str) -> Option<Caller> {
         let mut parts = credential.splitn(2, RUN_SEPARATOR);
-        let gate = self.0.get(&Digest::of(parts.next()?.as_bytes()))?.clone();
-        Some(Caller { gate, run: parts.next().map(str::to_owned) })
+        let agent = self.0.get(&Digest::of(parts.next()?.as_bytes()))?.clone();
+        Some(Caller { agent, run: parts.next().map(str::to_owned) })
     }
 }
 

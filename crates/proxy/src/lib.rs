@@ -5,6 +5,7 @@
 //! `upstream` adds the credentials.
 //! Invariant: a request that is not declared as a read is sent only under an order of the gate.
 
+mod agent;
 mod answer;
 mod body;
 mod certificates;

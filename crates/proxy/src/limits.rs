@@ -20,6 +20,8 @@ pub(crate) const FORM_NAMES_MAX: usize = 100_000;
 pub(crate) const CONNECTIONS_MAX: usize = 4_096;
 /// Writes that wait or run at a time.
 pub(crate) const WRITES_MAX: u32 = 2_048;
+/// Submits and reads that one client has in flight at the gate.
+pub(crate) const GATE_REQUESTS_MAX: usize = 64;
 /// Idle connections to one service.
 pub(crate) const IDLE_CONNECTIONS_MAX: usize = 32;
 /// Submits for one request, which submits again after each equal request that it waited for.
@@ -37,6 +39,8 @@ pub(crate) const TUNNEL_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
 pub(crate) const CONNECTION_LIFE: Duration = Duration::from_secs(60);
 /// How long a request waits for its preview, or for an equal request that is running.
 pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(10);
+/// How long a submit waits for the earlier ones of its client.
+pub(crate) const TURN_WAIT: Duration = Duration::from_secs(60);
 /// How long an answer waits for the gate to record the outcome.
 pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
 /// How long running writes may take to finish at shutdown.

@@ -104,6 +104,9 @@ impl Server {
         if let Err(error) = platform::OpenFiles::raise_limit() {
             tracing::warn!(%error, "cannot raise the limit on open files");
         }
+        // With huge pages, the unused parts of each connection's buffers would take up memory.
+        #[cfg(target_os = "linux")]
+        let _ = rustix::thread::disable_transparent_huge_pages(true);
         let (outbound, secrets) = config.egress()?;
         let clients = Clients::load(&config, gate).await?;
         let tls = certificates::acceptor(&config)?;

@@ -15,11 +15,11 @@ use calls::{Claim, Intent, Order, Outcome, Phase, Repeats, Submission};
 use hyper::StatusCode;
 use serde::Deserialize as _;
 use tokio::sync::{oneshot, watch};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::answer::{Refusal, Response, StoredAnswer, whole, with_intent};
 use crate::clients::Caller;
-use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX};
+use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX, TURN_WAIT};
 use crate::plan::Write;
 use crate::upstream::{Failure, Upstream};
 
@@ -57,6 +57,11 @@ impl Call {
     async fn ask(&mut self) -> Result<Next, Refusal> {
         let held_until = Instant::now() + self.upstream.service.wait;
         for _ in 0..SUBMITS_MAX {
+            let turn = tokio::select! {
+                turn = self.caller.agent.turns.acquire() => turn,
+                () = self.reply.closed() => return Err(Refusal::busy()),
+                () = sleep(TURN_WAIT) => return Err(Refusal::busy()),
+            };
             let write = &self.write;
             let submission = Submission {
                 tool: &write.resource,
@@ -74,7 +79,8 @@ impl Call {
                     key: write.key_digest.as_deref(),
                 }),
             };
-            let (intent, order) = Box::pin(self.caller.gate.submit(submission)).await?;
+            let (intent, order) = Box::pin(self.caller.agent.gate.submit(submission)).await?;
+            drop(turn);
             if let Some(order) = order {
                 return Ok(Next::Send(order));
             }
@@ -91,7 +97,7 @@ impl Call {
         mut intent: Intent,
         held_until: Instant,
     ) -> Result<Option<Next>, Refusal> {
-        let (gate, joined_in) = (self.caller.gate.clone(), intent.joined_in);
+        let (agent, joined_in) = (self.caller.agent.clone(), intent.joined_in);
         let is_own = joined_in.is_none_or(Phase::is_waiting);
         let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
         let (submitted_at, mut running_since) = (Instant::now(), None);
@@ -116,8 +122,9 @@ impl Call {
                     SHORT_POLL
                 }
                 Phase::Succeeded | Phase::Failed => {
-                    let by_gate =
-                        gate.is_run_by_gate(&intent).await.map_err(|_| stopped(&intent))?;
+                    let by_gate = Box::pin(agent.gate.is_run_by_gate(&intent))
+                        .await
+                        .map_err(|_| stopped(&intent))?;
                     return if is_own && by_gate {
                         run_by_gate(&intent).map(Some)
                     } else {
@@ -131,7 +138,7 @@ impl Call {
                 _ => break,
             };
             let changed = tokio::select! {
-                changed = gate.follow(&intent, wait) => changed,
+                changed = agent.follow(&intent, wait) => changed,
                 () = self.reply.closed() => break,
                 _ = self.stopping.changed() => break,
             };
@@ -151,7 +158,7 @@ impl Call {
         if intent.phase != Phase::Allowed {
             return Ok(None);
         }
-        match self.caller.gate.claim(&intent.id).await {
+        match self.caller.agent.gate.claim(&intent.id).await {
             Ok(Claim::Granted(order)) => Ok(Some(order)),
             Ok(Claim::Gone) => Ok(None),
             Ok(Claim::Deferred(why)) => {
@@ -164,7 +171,7 @@ impl Call {
 
     /// The answer that the first request with this idempotency key got.
     async fn replay(&self, id: &str) -> Option<Next> {
-        let (gate, key_digest) = (&self.caller.gate, self.write.key_digest.as_ref()?);
+        let (gate, key_digest) = (&self.caller.agent.gate, self.write.key_digest.as_ref()?);
         let first = gate.read(id, Duration::ZERO).await.ok()??;
         let result = gate.result(&first).await.ok()?;
         let response = StoredAnswer::deserialize(&result["answer"]).ok()?.replay(key_digest)?;

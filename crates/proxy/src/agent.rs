@@ -1,0 +1,89 @@
+//! One client's access to the gate, with few connections however many of its calls wait.
+//!
+//! Held calls share one request for the agent's changes. Invariant: a call subscribes before it
+//! reads its intent, and reads again after the feed has begun, so it misses no decision.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use calls::{Gate, Intent, Phase};
+use parking_lot::Mutex;
+use tokio::sync::{Semaphore, watch};
+use tokio::time::{Instant, sleep, timeout_at};
+
+use crate::limits::GATE_REQUESTS_MAX;
+
+/// The pause after the feed could not be read.
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
+
+pub(crate) struct Agent {
+    pub(crate) gate: Gate,
+    /// Limits the submits and reads that are in flight.
+    pub(crate) turns: Semaphore,
+    /// By intent. The task that reads the feed runs exactly while this is not empty.
+    watched: Mutex<HashMap<String, watch::Sender<()>>>,
+}
+
+impl Agent {
+    pub(crate) fn new(gate: Gate) -> Self {
+        Self { gate, turns: Semaphore::new(GATE_REQUESTS_MAX), watched: Mutex::default() }
+    }
+
+    /// Reads an intent again once it is decided or has ended, or after this time.
+    pub(crate) async fn follow(
+        self: &Arc<Self>,
+        intent: &Intent,
+        wait: Duration,
+    ) -> Result<Intent, client::Error> {
+        if intent.phase != Phase::Held {
+            return Box::pin(self.gate.follow(intent, wait)).await;
+        }
+        let (deadline, mut changes) = (Instant::now() + wait, self.subscribe(&intent.id));
+        loop {
+            {
+                let _turn = self.turns.acquire().await;
+                let now = Box::pin(self.gate.follow(intent, Duration::ZERO)).await?;
+                if now.phase != Phase::Held || Instant::now() >= deadline {
+                    return Ok(now);
+                }
+            }
+            let _ = timeout_at(deadline, changes.changed()).await;
+        }
+    }
+
+    fn subscribe(self: &Arc<Self>, id: &str) -> watch::Receiver<()> {
+        let mut watched = self.watched.lock();
+        if watched.is_empty() {
+            tokio::spawn(self.clone().read_feed());
+        }
+        watched.entry(id.to_owned()).or_default().subscribe()
+    }
+
+    async fn read_feed(self: Arc<Self>) {
+        let mut cursor = None;
+        loop {
+            let page = self.gate.changes(cursor).await;
+            if page.is_err() {
+                // A restored cluster may not know the cursor.
+                cursor = None;
+                // A restore may have lost the cursor. With a new one, every call reads again.
+                cursor = None;
+                sleep(RETRY_PAUSE).await;
+            }
+            let mut watched = self.watched.lock();
+            watched.retain(|_, calls| !calls.is_closed());
+            if watched.is_empty() {
+                return;
+            }
+            let Ok((changes, next)) = page else { continue };
+            if cursor.replace(next).is_none() {
+                watched.values().for_each(|calls| calls.send_replace(()));
+            }
+            let decided = changes.iter().filter(|change| change.phase != Some(Phase::Held));
+            for calls in decided.filter_map(|change| watched.get(&change.id)) {
+                calls.send_replace(());
+            }
+        }
+    }
+}
