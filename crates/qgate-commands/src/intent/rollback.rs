@@ -62,6 +62,9 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
     };
     if intent.rollback_result.is_none() {
         output.say(&format!("\nresult: {}", intent.summary.phase.as_str()));
+        if let Some(error) = reported_error(&client, &intent).await {
+            output.say(&error);
+        }
     }
     print_result(output, &intent);
     let is_complete = intent.summary.phase == Phase::Succeeded && !has_left_records(&intent);
@@ -81,6 +84,13 @@ pub(super) fn print_result(output: Output, intent: &api::Intent) {
         output.say(&table_of(&result.left, LEFT));
         output.say(&format!("\nto try the rest again: qgate intent rollback {original}"));
     }
+}
+
+/// What the worker of a guarded rollback has reported as its error, if anything.
+async fn reported_error(client: &Client, intent: &api::Intent) -> Option<String> {
+    let request = Request::get(&["v1", "executions", intent.execution_id.as_deref()?]);
+    let result = client.fetch::<api::Order>(request).await.ok()?.data.result?;
+    cell(result.get("error")?)
 }
 
 /// The rollback once it has run; `None` if it does not run now, or cannot be read.
