@@ -50,6 +50,10 @@ jobs:
             /usr/local/cargo/bin/cargo-nextest
           key: checks-${{ hashFiles('Cargo.lock', '.ci/run') }}
           restore-keys: checks-
+      - name: Install SeaweedFS
+        run: |
+          curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz |
+            tar -xz -C /usr/local/bin weed
       - run: .ci/run
       - if: inputs.release
         uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
@@ -61,6 +65,9 @@ jobs:
         run: |
           go install helm.sh/helm/v4/cmd/helm@v4.2.0
           go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+          go install github.com/cli/cli/v2/cmd/gh@v2.102.0
+          curl -fsSL -o kubectl https://dl.k8s.io/release/v1.34.3/bin/linux/amd64/kubectl
+          install kubectl /usr/local/bin && rm kubectl
           CARGO_TARGET_DIR=~/.cache/quorum-gate/target make test-release CARGO_FLAGS=--locked
 
   build:

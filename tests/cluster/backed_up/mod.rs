@@ -88,6 +88,7 @@ async fn inspect_objects(bucket: &dyn Bucket, config: &Path, restore: &[&str]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs SeaweedFS, which Debian lacks"]
 async fn cluster_lost_under_load_is_restored_and_no_retry_writes_twice() {
     let home = TempDir::new().unwrap();
     let server = Seaweed::start(home.path()).await;
