@@ -7,7 +7,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::support::node::{LOOPBACK, Node, eventually};
-use crate::support::stored::{files_with, holds, look_below, rows, state};
+use crate::support::stored::{entries, files_with, holds, look_below, rows, state};
 use crate::support::target::Target;
 
 /// One text for each kind of data. They repeat nothing, so no compression would hide them.
@@ -151,4 +151,22 @@ async fn a_rotation_replaces_every_file_and_changes_no_answer() {
     assert_eq!(read(&node).await, answer);
     node.stop();
     assert!(files_with(home.path(), PAYLOAD).is_empty());
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_erasure_purges_the_log_only_through_the_last_copy_of_the_text() {
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), "erasure_delay_seconds: 0\n").await;
+    let intent = json!({ "resource": "notes", "payload": { "email": PAYLOAD } });
+    let id = node.agent.submit(&intent, None).await.unwrap().id;
+    let (cancel, reason) = (["v1", "intents", &id, "cancel"], json!({ "reason": REASON }));
+    node.agent.post(&cancel, &reason).await.unwrap();
+    node.submit("notes", json!({ "text": RESULT })).await;
+    let case = json!({ "reason": "case 1" });
+    node.admin.post(&["v1", "intents", &id, "redact"], &case).await.unwrap();
+    node.wait_for_log("erasure complete");
+    node.stop();
+
+    let log = entries(&home.path().join("data"));
+    assert_eq!([PAYLOAD, REASON, RESULT].map(|text| holds(&log, text)), [false, false, true]);
 }

@@ -77,6 +77,7 @@ pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::release::undo::step_objection;
 pub use crate::retention::legal_hold::in_force as legal_holds;
+pub use crate::retention::log_entries::is_free_of_erased_text;
 pub use crate::retention::pause::retention_paused_until;
 pub use crate::retries::queries::{is_retry_over, lookup_retries, lookup_retry, retry_span_ms};
 pub use crate::rules::check::check_accounts;

@@ -8,10 +8,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use store::StoreError;
-use store::log::KeyChange;
+use store::log::{KeyChange, LogStore};
 use store::state::{StateStore, Unerased};
 use tokio::time::{Instant, sleep};
 
+use crate::raft::codec;
+use crate::raft::types::Payload;
 use crate::shared::Core;
 
 /// The polling interval.
@@ -19,6 +21,9 @@ const INTERVAL: Duration = Duration::from_millis(500);
 
 /// The delay after an erasure has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
+
+/// How many log entries are examined in one step. A node that stops waits for the step to end.
+const ENTRIES_PER_STEP: u64 = 64;
 
 /// Runs until it is aborted, or the state cannot be rewritten, which stops the node.
 pub(crate) async fn run(core: Arc<Core>) {
@@ -77,11 +82,45 @@ async fn erase(core: &Core, unerased: Unerased) -> Result<(), StoreError> {
     // Entries that are not committed yet can keep an older key alive. Only a rotation waits for
     // them, because a node without a majority must still erase.
     let rotation = change.filter(|_| unerased.is_urgent);
-    purge(core, applied.unwrap_or(0), rotation).await;
+    let applied = applied.unwrap_or(0);
+    let last = if unerased.is_urgent { applied } else { last_to_erase(core, applied).await };
+    purge(core, last, rotation).await;
     blocking(&core.log, move |log| log.erase_purged(change)).await?;
     let _none_is_uploaded = core.backup.uploading_base.lock().await;
     let _none_arrives = core.receiving.lock().await;
     blocking(&core.state, StateStore::finish_erasure).await
+}
+
+/// The last applied entry that may contain erased text. Later entries stay in the log, so that a
+/// follower which lacks only those needs no snapshot.
+async fn last_to_erase(core: &Core, applied: u64) -> u64 {
+    let mut last = applied;
+    while last > 0 {
+        let (before, log) = (last.saturating_sub(ENTRIES_PER_STEP), core.log.clone());
+        let step = move |state: &StateStore| {
+            (before + 1..=last).rfind(|index| !can_stay(&log, state, *index))
+        };
+        if let Some(index) = blocking(&core.state, step).await {
+            return index;
+        }
+        last = before;
+    }
+    0
+}
+
+/// An entry that is purged already, or cannot be read, cannot stay.
+fn can_stay(log: &LogStore, state: &StateStore, index: u64) -> bool {
+    let entries = log.read(index..index + 1, usize::MAX).unwrap_or_default();
+    let Some((_, bytes)) = entries.first() else { return false };
+    match codec::decode_entry(index, bytes).map(|entry| entry.payload) {
+        Ok(Payload::Blank | Payload::Membership(_)) => true,
+        Ok(Payload::Normal(batch)) => {
+            let is_free =
+                state.with_view(|view, _| ledger::query::is_free_of_erased_text(view, &batch.0));
+            matches!(is_free, Ok(Ok(true)))
+        }
+        Err(_) => false,
+    }
 }
 
 /// Has Raft purge the log up to an index, and all entries from before a change of the key.

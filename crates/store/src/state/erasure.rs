@@ -165,7 +165,7 @@ impl StateStore {
 
     /// The first step of an erasure: rewrites every table file, which takes time in proportion to
     /// the state. It does not begin unless the disk's reserve stays free. Returns the index up to
-    /// which the log has to be purged for this erasure.
+    /// which this erasure covers the log.
     ///
     /// # Errors
     /// If the disk has no room for it, or a file was not rewritten. It can be tried again.

@@ -1,5 +1,7 @@
 //! Redactions: no text of anybody is left in any row, and the audit tree stays.
 
+mod log_entries;
+
 use std::collections::BTreeSet;
 
 use ledger::table::Table;
