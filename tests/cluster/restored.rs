@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 
-use client::{Client, Decision, Verdict};
+use client::{Client, Decision, Request, Verdict};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use verify::{Fault, check};
@@ -121,6 +121,68 @@ async fn phase(client: &Client, intent: &str) -> String {
     answer.text("phase").expect("a phase").to_owned()
 }
 
+/// What a reader knows once it has reached the end of the audit log.
+struct Bookmark {
+    last: u64,
+    index: u64,
+    cursor: String,
+}
+
+impl Bookmark {
+    async fn new(admin: &Client) -> Self {
+        let page = admin.send(entries().query("limit", "1")).await.expect("a page");
+        Self {
+            last: page.body["size"].as_u64().expect("a size") - 1,
+            index: page.index().expect("an index"),
+            cursor: page.text("cursor").expect("a cursor").to_owned(),
+        }
+    }
+
+    /// Continues in each way that takes a number, and returns the refusals.
+    async fn resume(&self, admin: &Client) -> Vec<Value> {
+        let after = |path: &[&str]| {
+            Request::get(path).query("after", self.last.to_string()).seen_index(Some(self.index))
+        };
+        let export = Request::get(&["v1", "audit", "export"]).seen_index(Some(self.index));
+        let errors = [
+            admin.send(after(&["v1", "audit", "entries"])).await.err(),
+            admin.send(after(&["v1", "changes"])).await.err(),
+            admin.events(after(&["v1", "audit", "stream"])).next().await.err(),
+            admin.events(after(&["v1", "changes", "stream"])).next().await.err(),
+            admin.send(export.query("from", (self.last + 1).to_string())).await.err(),
+        ];
+        errors.into_iter().flatten().map(|error| refusal(Err(error)).body).collect()
+    }
+}
+
+fn entries() -> Request {
+    Request::get(&["v1", "audit", "entries"])
+}
+
+async fn assert_only_lost_positions_are_refused(admin: &Client, kept: Bookmark, lost: Bookmark) {
+    let own = Bookmark::new(admin).await;
+    assert!(own.last > lost.last, "the lost numbers are in use again");
+    let lineage = admin.send(entries().query("kind", "lineage")).await.expect("a page").body;
+    let last_kept = lineage["entries"][0]["sequence"].as_u64().expect("a sequence") - 1;
+
+    let mut refusals = lost.resume(admin).await;
+    refusals.push(refusal(admin.send(entries().query("after", "1000000")).await).body);
+    assert_eq!(refusals.len(), 6, "{refusals:?}");
+    for body in refusals {
+        assert_eq!(body["resume_after"], last_kept, "{body}");
+    }
+    let page = refusal(admin.send(entries().query("cursor", lost.cursor)).await);
+    assert!(page.message.contains("was restored at"), "{page:?}");
+
+    let advised = Bookmark { last: last_kept, index: lost.index, cursor: kept.cursor.clone() };
+    for valid in [kept, advised, own] {
+        assert_eq!(valid.resume(admin).await, Vec::<Value>::new());
+        admin.send(entries().query("cursor", valid.cursor)).await.expect("the next page");
+    }
+    let bare = entries().query("after", lost.last.to_string());
+    admin.send(bare).await.expect("a bare number may be the new cluster's own");
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
     let home = TempDir::new().expect("a directory");
@@ -143,11 +205,15 @@ async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
 
     site.audited("kept.txt").expect("a valid log");
     let admin = site.cluster.client("/admin_key", 0);
+    let kept_position = Bookmark::new(&admin).await;
     let backup = admin.post(&["v1", "cluster", "backup"], &json!({})).await.expect("a backup");
     let moved = site.path("backup");
     fs::rename(backup.text("path").expect("its path"), &moved).expect("moved away");
     let lost = submit(&agent, &call("lost"), Verdict::Allowed).await;
     site.audited("lost.txt").expect("a valid log");
+    let lost_position = Bookmark::new(&admin).await;
+    let mut tail = admin.events(Request::get(&["v1", "audit", "stream"]));
+    tail.next().await.expect("its position");
 
     // Everything is gone but the backup, the data key, and what clients have.
     site.cluster.stop(&OLD);
@@ -193,6 +259,16 @@ async fn a_lost_cluster_comes_back_frozen_and_with_all_that_its_backup_has() {
         is_a(&site.cluster, node, "voter").await;
     }
     site.cluster.equal().await;
+
+    // Readers of the audit log learn what was lost, also when they reconnect by themselves.
+    assert_only_lost_positions_are_refused(&admin, kept_position, lost_position).await;
+    let error = loop {
+        match tail.next().await {
+            Ok(event) => assert!(event.data["index"].as_u64() < Some(1 << 36), "{event:?}"),
+            Err(error) => break error,
+        }
+    };
+    assert!(refusal(Err(error)).body["resume_after"].is_u64());
 
     // What had been allowed is in doubt; what came later is unknown.
     let (agent, reviewer) =

@@ -52,6 +52,10 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub field: Option<String>,
+    /// The audit entry after which to continue, if a restore has lost the requested position.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub resume_after: Option<u64>,
     /// The document that has the first error.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

@@ -88,6 +88,13 @@ pub enum Claim {
     Deferred(String),
 }
 
+/// A position in the feed of changes. The gate refuses one that a restore has lost.
+#[derive(Debug, Clone, Copy)]
+pub struct Cursor {
+    after: u64,
+    seen_index: Option<u64>,
+}
+
 /// One intent that changed its phase.
 pub struct Change {
     /// The intent's id.
@@ -263,13 +270,18 @@ impl Gate {
     }
 
     /// Waits for changes after a cursor, and returns them with the next; without one, only that.
-    pub async fn changes(&self, after: Option<u64>) -> Result<(Vec<Change>, u64), Error> {
+    pub async fn changes(&self, after: Option<Cursor>) -> Result<(Vec<Change>, Cursor), Error> {
         let request = Request::get(&["v1", "changes"]);
         let request = match after {
-            Some(after) => waiting(request.query("after", after.to_string()), CHANGES_WAIT),
+            Some(Cursor { after, seen_index }) => waiting(
+                request.query("after", after.to_string()).seen_index(seen_index),
+                CHANGES_WAIT,
+            ),
             None => request,
         };
-        let api::Changes { changes, next } = self.client.fetch(request).await?.data;
+        let answer = self.client.send(request).await?;
+        let api::Changes { changes, next } = answer.read()?;
+        let next = Cursor { after: next, seen_index: answer.index() };
         let change =
             |row: api::Change| Change { id: row.intent_id, phase: Phase::from_api(&row.phase) };
         Ok((changes.into_iter().map(change).collect(), next))

@@ -12,7 +12,7 @@ mod open;
 mod order;
 mod user;
 
-pub use gate::{Change, Claim, Gate, Repeats, Submission, Submitted};
+pub use gate::{Change, Claim, Cursor, Gate, Repeats, Submission, Submitted};
 pub use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
 pub use nonces::Nonces;
 pub use open::Fingerprint;

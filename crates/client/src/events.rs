@@ -37,6 +37,8 @@ pub struct Events {
     client: Client,
     request: Request,
     last: Option<String>,
+    /// The log index that came with `last`.
+    seen_index: Option<u64>,
     open: Option<reqwest::Response>,
     decoder: sse::Decoder,
     /// Complete events that the caller has not taken yet.
@@ -53,6 +55,7 @@ impl Client {
             client: self.clone(),
             request,
             last: None,
+            seen_index: None,
             open: None,
             decoder: sse::Decoder::new(EVENT_BYTES_MAX),
             received: VecDeque::new(),
@@ -77,6 +80,7 @@ impl Events {
             if let Some(event) = self.whole_event()? {
                 if event.id.is_some() {
                     self.last.clone_from(&event.id);
+                    self.seen_index = event.data["index"].as_u64().or_else(|| self.opened_at());
                 }
                 return Ok(event);
             }
@@ -100,7 +104,15 @@ impl Events {
         }
     }
 
+    /// The log index at which the open stream began.
+    fn opened_at(&self) -> Option<u64> {
+        self.open.as_ref()?.headers().get("gate-index")?.to_str().ok()?.parse().ok()
+    }
+
     async fn connect(&mut self) -> Result<(), Error> {
+        if self.last.is_some() {
+            self.request = self.request.clone().seen_index(self.seen_index);
+        }
         let ends = Instant::now() + self.client.deadline;
         let mut backoff = Backoff::default();
         let mut silent: Vec<FailedAttempt> = Vec::new();

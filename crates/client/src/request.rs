@@ -153,6 +153,16 @@ impl Request {
         self
     }
 
+    /// States the log index that came with the position from which this request continues, so that
+    /// the gate refuses a position that a restore has lost.
+    #[must_use]
+    pub fn seen_index(mut self, index: Option<u64>) -> Self {
+        const NAME: &str = "gate-seen-index";
+        self.headers.retain(|(name, _)| *name != NAME);
+        self.headers.extend(index.map(|index| (NAME, index.to_string())));
+        self
+    }
+
     /// With the caller's `Idempotency-Key`, so that a later run of the program is a retry too.
     #[must_use]
     pub fn idempotency_key(mut self, key: impl Into<String>) -> Self {

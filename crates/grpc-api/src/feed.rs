@@ -36,10 +36,12 @@ pub(crate) async fn poll(
 /// A stream whose first message comes at once.
 pub(crate) async fn watch(
     http: Http,
-    caller: MetadataMap,
+    mut caller: MetadataMap,
     after: Option<u64>,
 ) -> Result<Response<Replies>, Status> {
     let first = poll(&http, &caller, ChangesRequest { after, ..Default::default() }).await?;
+    // It describes the first position only. Later ones come from this cluster.
+    caller.remove("gate-seen-index");
     let rest = stream::try_unfold((http, caller, first.get_ref().next), next_message);
     Ok(first.map(|first| stream::iter([Ok(first)]).chain(rest).boxed()))
 }

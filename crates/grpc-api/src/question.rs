@@ -20,7 +20,8 @@ use crate::refusal::unreadable;
 /// part of what an `Idempotency-Key` is bound to.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-');
 /// Metadata that is forwarded as headers.
-const FORWARDED: [&str; 4] = ["authorization", "idempotency-key", "x-request-id", "traceparent"];
+const FORWARDED: [&str; 5] =
+    ["authorization", "gate-seen-index", "idempotency-key", "x-request-id", "traceparent"];
 
 /// See [`note_client`].
 const CLIENT: &str = "gate-client-certificate";

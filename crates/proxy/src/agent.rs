@@ -67,8 +67,6 @@ impl Agent {
             if page.is_err() {
                 // A restored cluster may not know the cursor.
                 cursor = None;
-                // A restore may have lost the cursor. With a new one, every call reads again.
-                cursor = None;
                 sleep(RETRY_PAUSE).await;
             }
             let mut watched = self.watched.lock();

@@ -89,6 +89,8 @@ pub const SELECTION_LEVEL: u32 = 16;
 pub const REPEATS_LEVEL: u32 = 16;
 /// Many writes can be undone with one decision.
 pub const UNDO_LEVEL: u32 = 16;
+/// The cursor of an audit query has a log index, which older nodes cannot parse.
+pub const INDEXED_CURSORS_LEVEL: u32 = 16;
 /// A gate can state its former name.
 pub const FORMER_NAMES_LEVEL: u32 = 16;
 /// A preview identifies the rows of a statement and blocks one that cannot run, and a PostgreSQL

@@ -361,3 +361,34 @@ def test_a_forked_child_works_and_does_not_disturb_its_parent(real):
         assert parent.stdout.readline() == "7\n"
         real.reviewer.approve(real.held()[0].id)
         assert json.loads(parent.stdout.read()) == ["parent"]
+
+
+LOST = {"error": "invalid_request", "field": "after", "message": "restored", "resume_after": 3}
+
+
+def test_a_waiting_call_recovers_from_a_lost_cursor(real, serve):
+    def answer(seen):
+        if "/v1/changes" in seen.path and len(proxy.sent("/v1/changes")) == 1:
+            return http_answer(200, {"changes": [], "next": 9}, "Gate-Index: 7\r\n")
+        if seen.headers["Gate-Seen-Index"] == "7":
+            real.reviewer.approve(real.held()[0].id)
+            return http_answer(400, LOST)
+        return seen.forward(real)
+
+    proxy = serve(answer)
+    call = qg.Call("hold.notes", {}, timeout=DEADLINE)
+    assert qg.Gate(proxy.url, real.keys["agent"]).run(call, lambda _: 1) == 1
+
+
+def test_a_tail_resumes_with_the_index_of_its_last_entry(serve):
+    def answer(seen):
+        if "after=8" not in seen.path:
+            return http_answer(400, LOST)
+        head = b"HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\nContent-Length: 25\r\n\r\n"
+        return head + b'id: 9\ndata: {"index":7}\n\n'
+
+    server = serve(answer)
+    with pytest.raises(qg.Refused) as caught:
+        list(qg.Gate(server.url, "key").tail(after=8, seen_index=6))
+    assert caught.value.body["resume_after"] == 3
+    assert [seen.headers["Gate-Seen-Index"] for seen in server.sent("/stream")] == ["6", "7"]

@@ -308,3 +308,30 @@ test("an unknown API key writes nothing", async () => {
   const stranger = dev.client("agent", { apiKey: `gate_sk_${"0".repeat(48)}` });
   assert.equal((await thrown(Refused, stranger.run(CALL, {}, never))).status, 401);
 });
+
+const LOST = { status: 400, body: { error: "invalid_request", field: "after", resume_after: 3 } };
+
+test("a waiting call recovers from a cursor that a restore has lost", async (t) => {
+  const { client, entered } = await newAgent(dev);
+  const proxy = await serve(t, async (seen) => {
+    if (seen.url.includes("/v1/changes") && proxy.sent("/v1/changes").length === 1) {
+      return { headers: { "gate-index": "7" }, body: { changes: [], next: 9 } };
+    }
+    if (seen.headers["gate-seen-index"] !== "7") return forward(dev, seen);
+    await dev.reviewer.approve((await entered("held", 1))[0]);
+    return LOST;
+  });
+  assert.equal((await client({ endpoint: proxy.url }).run(HOLD, {}, () => 1)).value, 1);
+});
+
+test("a tail sends the index of its last entry, and fails if a restore has lost it", async (t) => {
+  const headers = { "content-type": "text/event-stream" };
+  const stream = { headers, body: 'id: 9\ndata: {"index":7}\n\n' };
+  const server = await serve(t, ({ url }) => (url.includes("after=8") ? stream : LOST));
+  const { client } = await newAgent(dev);
+  const tail = client({ endpoint: server.url }).tail({}, { after: 8, seenIndex: 6 });
+  await tail.next();
+  assert.equal((await thrown(Refused, tail.next())).body.resume_after, 3);
+  const sent = server.requests.map((seen) => seen.headers["gate-seen-index"]);
+  assert.deepEqual(sent, ["6", "7"]);
+});

@@ -302,6 +302,12 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             "Applies the change only if the set of documents is still at this version.",
         ),
         (streams, "Last-Event-ID", "The id of the last event that was received."),
+        (
+            streams || matches!(route.id, "listAuditEntries" | "exportAuditLog" | "listChanges"),
+            "Gate-Seen-Index",
+            "The log index that came with the position from which you continue. The request is \
+             refused if a restore has lost that position.",
+        ),
     ];
     all.into_iter().filter_map(|(applies, name, text)| applies.then_some((name, text)))
 }

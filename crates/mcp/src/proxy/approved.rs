@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use calls::json::Object;
-use calls::{Change, Claim, Intent, Phase};
+use calls::{Change, Claim, Cursor, Intent, Phase};
 use client::{Backoff, Error};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use tokio::task::JoinSet;
@@ -50,7 +50,7 @@ pub(super) async fn watch(state: Arc<State>) {
 }
 
 /// Reads the open calls unless that is done, and returns the cursor of the changes since then.
-pub(super) async fn loaded(state: &State) -> Result<u64, Error> {
+pub(super) async fn loaded(state: &State) -> Result<Cursor, Error> {
     let first = async || load(state).await.inspect(|_| state.backlog.lock().inherit());
     state.loaded.get_or_try_init(first).await.copied()
 }
@@ -77,7 +77,7 @@ async fn follow(state: &State) {
     }
 }
 
-async fn load(state: &State) -> Result<u64, Error> {
+async fn load(state: &State) -> Result<Cursor, Error> {
     let (_, cursor) = state.gate.changes(None).await?;
     let open = state.gate.open(|_| true).await?;
     let read = |id: String| async move { state.refreshed(&id).await.map(drop) };
@@ -91,7 +91,7 @@ async fn load(state: &State) -> Result<u64, Error> {
 }
 
 /// Notes the changes after a cursor, and returns the next cursor.
-async fn advance(state: &State, cursor: u64) -> Result<u64, Error> {
+async fn advance(state: &State, cursor: Cursor) -> Result<Cursor, Error> {
     let (changes, next) = state.gate.changes(Some(cursor)).await?;
     for change in &changes {
         // These phases last long enough for a client to repeat the call through this proxy.

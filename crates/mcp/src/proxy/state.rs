@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use calls::json::Object;
-use calls::{Fingerprint, Gate, Intent, Phase};
+use calls::{Cursor, Fingerprint, Gate, Intent, Phase};
 use client::Error;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -56,7 +56,7 @@ pub(super) struct State {
     pub(super) suspended: Mutex<HashMap<String, Suspended>>,
     pub(super) backlog: Mutex<Backlog>,
     /// The cursor of changes at which the backlog was first read.
-    pub(super) loaded: OnceCell<u64>,
+    pub(super) loaded: OnceCell<Cursor>,
     pub(super) turns: Turns,
     /// By client: its last call, if it cancelled that while it ran.
     pub(super) abandoned: Mutex<HashMap<ClientId, (String, Fingerprint)>>,

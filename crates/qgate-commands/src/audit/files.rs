@@ -130,12 +130,16 @@ pub(crate) async fn export(client: &Client, args: &ExportArgs) -> Result<(), Fai
     let mut file = begin(&args.out)?;
     let mut line = |text: &str| file.write(format!("{text}\n").as_bytes()).map_err(unwritten);
     let (mut from, mut to, mut signed) = (first, None, None);
+    let mut seen_index = None;
     loop {
         let request = Request::get(&["v1", "audit", "export"])
             .query("from", from.to_string())
             .query("limit", PAGE_ROWS_MAX.min(end - from).to_string())
-            .query_if("to", to.map(|to: u64| to.to_string()));
-        let page = client.fetch::<api::AuditExport>(args.cosigned.ask(request)).await?.data;
+            .query_if("to", to.map(|to: u64| to.to_string()))
+            .seen_index(seen_index);
+        let answer = client.send(args.cosigned.ask(request)).await?;
+        let page: api::AuditExport = answer.read()?;
+        seen_index = answer.index();
         if signed.is_none() {
             line(&page.head)?;
             (signed, to) = (page.note, Some(page.to));

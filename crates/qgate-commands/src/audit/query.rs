@@ -137,6 +137,9 @@ pub(crate) struct TailArgs {
     /// Start after the entry with this number, e.g. 1200. By default only new entries are shown
     #[arg(long, value_name = "LEAF")]
     after: Option<u64>,
+    /// The `index` of that entry. With it, the command fails if a restore has lost the entry
+    #[arg(long, value_name = "INDEX", requires = "after")]
+    seen_index: Option<u64>,
 }
 
 pub(crate) async fn query(client: &Client, output: Output, args: QueryArgs) -> Result<(), Failure> {
@@ -188,7 +191,8 @@ const ENTRIES: &str = field!(api::AuditEntries, entries).name();
 
 pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Result<(), Failure> {
     let request = Request::get(&["v1", "audit", "stream"])
-        .query_if("after", args.after.map(|after| after.to_string()));
+        .query_if("after", args.after.map(|after| after.to_string()))
+        .seen_index(args.seen_index);
     let mut events = client.events(args.filters.add(client, request).await?);
     let (mut names, zone) = (Names::new(client, output), args.zone.get());
     loop {

@@ -11,6 +11,7 @@ use types::limits::{PAGE_BYTES_MAX, PAGE_ROWS_DEFAULT};
 
 use crate::access::reader::Reader;
 use crate::audit::log::READ_LOG;
+use crate::audit::position::Position;
 use crate::audit::proofs::{cluster, once_cosigned, signed, witnesses};
 use crate::operation::{Operation, get};
 use crate::request::call::Authed;
@@ -32,8 +33,16 @@ async fn export(call: Authed) -> Answered<api::AuditExport> {
         return Err(Problem::field("limit", "a page has at least one leaf"));
     }
     let witnesses = witnesses(&call)?;
+    let position = match to {
+        Some(size) => Position { size, ..Position::new(&call, "to", from)? },
+        None => Position::new(&call, "from", from)?,
+    };
     // The signed tree must include everything recorded before this request.
-    let (least, _) = call.read(|state, _, _| Ok(query::tree_size(state)?)).await?;
+    let size = call.read(|state, _, progress| {
+        position.check(state, progress)?;
+        Ok(query::tree_size(state)?)
+    });
+    let (least, _) = size.await?;
     let answer = once_cosigned(&call, witnesses, move |state, reader| {
         // Later pages name the tree of the first.
         let to = match to {

@@ -84,8 +84,10 @@ pub(crate) async fn trail(call: Authed) -> Answered<api::AuditTrail> {
 async fn entries(call: Authed) -> Answered<api::AuditEntries> {
     let limit = call.limit(PAGE_ROWS_DEFAULT)?;
     let question = Question::of(&call)?;
+    let position = question.position(&call)?;
     let has_titles = call.query_flag("titles")?;
     let page = call.answer_aside(move |state, reader, progress| {
+        position.check(state, progress)?;
         let Page { found, size, cursor } = question.page(state, reader, limit)?;
         Ok(api::AuditEntries {
             entries: if has_titles {

@@ -4,10 +4,12 @@
 //! missed or repeated, however many are recorded meanwhile.
 
 use ledger::{Direction, Read, query};
-use types::{Digest, LogTime};
+use types::levels::INDEXED_CURSORS_LEVEL;
+use types::{Digest, LogIndex, LogTime};
 
 use crate::access::reader::Reader;
 use crate::audit::filter::{Matches, RequestedFilter};
+use crate::audit::position::{Position, leaf_index};
 use crate::request::call::Call;
 use crate::response::problem::Problem;
 use crate::selection::values::{instant, text, unknown};
@@ -35,6 +37,8 @@ enum PageStart {
         last: u64,
         /// Digest of the query without its position: a cursor is valid for this query only.
         digest: String,
+        /// The log index of the last leaf of that tree.
+        seen: Option<LogIndex>,
     },
 }
 
@@ -70,6 +74,19 @@ impl Question {
         Ok(Self { filter, since, until, order, place })
     }
 
+    /// The position from which the query continues.
+    pub(crate) fn position(&self, call: &Call) -> Result<Position, Problem> {
+        match self.place {
+            PageStart::Begin => Position::new(call, "after", 0),
+            PageStart::After(last) => Position::new(call, "after", last.saturating_add(1)),
+            PageStart::Cursor { size, last, seen, .. } => {
+                let next = if self.continues_by_leaf() { last + 1 } else { 0 };
+                let stated = Position::new(call, "cursor", next)?;
+                Ok(Position { size, seen: seen.or(stated.seen), ..stated })
+            }
+        }
+    }
+
     pub(crate) fn page(
         &self,
         state: &dyn Read,
@@ -84,7 +101,7 @@ impl Question {
         let (size, last) = match self.place {
             PageStart::Begin => (now, None),
             PageStart::After(last) => (now, Some(last)),
-            PageStart::Cursor { size, last, ref digest } if digest == own => (size, Some(last)),
+            PageStart::Cursor { size, last, ref digest, .. } if digest == own => (size, Some(last)),
             PageStart::Cursor { .. } => {
                 let message = "belongs to another query; use the same filters and order";
                 return Err(Problem::field("cursor", message));
@@ -104,7 +121,12 @@ impl Question {
             (Direction::Descending, Some(last)) => to = to.min(last),
         }
         let found = filter.search(state, reader, from..to, self.order, limit)?;
-        let cursor = found.next.map(|last| format!("{size}.{last}.{own}"));
+        let cursor = match found.next {
+            Some(last) if query::feature_level(state)? >= INDEXED_CURSORS_LEVEL => {
+                Some(format!("{size}.{last}.{own}.{}", leaf_index(state, size - 1)?.0))
+            }
+            next => next.map(|last| format!("{size}.{last}.{own}")),
+        };
         Ok(Page { found, size, cursor })
     }
 
@@ -120,14 +142,15 @@ pub(crate) fn time(call: &Call, name: &'static str) -> Result<Option<LogTime>, P
 }
 
 fn read_cursor(text: &str) -> Result<PageStart, Problem> {
-    let parts: Vec<&str> = text.split('.').collect();
+    let parts: Vec<&str> = text.splitn(4, '.').collect();
     let number = |text: &str| text.parse::<u64>().ok().filter(|number| number.to_string() == text);
-    let [size, last, of] = parts.as_slice() else { return Err(no_cursor()) };
+    let [size, last, of, ..] = parts.as_slice() else { return Err(no_cursor()) };
     let (Some(size), Some(last)) = (number(size), number(last)) else { return Err(no_cursor()) };
     if last >= size || of.len() != DIGEST_CHARS {
         return Err(no_cursor());
     }
-    Ok(PageStart::Cursor { size, last, digest: (*of).to_owned() })
+    let seen = parts.get(3).map(|&index| number(index).ok_or_else(no_cursor)).transpose()?;
+    Ok(PageStart::Cursor { size, last, digest: (*of).to_owned(), seen: seen.map(LogIndex) })
 }
 
 fn no_cursor() -> Problem {

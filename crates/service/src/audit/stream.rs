@@ -20,6 +20,7 @@ use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};
 use crate::audit::entries::entry_rows;
 use crate::audit::filter::{Filter, RequestedFilter};
 use crate::audit::log::READ_LOG;
+use crate::audit::position::Position;
 use crate::operation::content::Events;
 use crate::operation::{Operation, get};
 use crate::request::call::Authed;
@@ -47,16 +48,18 @@ pub(crate) fn operations() -> Vec<Operation> {
 async fn stream(call: Authed) -> Answered<Events<api::AuditEntry>> {
     let app = call.app.clone();
     let filter = RequestedFilter::from_call(&call)?;
-    let after = resumed_after(&call)?;
+    let (field, from) = match resumed_after(&call)? {
+        Some(after) => ("after", Some(after.saturating_add(1))),
+        None => ("from", call.query_number("from")?),
+    };
+    let position = Position::new(&call, field, from.unwrap_or(0))?;
     let progress = app.gate.log().progress();
-    let start = call.read_aside(call.freshness()?, move |state, reader, _| {
+    let start = call.read_aside(call.freshness()?, move |state, reader, applied| {
+        position.check(state, applied)?;
         Ok((Arc::new(filter.resolve(state, reader)?), query::tree_size(state)?))
     });
     let ((filter, size), point) = start.await?;
-    let (field, from) = match after {
-        Some(after) => ("after", after.saturating_add(1)),
-        None => ("from", call.query_number("from")?.unwrap_or(size)),
-    };
+    let from = from.unwrap_or(size);
     if from > size {
         // A node that lags behind would otherwise send these leaves again.
         return Err(Problem::field(field, format!("there are {size} leaves so far")).at(point));

@@ -14,6 +14,7 @@ use tokio::time::{Instant, timeout_at};
 use types::limits::{PAGE_ROWS_DEFAULT, STREAM_SIGN_MS};
 
 use crate::access::permission::Permission;
+use crate::audit::position::Position;
 use crate::audit::stream::resumed_after;
 use crate::intents::read::wait_of;
 use crate::operation::content::Events;
@@ -42,15 +43,15 @@ pub(crate) fn operations() -> Vec<Operation> {
 
 async fn poll(call: Authed) -> Answered<api::Changes> {
     let (after, wait) = (call.query_number("after")?, Duration::from_millis(wait_of(&call)?));
-    let feed = Feed::new(call, document)?;
+    let feed = Feed::new(call, after, document)?;
     let (page, point) = feed.wait(after, wait).await?;
     Ok(Answer::bytes(StatusCode::OK, page.text).at(point))
 }
 
 async fn stream(call: Authed) -> Answered<Events<api::Change>> {
     let after = resumed_after(&call)?;
-    let feed = Feed::new(call, events)?;
-    let (first, _) = feed.read(after, Freshness::default()).await?;
+    let feed = Feed::new(call, after, events)?;
+    let (first, point) = feed.read(after, Freshness::default()).await?;
     let rest = stream::unfold((feed, first.next), |(feed, after)| async move {
         let app = feed.call.app.clone();
         let (page, _) = tokio::select! {
@@ -61,12 +62,14 @@ async fn stream(call: Authed) -> Answered<Events<api::Change>> {
         let next = page.next;
         Some((page, (feed, next)))
     });
-    Ok(event_stream(stream::iter([first]).chain(rest).map(|page| page.text)))
+    Ok(event_stream(stream::iter([first]).chain(rest).map(|page| page.text)).at(point))
 }
 
 /// The feed of one caller.
 struct Feed {
     call: Authed,
+    /// Where the caller asked to begin.
+    start: Position,
     limit: usize,
     print: fn(&FeedPage) -> Vec<u8>,
 }
@@ -85,8 +88,13 @@ impl PrintedPage {
 }
 
 impl Feed {
-    fn new(call: Authed, print: fn(&FeedPage) -> Vec<u8>) -> Result<Self, Problem> {
-        Ok(Self { limit: call.limit(PAGE_ROWS_DEFAULT)?, call, print })
+    fn new(
+        call: Authed,
+        after: Option<u64>,
+        print: fn(&FeedPage) -> Vec<u8>,
+    ) -> Result<Self, Problem> {
+        let start = Position::new(&call, "after", after.map_or(0, |last| last.saturating_add(1)))?;
+        Ok(Self { limit: call.limit(PAGE_ROWS_DEFAULT)?, call, start, print })
     }
 
     /// The next changes, or none after `wait`.
@@ -122,7 +130,8 @@ impl Feed {
         freshness: Freshness,
     ) -> Result<(PrintedPage, ReadPoint), Problem> {
         let (namespace, limit, print) = (self.call.namespace(), self.limit, self.print);
-        let read = self.call.read_at(freshness, |state, reader, _| {
+        let read = self.call.read_at(freshness, |state, reader, progress| {
+            self.start.check(state, progress)?;
             let newest = query::tree_size(state)?.saturating_sub(1);
             let after = after.unwrap_or(newest);
             if after > newest {

@@ -11,6 +11,7 @@ from contextlib import aclosing
 from dataclasses import replace
 from typing import Any, Literal
 
+from ._audit_stream import Cursor, follow_audit
 from ._bodies import (
     duration,
     given,
@@ -359,10 +360,13 @@ class Api:
         path = f"/v1/executions/{segment(execution_id)}"
         return await self.transport.send(Request("GET", path), read)
 
-    async def changes(self, *, after: int | None = None) -> AsyncGenerator[dict[str, Any], None]:
+    async def changes(
+        self, *, after: int | None = None, seen_index: int | None = None
+    ) -> AsyncGenerator[dict[str, Any], None]:
         """Follows the phase changes of this agent's intents, after a `sequence` or from now."""
+        cursor = None if after is None else Cursor(after, seen_index)
         while True:
-            page, after = await self.watcher.changes(after, 0 if after is None else _POLL_SECONDS)
+            page, cursor = await self.watcher.changes(cursor, _POLL_SECONDS if cursor else 0)
             for change in page:
                 yield change
 
@@ -384,29 +388,17 @@ class Api:
             query = {**query, "after": None, "cursor": cursor}
 
     async def tail(
-        self, /, *, after: int | None = None, **filters: str
+        self, /, *, after: int | None = None, seen_index: int | None = None, **filters: str
     ) -> AsyncGenerator[dict[str, Any], None]:
         """Follows the audit log across nodes, without gaps or repeats.
 
         It starts after the entry with the `sequence` `after`, else when you ask for the first one.
+        With that entry's `index` as `seen_index`, it raises `Refused` if a restore has lost it.
         """
-        if after is None:
-            request = Request("GET", "/v1/audit/checkpoint")
-            after = await self.transport.send(request, lambda a: member(a.json(), "size", int)) - 1
-        heard_at = time.monotonic()
-        while time.monotonic() - heard_at <= self.transport.settings.max_outage + 15:
-            request = Request("GET", "/v1/audit/stream", None, {**filters, "after": after})
-            try:
-                async with aclosing(self.transport.events(request)) as events:
-                    async for event in events:
-                        if re.fullmatch(r"[0-9]{1,20}", event.get("id", "")):
-                            if "event" not in event:
-                                yield read_object(event.get("data", "").encode())
-                            after, heard_at = int(event["id"]), time.monotonic()
-            except (Unavailable, Malformed):
-                pass
-            await asyncio.sleep(0.1)
-        raise Unavailable(f"no node streams the audit log; continue with after={after}")
+        cursor = None if after is None else Cursor(after, seen_index)
+        async with aclosing(follow_audit(self.transport, filters, cursor)) as entries:
+            async for entry in entries:
+                yield entry
 
     async def request(
         self,

@@ -84,6 +84,11 @@ class Response:
     def is_replay(self) -> bool:
         return self.headers.get("idempotency-replayed") == "true"
 
+    @property
+    def index(self) -> int | None:
+        text = self.headers.get("gate-index", "")
+        return int(text) if re.fullmatch(r"[0-9]{1,20}", text) else None
+
     def json(self) -> dict[str, Any]:
         return read_object(self.content)
 

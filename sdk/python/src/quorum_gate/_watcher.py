@@ -14,9 +14,10 @@ from dataclasses import replace
 from typing import Any
 
 from . import _io
+from ._audit_stream import Cursor
 from ._calls import tracing
 from ._transport import Request, Response, Transport
-from .errors import Unavailable
+from .errors import Refused, Unavailable
 from .models import Intent, member
 
 _POLL_SECONDS = 20
@@ -38,7 +39,7 @@ class Watcher:
         self._read = read
         self._waiters: dict[str, set[_Waiter]] = {}
         self._task: asyncio.Task[None] | None = None
-        self._cursor: int | None = None
+        self._cursor: Cursor | None = None
 
     async def wait(
         self,
@@ -60,7 +61,7 @@ class Watcher:
             self._task = _io.spawn(self._follow())
         # What happened after a submit is still ahead in the feed, unless the cursor has passed it.
         leaf = intent.raw.get("audit_leaf")
-        if self._cursor is not None and not (isinstance(leaf, int) and self._cursor <= leaf):
+        if self._cursor is not None and not (isinstance(leaf, int) and self._cursor.after <= leaf):
             waiter.changed.set()
         deadline = None if timeout is None else time.monotonic() + timeout
         failing_since = None
@@ -90,19 +91,20 @@ class Watcher:
         finally:
             self._leave(intent.id, waiter)
 
-    async def changes(self, after: int | None, wait: int) -> tuple[list[dict[str, Any]], int]:
+    async def changes(self, start: Cursor | None, wait: int) -> tuple[list[dict[str, Any]], Cursor]:
         """One page of the feed, and the cursor for the next."""
 
-        def read(response: Response) -> tuple[list[dict[str, Any]], int]:
+        def read(response: Response) -> tuple[list[dict[str, Any]], Cursor]:
             body = response.json()
             changes = member(body, "changes", list)
             for change in changes:
                 member(change, "intent_id", str)
                 member(change, "phase", str)
-            return changes, member(body, "next", int)
+            return changes, Cursor(member(body, "next", int), response.index)
 
+        after, headers = (start.after, start.headers) if start else (None, {})
         query = {"after": after, "wait": f"{wait}s", "limit": 1000}
-        request = Request("GET", "/v1/changes", None, query, wait=wait)
+        request = Request("GET", "/v1/changes", None, query, wait=wait, headers=headers)
         changes, cursor = await self._transport.send(request, read)
         if wait and not changes:
             # A node that is shutting down, or a proxy, may answer long polls at once.
@@ -119,7 +121,9 @@ class Watcher:
                 failing_since = None
             except Exception as error:
                 # The cluster may come back restored, with a log in which the cursor means nothing.
-                self._cursor = None
+                cursor, self._cursor = self._cursor, None
+                if cursor and isinstance(error, Refused) and error.body.get("field") == "after":
+                    continue
                 failing_since = failing_since or time.monotonic()
                 if not isinstance(error, Unavailable) or self._is_too_long(failing_since):
                     for waiter in self._all():

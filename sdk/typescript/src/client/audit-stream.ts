@@ -11,20 +11,35 @@ import type { Query, Transport } from "./transport.js";
 /** The gate sends an event at least every five seconds. */
 const SILENCE_MS = 15_000;
 
+/** A position in the audit log. */
+export interface Cursor {
+  /** The `sequence` of the last entry that was read. */
+  after?: number;
+  /** The `index` of that entry. With it, the gate refuses a position that a restore has lost. */
+  seenIndex?: number;
+}
+
+export function seenHeaders(seenIndex: number | undefined): Record<string, string> {
+  return seenIndex === undefined ? {} : { "gate-seen-index": String(seenIndex) };
+}
+
 export async function* followAudit(
   transport: Transport,
   filters: Query,
-  after: number,
+  { after, seenIndex }: Cursor,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<AuditEntry, never> {
   let heardAt = performance.now();
   while (performance.now() - heardAt <= transport.maxOutageMs + SILENCE_MS) {
     try {
       const request = { method: "GET", path: "/v1/audit/stream", query: { ...filters, after } };
-      const stream = await transport.openStream({ ...request, signal });
+      const headers = seenHeaders(seenIndex);
+      const stream = await transport.openStream({ ...request, headers, signal });
       for await (const { id = "", event, data = "" } of readEvents(stream, signal)) {
         if (!/^\d{1,15}$/.test(id)) continue;
-        if (event === undefined) yield readObject(data) as AuditEntry;
+        const body = readObject(data);
+        seenIndex = typeof body.index === "number" ? body.index : undefined;
+        if (event === undefined) yield body as AuditEntry;
         after = Number(id);
         heardAt = performance.now();
       }
@@ -34,7 +49,8 @@ export async function* followAudit(
     await sleep(100, signal);
     transport.passOver(transport.endpoint);
   }
-  throw new Unavailable(`no node streams the audit log; continue with after: ${after}`);
+  const position = `after: ${String(after)}, seenIndex: ${String(seenIndex)}`;
+  throw new Unavailable(`no node streams the audit log; continue with ${position}`);
 }
 
 /** Server-sent events by field name, until the node ends the stream or falls silent. */

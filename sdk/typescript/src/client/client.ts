@@ -25,7 +25,7 @@ import {
   readObject,
   refusal,
 } from "./answers.js";
-import { followAudit } from "./audit-stream.js";
+import { type Cursor, followAudit } from "./audit-stream.js";
 import { INTENT_OPTIONS, intentBody, type IntentFilters, type IntentOptions } from "./bodies.js";
 import {
   Intent,
@@ -203,14 +203,14 @@ export class Client {
   }
 
   /** Follows the phase changes of this agent's intents, after a `sequence` or from now. */
-  async *changes({ after, signal }: { after?: number } & Abortable = {}): AsyncGenerator<
+  async *changes({ signal, ...cursor }: Cursor & Abortable = {}): AsyncGenerator<
     wire.Change,
     never
   > {
     for (;;) {
-      const page = await this.watcher.changes(after, signal);
+      const page = await this.watcher.changes(cursor, signal);
       yield* page.changes;
-      after = page.next;
+      cursor = page.next;
     }
   }
 
@@ -351,14 +351,16 @@ export class Client {
   /** Follows the audit log across nodes, after the `sequence` in `after` or from now. */
   async *tail(
     filters: Query = {},
-    { after, signal }: { after?: number } & Abortable = {},
+    { signal, ...cursor }: Cursor & Abortable = {},
   ): AsyncGenerator<wire.AuditEntry, never> {
     const request = { method: "GET", path: "/v1/audit/checkpoint", signal };
-    after ??= await this.transport.send(
-      request,
-      ({ json }) => member(json(), "size", "number") - 1,
-    );
-    return yield* followAudit(this.transport, filters, after, signal);
+    if ((cursor.after ?? null) === null) {
+      cursor = await this.transport.send(request, ({ json, index }) => ({
+        after: member(json(), "size", "number") - 1,
+        seenIndex: index,
+      }));
+    }
+    return yield* followAudit(this.transport, filters, cursor, signal);
   }
 
   /** Calls any other route, with the same failover and safe retries. */

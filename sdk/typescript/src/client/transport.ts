@@ -50,6 +50,8 @@ export interface Request extends Abortable {
 export interface Response {
   status: number;
   isReplay: boolean;
+  /** The log index that the answer reflects. */
+  index: number | undefined;
   text: string;
   endpoint: string;
   json: () => Body;
@@ -223,5 +225,6 @@ async function checked(answer: IncomingMessage, endpoint: string): Promise<Respo
   if (status >= 400) throw refusal(status, readObject(text));
   if (status >= 300) throw new Malformed(`status ${status}; redirects are not followed`);
   const isReplay = answer.headers["idempotency-replayed"] === "true";
-  return { status, isReplay, text, endpoint, json: () => readObject(text) };
+  const index = Number(answer.headers["gate-index"]) || undefined;
+  return { status, isReplay, index, text, endpoint, json: () => readObject(text) };
 }

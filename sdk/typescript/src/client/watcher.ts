@@ -3,10 +3,11 @@
 // Invariant: a waiter reads its intent after the feed has a cursor, so no change is missed. The
 // feed permits nothing: it only tells a waiter to read its intent again.
 
-import { GateError, Unavailable } from "../errors.js";
+import { GateError, Refused, Unavailable } from "../errors.js";
 import { type Abortable, abortable, endsWithin, sleep } from "../waiting.js";
 import type { Change } from "../wire/index.js";
 import { member } from "./answers.js";
+import { type Cursor, seenHeaders } from "./audit-stream.js";
 import type { Intent } from "./models.js";
 import { duration } from "./settings.js";
 import type { Transport } from "./transport.js";
@@ -39,7 +40,7 @@ export class Watcher {
   readonly #transport: Transport;
   readonly #read: (id: string, options: Abortable) => Promise<Intent>;
   readonly #waiters = new Map<string, Set<Waiter>>();
-  #feed: { stop: AbortController; cursor?: number } | undefined;
+  #feed: { stop: AbortController; cursor?: Cursor } | undefined;
 
   constructor(transport: Transport, read: (id: string, options: Abortable) => Promise<Intent>) {
     this.#transport = transport;
@@ -73,15 +74,17 @@ export class Watcher {
   }
 
   /** One page of the feed. Without `after` it is empty, and gives the current position. */
-  async changes(after: number | undefined, signal: AbortSignal | undefined) {
+  async changes({ after, seenIndex }: Cursor, signal: AbortSignal | undefined) {
     const waitMs = after === undefined ? 0 : POLL_MS;
     const query = { after, wait: duration(waitMs), limit: 1000 };
     const request = { method: "GET", path: "/v1/changes", query, waitMs, signal, isShared: true };
-    const page = await this.#transport.send(request, (response) => {
+    const headers = seenHeaders(seenIndex);
+    const page = await this.#transport.send({ ...request, headers }, (response) => {
       const body = response.json();
       const changes = member(body, "changes", "array");
       for (const change of changes) member(change, "intent_id", "string");
-      return { changes: changes as Change[], next: member(body, "next", "number") };
+      const next = { after: member(body, "next", "number"), seenIndex: response.index };
+      return { changes: changes as Change[], next };
     });
     // A node that is shutting down, or a proxy, may answer long polls at once.
     if (waitMs && page.changes.length === 0) await sleep(100, signal);
@@ -93,7 +96,7 @@ export class Watcher {
     this.#waiters.set(intent.id, (this.#waiters.get(intent.id) ?? new Set()).add(waiter));
     if (this.#feed === undefined) void this.#follow();
     // What happened after a submit is still ahead in the feed, unless the cursor has passed it.
-    const cursor = this.#feed?.cursor;
+    const cursor = this.#feed?.cursor?.after;
     if (cursor !== undefined && cursor > (intent.raw.audit_leaf ?? -1)) waiter.wake();
     return waiter;
   }
@@ -110,13 +113,13 @@ export class Watcher {
   async #follow(): Promise<void> {
     const feed = (this.#feed = {
       stop: new AbortController(),
-      cursor: undefined as number | undefined,
+      cursor: undefined as Cursor | undefined,
     });
     const { signal } = feed.stop;
     let failingSince: number | undefined;
     for (;;) {
       try {
-        const { changes, next } = await this.changes(feed.cursor, signal);
+        const { changes, next } = await this.changes(feed.cursor ?? {}, signal);
         const ids =
           feed.cursor === undefined
             ? this.#waiters.keys()
@@ -127,7 +130,9 @@ export class Watcher {
       } catch (error) {
         if (signal.aborted) return;
         // The cluster may come back restored, with a log in which the cursor means nothing.
+        const isLost = feed.cursor && error instanceof Refused && error.body.field === "after";
         feed.cursor = undefined;
+        if (isLost) continue;
         failingSince ??= performance.now();
         if (!this.#mayRetry(error, failingSince)) return this.#fail(error as Error);
       }
