@@ -55,6 +55,7 @@ impl<R: Read> Recorder<R> {
                 let redacted =
                     Some(Redaction { at: stamp.time, by: Some(*by), index: stamp.index });
                 let erased = LeafDetail { redacted, ..LeafDetail::default() };
+                self.ledger.chores().erasure = true;
                 for sequence in entries {
                     self.ledger.put_encoded(table::leaf_detail(namespace, *sequence), &erased);
                 }
