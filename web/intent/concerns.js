@@ -1,4 +1,4 @@
-// What a person should know before approving: an earlier rejection, broken mails, and values that would be lost.
+// What a person should know before approving: a restore, an earlier rejection, broken mails, and lost values.
 
 import { el } from "../dom.js";
 import { count, counted, localTime } from "../words.js";
@@ -10,7 +10,7 @@ const TEMPLATE_RULE = "require_approval_if_template_error";
 /** A notice for each concern about a held intent. */
 export function concerns(shown) {
     if (shown.intent.phase !== "held") return [];
-    return [rejectedBefore(shown), placeholders(shown), losses(shown)].filter(Boolean)
+    return [restored(shown), rejectedBefore(shown), placeholders(shown), losses(shown)].filter(Boolean)
         .map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
 }
 
@@ -27,6 +27,11 @@ export function confirmation({ intent: { rejected_before: before } }) {
 }
 
 const rejecter = ({ by_name: name }) => (name ? el("bdi", null, name) : "a reviewer");
+
+function restored({ intent }) {
+    const reason = intent.reasons.find(({ rule }) => rule === "held_before_restore");
+    return reason && el("strong", null, `${reason.message}.`);
+}
 
 function rejectedBefore({ intent: { rejected_before: before } }) {
     return before && [

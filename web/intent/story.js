@@ -189,11 +189,12 @@ function rollback({ id, actor, at, phase, effect }, { rolled_back_by: valid }) {
 export function judgedAgain({ intent, events }) {
     const last = events.findLast(({ event_type: kind }) => JUDGEMENTS.includes(kind));
     if (intent.phase !== "held" || last?.event_type !== "policy_changed") return null;
-    // The audit entry has no cause: only look-ups and the destination leave a reason of their own.
+    // The audit entry has no cause: only look-ups, the destination and a restore leave a reason of their own.
     const has = (name) => intent.reasons.some(({ rule }) => rule === name);
     const cause = has("lookups_changed") ? "its look-ups were read again and had changed"
         : has("destination_changed") ? "its destination changed"
-            : "the policy changed, or a budget or an order rule began to object";
+            : has("held_before_restore") ? "the cluster was restored, or the rules have changed since"
+                : "the policy changed, or a budget or an order rule began to object";
     return el("div", { class: "notice warn" }, el("p", null, "It was judged again ", when(last.created_at),
         ` because ${cause}. Any approval from before then is void.`));
 }

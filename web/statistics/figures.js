@@ -23,6 +23,7 @@ const UNWRITTEN = {
     block_unchecked: "A blocking rule could not be checked",
     destination_changed: "The destination changed",
     destination_not_allowed: "The agent may not use the resource",
+    held_before_restore: "It awaited approval before a restore",
     idempotency_key: "The idempotency key was already used",
     invalid_statement: "The statement cannot run",
     lookup_retrying: "A look-up failed and was retried",

@@ -18,9 +18,10 @@ const BAR: &str = "│ ";
 /// Begins the further lines of one value.
 const CONTINUED: &str = "\n│ ┆ ";
 /// The rules whose explanations have counts and placeholders, but no values of the payload.
-const RULES_WITHOUT_VALUES: [&str; 9] = [
+const RULES_WITHOUT_VALUES: [&str; 11] = [
     "block_unchecked",
     "destination_changed",
+    "held_before_restore",
     "lookup_retrying",
     "lookups_changed",
     "require_approval",
@@ -28,6 +29,7 @@ const RULES_WITHOUT_VALUES: [&str; 9] = [
     "require_approval_if_template_error",
     "revised",
     "rules_changed",
+    "unknown_windows",
 ];
 
 /// What a message says about the action.

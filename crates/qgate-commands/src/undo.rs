@@ -84,6 +84,10 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     if let Some(id) = &args.show {
         if !output.is_json() && client.undo(id, 0).await?.data.phase == Phase::Held {
             print_plan(output, &client.undo_plan(id, args.limit).await?.data);
+            let reasons = client.intent(id).await?.read::<api::Intent>()?.reasons;
+            if let Some(reason) = reasons.iter().find(|one| one.rule == "held_before_restore") {
+                output.say(&harmless(&format!("warning: {}", reason.message)));
+            }
         }
         return follow(&client, output, id, &args).await;
     }

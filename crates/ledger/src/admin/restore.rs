@@ -11,11 +11,11 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::levels::RESTORE_WORDING_LEVEL;
+use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::{IntentId, NamespaceId, Phase, Stamp};
 
-use crate::admin::{cluster, freeze};
+use crate::admin::{cluster, freeze, unknown_time};
 use crate::audit::leaf::Leaf;
 use crate::command::restore::RestoreCluster;
 use crate::event::Event;
@@ -24,6 +24,7 @@ use crate::execution::doubt;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
+use crate::rules::verdict;
 use crate::table;
 use crate::transition::{Stop, Transition};
 
@@ -54,8 +55,8 @@ pub(crate) fn begin(
     })
 }
 
-/// Marks allowed and claimed intents as in doubt, a bounded number at a time. Only during a
-/// restore: at any later time there is nothing to do.
+/// Marks allowed and claimed intents as in doubt, and asks again about held ones, a bounded number
+/// at a time. Only during a restore: at any later time there is nothing to do.
 ///
 /// # Errors
 /// Faults only.
@@ -65,11 +66,20 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
     if !begins {
         return Ok(done);
     }
-    let mut open = released(ledger)?;
+    let mut open = open_intents(ledger)?;
     done.reply = Reply::Ticked { more: open.len() > TAKE_OVER_ROWS_MAX };
     open.truncate(TAKE_OVER_ROWS_MAX);
     for (namespace, intent) in open {
         let head = state::expect_head(ledger, namespace, intent)?;
+        if head.phase == Phase::Held {
+            let content = state::content(ledger, namespace, intent, head.revision)?;
+            let decision = unknown_time::with_warning(content.decision.clone(), stamp.time);
+            let rule = (head.approval.rule.clone(), head.approval.involved.clone());
+            let asked = verdict::ask_again(namespace, (&head, &content), decision, rule);
+            // The restore counts the effects as intents in doubt, so this has none.
+            done.events.extend(asked.events.into_iter().map(|event| elsewhere(namespace, event)));
+            continue;
+        }
         let order = match head.execution.filter(|_| head.phase == Phase::Claimed) {
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
@@ -85,10 +95,11 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
     Ok(done)
 }
 
-/// Allowed and claimed intents, one more than one batch handles, from where the last batch stopped:
+/// The intents to mark, one more than one batch handles, from where the last batch stopped:
 /// a disk scans deleted rows as slowly as others.
-fn released(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
-    let seen = last_in_doubt(ledger)?;
+fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
+    let seen = last_marked(ledger)?;
+    let marks_held = state::feature_level(ledger)? >= PRECAUTION_LEVEL;
     let mut open = Vec::new();
     for namespace in state::namespaces(ledger)? {
         let from = match seen {
@@ -100,7 +111,12 @@ fn released(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
             break;
         }
         let mut found = Vec::new();
-        for phase in [Phase::Claimed, Phase::Allowed].map(state::phase_byte) {
+        // A held intent keeps its phase, so the last one would be found again.
+        let held = marks_held.then_some((Phase::Held, IntentId(from.0.saturating_add(1))));
+        for (phase, from) in
+            [(Phase::Claimed, from), (Phase::Allowed, from)].into_iter().chain(held)
+        {
+            let phase = state::phase_byte(phase);
             let from = table::intent_by_phase(namespace.id, phase, from);
             let to = table::intent_by_phase(namespace.id, phase, IntentId(u64::MAX));
             let enough = found.len().saturating_add(TAKE_OVER_ROWS_MAX);
@@ -109,15 +125,15 @@ fn released(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
                 state::go_on(found.len() <= enough)
             })?;
         }
-        // In one order for both phases, so that the last one says where to continue.
+        // In one order for all phases, so that the last one says where to continue.
         found.sort_unstable();
         open.extend(found.into_iter().map(|intent| (namespace.id, intent)));
     }
     Ok(open)
 }
 
-/// The intent of the newest leaf: during a restore, the last one that was marked as in doubt.
-fn last_in_doubt(ledger: &impl Read) -> Result<Option<(NamespaceId, IntentId)>, Fault> {
+/// The intent of the newest leaf: during a restore, the last one that was marked.
+fn last_marked(ledger: &impl Read) -> Result<Option<(NamespaceId, IntentId)>, Fault> {
     let (from, to) = (table::leaf(0), table::leaf(u64::MAX));
     let mut newest = None;
     ledger.scan(&from, &to, Direction::Descending, &mut |_, bytes| {

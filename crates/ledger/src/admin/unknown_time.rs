@@ -4,12 +4,13 @@
 //! stopped it, unless an operator has ended this precaution.
 
 use alloc::format;
+use alloc::vec::Vec;
 
 use policy::budgets::shown_time;
 use policy::{PolicySet, RuleKind};
 use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, PRUNING_REST_MS, REQUEST_KEY_KEPT_MS};
-use types::{LogTime, Outcome};
+use types::{LogTime, Outcome, Reason};
 
 use crate::decoded;
 use crate::intents::judge::Judged;
@@ -17,11 +18,37 @@ use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::Context;
-use crate::rows::{ClusterRow, Decision, Head};
+use crate::rows::{ClusterRow, Decision, HELD_BEFORE_RESTORE, Head};
 use crate::table::{Meta, inline};
 
 /// Why an intent is held that may repeat an action from the lost time.
 pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
+
+/// The decision of a held intent after a restore. Its warning becomes part of the approval digest.
+pub(crate) fn with_warning(mut decision: Decision, restored_at: LogTime) -> Decision {
+    let message = format!(
+        "This may already have been carried out or rejected, so check its target first. The \
+         cluster was restored at {} from a copy that lacks the latest decisions",
+        shown_time(restored_at)
+    );
+    decision.reasons.retain(|reason| reason.rule != HELD_BEFORE_RESTORE);
+    put_first(preview::reason(HELD_BEFORE_RESTORE, message), &mut decision.reasons);
+    Decision { outcome: decision.outcome.max(Outcome::Hold), at: restored_at, ..decision }
+}
+
+/// Carries that warning over to a new judgement of the same intent.
+pub(crate) fn keep_warning(earlier: &Decision, judged: &mut Judged) {
+    if let Some(reason) = earlier.restore_warning() {
+        judged.outcome = judged.outcome.max(Outcome::Hold);
+        put_first(reason.clone(), &mut judged.reasons);
+    }
+}
+
+/// Short views show only the first reasons. Those that block stay ahead.
+fn put_first(reason: Reason, reasons: &mut Vec<Reason>) {
+    let place = reasons.iter().take_while(|one| one.outcome == Outcome::Block).count();
+    reasons.insert(place, reason);
+}
 
 /// The time until which nothing is pruned: legal holds from the lost time must be placed again
 /// first.
@@ -69,6 +96,10 @@ pub(crate) fn take_precaution(
                  look at its target, then decide"
             )
         }),
+        Occasion::Reading { earlier, .. } if earlier.restore_warning().is_some() => {
+            keep_warning(earlier, judged);
+            None
+        }
         Occasion::Reading { head, .. } if head.submitted_at < restored_at => Some(
             "The cluster was restored from a copy, and the old cluster may have carried this out \
              already. Check its target before you decide"

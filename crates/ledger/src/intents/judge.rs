@@ -293,5 +293,8 @@ pub(crate) fn approval_digest_with(
         parts.extend(grounds.lookups.iter().flat_map(|digest| [b"lookups".as_slice(), &digest.0]));
         parts.extend(grounds.objections.iter().map(|objection| objection.0.as_slice()));
     }
+    if let Some(warning) = decision.restore_warning() {
+        parts.extend([b"restored".as_slice(), warning.message.as_bytes()]);
+    }
     Digest::of_parts(&parts)
 }

@@ -12,7 +12,7 @@ use types::limits::REVISIONS_MAX;
 use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::admin::settings;
-use crate::admin::unknown_time::{Occasion, take_precaution};
+use crate::admin::unknown_time::{Occasion, keep_warning, take_precaution};
 use crate::command::Envelope;
 use crate::command::revise::{Revise, RevisionFault};
 use crate::credential::principal_who;
@@ -85,6 +85,7 @@ pub(crate) fn revise(
     }
     let context = Context { ledger, namespace, stamp };
     take_precaution(&context, &policy.set, Occasion::Revision, &mut judged)?;
+    keep_warning(&before.decision, &mut judged);
     let serving = settings::serving(ledger, namespace, &proposal.destination)?;
     let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);
     let standing = before.decision.clone();

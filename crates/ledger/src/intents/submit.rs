@@ -44,7 +44,7 @@ use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
-use crate::rows::{AgentRow, Content, Decision, Head, KeyRow};
+use crate::rows::{AgentRow, Content, Decision, HELD_BEFORE_RESTORE, Head, KeyRow};
 use crate::rules::events::RulesEvent;
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
@@ -53,8 +53,8 @@ const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
 const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
 
 /// The built-in rules that stop a submit whatever the policy says.
-pub const RULES_OUTSIDE_POLICY: [&str; 3] =
-    [DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, UNKNOWN_WINDOWS];
+pub const RULES_OUTSIDE_POLICY: [&str; 4] =
+    [DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, UNKNOWN_WINDOWS, HELD_BEFORE_RESTORE];
 
 /// Judges and accepts an intent.
 ///

@@ -8,7 +8,7 @@ use alloc::rc::Rc;
 use policy::{Facts, PolicySet};
 use types::{Digest, Outcome, Phase};
 
-use crate::admin::settings;
+use crate::admin::{settings, unknown_time};
 use crate::event::Event;
 use crate::intents::exclusions::replace_rule;
 use crate::intents::judge::{Judged, judge_again, policy_in_force};
@@ -249,6 +249,7 @@ impl<'r, R: Read> Review<'r, R> {
                     earlier.lookups().filter(|digest| Some(*digest) != grounds.lookups);
             }
         }
+        unknown_time::keep_warning(earlier, judged);
         let is_held = self.has_release_checks
             || self.has_unseen_destination()
             || self.reads_again

@@ -347,7 +347,15 @@ pub struct Decision {
     pub grounds: Option<Box<Grounds>>,
 }
 
+/// Why an intent is held again that awaited approval in the data from which a cluster was restored.
+pub(crate) const HELD_BEFORE_RESTORE: &str = "held_before_restore";
+
 impl Decision {
+    /// The warning that a restore has added.
+    pub(crate) fn restore_warning(&self) -> Option<&Reason> {
+        self.reasons.iter().find(|reason| reason.rule == HELD_BEFORE_RESTORE)
+    }
+
     /// The digest of the look-ups that it was made with, if there were any.
     #[must_use]
     pub fn lookups(&self) -> Option<Digest> {

@@ -113,6 +113,41 @@ fn repeats_are_known_and_what_may_be_one_waits_for_people() {
 }
 
 #[test]
+fn held_intent_needs_new_votes_with_a_warning_in_view() {
+    let gates = |count: u32| {
+        let rules = format!("[{{require_approval_over: 2}}, {{require_approvals: {count}}}]");
+        format!("gates: [{{name: calls, resource: phone, policies: {rules}}}]")
+    };
+    let mut scene = Scene::of(true);
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(16));
+    scene.node.apply_policies(&[("gates.yaml", &gates(2))]);
+    let (held, person) = (accepted(&scene.submit(1, 5)), scene.person);
+    let assert_warns = |scene: &Scene| {
+        let reasons = query::content(&scene.node.state, NS, held, 1).unwrap().decision.reasons;
+        assert_eq!(reasons.iter().rposition(|one| one.rule == "held_before_restore"), Some(0));
+        assert!(scene.node.head(held).approval.votes.is_empty());
+    };
+    for node in [4, 5] {
+        let seen = Some(scene.node.head(held).approval.digest);
+        assert!(matches!(scene.node.approve(person, held, seen), Reply::VoteRecorded { .. }));
+        scene.node.wait_ms(1_000);
+        assert_eq!(restore_cluster(&mut scene, node), "Done");
+        scene.node.send(None, Command::DoubtAll);
+        let kinds = scene.node.kinds(held);
+        scene.node.send(None, Command::DoubtAll);
+        assert_eq!(scene.node.kinds(held), kinds, "the next batch continues after it");
+        assert_warns(&scene);
+        assert_eq!(word(&scene.node.approve(ADMIN, held, seen)), "refused: DigestMismatch");
+        assert_eq!(word(&scene.node.approve(ADMIN, held, None)), "refused: DigestRequired");
+    }
+
+    scene.node.apply_policies(&[("gates.yaml", &gates(3))]);
+    let seen = Some(scene.node.head(held).approval.digest);
+    assert!(matches!(scene.node.approve(person, held, seen), Reply::PolicyChanged { .. }));
+    assert_warns(&scene);
+}
+
+#[test]
 fn doubts_come_with_the_beginning_alone() {
     let mut scene = Scene::of(true);
     let before = scene.allowed(1);
