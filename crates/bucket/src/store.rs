@@ -24,23 +24,37 @@ pub fn open(
     url: &str,
     access: impl FnOnce() -> Result<S3Access, String>,
 ) -> Result<Arc<dyn Bucket>, String> {
-    let invalid =
-        || "the URL must have the form s3://BUCKET/PREFIX or file:///DIRECTORY".to_owned();
-    let parsed = Url::parse(url).map_err(|_| invalid())?;
-    let has_more = parsed.authority().contains(['@', ':']) || url.contains(['?', '#']);
-    if has_more || !url.contains("://") {
-        return Err(invalid());
-    }
-    let prefix = Path::from_url_path(parsed.path()).map_err(|_| invalid())?;
-    let store: Box<dyn ObjectStore> = match (parsed.scheme(), parsed.host_str()) {
-        ("s3", Some(name)) => Box::new(PrefixStore::new(access()?.connect(name)?, prefix)),
-        ("file", None) if !prefix.is_root() => {
+    let (name, prefix) =
+        parse(url).ok_or("the URL must have the form s3://BUCKET/PREFIX or file:///DIRECTORY")?;
+    let store: Box<dyn ObjectStore> = match name {
+        Some(name) => Box::new(PrefixStore::new(access()?.connect(&name)?, prefix)),
+        None => {
             let files = LocalFileSystem::new().with_fsync(true).with_automatic_cleanup(true);
             Box::new(PrefixStore::new(files, prefix))
         }
-        _ => return Err(invalid()),
     };
     Ok(Arc::new(Store(store)))
+}
+
+/// Whether [`open`] accepts this URL.
+#[must_use]
+pub fn is_valid_url(url: &str) -> bool {
+    parse(url).is_some()
+}
+
+/// The name of the S3 bucket, if it is one, and the prefix or the directory.
+fn parse(url: &str) -> Option<(Option<String>, Path)> {
+    let parsed = Url::parse(url).ok()?;
+    let has_more = parsed.authority().contains(['@', ':']) || url.contains(['?', '#']);
+    if has_more || !url.contains("://") {
+        return None;
+    }
+    let prefix = Path::from_url_path(parsed.path()).ok()?;
+    match (parsed.scheme(), parsed.host_str()) {
+        ("s3", Some(name)) => Some((Some(name.to_owned()), prefix)),
+        ("file", None) if !prefix.is_root() => Some((None, prefix)),
+        _ => None,
+    }
 }
 
 struct Store(Box<dyn ObjectStore>);
@@ -89,8 +103,28 @@ impl Bucket for Store {
 impl From<Error> for BucketError {
     fn from(error: Error) -> Self {
         let text = error.to_string();
-        // After its message, S3 may repeat the request with its session token.
-        let message = text.split_inclusive("</Message>").next().unwrap_or_default();
+        // The rest of an answer from S3 may repeat the request with its session token.
+        let message = match (element(&text, "Message"), element(&text, "Code")) {
+            (Some(message), Some(code)) => format!("{message} ({code})"),
+            (message, code) => message.or(code).unwrap_or(&text).to_owned(),
+        };
         Self(message.replace(char::is_control, " "))
+    }
+}
+
+fn element<'t>(xml: &'t str, name: &str) -> Option<&'t str> {
+    xml.split_once(format!("<{name}>").as_str())?.1.split('<').next()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bucket_error_has_only_the_message_and_the_code() {
+        let answer = "404: <Error><Code>NoSuchBucket</Code><Message>It does not exist</Message>\
+                      <Token>secret</Token></Error>";
+        let error = BucketError::from(Error::Generic { store: "S3", source: answer.into() });
+        assert_eq!(error.0, "It does not exist (NoSuchBucket)");
     }
 }

@@ -1,6 +1,7 @@
 //! `qgate cluster check-backup`, and what it shares with a restore from a bucket.
 
 use std::cell::Cell;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -10,7 +11,7 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::output::{Column, Output, cell, harmless, note};
 use qgate_terminal::recovery::CheckBackupArgs;
 use qgate_terminal::runtime::block_on;
-use replica::{BackupError, BucketSource, ReadProgress};
+use replica::{BackupError, BucketSource, ListedBackup, ReadProgress};
 use serde_json::{Value, json};
 use types::LogTime;
 
@@ -20,6 +21,9 @@ use crate::keys::data_key;
 use crate::serve::outward;
 
 const REPORT_EVERY: Duration = Duration::from_secs(2);
+
+/// Even an idle cluster uploads once a minute.
+const STALE_AFTER_SECONDS: u64 = 120;
 
 const CHECKED: &[Column<Value>] = &[
     ("folder", |row| cell(&row["folder"])),
@@ -54,13 +58,16 @@ async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
         .map_err(|error| cannot_create(error.to_string()))?;
     let report = reporter(output);
     let source = BucketSource { bucket, cluster: args.cluster, at: None, report: &report };
+    let began = log_time(Timestamp::now());
     let checked = replica::check_backup(&source, &data_key, &dir).await;
     let checked = checked.map_err(|error| failed(&error))?;
+    let age_seconds = began.since_ms(checked.newest) / 1_000;
     let body = json!({
         "folder": checked.folder,
         "oldest": time_text(checked.oldest),
         "unbroken_since": time_text(checked.unbroken_since),
         "newest": time_text(checked.newest),
+        "age_seconds": age_seconds,
         "bases": checked.bases,
         "last_index": checked.last_index.0,
         "state_hash": checked.state_hash.to_string(),
@@ -68,6 +75,13 @@ async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
         "tree_root": checked.tree_root.to_string(),
     });
     output.fields(&body, &body, CHECKED);
+    if age_seconds > STALE_AFTER_SECONDS {
+        note(&format!(
+            "warning: the backup is stale, as its last upload was {} minutes ago; if the cluster \
+             is running, check `qgate cluster status` and that it backs up to this URL",
+            age_seconds / 60
+        ));
+    }
     Ok(Exit::Done)
 }
 
@@ -88,9 +102,27 @@ pub(crate) fn open(config: &Config, url: Option<&str>) -> Result<Arc<dyn Bucket>
     }
     let mut settings = config.backup.clone().map(|backup| backup.bucket).unwrap_or_default();
     if let Some(url) = url {
+        if !bucket::is_valid_url(url) {
+            return Err(needs_url(Path::new(url.trim_start_matches("file://"))));
+        }
         url.clone_into(&mut settings.url);
     }
     settings.open(&outward(config)?, &config.base).map_err(|why| invalid_bucket(&why))
+}
+
+/// The URL for a directory that has a continuous backup, or is one cluster's folder in it.
+pub(crate) fn directory_url(path: &Path) -> Option<String> {
+    let is_folder = |dir: &Path| dir.join("base").is_dir() || dir.join("head").is_dir();
+    let path = path.canonicalize().ok()?;
+    let top = if is_folder(&path) { path.parent()? } else { path.as_path() };
+    let has_folder = top.read_dir().ok()?.flatten().any(|entry| is_folder(&entry.path()));
+    has_folder.then(|| format!("file://{}", top.display()))
+}
+
+pub(crate) fn needs_url(from: &Path) -> Failure {
+    let forms = "s3://BUCKET/PREFIX or file:///ABSOLUTE/PATH";
+    Failure::usage("--from is not a valid URL, which a continuous backup needs")
+        .next(format!("write --from {}", directory_url(from).as_deref().unwrap_or(forms)))
 }
 
 /// Prints progress every few seconds, and at the end of each stage.
@@ -112,31 +144,89 @@ pub(crate) fn reporter(output: Output) -> impl Fn(ReadProgress<'_>) {
 pub(crate) fn failed(error: &BackupError) -> Failure {
     let failure = Failure::refused(error.to_string());
     match error {
-        BackupError::EndsEarly { at, .. } => failure.next(format!(
-            "to give up everything after that point, restore with `--at {}`",
-            time_text(*at)
-        )),
+        BackupError::EndsEarly { at, cause } => {
+            let first = remedy(cause).map(|text| format!("{text}; as a last resort, "));
+            failure.next(format!(
+                "{}restore with `--at {}`, which gives up everything after that time",
+                first.unwrap_or_default(),
+                time_text(*at)
+            ))
+        }
         BackupError::BeginsLater(oldest) => {
             failure.next(format!("the earliest possible time is `--at {}`", time_text(*oldest)))
         }
-        BackupError::SeveralClusters(folders) => {
-            let choices = folders.iter().map(|(folder, time)| {
-                let time = time.map_or_else(|| "unreadable".to_owned(), time_text);
-                format!("`--cluster {}` (last upload: {time})", harmless(folder))
-            });
-            failure.next(format!("choose {}", choices.collect::<Vec<_>>().join(" or ")))
+        BackupError::SeveralClusters(all) => failure.next(format!(
+            "choose one; `qgate cluster status` shows the id of a running cluster. If a folder is \
+             from a rehearsal, stop that cluster and delete its folder{}",
+            all.iter().map(choice).collect::<String>()
+        )),
+        BackupError::UnknownCluster(all) => {
+            failure.next(format!("choose one{}", all.iter().map(choice).collect::<String>()))
         }
-        BackupError::Missing(_) | BackupError::Changed(_) => failure.next(
-            "check that data_key_file has all lines of the cluster's data.key, or recover the \
-             object; a running cluster starts a complete backup if you give it another URL",
-        ),
         BackupError::NotFound => failure.next("use the URL that the nodes have in backup.bucket"),
-        BackupError::Bucket(_) => failure.next("check the endpoint and the key in backup.bucket"),
-        _ => failure,
+        BackupError::Bucket(_) => failure
+            .next("check that the bucket exists, and the endpoint and the key in backup.bucket"),
+        _ => Failure { next: remedy(error).map(str::to_owned), ..failure },
     }
+}
+
+/// How to repair the backup without losing anything.
+fn remedy(error: &BackupError) -> Option<&'static str> {
+    match error {
+        BackupError::Missing(_) => {
+            Some("recover the object from a copy or from the bucket's deleted versions")
+        }
+        BackupError::Changed(_) => Some(
+            "put the cluster's newest data.key, with all its lines, in data_key_file and try \
+             again. Only if no line is missing, the object is damaged: recover it from a copy",
+        ),
+        _ => None,
+    }
+}
+
+fn choice(backup: &ListedBackup) -> String {
+    let origin = match &backup.restored_from {
+        Some(id) => format!("restored from {}", harmless(id)),
+        None => "created".to_owned(),
+    };
+    let state = match backup.last_upload {
+        Some(time) => format!("last upload at {}", time_text(time)),
+        None => "its log is missing or damaged, or needs another data.key".to_owned(),
+    };
+    let (folder, created_at) = (harmless(&backup.folder), time_text(backup.created_at));
+    format!("\n  --cluster {folder}\n      {origin} at {created_at}; {state}")
+}
+
+pub(crate) fn log_time(time: Timestamp) -> LogTime {
+    LogTime(u64::try_from(time.as_millisecond()).unwrap_or(0))
 }
 
 pub(crate) fn time_text(time: LogTime) -> String {
     let time = Timestamp::from_millisecond(time.0.cast_signed()).unwrap_or(Timestamp::MAX);
     format!("{time:.3}")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn advice_begins_with_the_key_only_if_an_object_does_not_decrypt() {
+        let advice = |cause: BackupError| {
+            failed(&BackupError::EndsEarly { at: LogTime(1), cause: Box::new(cause) }).next.unwrap()
+        };
+        assert!(advice(BackupError::Changed("a".into())).starts_with("put the cluster's newest"));
+        assert!(!advice(BackupError::Missing("a".into())).contains("key"));
+    }
+
+    #[test]
+    fn directory_of_a_continuous_backup_is_recognised() {
+        let home = tempfile::tempdir().unwrap();
+        let top = home.path().canonicalize().unwrap();
+        assert_eq!(directory_url(&top), None);
+        std::fs::create_dir_all(top.join("a-1/base")).unwrap();
+        for path in [top.clone(), top.join("a-1")] {
+            assert_eq!(directory_url(&path), Some(format!("file://{}", top.display())));
+        }
+    }
 }

@@ -20,7 +20,8 @@ pub(crate) fn raise_limit() {
         tracing::warn!(
             target: LOG_TARGET,
             "the limit of open files is only {limit}, so HTTP and gRPC serve {connections} \
-             connections each; raise the hard limit to 65536 (docs/operations.md#open-files)"
+             connections each; raise the hard limit to 65536 \
+             (docs/guides/operate/operations.md#open-files)"
         );
     } else {
         tracing::info!(target: LOG_TARGET, limit, connections, "limit of open files");

@@ -14,7 +14,6 @@ use replica::{
     restore_from_bucket,
 };
 use serde_json::{Value, json};
-use types::LogTime;
 use types::levels::PRECAUTION_LEVEL;
 
 use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
@@ -38,6 +37,9 @@ const BEGUN: &[Column<Value>] = &[
 pub fn restore(output: Output, args: RestoreArgs) -> Outcome {
     if args.from.to_string_lossy().contains("://") {
         return on_own_runtime(move || from_bucket(output, args));
+    }
+    if bucket_backup::directory_url(&args.from).is_some() {
+        return Err(bucket_backup::needs_url(&args.from));
     }
     if args.at.is_some() || args.cluster.is_some() {
         let what = "--at and --cluster need a continuous backup, but --from is not a URL";
@@ -63,7 +65,7 @@ async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
     let source = BucketSource {
         bucket: bucket_backup::open(&node.config, Some(&args.from.to_string_lossy()))?,
         cluster: args.cluster,
-        at: args.at.map(|time| LogTime(u64::try_from(time.as_millisecond()).unwrap_or(0))),
+        at: args.at.map(bucket_backup::log_time),
         report: &report,
     };
     let restored = restore_from_bucket(&node.settings, &source, &node.words).await;
@@ -117,7 +119,8 @@ impl NewNode {
         if level < PRECAUTION_LEVEL {
             note(&format!(
                 "warning: at feature level {level}, a retry of a lost request can write twice; run \
-                 `qgate cluster raise-level` before agents reconnect"
+                 `qgate cluster raise-level` before agents reconnect, and tell reviewers that \
+                 held intents may already have been carried out"
             ));
         } else {
             note(

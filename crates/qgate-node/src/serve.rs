@@ -69,9 +69,9 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     runs.\n\n\
     A new cluster's first admin API key is printed once, and stored in data_dir/admin.key or\n\
     admin_key_file until you delete that file. `grpc: {listen: \"127.0.0.1:4001\"}` starts the\n\
-    gRPC listener too (docs/grpc.md).\n\n\
+    gRPC listener too (docs/guides/agents/grpc.md).\n\n\
     disk_reserve_bytes, disk_quota_bytes, disk_stop_bytes and disk_ballast_bytes limit what a\n\
-    node uses of its disk (docs/operations.md).")]
+    node uses of its disk (docs/guides/operate/operations.md).")]
 pub struct ServeArgs {
     /// YAML configuration file of the node, e.g. node.yaml
     #[arg(long, value_name = "FILE")]
@@ -236,8 +236,8 @@ impl Node {
             if error.is_disk_full() { Failure::disk_full(what) } else { Failure::refused(what) }
         })?;
         if config.cluster.initialise {
-            let text =
-                b"This node has created its cluster. See docs/cluster.md before you delete this.\n";
+            let text = b"This node has created its cluster. See docs/guides/operate/cluster.md \
+                  before you delete this.\n";
             files::replace(&mark(&config.data_dir), text, Readable::All)
                 .map_err(|error| Failure::refused(error.to_string()))?;
         }
@@ -398,7 +398,7 @@ impl Node {
         let what = format!("node {} cannot continue: {reason}", self.id);
         if self.replica.is_disk_full() {
             return Failure::disk_full(what)
-                .next("free disk space as described in docs/operations.md, then start it again");
+                .next("free disk space (docs/guides/operate/operations.md), then start it again");
         }
         if self.replica.is_damaged() || replica::reports_damage(reason) {
             return Failure::refused(what)
@@ -440,7 +440,7 @@ fn check_data(config: &Config) -> Result<bool, Failure> {
         );
         return Err(Failure::refused(what).next(format!(
             "if the cluster's other nodes still exist, remove this one and let it join under a new \
-             id (docs/cluster.md); to create a new cluster, delete {} first",
+             id (docs/guides/operate/cluster.md); to create a new cluster, delete {} first",
             mark.display()
         )));
     }

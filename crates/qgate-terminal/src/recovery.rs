@@ -29,7 +29,8 @@ pub struct Recovery {
     down\"\n\n\
     The new node needs the old cluster's data key, and an id that no old node had. If it uses\n\
     peer.tls, it also needs a certificate for a new cluster id. The new cluster starts frozen,\n\
-    and executes no intents until a person ends the freeze (docs/recovery.md).")]
+    and executes no intents until a person ends the freeze\n\
+    (docs/guides/operate/recovery.md).")]
 pub struct RestoreArgs {
     /// URL of a continuous backup, or a directory from `qgate cluster backup`, e.g.
     /// s3://acme-backups/gate. For S3, the configuration needs the endpoint and the credentials in
@@ -37,7 +38,7 @@ pub struct RestoreArgs {
     #[arg(long, value_name = "URL|DIR")]
     pub from: PathBuf,
     /// Restore the state of this time instead of the newest state, e.g. 2027-01-31T14:05:00Z
-    #[arg(long, value_name = "TIME")]
+    #[arg(long, value_name = "TIME", value_parser = past_time)]
     pub at: Option<jiff::Timestamp>,
     /// Id or folder of the cluster to restore, if the URL has several, e.g. 3f9c0a7e
     #[arg(long, value_name = "ID")]
@@ -76,7 +77,7 @@ pub struct CheckBackupArgs {
     --by \"Ada Lovelace\" --reason \"two of three sites are lost\"\n\n\
     The command does not change the old node's data. Never start any node of the old cluster\n\
     again, because both clusters would execute the same intents. The requirements of `qgate\n\
-    cluster restore` also apply (docs/recovery.md)."
+    cluster restore` also apply (docs/guides/operate/recovery.md)."
 )]
 pub struct ForceNewArgs {
     /// Data directory of the surviving node, which must be stopped, e.g. old/data
@@ -119,4 +120,30 @@ pub struct RecoverAdminArgs {
     /// Raise the cluster's feature level to 16 if it is lower. You cannot undo this
     #[arg(long)]
     pub raise_level: bool,
+}
+
+fn past_time(text: &str) -> Result<jiff::Timestamp, String> {
+    let now = jiff::Timestamp::now();
+    match text.parse::<jiff::Timestamp>() {
+        Ok(time) if time <= now => Ok(time),
+        Ok(_) => Err(format!(
+            "that is in the future, as it is now {now:.0}; check the time zone, or leave out --at \
+             to restore the newest state"
+        )),
+        Err(_) => Err(format!(
+            "write a date and a time with Z for UTC or an offset like +01:00, e.g. {now:.0}"
+        )),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_of_a_restore_has_a_zone_and_is_past() {
+        assert!(past_time("2001-01-31 14:05:00+01:00").is_ok());
+        assert!(past_time("2001-01-31 14:05:00").unwrap_err().contains("e.g."));
+        assert!(past_time("9001-01-31T14:05:00Z").unwrap_err().contains("future"));
+    }
 }

@@ -29,7 +29,7 @@ mod shared;
 mod snapshots;
 mod status;
 
-pub use backup::error::BackupError;
+pub use backup::error::{BackupError, ListedBackup};
 pub use backup::read::{BucketSource, CheckedBackup, ReadProgress, check_backup};
 pub use backup::settings::BackupSettings;
 pub use config::JoinPlan;

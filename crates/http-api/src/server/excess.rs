@@ -46,7 +46,8 @@ fn refuse(logged_at: &Mutex<Option<Instant>>) -> Problem {
     if logged_at.is_none_or(|at| at.elapsed() >= LOG_EVERY) {
         *logged_at = Some(Instant::now());
         tracing::warn!(
-            "connection limit reached; new clients get 503 (docs/operations.md#open-files)"
+            "connection limit reached; new clients get 503 \
+             (docs/guides/operate/operations.md#open-files)"
         );
     }
     Problem::overloaded(

@@ -54,7 +54,7 @@ const RUN_DIGITS: usize = 12;
     dev.json. If you give several endpoints, the connections are divided among them.\n\n\
     Exits with 1 if the rate is too high, if the run is interrupted, or if an intent was\n\
     refused. Exits with 3 or 4 if a request got no response.\n\
-    docs/benchmarks.md explains the figures.")]
+    docs/development/benchmarks.md explains the figures.")]
 pub(crate) struct BenchArgs {
     /// JSON file with the intent, as `qgate intent submit` takes it, e.g. call.json
     #[arg(long, value_name = "FILE")]

@@ -265,8 +265,7 @@ fn page_address(url: &str) -> Result<String, String> {
 
 /// An invalid configuration.
 pub(crate) fn unusable(what: String) -> Failure {
-    Failure::usage(what)
-        .next("see docs/destinations.md for `outbound` and `secrets`, docs/audit.md for `audit`")
+    Failure::usage(what).next("correct that setting; docs/reference/configuration.md describes it")
 }
 
 #[cfg(test)]

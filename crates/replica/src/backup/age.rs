@@ -50,7 +50,8 @@ impl Core {
             warnings.push(warning("backup_stale", message));
         }
         if self.is_backup_maintenance_failing() {
-            let message = "a base backup or the expiry of old ones failed: see the leader's log";
+            let message = "the backup is damaged, or a base backup or an expiry failed: see the \
+                           leader's log";
             warnings.push(warning("backup_maintenance_failing", message.to_owned()));
         }
         warnings

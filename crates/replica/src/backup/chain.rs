@@ -154,6 +154,7 @@ impl Chain {
             number: end.number + 1,
             time: self.core.now(),
             ancestors: self.ancestors.clone(),
+            retention_seconds: Some(self.settings.retention.as_secs()),
             ..previous.clone()
         };
         let name = self.folder.object(LOG, end.number);

@@ -48,12 +48,28 @@ pub enum BackupError {
     /// No cluster has completed a base backup there.
     #[error("no complete backup was found")]
     NotFound,
-    /// The folders, each with the time of its last upload if it can be read.
+    /// A person must choose one of these.
     #[error("the bucket has backups of several clusters, and none of them replaces all others")]
-    SeveralClusters(Vec<(String, Option<LogTime>)>),
+    SeveralClusters(Vec<ListedBackup>),
+    /// The requested cluster is none of these.
+    #[error("the bucket has no backup of that cluster")]
+    UnknownCluster(Vec<ListedBackup>),
     /// Anything else.
     #[error("{0}")]
     Other(String),
+}
+
+/// What helps a person to choose among the backups in a bucket.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ListedBackup {
+    /// Its folder.
+    pub folder: String,
+    /// When its cluster was created or restored.
+    pub created_at: LogTime,
+    /// The id of the cluster from which that one was restored.
+    pub restored_from: Option<String>,
+    /// `None` if its log cannot be read.
+    pub last_upload: Option<LogTime>,
 }
 
 impl BackupError {

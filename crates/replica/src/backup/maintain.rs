@@ -18,6 +18,9 @@ use crate::backup::segment::{Base, Catalog};
 /// The longest time between two sweeps. One also follows each base backup and each election.
 const SWEEP_EVERY: Duration = Duration::from_secs(60 * 60);
 
+/// The number of intervals between uploads from one spot check to the next.
+const SPOT_CHECK_INTERVALS: u32 = 15;
+
 /// The longest delay after a failure.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5 * 60);
 
@@ -26,8 +29,9 @@ const POLL_EVERY: Duration = Duration::from_millis(100);
 /// Runs until it is dropped.
 pub(super) async fn run(chain: &Chain) {
     let (mut next_sweep, mut delay) = (Instant::now(), Duration::ZERO);
+    let mut spot_check = SpotCheck { at: Instant::now(), segment: 0 };
     loop {
-        let result = step(chain, &mut next_sweep).await;
+        let result = step(chain, &mut next_sweep, &mut spot_check).await;
         chain.core.backup.is_maintenance_failing.store(result.is_err(), Ordering::Relaxed);
         delay = match result {
             Ok(()) => chain.settings.upload_every,
@@ -41,8 +45,13 @@ pub(super) async fn run(chain: &Chain) {
     }
 }
 
-async fn step(chain: &Chain, next_sweep: &mut Instant) -> Result<(), BackupError> {
+async fn step(
+    chain: &Chain,
+    next_sweep: &mut Instant,
+    spot_check: &mut SpotCheck,
+) -> Result<(), BackupError> {
     let mut catalog = wait_for(chain, |catalog| catalog.last_index <= chain.applied()).await;
+    spot_check.repeat_if_due(chain, &catalog).await?;
     let due = ago(chain, chain.settings.base_every);
     if chain.usable_base(&catalog).is_none_or(|base| base.time <= due) {
         if catalog.current_base().is_none() && !catalog.bases.is_empty() {
@@ -62,6 +71,30 @@ async fn step(chain: &Chain, next_sweep: &mut Instant) -> Result<(), BackupError
         *next_sweep = Instant::now() + SWEEP_EVERY;
     }
     Ok(())
+}
+
+/// Reads two objects back, because uploads also succeed in a bucket that was emptied or replaced.
+struct SpotCheck {
+    at: Instant,
+    /// The newest segment at that time.
+    segment: u64,
+}
+
+impl SpotCheck {
+    async fn repeat_if_due(&mut self, chain: &Chain, catalog: &Catalog) -> Result<(), BackupError> {
+        let is_due = self.at.elapsed() >= chain.settings.upload_every * SPOT_CHECK_INTERVALS;
+        let Some(base) = chain.usable_base(catalog).filter(|_| is_due) else { return Ok(()) };
+        let (folder, segment) = (&chain.folder, self.segment.max(base.segment + 1));
+        *self = Self { at: Instant::now(), segment: catalog.number };
+        for name in [folder.part_name(base, 0), folder.object(LOG, segment)] {
+            // The uploads report a bucket that does not answer.
+            if let Some(error) = folder.read(name).await.err().filter(BackupError::is_damage) {
+                chain.wanted.lock().damaged = Some(base.segment);
+                return Err(error);
+            }
+        }
+        Ok(())
+    }
 }
 
 /// Waits until this node has a majority, and a stored catalog that meets a condition.
@@ -98,7 +131,7 @@ async fn sweep(chain: &Chain, catalog: &Catalog) -> Result<(), BackupError> {
     let cutoff = if is_paused { LogTime(0) } else { ago(chain, chain.settings.retention) };
     let keep_from = catalog.base_at(cutoff).map_or(0, |base| base.segment);
     let is_trimmed = |catalog: &Catalog| catalog.bases.iter().all(|base| base.segment >= keep_from);
-    let ancestors = expired_ancestors(folder, catalog, cutoff).await?;
+    let ancestors = expired_ancestors(chain, catalog, cutoff).await?;
     let expires = !is_trimmed(catalog) || !ancestors.is_empty();
     if expires || !is_listed(folder, newest, catalog.number).await? {
         let verified = folder.verify(newest, catalog.number).await;
@@ -141,23 +174,32 @@ async fn delete_unused(folder: &Folder, catalog: &Catalog) -> Result<(), BackupE
     folder.delete_if(HEAD, |number, _| number < catalog.number).await
 }
 
-/// The backups that this cluster replaced before `cutoff`, each with its last readable segment.
-/// An ancestor that has written since the restore was not lost: the restore was a rehearsal.
+/// The backups that this cluster replaced before `cutoff`, and whose own retention has passed too,
+/// each with its last readable segment. There are none if an older cluster of the same descent has
+/// written since the restore, because the restore was then a rehearsal.
 async fn expired_ancestors(
-    own: &Folder,
+    chain: &Chain,
     catalog: &Catalog,
     cutoff: LogTime,
 ) -> Result<Vec<(Folder, u64)>, BackupError> {
-    let mut expired = Vec::new();
+    let (own, mut expired) = (&chain.folder, Vec::new());
     if catalog.ancestors.is_empty() || own.created_at > cutoff {
         return Ok(expired);
     }
-    for folder in Folder::all(&own.bucket, &own.key).await? {
-        if folder.created_at >= own.created_at || !catalog.ancestors.contains(&folder.cluster_id) {
-            continue;
+    let mut older = Folder::all(&own.bucket, &own.key).await?;
+    older.retain(|folder| folder.created_at < own.created_at);
+    if !older.iter().any(|folder| catalog.ancestors.contains(&folder.cluster_id)) {
+        return Ok(expired);
+    }
+    for folder in older {
+        let Some(last) = folder.catalog(folder.last_number(LOG).await?).await? else { continue };
+        let is_ancestor = catalog.ancestors.contains(&folder.cluster_id);
+        let shares_ancestor = last.ancestors.iter().any(|id| catalog.ancestors.contains(id));
+        if (is_ancestor || shares_ancestor) && last.time > own.created_at {
+            return Ok(Vec::new());
         }
-        let last = folder.catalog(folder.last_number(LOG).await?).await?;
-        if let Some(last) = last.filter(|last| last.time <= own.created_at) {
+        let retention = Duration::from_secs(last.retention_seconds.unwrap_or(0));
+        if is_ancestor && own.created_at <= ago(chain, retention) {
             expired.push((folder, last.number));
         }
     }

@@ -15,8 +15,8 @@ use store::state::StateStore;
 use types::{Digest, LogIndex, LogTime};
 
 use crate::backup::base;
-use crate::backup::error::BackupError;
-use crate::backup::folder::{Folder, HEAD, LOG};
+use crate::backup::error::{BackupError, ListedBackup};
+use crate::backup::folder::{BASE, Folder, HEAD, LOG};
 use crate::backup::segment::{Base, Catalog, Segment};
 use crate::config::master_key;
 use crate::raft::apply::{self, Applied, Chunk};
@@ -122,6 +122,25 @@ struct Found {
 }
 
 impl Found {
+    /// `None` if the folder has no objects.
+    async fn read(folder: Folder) -> Result<Option<Self>, BackupError> {
+        let mut last = 0;
+        for kind in [BASE, HEAD, LOG] {
+            last = last.max(folder.last_number(kind).await?);
+        }
+        let catalog = folder.catalog(last).await?.unwrap_or_default();
+        Ok((last > 0).then_some(Self { folder, last, catalog }))
+    }
+
+    fn listed(&self) -> ListedBackup {
+        ListedBackup {
+            folder: self.folder.name(),
+            created_at: self.folder.created_at,
+            restored_from: self.catalog.ancestors.last().cloned(),
+            last_upload: self.last_upload(),
+        }
+    }
+
     fn last_upload(&self) -> Option<LogTime> {
         (self.catalog.number > 0).then_some(self.catalog.time)
     }
@@ -145,23 +164,28 @@ impl BucketSource<'_> {
 
     async fn select(&self, key: &MasterKey) -> Result<Found, BackupError> {
         let mut all: Vec<Found> = Vec::new();
+        let mut others = Vec::new();
         for folder in Folder::all(&self.bucket, key).await? {
             let is_named = self.cluster.as_ref().is_none_or(|name| folder.name().starts_with(name));
             let is_too_new = !all.is_empty() && self.at.is_some_and(|at| at < folder.created_at);
             if !is_named || is_too_new {
-                continue;
-            }
-            let last = folder.last_number(HEAD).await?.max(folder.last_number(LOG).await?);
-            if last > 0 {
-                let catalog = folder.catalog(last).await?.unwrap_or_default();
-                all.push(Found { folder, last, catalog });
+                others.push(folder);
+            } else {
+                all.extend(Found::read(folder).await?);
             }
         }
-        let newest = all.pop().ok_or(BackupError::NotFound)?;
+        let Some(newest) = all.pop() else {
+            for folder in others {
+                all.extend(Found::read(folder).await?);
+            }
+            if all.is_empty() {
+                return Err(BackupError::NotFound);
+            }
+            return Err(BackupError::UnknownCluster(all.iter().map(Found::listed).collect()));
+        };
         if !all.iter().all(|older| newest.replaces(older) && !newest.catalog.bases.is_empty()) {
             all.push(newest);
-            let listed = all.iter().map(|found| (found.folder.name(), found.last_upload()));
-            return Err(BackupError::SeveralClusters(listed.collect()));
+            return Err(BackupError::SeveralClusters(all.iter().map(Found::listed).collect()));
         }
         if newest.catalog.bases.is_empty() {
             // Damage or a wrong key is the better explanation.
@@ -172,6 +196,8 @@ impl BucketSource<'_> {
     }
 
     async fn verify(&self, backup: &Found) -> Result<(), BackupError> {
+        // With an outdated key, the catalog is an old one, whose bases may have expired.
+        backup.folder.segment(backup.last).await?;
         let bases = &backup.catalog.bases;
         for (place, base) in bases.iter().enumerate() {
             let last = bases.get(place + 1).map_or(backup.last, |next| next.segment);

@@ -49,6 +49,9 @@ pub(super) struct Catalog {
     /// The ids of the clusters from which this one was restored, directly or not.
     #[n(6)]
     pub(super) ancestors: Vec<String>,
+    /// The writer's retention, which a cluster that is restored from this one respects.
+    #[n(7)]
+    pub(super) retention_seconds: Option<u64>,
 }
 
 /// A snapshot in the bucket. Part 0 is its manifest, and the other parts are pieces of its files.
@@ -103,8 +106,9 @@ mod tests {
             unbroken_since: 4,
             bases: vec![Base { segment: 5, id: 6, index: 7, time: LogTime(8), parts: 9 }],
             ancestors: vec!["a".into()],
+            retention_seconds: Some(10),
         };
         let segment = Segment { catalog, entries: vec![vec![0xff_u8].into()] };
-        assert_eq!(types::hex(&encode(&segment)), "8287010203f604818505060708098161618141ff");
+        assert_eq!(types::hex(&encode(&segment)), "8288010203f604818505060708098161610a8141ff");
     }
 }

@@ -101,7 +101,8 @@ pub enum StartError {
     /// This node was to create a cluster, and one exists.
     #[error(
         "node {node} at {peer} belongs to a cluster ({said}), so none is created; if this node \
-         lost its data, remove it there and let it join under a new id (docs/cluster.md)"
+         lost its data, remove it there and let it join under a new id \
+         (docs/guides/operate/cluster.md)"
     )]
     ClusterThere {
         /// Who answered.

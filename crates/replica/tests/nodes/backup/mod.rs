@@ -7,7 +7,7 @@ use std::path::Path;
 
 use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Status};
-use replica::{BackupError, BucketSource, Config, Replica, check_backup};
+use replica::{BackupError, BucketSource, CheckedBackup, Config, Replica, check_backup};
 use types::LogTime;
 
 use self::site::{
@@ -38,6 +38,65 @@ async fn add_base(site: &mut Site) {
     until("another base is complete", || manifests() >= bases + 2).await;
     stop(replica).await;
     site.settings.base_every = NEVER;
+}
+
+/// Runs a restored node with the shortest retention, checks the bucket, and removes the node's
+/// backup.
+async fn rehearse(site: &Site, node: u64, cluster_id: &str) -> Result<CheckedBackup, BackupError> {
+    let mut config = site.config(node);
+    let settings = config.backup.as_mut().unwrap();
+    (settings.retention, settings.base_every) = (AT_ONCE, AT_ONCE);
+    let rehearsal = start(config).await;
+    backed_up(&rehearsal).await;
+    let first = site.objects(cluster_id);
+    until("it has swept twice", || first.iter().all(|path| !path.exists())).await;
+    stop(rehearsal).await;
+    let checked = site.check().await;
+    let remove = |kind: &str| {
+        let mut objects = site.objects(&format!("/{kind}/"));
+        objects.retain(|path| path.to_string_lossy().contains(cluster_id));
+        objects.iter().for_each(|path| fs::remove_file(path).unwrap());
+    };
+    remove("log");
+    remove("head");
+    // Even the remains of a newer backup keep an older one from being chosen silently.
+    assert!(matches!(site.check().await, Err(BackupError::SeveralClusters(_))));
+    remove("base");
+    checked
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn running_cluster_notices_an_emptied_bucket() {
+    let site = Site::new();
+    let replica = site.create(1).await;
+    for (number, lost) in [(2, "/"), (3, "/log/"), (4, "/base/")] {
+        propose(&replica, create_namespace(number)).await;
+        backed_up(&replica).await;
+        site.uploads.send_replace(Uploads::FailForBases);
+        site.objects(lost).iter().for_each(|path| _ = fs::remove_file(path));
+        until("the loss is noticed", || maintenance_fails(&replica)).await;
+        site.uploads.send_replace(Uploads::Work);
+        until("a new base is complete", || !maintenance_fails(&replica)).await;
+    }
+    let last = propose(&replica, create_namespace(5)).await;
+    backed_up(&replica).await;
+    assert_eq!(site.restore(4, None).await.unwrap().last_index, last.index);
+    stop(replica).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn backup_of_a_silent_cluster_keeps_its_own_retention() {
+    let site = Site::new();
+    let old = site.create(1).await;
+    sign_head(&old).await;
+    let folder = site.assert_has(&old).await.folder;
+    stop(old).await;
+    rehearse(&site, 4, &site.restore(4, None).await.unwrap().cluster_id).await.unwrap();
+    assert_eq!(site.check().await.unwrap().folder, folder);
+
+    let source = BucketSource { cluster: Some("unknown".into()), ..site.source() };
+    let found = check_backup(&source, &site.key, tempfile::tempdir().unwrap().path()).await;
+    assert!(matches!(found, Err(BackupError::UnknownCluster(all)) if all[0].folder == folder));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -202,6 +261,7 @@ async fn base_expires_only_when_a_newer_one_is_intact() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn restored_cluster_replaces_its_ancestor_but_no_other_cluster() {
     let mut site = Site::new();
+    site.settings.retention = AT_ONCE;
     let old = site.create(1).await;
     sign_head(&old).await;
     let old_folder = site.assert_has(&old).await.folder;
@@ -210,26 +270,24 @@ async fn restored_cluster_replaces_its_ancestor_but_no_other_cluster() {
     let rehearsal_id = site.restore(4, None).await.unwrap().cluster_id;
     propose(&old, create_namespace(2)).await;
     backed_up(&old).await;
-    site.settings.retention = AT_ONCE;
-    site.settings.base_every = AT_ONCE;
-    let rehearsal = start(site.config(4)).await;
-    backed_up(&rehearsal).await;
-    let first = site.objects(&rehearsal_id);
-    until("it has swept twice", || first.iter().all(|path| !path.exists())).await;
-    stop(rehearsal).await;
-    assert!(matches!(site.check().await, Err(BackupError::SeveralClusters(_))));
+    let checked = rehearse(&site, 4, &rehearsal_id).await;
+    assert!(matches!(checked, Err(BackupError::SeveralClusters(_))));
     let source = BucketSource { cluster: Some(old_folder.clone()), ..site.source() };
     check_backup(&source, &site.key, tempfile::tempdir().unwrap().path()).await.unwrap();
-    site.objects(&rehearsal_id).iter().for_each(|path| fs::remove_file(path).unwrap());
 
     let before_loss = old.leader_time();
     stop(old).await;
-    (site.settings.retention, site.settings.base_every) = (NEVER, NEVER);
+    site.settings.retention = NEVER;
     let restored = site.restore(5, None).await.unwrap();
     let new = start(site.config(5)).await;
     propose(&new, create_namespace(3)).await;
     site.assert_has(&new).await;
-    assert_eq!(site.restore(6, before_loss).await.unwrap().old_cluster_id, restored.old_cluster_id);
+    let sibling = site.restore(6, before_loss).await.unwrap();
+    assert_eq!(sibling.old_cluster_id, restored.old_cluster_id);
+    propose(&new, create_namespace(4)).await;
+    backed_up(&new).await;
+    rehearse(&site, 6, &sibling.cluster_id).await.unwrap_err();
+    assert!(!site.objects(&old_folder).is_empty());
     stop(new).await;
 
     site.settings.retention = AT_ONCE;
