@@ -69,7 +69,8 @@ function planChanged(selection) {
 function decision(plan, start) {
     // Of a record that somebody has changed, the other fields are still restored.
     const hasWork = plan.open > 0 || plan.counts.pending > 0 || plan.items.some(({ state, operation, fields }) =>
-        state === "changed" && operation === "update" && fields.some(({ changed }) => !changed));
+        state === "changed"
+        && (operation === "delete" || (operation !== "insert" && fields.some(({ changed }) => !changed))));
     return el("section", { class: "sheet", id: "decision", "aria-labelledby": "decide" },
         el("h2", { id: "decide" }, "Decision"),
         !hasWork ? el("p", null, "There is nothing that an undo can restore.") : [terms(plan),

@@ -25,16 +25,28 @@ pub(super) struct Account {
     error: Option<String>,
     /// Why the target refused the first records, by their positions.
     refusals: BTreeMap<usize, String>,
+    /// The positions of all refused records.
+    refused: Vec<RangeInclusive<usize>>,
     /// The positions of the written records, from 1 and ascending; `None` means all.
     written: Option<Vec<RangeInclusive<usize>>>,
     /// The fields that were skipped because others had changed them.
     pub(super) left: FieldsByRecord,
     /// The fields whose new values the target accepted and dropped.
     pub(super) ignored: FieldsByRecord,
-    kept_as: BTreeMap<String, Map<String, Value>>,
-    /// The values of columns that an insert did not set.
+    /// What the target stored in place of the values that were sent.
+    pub(super) kept_as: ValuesByRecord,
+    /// The values of columns that an insert did not set, unless `generated` has others.
     pub(super) defaults: Map<String, Value>,
+    /// What the target stored in fields that were not set.
+    pub(super) generated: ValuesByRecord,
+    /// What those fields were before an update.
+    pub(super) replaced: ValuesByRecord,
+    /// The SQL text of overwritten values that JSON does not express.
+    pub(super) literals: ValuesByRecord,
 }
+
+/// Values of fields, by the id of their record.
+pub(super) struct ValuesByRecord(BTreeMap<String, Map<String, Value>>);
 
 /// Names of fields, by the id of their record.
 pub(super) struct FieldsByRecord {
@@ -70,16 +82,13 @@ impl Account {
         let written = account["written"].as_array().filter(|_| report.is_final);
         let left = FieldsByRecord::new(&account["left"]);
         let is_recovered = account["written_before"] == true && account["compared"] != true;
-        let kept_as = items(&account["kept_as"]).filter_map(|one| {
-            Some((one["id"].as_str()?.to_owned(), one["fields"].as_object()?.clone()))
-        });
         let refusals = items(&account["answers"]).filter_map(|one| {
             let why = match one["error"].as_str() {
                 Some(error) => error.to_owned(),
-                None => format!(
-                    "the target refused it with status {}",
-                    one["http_status"].as_u64().filter(|status| *status >= 400)?
-                ),
+                None if one["http_status"].as_u64()? < 400 => {
+                    format!("the target refused it: {}", one["body"])
+                }
+                None => format!("the target refused it with status {}", one["http_status"]),
             };
             Some((position(&one["record"])?, why))
         });
@@ -93,7 +102,11 @@ impl Account {
             written: written.map(|ranges| ranges.iter().filter_map(range).collect()),
             left,
             ignored: FieldsByRecord::new(&account["ignored"]),
-            kept_as: kept_as.collect(),
+            refused: items(&account["refused"]).filter_map(range).collect(),
+            kept_as: ValuesByRecord::new(&account["kept_as"]),
+            generated: ValuesByRecord::new(&account["generated"]),
+            replaced: ValuesByRecord::new(&account["replaced"]),
+            literals: ValuesByRecord::new(&account["literals"]),
             defaults: account["defaults"].as_object().cloned().unwrap_or_default(),
         }
     }
@@ -107,13 +120,33 @@ impl Account {
     }
 
     /// Why the record at this index was not written, or else why the intent failed.
-    pub(super) fn error(&self, index: usize) -> Option<&String> {
-        self.refusals.get(&(index + 1)).or(self.error.as_ref())
+    pub(super) fn error(&self, index: usize) -> Option<&str> {
+        let position = index + 1;
+        match self.refusals.get(&position) {
+            Some(why) => Some(why.as_str()),
+            // The intent's error may be about another record.
+            None if self.refused.iter().any(|range| range.contains(&position)) => {
+                Some("the target refused it; see the rollback's result")
+            }
+            None => self.error.as_deref(),
+        }
+    }
+}
+
+impl ValuesByRecord {
+    fn new(listed: &Value) -> Self {
+        let records = items(listed).filter_map(|one| {
+            Some((one["id"].as_str()?.to_owned(), one["fields"].as_object()?.clone()))
+        });
+        Self(records.collect())
     }
 
-    /// What the target stored in place of the value that was sent.
-    pub(super) fn kept_as(&self, id: &str, field: &str) -> Option<&Value> {
-        self.kept_as.get(id)?.get(field)
+    pub(super) fn record(&self, id: &str) -> Option<&Map<String, Value>> {
+        self.0.get(id)
+    }
+
+    pub(super) fn get(&self, id: &str, field: &str) -> Option<&Value> {
+        self.record(id)?.get(field)
     }
 }
 

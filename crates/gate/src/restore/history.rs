@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use ledger::{Head, LeafBody, Read, query};
 use serde_json::{Map, Value};
-use types::{Connector, IntentId, LogIndex, NamespaceId, Phase};
+use types::{Connector, IntentId, LogIndex, NamespaceId, Phase, PostgresTarget, RestTarget};
 
 use super::account::Report;
 use super::net::{NetChange, net_changes};
@@ -177,25 +177,42 @@ fn read_write(
         rows.extend(chunk.rows);
     }
     let proposal = content.proposal;
-    let (mut metadata, mut location) = (Map::new(), Map::new());
-    if let Some(sent) = &proposal.metadata
-        && let Some(serving) = query::serving(state, namespace, &proposal.destination)?
-        && let Connector::Rest(target) = serving.writer()
-    {
-        metadata = named_in(target.texts(), sent);
-        location = named_in(target.read.request.texts(), sent);
-    }
+    let sent = proposal.metadata.as_deref().unwrap_or("{}");
+    let serving = query::serving(state, namespace, &proposal.destination)?;
+    let (metadata, location) = match serving.as_ref().map(|found| found.writer()) {
+        Some(Connector::Rest(target)) => {
+            (named_in(target.texts(), sent), rest_location(target, &proposal.destination, sent))
+        }
+        Some(Connector::Postgres(target)) => (Map::new(), table_location(target)),
+        _ => (Map::new(), proposal.destination.clone()),
+    };
     Ok(Ok(Write {
         intent,
         resource: proposal.destination,
         metadata,
-        location: Value::Object(location).to_string(),
+        location,
         payload: payload.unwrap_or_default(),
         rows,
         report: Report::read(state, namespace, head)?,
         is_rollback: proposal.undoes.is_some(),
         is_selected: true,
     }))
+}
+
+/// With row security, the same id may be another row for another user.
+fn table_location(target: &PostgresTarget) -> String {
+    let PostgresTarget { user, host, port, database, table, key, .. } = target;
+    format!("{user}@{host}:{port}/{database}/{table}/{key}")
+}
+
+/// Resources share their records if they read them alike, by nothing but ids and metadata.
+fn rest_location(target: &RestTarget, resource: &str, metadata: &str) -> String {
+    let mut placeholders = target.read.request.texts().flat_map(|text| text.split("{{").skip(1));
+    let is_shared = placeholders
+        .all(|rest| ["record", "metadata"].iter().any(|name| rest.trim_start().starts_with(name)));
+    let resource = if is_shared { "" } else { resource };
+    let named = Value::Object(named_in(target.read.request.texts(), metadata));
+    format!("{resource} {named} {:?} {:?}", target.read, target.names)
 }
 
 /// The members of an intent's metadata that templates name, as `metadata.key` or `metadata["key"]`.

@@ -4,7 +4,9 @@
 //! so.
 
 mod account;
+mod chain;
 mod current;
+mod hints;
 mod history;
 mod net;
 mod results;
@@ -14,6 +16,7 @@ mod write;
 
 pub use crate::intents::lookups::{CurrentRows, RecordsToRead};
 pub use account::listed_fields;
+pub use hints::Hints;
 pub(crate) use history::succeeded_rollback;
 pub use history::{History, Unrestorable};
 pub use net::NetChange;

@@ -1,17 +1,20 @@
 //! The net change of each record, from writes in the order of their execution. Pure.
 //!
 //! If a write found another value than the write before it had left, somebody else has edited the
-//! field in between. Invariant: nothing is restored to a state from before such an edit.
+//! field in between. That begins a new layer. Only the newest layer with something to restore is
+//! undone, so a repeat reaches the writes beneath, in case that edit has been undone too.
+//! Invariant: no change spans such an edit.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use payload_views::diff::is_same;
 use serde_json::{Map, Value, json};
 use types::uuid::is_uuid_with_letters;
 use types::{IntentId, Operation};
 
 use super::account::id_text;
+use super::chain::Chain;
+use super::hints::{Hints, Remainder};
 use super::write::{Edit, FieldEdit, Write};
 
 /// What restores one record.
@@ -30,7 +33,6 @@ pub struct NetChange {
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct RecordKey<'w> {
-    resource: &'w str,
     location: &'w str,
     id: String,
 }
@@ -45,48 +47,67 @@ struct Rank {
 /// One record, since somebody else last inserted or deleted it.
 struct Timeline<'w> {
     id: Value,
-    first: &'w Write,
+    /// The write that last inserted or deleted it, or else the first one.
+    write: &'w Write,
     rank: Rank,
     writes: Vec<IntentId>,
-    /// Whether it existed before the writes, or somebody else has edited it between them.
-    should_exist: bool,
+    existed: bool,
     exists: bool,
     /// Its deletes that were not rolled back.
     deletes: u32,
-    fields: BTreeMap<String, Chain>,
+    /// The layers of each field, oldest first.
+    fields: BTreeMap<String, Vec<Chain<'w>>>,
+    /// Whether an older timeline of the record has something to restore.
+    covers_another: bool,
 }
 
-/// The values of one field since somebody else last changed it, oldest first. `None` stands for a
-/// record that does not exist, or for a value that the target generated.
-#[derive(Default)]
-struct Chain {
-    values: Vec<Option<Value>>,
-    /// The indexes of the values that a write only found, and none left.
-    found: Vec<usize>,
-    /// Whether the last value may never have been written.
-    is_in_doubt: bool,
-}
+/// The JSON texts of the values that are to be restored, by field.
+type Wanted<'t> = BTreeMap<&'t str, BTreeSet<String>>;
 
 /// The changes that undo `writes`, newest first.
 pub(super) fn net_changes<'w>(writes: impl Iterator<Item = &'w Write>) -> Vec<NetChange> {
-    let mut timelines: BTreeMap<RecordKey<'w>, Timeline<'w>> = BTreeMap::new();
+    let mut records: BTreeMap<RecordKey<'w>, Vec<Timeline<'w>>> = BTreeMap::new();
     for (number, write) in writes.enumerate() {
         for (record, edit) in write.edits().into_iter().enumerate() {
-            let key = RecordKey::new(write, &edit.id);
+            let layers = records.entry(RecordKey::new(write, &edit.id)).or_default();
             let rank = Rank { write: Reverse(number), record };
-            if write.is_selected {
-                let known = timelines.remove(&key).filter(|known| known.leads_to(&edit));
-                let mut timeline = known.unwrap_or_else(|| Timeline::new(write, &edit, rank));
-                timeline.add(write.intent, edit, rank);
-                timelines.insert(key, timeline);
-            } else if let Some(timeline) = timelines.get_mut(&key) {
-                timeline.rewind(edit);
+            match uncover(layers, Timeline::is_settled, |known| known.leads_to(&edit)) {
+                Some(timeline) if write.is_selected => timeline.add(write, edit, rank),
+                Some(timeline) => timeline.rewind(edit),
+                None if write.is_selected => {
+                    let mut timeline = Timeline::new(write, &edit, rank);
+                    timeline.covers_another = !layers.iter().all(Timeline::is_settled);
+                    timeline.add(write, edit, rank);
+                    layers.push(timeline);
+                }
+                None => {}
             }
         }
     }
-    let mut timelines: Vec<_> = timelines.into_values().collect();
+    let mut timelines: Vec<&Timeline<'w>> = records
+        .values()
+        .filter_map(|layers| layers.iter().rfind(|one| !one.is_settled()))
+        .collect();
     timelines.sort_by_key(|timeline| timeline.rank);
-    timelines.into_iter().filter_map(Timeline::into_change).collect()
+    let mut wanted = Wanted::new();
+    for timeline in &timelines {
+        for (name, chain) in timeline.chains() {
+            wanted.entry(name).or_default().extend(chain.first().map(|one| one.json.to_string()));
+        }
+    }
+    timelines.iter().flat_map(|timeline| timeline.changes(&wanted)).collect()
+}
+
+/// The newest layer that `fits`, if all above it are settled. Those are dropped.
+fn uncover<T>(
+    layers: &mut Vec<T>,
+    is_settled: impl Fn(&T) -> bool,
+    fits: impl Fn(&T) -> bool,
+) -> Option<&mut T> {
+    let index = layers.iter().rposition(|layer| fits(layer) || !is_settled(layer));
+    let index = index.filter(|index| fits(&layers[*index]))?;
+    layers.truncate(index + 1);
+    layers.last_mut()
 }
 
 impl<'w> RecordKey<'w> {
@@ -95,22 +116,23 @@ impl<'w> RecordKey<'w> {
         if is_uuid_with_letters(&id) {
             id.make_ascii_lowercase();
         }
-        Self { resource: &write.resource, location: &write.location, id }
+        Self { location: &write.location, id }
     }
 }
 
 impl<'w> Timeline<'w> {
-    fn new(first: &'w Write, edit: &Edit, rank: Rank) -> Self {
+    fn new(write: &'w Write, edit: &Edit, rank: Rank) -> Self {
         let exists = edit.operation != Operation::Insert;
         Self {
             id: edit.id.clone(),
-            first,
+            write,
             rank,
             writes: Vec::new(),
-            should_exist: exists,
+            existed: exists,
             exists,
             deletes: 0,
             fields: BTreeMap::new(),
+            covers_another: false,
         }
     }
 
@@ -119,114 +141,162 @@ impl<'w> Timeline<'w> {
         self.exists == (edit.operation != Operation::Insert)
     }
 
-    fn add(&mut self, intent: IntentId, edit: Edit, rank: Rank) {
+    fn add(&mut self, write: &'w Write, edit: Edit, rank: Rank) {
         // A new row keeps the rank of its insert, so it is deleted after the rows that refer to it.
-        if self.should_exist || edit.operation != Operation::Update {
+        if edit.operation != Operation::Update {
+            (self.write, self.rank) = (write, rank);
+        } else if self.existed {
             self.rank = rank;
         }
-        self.writes.push(intent);
+        self.writes.push(write.intent);
         self.deletes += u32::from(edit.operation == Operation::Delete);
         self.exists = edit.operation != Operation::Delete;
-        for FieldEdit { name, before, after } in edit.fields {
-            let chain = self.fields.entry(name).or_default();
-            self.should_exist |= !chain.continue_from(before);
+        for FieldEdit { name, before, after, is_set } in edit.fields {
+            let layers = self.fields.entry(name).or_default();
+            if let Some(chain) = layers.last_mut() {
+                chain.resolve_doubt(before.as_ref());
+            }
+            if uncover(layers, Chain::is_settled, |one| one.ends_with(before.as_ref())).is_none() {
+                layers.push(Chain::new(write));
+            }
+            let chain = layers.last_mut().expect("a layer was found or added");
+            if chain.last().is_none() {
+                chain.values.push(before);
+            }
             chain.values.push(after);
+            chain.write = write;
             chain.is_in_doubt = !edit.is_certain;
+            chain.is_set |= is_set;
         }
+        self.follow(edit.reactions);
     }
 
     /// Takes off what an earlier rollback has restored.
     fn rewind(&mut self, edit: Edit) {
-        if !self.leads_to(&edit) {
-            return;
-        }
         self.exists = edit.operation != Operation::Delete;
         match edit.operation {
             Operation::Insert => self.deletes = self.deletes.saturating_sub(1),
             // It has undone the record's first insert, perhaps one from before these writes.
-            Operation::Delete if self.deletes == 0 => self.should_exist = false,
+            Operation::Delete if self.deletes == 0 => {
+                self.existed = false;
+                self.fields.clear();
+            }
             Operation::Delete | Operation::Update => {}
         }
-        for FieldEdit { name, before, after } in edit.fields {
-            let chain = self.fields.get_mut(&name);
-            if let Some(chain) = chain.filter(|chain| chain.ends_with(before.as_ref())) {
-                chain.rewind_to(after.as_ref());
+        for field in edit.fields {
+            if let Some(chain) = self.chain_before(&field) {
+                chain.rewind_to(field.after);
+            }
+        }
+        self.follow(edit.reactions);
+    }
+
+    /// Expects the values that the target has stored by itself, which are nobody's edits.
+    fn follow(&mut self, reactions: Vec<FieldEdit>) {
+        for field in reactions {
+            if let Some(chain) = self.chain_before(&field).filter(|chain| chain.last().is_some()) {
+                chain.values.pop();
+                chain.values.push(field.after);
             }
         }
     }
 
-    fn into_change(self) -> Option<NetChange> {
-        let operation = match (self.should_exist, self.exists) {
-            (true, true) => Operation::Update,
-            (true, false) => Operation::Insert,
-            (false, true) => Operation::Delete,
-            (false, false) => return None,
+    fn chain_before(&mut self, field: &FieldEdit) -> Option<&mut Chain<'w>> {
+        let layers = self.fields.get_mut(&field.name)?;
+        uncover(layers, Chain::is_settled, |chain| chain.ends_with(field.before.as_ref()))
+    }
+
+    /// What restores it. An inserted row stays while somebody else's edit of it is to be restored.
+    fn operation(&self) -> Option<Operation> {
+        let should_exist = self.existed || self.fields.values().any(|all| open_layer(all) > 0);
+        match (should_exist, self.exists) {
+            (true, true) => Some(Operation::Update),
+            (true, false) => Some(Operation::Insert),
+            (false, true) => Some(Operation::Delete),
+            (false, false) => None,
+        }
+    }
+
+    /// The fields to restore or, for a delete, to compare.
+    fn chains(&self) -> Vec<(&str, &Chain<'w>)> {
+        let is_update = self.operation() == Some(Operation::Update);
+        let open = self.fields.iter().map(|(name, all)| (name.as_str(), &all[open_layer(all)]));
+        open.filter(|(_, chain)| !is_update || chain.first() != chain.last()).collect()
+    }
+
+    fn is_settled(&self) -> bool {
+        self.operation().is_none_or(|one| one == Operation::Update && self.chains().is_empty())
+    }
+
+    fn remainder(&self) -> Option<Remainder> {
+        if !self.existed {
+            return Some(Remainder::Row);
+        }
+        let mut beneath = self.fields.values().flat_map(|all| &all[..open_layer(all)]);
+        (self.covers_another || !beneath.all(Chain::is_settled)).then_some(Remainder::Overwritten)
+    }
+
+    /// An update is divided among the resources that wrote its fields, since each may be limited
+    /// to some columns.
+    fn changes(&self, wanted: &Wanted<'_>) -> Vec<NetChange> {
+        let Some(operation) = self.operation() else { return Vec::new() };
+        let change = |write: &Write, chains: &[(&str, &Chain<'_>)]| NetChange {
+            resource: write.resource.clone(),
+            metadata: write.metadata.clone(),
+            record: self.record(operation, chains, wanted),
+            writes: self.writes.clone(),
         };
+        let mut chains = self.chains();
+        if operation != Operation::Update {
+            return vec![change(self.write, &chains)];
+        }
+        chains.sort_by_key(|(_, chain)| chain.write.resource.clone());
+        let parts = chains.chunk_by(|one, other| one.1.write.resource == other.1.write.resource);
+        parts.map(|part| change(part[0].1.write, part)).collect()
+    }
+
+    fn record(
+        &self,
+        operation: Operation,
+        chains: &[(&str, &Chain<'_>)],
+        wanted: &Wanted<'_>,
+    ) -> Value {
         let (mut set, mut before) = (Map::new(), Map::new());
-        for (name, chain) in &self.fields {
-            let (first, last) = (chain.values.iter().flatten().next(), chain.last());
-            if operation != Operation::Update || !is_equal(first, last) {
-                set.extend(first.map(|value| (name.clone(), value.clone())));
-                before.extend(last.map(|value| (name.clone(), value.clone())));
+        let mut hints = Hints { remainder: self.remainder(), ..Hints::default() };
+        for &(name, chain) in chains {
+            let Some(first) = chain.first() else { continue };
+            set.insert(name.to_owned(), first.json.clone());
+            before.extend(chain.last().map(|last| (name.to_owned(), last.json.clone())));
+            hints.literals.extend(first.literal.clone().map(|text| (name.to_owned(), text)));
+            if operation == Operation::Update {
+                hints.generated.extend((!chain.is_set).then(|| name.to_owned()));
+                let via = wanted.get(name).and_then(|wanted| spare_value(chain, wanted));
+                hints.via.extend(via.map(|value| (name.to_owned(), value)));
             }
         }
-        let (op, id) = (operation.name(), self.id);
-        let record = match operation {
-            Operation::Update if set.is_empty() => return None,
+        let (op, id) = (operation.name(), &self.id);
+        let mut record = match operation {
             Operation::Update => json!({ "id": id, "set": set, "before": before }),
             Operation::Insert => json!({ "op": op, "id": id, "set": set }),
-            Operation::Delete => json!({ "op": op, "id": id, "before": before }),
+            Operation::Delete => return json!({ "op": op, "id": id, "before": before }),
         };
-        let (resource, metadata) = (self.first.resource.clone(), self.first.metadata.clone());
-        Some(NetChange { resource, metadata, record, writes: self.writes })
+        if hints != Hints::default() {
+            record["before"][Hints::MEMBER] = json!(hints);
+        }
+        record
     }
 }
 
-impl Chain {
-    fn last(&self) -> Option<&Value> {
-        self.values.last()?.as_ref()
-    }
-
-    /// Whether a write can have found this value without an edit by somebody else.
-    fn ends_with(&self, found: Option<&Value>) -> bool {
-        self.last().zip(found).is_none_or(|(last, found)| is_same(last, found))
-    }
-
-    /// Notes the value that a write has found. Returns false if that is somebody else's.
-    fn continue_from(&mut self, found: Option<Value>) -> bool {
-        if self.is_in_doubt && !self.ends_with(found.as_ref()) {
-            self.values.pop();
-        }
-        let is_unbroken = self.ends_with(found.as_ref());
-        if !is_unbroken {
-            self.truncate(0);
-        }
-        if self.last().is_none() {
-            self.found.push(self.values.len());
-            self.values.push(found);
-        }
-        is_unbroken
-    }
-
-    /// Returns to the state before the write that replaced `restored`. A value that is not in the
-    /// chain is older than all of it, so nothing is left to restore.
-    fn rewind_to(&mut self, restored: Option<&Value>) {
-        let length = match self.values.iter().rposition(|old| is_equal(old.as_ref(), restored)) {
-            // A value that no write has set may be a trigger's, so it is not expected to last.
-            Some(index) if self.found.contains(&index) => index,
-            Some(index) => index + 1,
-            None => 0,
-        };
-        self.truncate(length);
-    }
-
-    fn truncate(&mut self, length: usize) {
-        self.values.truncate(length);
-        self.found.retain(|index| *index < length);
-        self.is_in_doubt = false;
-    }
+/// The index of the newest layer with something to restore, or else of the oldest.
+fn open_layer(layers: &[Chain<'_>]) -> usize {
+    layers.iter().rposition(|chain| !chain.is_settled()).unwrap_or(0)
 }
 
-fn is_equal(one: Option<&Value>, other: Option<&Value>) -> bool {
-    one.zip(other).map_or(one == other, |(one, other)| is_same(one, other))
+/// A value that a field had in between, if another record is to get its present one. A value that
+/// no record is to get is preferred.
+fn spare_value(chain: &Chain<'_>, wanted: &BTreeSet<String>) -> Option<Value> {
+    let is_wanted = |value: &Value| !value.is_null() && wanted.contains(&value.to_string());
+    let ends = [chain.first()?, chain.last().filter(|last| is_wanted(&last.json))?];
+    let between = chain.values.iter().flatten().filter(|cell| !ends.contains(cell));
+    between.min_by_key(|cell| is_wanted(&cell.json)).map(|cell| cell.json.clone())
 }

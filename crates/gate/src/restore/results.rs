@@ -7,9 +7,12 @@ use serde_json::{Map, Value};
 use types::{NamespaceId, Operation, Phase};
 
 use super::account::{Account, FieldsByRecord, Report, id_text, records};
+use super::hints::{Hints, Remainder};
 use crate::errors::GateError;
 
 const CHANGED: &str = "it has been changed since";
+const ROW_CHANGED: &str =
+    "it has been changed since, and stays unless the table rewrites those fields on every update";
 const DELETED: &str = "it has been deleted since";
 const CHANGED_OR_DELETED: &str = "it has been changed or deleted since";
 const TAKEN: &str = "another record has its id now";
@@ -24,7 +27,7 @@ pub struct RecordResult {
     pub operation: Operation,
     /// Its state.
     pub state: RecordState,
-    /// Why it is neither pending nor restored.
+    /// Why it is not restored, or what else there is to know about it.
     pub reason: Option<String>,
     /// The fields that the rollback sets or, for a delete, compares.
     pub fields: Vec<FieldResult>,
@@ -102,11 +105,12 @@ impl RollbackOutcome {
     #[must_use]
     pub fn results(&self, payload: &[u8]) -> Vec<RecordResult> {
         let account = Account::new(&self.report);
-        let pending = records(payload).into_iter().map(|record| RecordResult::pending(&record));
-        pending.enumerate().map(|(index, record)| self.result(record, index, &account)).collect()
+        let entries = records(payload).into_iter().enumerate();
+        entries.map(|(index, entry)| self.result(&entry, index, &account)).collect()
     }
 
-    fn result(&self, mut record: RecordResult, index: usize, account: &Account) -> RecordResult {
+    fn result(&self, entry: &Value, index: usize, account: &Account) -> RecordResult {
+        let mut record = RecordResult::pending(entry);
         match self.phase {
             Phase::Held | Phase::Allowed | Phase::Claimed => return record,
             Phase::InDoubt => return record.with(RecordState::Unknown, NOT_REPORTED),
@@ -117,11 +121,6 @@ impl RollbackOutcome {
             field.changed = account.left.has(id, &field.field);
         }
         let is_written = self.has_written && account.has_written(index);
-        let altered = record.fields.iter().find(|FieldResult { field, .. }| {
-            account.ignored.has(id, field) || account.kept_as(id, field).is_some()
-        });
-        let altered = altered
-            .map(|one| format!("the target stored another `{}` than the earlier one", one.field));
         if record.is_all_in(&account.left) || is_written && account.left.has_record(id) {
             let reason = match record.operation {
                 Operation::Insert => TAKEN,
@@ -131,13 +130,11 @@ impl RollbackOutcome {
             record.with(RecordState::Changed, reason)
         } else if !is_written {
             let ended = format!("the rollback ended as {}", self.phase.name());
-            record.with(RecordState::Failed, account.error(index).unwrap_or(&ended))
+            record.with(RecordState::Failed, account.error(index).unwrap_or(ended.as_str()))
         } else if !account.is_exact {
             record.with(RecordState::Unknown, NOT_REPORTED)
-        } else if let Some(reason) = altered {
-            record.with(RecordState::Failed, &reason)
         } else {
-            RecordResult { state: RecordState::Restored, ..record }
+            record.written(entry, account)
         }
     }
 }
@@ -157,7 +154,30 @@ impl RecordResult {
         };
         let fields = named.as_object().into_iter().flat_map(Map::keys).map(field).collect();
         let id = id_text(&record["id"]);
-        Self { id, operation, state: RecordState::Pending, reason: None, fields }
+        let reason = Hints::from_record(record).remainder.map(|one| one.reason().to_owned());
+        Self { id, operation, state: RecordState::Pending, reason, fields }
+    }
+
+    /// The state of such an entry once the target has accepted all of it.
+    fn written(self, record: &Value, account: &Account) -> Self {
+        let hints = Hints::from_record(record);
+        let mut notes = Vec::from_iter(self.reason.clone());
+        let is_kept = hints.remainder == Some(Remainder::Row);
+        let mut state = if is_kept { RecordState::Changed } else { RecordState::Restored };
+        for FieldResult { field, .. } in &self.fields {
+            if account.ignored.has(&self.id, field) {
+                state = RecordState::Failed;
+                notes.push(format!("the target ignored `{field}`, so repair it by hand"));
+            } else if let Some(stored) = account.kept_as.get(&self.id, field) {
+                if self.operation == Operation::Insert || hints.accepts(record, field, stored) {
+                    notes.push(format!("the target chose its own value of `{field}`"));
+                } else {
+                    state = RecordState::Failed;
+                    notes.push(format!("the target stored another `{field}`, so check it by hand"));
+                }
+            }
+        }
+        Self { state, reason: (!notes.is_empty()).then(|| notes.join("; ")), ..self }
     }
 
     /// Compares such an entry with its row at the target; `None` if there is no such row.
@@ -174,18 +194,22 @@ impl RecordResult {
         let mut is_restored = !is_delete;
         for field in &mut result.fields {
             let current = row.get(&field.field).unwrap_or(&Value::Null);
-            let is_back = !is_delete && is_same(current, &field.restores);
             let expected = record["before"].get(&field.field);
-            field.changed = !is_back && expected.is_some_and(|value| !is_same(value, current));
+            // Two values may differ only in their SQL text.
+            let is_as_written = expected.is_some_and(|value| is_same(value, current));
+            let is_back = !is_delete && !is_as_written && is_same(current, &field.restores);
+            field.changed = !is_back && !is_as_written && expected.is_some();
             field.current = Some(current.clone());
             is_restored &= is_back;
         }
-        if is_restored {
+        if is_restored && Hints::from_record(record).remainder == Some(Remainder::Row) {
+            Self { state: RecordState::Changed, ..result }
+        } else if is_restored {
             Self { state: RecordState::Restored, ..result }
         } else if result.operation == Operation::Insert {
             result.with(RecordState::Changed, TAKEN)
         } else if result.fields.iter().any(|field| field.changed) {
-            result.with(RecordState::Changed, CHANGED)
+            result.with(RecordState::Changed, if is_delete { ROW_CHANGED } else { CHANGED })
         } else {
             result
         }

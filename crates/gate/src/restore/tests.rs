@@ -10,7 +10,7 @@ use super::account::Report;
 use super::current::in_order;
 use super::net::net_changes;
 use super::write::Write;
-use super::{NetChange, RecordResult, RollbackOutcome};
+use super::{Hints, NetChange, RecordResult, RollbackOutcome};
 
 fn payload(record: &Value) -> Vec<u8> {
     json!({ "records": [record] }).to_string().into_bytes()
@@ -58,7 +58,13 @@ fn delete(value: u8) -> Write {
 }
 
 fn rollback(record: &Value) -> Write {
-    Write { is_rollback: true, is_selected: false, ..write(record, Some(98)) }
+    let found = (record["op"] != "insert").then_some(98);
+    Write { is_rollback: true, is_selected: false, ..write(record, found) }
+}
+
+fn leaving(remainder: &str, mut record: Value) -> Option<Value> {
+    record["before"][Hints::MEMBER] = json!({ "remainder": remainder });
+    Some(record)
 }
 
 fn reported(mut write: Write, result: &Value) -> Write {
@@ -89,17 +95,23 @@ fn writes_of_one_record_have_one_net_change() {
         (vec![update(70, 1), delete(1)],                               Some(inserts(70))),
         (vec![delete(70), insert(1)],                                  Some(changes(1, 70))),
         // Somebody else acted in between.
-        (vec![update(70, 1), update(5, 2)],                            Some(changes(2, 5))),
-        (vec![insert(1), update(5, 2)],                                Some(changes(2, 5))),
-        (vec![insert(1), delete(5)],                                   Some(inserts(5))),
-        (vec![update(70, 1), insert(2)],                               Some(deletes(2))),
-        (vec![delete(70), update(5, 2)],                               Some(changes(2, 5))),
+        (vec![update(70, 1), update(5, 2)],        leaving("overwritten", changes(2, 5))),
+        (vec![insert(1), update(5, 2)],            leaving("row", changes(2, 5))),
+        (vec![insert(1), delete(5)],               leaving("row", inserts(5))),
+        (vec![update(70, 1), insert(2)],           Some(deletes(2))),
+        (vec![delete(70), update(5, 2)],           leaving("overwritten", changes(2, 5))),
+        // A repeat reaches the writes before that.
+        (vec![update(70, 1), update(5, 2), rollback(&changes(2, 5))],  Some(changes(1, 70))),
+        (vec![insert(1), delete(5), rollback(&inserts(5))],            Some(deletes(1))),
+        (vec![update(70, 1), insert(2), rollback(&deletes(2))],        Some(changes(1, 70))),
         // The target did not store what was sent.
         (vec![reported(update(70, 1), &kept_as(3)), update(3, 2)],     Some(changes(2, 70))),
         (vec![reported(insert(1), &kept_as(3))],                       Some(deletes(3))),
         (vec![update(70, 1), reported(update(1, 2), &unwritten)],      Some(changes(1, 70))),
         (vec![update(70, 1), in_doubt(update(1, 2)), update(1, 3)],    Some(changes(3, 70))),
         // There were rollbacks.
+        (vec![update(3, 1), reported(rollback(&changes(1, 3)), &kept_as(4))], Some(changes(4, 3))),
+        (vec![delete(70), reported(rollback(&inserts(70)), &kept_as(4))], None),
         (vec![update(70, 1), update(1, 2), rollback(&changes(2, 1))],  Some(changes(1, 70))),
         (vec![update(1, 2), rollback(&changes(2, 70))],                None),
         (vec![update(1, 2), rollback(&deletes(2))],                    None),

@@ -1,11 +1,13 @@
 //! What one executed intent did to each of its records.
 
 use ledger::TargetRow;
-use payload_views::diff::{is_same, operation};
+use payload_views::diff::operation;
 use serde_json::{Map, Value};
 use types::{IntentId, Operation};
 
 use super::account::{Account, Report, id_text, records};
+use super::chain::Cell;
+use super::hints::Hints;
 
 /// An executed intent, with the target's rows from before it.
 pub(super) struct Write {
@@ -13,7 +15,7 @@ pub(super) struct Write {
     pub(super) resource: String,
     /// The metadata that the templates of its destination read.
     pub(super) metadata: Map<String, Value>,
-    /// The part of that metadata which says where its records are, as JSON.
+    /// Where its records are. Resources that write to the same place have the same text.
     pub(super) location: String,
     pub(super) payload: Vec<u8>,
     pub(super) rows: Vec<TargetRow>,
@@ -28,6 +30,8 @@ pub(super) struct Edit {
     pub(super) id: Value,
     pub(super) operation: Operation,
     pub(super) fields: Vec<FieldEdit>,
+    /// What the target then changed by itself.
+    pub(super) reactions: Vec<FieldEdit>,
     /// False if the write may not have reached this record.
     pub(super) is_certain: bool,
 }
@@ -35,8 +39,10 @@ pub(super) struct Edit {
 /// The values of a field around a write; `None` while its record does not exist.
 pub(super) struct FieldEdit {
     pub(super) name: String,
-    pub(super) before: Option<Value>,
-    pub(super) after: Option<Value>,
+    pub(super) before: Option<Cell>,
+    pub(super) after: Option<Cell>,
+    /// Whether the record names the field in its `set`.
+    pub(super) is_set: bool,
 }
 
 impl Write {
@@ -54,58 +60,95 @@ impl Write {
         let read = row.before.as_deref().and_then(|text| serde_json::from_str(text).ok());
         let read: Value = read.unwrap_or_default();
         let operation = operation(record);
-        let fields = match operation {
-            Operation::Update => self.updated(record, &row.id, &read, account),
-            _ if account.left.has_record(&row.id) => return None,
-            // A rollback found that the row had come back already.
-            Operation::Insert if self.is_selected && !read.is_null() => return None,
-            Operation::Insert => inserted(record["set"].as_object()?, &row.id, account),
-            Operation::Delete if self.is_selected => deleted(read.as_object()?),
-            Operation::Delete => deleted(record["before"].as_object()?),
-        };
         // Connectors report the id 7.0 as 7.
         let is_as_reported = id_text(&record["id"]) == row.id;
-        let id = if is_as_reported { record["id"].clone() } else { row.id.as_str().into() };
-        let edit = Edit { id, operation, fields, is_certain: self.report.is_final };
-        (operation != Operation::Update || !edit.fields.is_empty()).then_some(edit)
+        let mut edit = Edit {
+            id: if is_as_reported { record["id"].clone() } else { row.id.as_str().into() },
+            operation,
+            fields: Vec::new(),
+            reactions: Vec::new(),
+            is_certain: self.report.is_final,
+        };
+        // A rollback that found its work done has restored nothing. Whoever did that work may be
+        // undone in turn.
+        match operation {
+            Operation::Update => self.add_set(&mut edit, record, &read, account),
+            _ if account.left.has_record(&row.id) => return None,
+            Operation::Insert if !read.is_null() => return None,
+            Operation::Insert => self.add_set(&mut edit, record, &read, account),
+            Operation::Delete if read.is_null() => return None,
+            Operation::Delete if self.is_selected => edit.fields = deleted(read.as_object()?),
+            Operation::Delete => edit.fields = deleted(record["before"].as_object()?),
+        }
+        edit.add_generated(record, &row.id, account);
+        let is_empty = edit.fields.is_empty() && edit.reactions.is_empty();
+        (operation != Operation::Update || !is_empty).then_some(edit)
     }
 
-    fn updated(&self, record: &Value, id: &str, read: &Value, account: &Account) -> Vec<FieldEdit> {
-        let edit = |(name, sent): (&String, &Value)| {
-            let (previewed, kept_as) = (read.get(name), account.kept_as(id, name));
-            let after = kept_as.unwrap_or(sent);
-            let has_no_effect = if self.is_selected {
-                previewed.is_some_and(|value| is_same(value, after))
-            } else {
-                // An altered value stays open, unless the target generates it anyway.
-                kept_as.is_some() && record["before"].get(name).is_some()
-            };
-            if has_no_effect || account.left.has(id, name) || account.ignored.has(id, name) {
-                return None;
+    fn add_set(&self, edit: &mut Edit, record: &Value, read: &Value, account: &Account) {
+        let (id, is_insert) = (id_text(&edit.id), edit.operation == Operation::Insert);
+        let hints = if self.is_rollback { Hints::from_record(record) } else { Hints::default() };
+        for (name, sent) in record["set"].as_object().into_iter().flatten() {
+            let sent = Cell::new(sent, hints.literals.get(name).map(String::as_str));
+            let kept_as = account.kept_as.get(&id, name);
+            let stored = kept_as.map_or_else(|| sent.clone(), |value| Cell::new(value, None));
+            let literal = account.literals.get(&id, name).and_then(Value::as_str);
+            let previewed = read.get(name).map(|value| Cell::new(value, literal));
+            let needs_nothing = if self.is_selected { &stored } else { &sent };
+            if previewed.as_ref() == Some(needs_nothing)
+                || account.left.has(&id, name)
+                || account.ignored.has(&id, name)
+            {
+                continue;
             }
             // A rollback replaces only the values that it names, whatever its preview showed.
-            let before = record["before"].get(name).filter(|_| self.is_rollback).or(previewed)?;
-            let (before, after) = (Some(before.clone()), Some(after.clone()));
-            Some(FieldEdit { name: name.clone(), before, after })
-        };
-        record["set"].as_object().into_iter().flatten().filter_map(edit).collect()
+            let named = record["before"].get(name).filter(|_| self.is_rollback);
+            let before = named.map(|value| Cell::new(value, literal)).or(previewed);
+            if before.is_none() && !is_insert {
+                continue;
+            }
+            let field = |before: Option<Cell>, after: Cell| FieldEdit {
+                name: name.clone(),
+                before,
+                after: Some(after),
+                is_set: true,
+            };
+            if self.is_selected || kept_as.is_none() {
+                edit.fields.push(field(before, stored));
+            } else if is_insert || hints.accepts(record, name, &stored.json) {
+                edit.fields.push(field(before, sent.clone()));
+                edit.reactions.push(field(Some(sent), stored));
+            } else {
+                edit.reactions.push(field(before, stored));
+            }
+        }
     }
 }
 
-fn inserted(set: &Map<String, Value>, id: &str, account: &Account) -> Vec<FieldEdit> {
-    let defaults = account.defaults.iter().filter(|(name, _)| !set.contains_key(*name));
-    let edit = |(name, sent): (&String, &Value)| {
-        let after = account.kept_as(id, name).unwrap_or(sent);
-        FieldEdit { name: name.clone(), before: None, after: Some(after.clone()) }
-    };
-    set.iter().chain(defaults).map(edit).collect()
+impl Edit {
+    /// Adds what the target stored in fields that the write did not set.
+    fn add_generated(&mut self, record: &Value, id: &str, account: &Account) {
+        let field = |name: &String, before: Option<&Value>, otherwise: &Value| FieldEdit {
+            name: name.clone(),
+            before: before.map(|value| Cell::new(value, None)),
+            after: Some(Cell::new(account.generated.get(id, name).unwrap_or(otherwise), None)),
+            is_set: false,
+        };
+        if self.operation == Operation::Insert {
+            let unset = account.defaults.iter().filter(|one| record["set"].get(one.0).is_none());
+            self.fields.extend(unset.map(|(name, value)| field(name, None, value)));
+        }
+        let replaced = account.replaced.record(id).into_iter().flatten();
+        self.reactions.extend(replaced.map(|(name, value)| field(name, Some(value), value)));
+    }
 }
 
 fn deleted(row: &Map<String, Value>) -> Vec<FieldEdit> {
     let edit = |(name, value): (&String, &Value)| FieldEdit {
         name: name.clone(),
-        before: Some(value.clone()),
+        before: Some(Cell::new(value, None)),
         after: None,
+        is_set: false,
     };
     row.iter().map(edit).collect()
 }

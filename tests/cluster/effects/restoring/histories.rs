@@ -1,5 +1,6 @@
 //! Random histories of an agent's writes, single rollbacks and a person's edits: after an undo,
-//! only the person's edits remain. `QGATE_UNDO_SEED` chooses other histories.
+//! only the person's edits remain. The same is true of two interleaved runs, once their undos have
+//! been repeated in turn. `QGATE_UNDO_SEED` chooses other histories.
 //!
 //! Both targets store addresses in lower case, so they never have exactly what the agent sent.
 
@@ -9,7 +10,8 @@ use rand::prelude::*;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{POLICY, create_tables, ended, plan, roll_back, rows, set_policy, undo, write};
+use super::{POLICY, create_tables, ended, plan, roll_back, rows, set_policy, undo};
+use super::{finished, plan_selection, start_selection, write_in_run};
 use crate::effects::interfaces;
 use crate::support::crm::Crm;
 use crate::support::node::{LOOPBACK, Node};
@@ -18,6 +20,7 @@ use crate::support::postgres::Postgres;
 /// Each record is a case of its own. A write changes about a quarter of them.
 const RECORDS: u32 = 60;
 const WRITES: u32 = 24;
+const INTERLEAVED_WRITES: usize = 8;
 const FIELDS: [&str; 3] = ["email", "phone", "stage"];
 
 const TABLE: &str = "
@@ -63,34 +66,53 @@ async fn only_other_peoples_edits_remain_after_an_undo() {
             run.person_inserts(&id.to_string(), "first").await;
         }
         for number in 0..WRITES {
-            run.agent_writes(&node, resource).await;
+            run.agent_writes(&node, resource, "only").await;
             run.person_edits(&format!("person {number}")).await;
         }
-        let planned = plan(&node.reviewer, resource).await;
-        let result = undo(&node.reviewer, resource).await;
-        let rows = run.target.rows().await;
-        assert_eq!(Vec::from_iter(rows.keys()), Vec::from_iter(run.expected.keys()), "{result}");
-        for (id, expected) in &run.expected {
-            for (field, value) in expected.as_object().unwrap() {
-                assert_eq!(rows[id][field], *value, "`{field}` of {id} in {resource}");
-            }
-        }
-        let changed = &planned["counts"]["changed"];
-        assert_eq!(result["counts"]["changed"], *changed, "{result}");
+        undo(&node.reviewer, resource).await;
+        run.check(resource).await;
         let again = plan(&node.reviewer, resource).await;
-        assert_eq!(again["counts"], json!({ "changed": changed }), "{again}");
+        assert_eq!(again["counts"]["pending"], Value::Null, "{again}");
+        undo(&node.reviewer, resource).await;
+        run.check(resource).await;
+
+        for names in [["a", "b"], ["c", "d"]] {
+            for name in names.iter().cycle().take(INTERLEAVED_WRITES) {
+                run.agent_writes(&node, resource, name).await;
+            }
+            // First the run that began is undone first, and then the run that ended.
+            let turns = names.iter().cycle().skip(usize::from(names[0] == "c"));
+            for name in turns.take(INTERLEAVED_WRITES + 1) {
+                let selection = json!({ "resource": resource, "run": name });
+                if plan_selection(&node.reviewer, &selection).await["total"] != 0 {
+                    let id = start_selection(&node.reviewer, &selection).await;
+                    finished(&node.reviewer, &id).await;
+                }
+            }
+            run.check(&format!("{resource} after {names:?}")).await;
+        }
     }
     node.stop();
 }
 
 impl Run {
-    async fn agent_writes(&mut self, node: &Node, resource: &str) {
+    async fn check(&self, case: &str) {
+        let rows = self.target.rows().await;
+        assert_eq!(Vec::from_iter(rows.keys()), Vec::from_iter(self.expected.keys()), "{case}");
+        for (id, expected) in &self.expected {
+            for (field, value) in expected.as_object().unwrap() {
+                assert_eq!(rows[id][field], *value, "`{field}` of {id} in {case}");
+            }
+        }
+    }
+
+    async fn agent_writes(&mut self, node: &Node, resource: &str, run: &str) {
         let (before, has_rows) =
             (self.target.rows().await, matches!(self.target, Target::Table(_)));
         let mut records = Vec::new();
         for id in self.some_ids(0.25) {
             // There are few values, so that some writes change nothing or change a field back.
-            let value = format!("Agent {}", self.random.random_range(0..3));
+            let value = format!("Agent {run} {}", self.random.random_range(0..3));
             let mut set = json!({ self.field(): value, self.field(): value });
             match before.contains_key(&id) {
                 true if has_rows && self.random.random_bool(0.3) => {
@@ -114,7 +136,7 @@ impl Run {
         if records.is_empty() {
             return;
         }
-        let id = write(&node.agent, resource, records.into()).await;
+        let id = write_in_run(&node.agent, run, resource, records.into()).await;
         if self.random.random_bool(0.2) {
             let rollback = ended(&node.agent, &roll_back(&node.agent, &id).await).await;
             assert_eq!(rollback["rollback_result"]["left"], json!([]), "{rollback}");

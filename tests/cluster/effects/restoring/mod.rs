@@ -2,6 +2,7 @@
 
 mod histories;
 mod scenarios;
+mod tables;
 
 use client::{Client, Decision};
 use serde_json::{Value, json};
@@ -29,14 +30,17 @@ async fn create_tables(
                   GRANT ALL ON ALL TABLES IN SCHEMA public TO open";
     database.batch_execute(&format!("{schema}; {grants}")).await.unwrap();
     for table in tables {
-        let document = format!(
-            "kind: postgres\ntable: public.{table}\nkey: id\noperations: [insert, update, delete]\n\
-             connect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, tls: off}}\n",
-            server.port
-        );
-        node.put("destinations", &format!("crm.{table}"), &document).await;
+        node.put("destinations", &format!("crm.{table}"), &destination(server, table)).await;
     }
     database
+}
+
+fn destination(server: &Postgres, table: &str) -> String {
+    format!(
+        "kind: postgres\ntable: public.{table}\nkey: id\noperations: [insert, update, delete]\n\
+         connect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, tls: off}}\n",
+        server.port
+    )
 }
 
 async fn rows(database: &tokio_postgres::Client, table: &str) -> Vec<Value> {
@@ -57,8 +61,13 @@ async fn ended(client: &Client, id: &str) -> Value {
 
 /// Has records written, and returns the id of their intent.
 async fn write(agent: &Client, resource: &str, records: Value) -> String {
+    write_in_run(agent, "only", resource, records).await
+}
+
+async fn write_in_run(agent: &Client, run: &str, resource: &str, records: Value) -> String {
     let (payload, metadata) = (json!({ "records": records }), json!({ "ticket": 7 }));
-    let intent = json!({ "resource": resource, "payload": payload, "metadata": metadata });
+    let intent =
+        json!({ "resource": resource, "payload": payload, "metadata": metadata, "run": run });
     let id = agent.submit(&intent, None).await.unwrap().id;
     let intent = ended(agent, &id).await;
     assert_eq!(intent["phase"], "succeeded", "{intent}");
@@ -71,14 +80,22 @@ async fn roll_back(client: &Client, id: &str) -> String {
 }
 
 async fn plan(reviewer: &Client, resource: &str) -> Value {
-    let request = json!({ "selection": { "resource": resource } });
+    plan_selection(reviewer, &json!({ "resource": resource })).await
+}
+
+async fn plan_selection(reviewer: &Client, selection: &Value) -> Value {
+    let request = json!({ "selection": selection });
     reviewer.post(&["v1", "undos", "plan"], &request).await.unwrap().body
 }
 
 /// Starts and approves the undo of all writes to a resource; returns its id.
 async fn start_undo(reviewer: &Client, resource: &str) -> String {
-    let digest = plan(reviewer, resource).await["digest"].take();
-    let request = json!({ "selection": { "resource": resource }, "digest": digest });
+    start_selection(reviewer, &json!({ "resource": resource })).await
+}
+
+async fn start_selection(reviewer: &Client, selection: &Value) -> String {
+    let digest = plan_selection(reviewer, selection).await["digest"].take();
+    let request = json!({ "selection": selection, "digest": digest });
     let undo = reviewer.post(&["v1", "undos"], &request).await.unwrap();
     let (id, digest) = (undo.text("intent_id").unwrap(), undo.text("approval_digest"));
     let decision = Decision { digest: digest.map(str::to_owned), ..Decision::default() };

@@ -5,7 +5,9 @@
 //! constraints permit, since others may have built on some of them.
 
 use std::collections::BTreeMap;
+use std::slice;
 
+use serde_json::value::to_raw_value;
 use types::Operation;
 
 use super::changes::Changes;
@@ -87,14 +89,70 @@ impl Applier<'_> {
                     }
                 }
             }
+            if reasons.len() == changes.len() {
+                for first in &changes {
+                    if reasons.contains_key(&first.at) && refusals < 2 * REFUSALS_MAX {
+                        let mut others: Vec<&Change<'_>> = changes.iter().collect();
+                        others.retain(|one| one.at != first.at && reasons.contains_key(&one.at));
+                        for at in self.try_swap(first, others, &mut refusals).await? {
+                            reasons.remove(&at);
+                        }
+                    }
+                }
+            }
             if let Some(why) = reasons.values().next().filter(|_| reasons.len() == all) {
-                return Err(refused(why));
+                let lead = if all > 1 { "the table refused every record, first " } else { "" };
+                return Err(refused(format!("{lead}{why}")));
             }
             if reasons.is_empty() || reasons.len() == changes.len() {
                 return Ok(reasons);
             }
             changes.retain(|change| reasons.contains_key(&change.at));
         }
+    }
+
+    /// Reverses a swap of unique values as it was made: `first` takes the values that it had in
+    /// between, the others move up, and it follows. Returns the positions of the applied changes,
+    /// which are none unless `first` is among them.
+    async fn try_swap(
+        &mut self,
+        first: &Change<'_>,
+        mut others: Vec<&Change<'_>>,
+        refusals: &mut usize,
+    ) -> Result<Vec<usize>, Fault> {
+        let (session, via) = (self.session, first.record.hints().via);
+        let mut columns = first.columns.clone();
+        columns.retain(|column| via.contains_key(*column));
+        if columns.is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut record = Record { expected: None, ..first.record.clone() };
+        for (column, value) in via {
+            record.set.0.insert(column, to_raw_value(&value).expect("a value is JSON"));
+        }
+        let aside = Change { at: first.at, record: &record, columns };
+        session.run("SAVEPOINT swap").await.map_err(|error| session.fault(&error))?;
+        let (mut applied, mut moved) = (vec![first.at], Vec::new());
+        if self.try_group(slice::from_ref(&aside)).await?.is_none() {
+            moved.push(first.record);
+        }
+        while let Some(freed) = moved.pop() {
+            for next in std::mem::take(&mut others) {
+                if !takes_value_of(next.record, freed, &aside.columns) {
+                    others.push(next);
+                } else if self.try_group(slice::from_ref(next)).await?.is_some() {
+                    *refusals += 1;
+                    others.push(next);
+                } else {
+                    applied.push(next.at);
+                    moved.push(next.record);
+                }
+            }
+        }
+        let is_closed = self.try_group(slice::from_ref(first)).await?.is_none();
+        let end = if is_closed { "RELEASE swap" } else { "ROLLBACK TO swap; RELEASE swap" };
+        session.run(end).await.map_err(|error| session.fault(&error))?;
+        Ok(if is_closed { applied } else { Vec::new() })
     }
 
     /// Applies all of a group or none of it; returns why it was refused.
@@ -127,6 +185,14 @@ impl Applier<'_> {
     fn check_wanted(&self) -> Result<(), Fault> {
         if self.wanted.still() { Ok(()) } else { Err(taken_back()) }
     }
+}
+
+/// Whether a record sets one of some columns to the value that the row of another has had.
+fn takes_value_of(record: &Record, other: &Record, columns: &[&str]) -> bool {
+    columns.iter().any(|column| {
+        let old = other.expected.as_ref().and_then(|fields| fields.0.get(*column));
+        record.set.0.get(*column).zip(old).is_some_and(|(new, old)| new.get() == old.get())
+    })
 }
 
 fn pieces<'r>(changes: &[Change<'r>], operation: Operation) -> Vec<Piece<'r>> {

@@ -36,6 +36,9 @@ impl FailedStatement<'_> {
         };
         let why = session.reported(reported);
         if self.records.iter().any(|(_, record)| record.is_rollback) {
+            if *reported.code() == SqlState::UNIQUE_VIOLATION {
+                return refused(format!("{why}; first change the row that has this value now"));
+            }
             return refused(why);
         }
         let Some(index) = self.first_failing(session, target, reported.code()).await else {

@@ -132,8 +132,15 @@ fn committed(written: &Written) -> Outcome {
     if *is_compared {
         answer["compared"] = true.into();
     }
-    if !stored.kept_as.is_empty() {
-        answer["kept_as"] = json!(stored.kept_as);
+    for (name, records) in [
+        ("kept_as", &stored.kept_as),
+        ("generated", &stored.generated),
+        ("replaced", &stored.replaced),
+        ("literals", &stored.literals),
+    ] {
+        if !records.is_empty() {
+            answer[name] = json!(records);
+        }
     }
     if !stored.defaults.is_empty() {
         answer["defaults"] = json!(stored.defaults);

@@ -15,6 +15,7 @@ mod blame;
 mod call;
 mod changes;
 mod effects;
+mod generated;
 mod pieces;
 mod reading;
 mod side_effects;

@@ -146,10 +146,11 @@ impl Rows {
 
     /// Writes columns, except in rows that would not keep a value as it was approved.
     /// `$1`: ids, `$2`: for each its new values by column.
-    pub(super) fn update(&self, columns: &[(&str, &str)]) -> String {
+    pub(super) fn update(&self, columns: &[(&str, &str)], is_rollback: bool) -> String {
         let Self { table, key, key_type } = self;
         let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
-        let set = listed(&names, |column| format!("{column} = n.{column}"));
+        let names = listed(&names, |column| column);
+        let set = format!("({names}) = ROW({})", new_values(columns, is_rollback));
         format!(
             "UPDATE {table} AS t SET {set} FROM unnest($1::text[], $2::text[]) AS w(id, fields) \
              CROSS JOIN LATERAL {} WHERE t.{key} = w.id::{key_type} AND NOT EXISTS ({})",
@@ -175,7 +176,7 @@ impl Rows {
             "INSERT INTO {table} ({key}, {}) {overriding} SELECT w.id::{key_type}, {} \
              FROM {given} CROSS JOIN LATERAL {} WHERE NOT EXISTS ({})",
             listed(&names, |column| column),
-            listed(&names, |column| format!("n.{column}")),
+            new_values(columns, is_rollback),
             record(columns),
             unkept(columns)
         )
@@ -208,6 +209,32 @@ impl Rows {
         )
     }
 
+    /// The values of a column that JSON does not express, each as `[id, SQL text]`: the JSON value
+    /// `null`, also in an array, and an array whose indexes do not start at 1. `$1`: ids.
+    pub(super) fn literals(&self, column: &str, kind: &str) -> String {
+        let Self { table, key, key_type } = self;
+        let column = format!("t.{}", name(column));
+        let condition = if kind.ends_with("[]") {
+            format!("{column}::text LIKE ANY (ARRAY['[%', '%\"null\"%'])")
+        } else {
+            format!("to_jsonb({column}) = 'null'")
+        };
+        format!(
+            "SELECT jsonb_build_array(w.id, {column}::text)::text FROM unnest($1::text[]) AS w(id) \
+             JOIN {table} AS t ON t.{key} = w.id::{key_type} WHERE {condition}"
+        )
+    }
+
+    /// Sets a column to the value that it has. `$1`: ids.
+    pub(super) fn touch(&self, column: &str) -> String {
+        let Self { table, key, key_type } = self;
+        let column = name(column);
+        format!(
+            "UPDATE {table} AS t SET {column} = t.{column} FROM unnest($1::text[]) AS w(id) \
+             WHERE t.{key} = w.id::{key_type}"
+        )
+    }
+
     /// Removes rows. `$1`: ids.
     pub(super) fn delete(&self) -> String {
         let Self { table, key, key_type } = self;
@@ -231,6 +258,19 @@ pub(super) fn misfit(columns: &[(&str, &str)]) -> String {
 /// New values converted to the types of their columns.
 fn record(columns: &[(&str, &str)]) -> String {
     format!("jsonb_to_record(w.fields::jsonb) AS n({})", typed_names(columns))
+}
+
+/// The values to write. A rollback may list SQL texts under the empty name, which no column has.
+fn new_values(columns: &[(&str, &str)], is_rollback: bool) -> String {
+    let values = columns.iter().enumerate().map(|(index, (column, kind))| {
+        let (column, text) = (name(column), format!("(w.fields::jsonb -> '' ->> {index})"));
+        if is_rollback {
+            format!("CASE WHEN {text} IS NULL THEN n.{column} ELSE {text}::{kind} END")
+        } else {
+            format!("n.{column}")
+        }
+    });
+    values.collect::<Vec<_>>().join(", ")
 }
 
 fn typed_names(columns: &[(&str, &str)]) -> String {

@@ -11,37 +11,27 @@ use tokio_postgres::types::Type;
 use types::limits::KEPT_AS_BYTES_MAX;
 use types::{IntentId, Operation, PostgresTarget};
 
-use super::pieces::{pieces, pieces_of};
+use super::pieces::{Piece, pieces};
 use super::session::Session;
 use super::sql::{name, quoted};
 use super::table::Table;
 use crate::connectors::records::{Differences, Fault, Record};
 
-/// The columns that keep a constant default until somebody edits them. A column that a trigger
-/// names, such as `updated_at`, may also change with the gate's own writes. `$1`: the table.
-const PLAIN_COLUMNS: &str = "SELECT a.attname::text FROM pg_catalog.pg_attribute AS a \
-     JOIN pg_catalog.pg_class AS c ON c.oid = a.attrelid AND c.relkind IN ('r', 'p') \
-     JOIN pg_catalog.pg_type AS y ON y.oid = a.atttypid AND y.typdefault IS NULL \
-     LEFT JOIN pg_catalog.pg_attrdef AS d ON d.adrelid = a.attrelid AND d.adnum = a.attnum \
-     WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND NOT a.attisdropped \
-     AND a.attgenerated = '' AND a.attidentity = '' \
-     AND pg_catalog.has_column_privilege(a.attrelid, a.attnum, 'SELECT') \
-     AND coalesce(pg_catalog.pg_get_expr(d.adbin, d.adrelid) ~ '^(''|[0-9]|true|false)', true) \
-     AND a.attname::text NOT IN (SELECT pg_catalog.regexp_split_to_table(\
-     p.prosrc || ' ' || lower(p.prosrc) || ' ' || pg_catalog.pg_get_triggerdef(g.oid), \
-     '[^[:alnum:]_]+') FROM pg_catalog.pg_trigger AS g \
-     JOIN pg_catalog.pg_proc AS p ON p.oid = g.tgfoid \
-     WHERE g.tgrelid = $1::text::regclass AND NOT g.tgisinternal)";
-
-type Row = Map<String, Value>;
+pub(super) type Row = Map<String, Value>;
 
 /// How the written rows differ from their records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stored {
     /// The values that differ from those that were sent, each as `id` and `fields`.
     pub kept_as: Vec<Value>,
-    /// What new rows have in the plain columns that their records did not set.
+    /// What new rows have in the columns that they did not set, unless `generated` says otherwise.
     pub defaults: Map<String, Value>,
+    /// What the table stored in columns that were not set, in the form of `kept_as`.
+    pub generated: Vec<Value>,
+    /// What updated rows had in those columns before.
+    pub replaced: Vec<Value>,
+    /// The SQL text of overwritten values that JSON does not express.
+    pub literals: Vec<Value>,
 }
 
 /// Reads rows after a write.
@@ -65,19 +55,51 @@ impl ReadBack<'_> {
                 && !left.contains(&(record.id.as_str(), self.target.key.as_str()))
         });
         let mut differing = self.differing(&written).await?;
-        let (mut kept_as, mut bytes) = (Vec::new(), 0);
+        let (mut stored, mut bytes) = (Stored::default(), 0);
         for (at, record) in &written {
             let mut fields = differing.remove(at).unwrap_or_default();
             fields.retain(|field, _| !left.contains(&(record.id.as_str(), field.as_str())));
-            if !fields.is_empty() {
-                let entry =
-                    self.session.redactor.json(json!({ "id": record.id, "fields": fields }));
-                bytes += entry.to_string().len();
-                kept_as.extend((bytes <= KEPT_AS_BYTES_MAX).then_some(entry));
+            stored.kept_as.extend(self.entry(&record.id, &fields, &mut bytes));
+        }
+        self.add_defaults(&written, &mut stored).await?;
+        Ok(stored)
+    }
+
+    /// An entry of a list in [`Stored`], unless it is empty or the list has too many `bytes`.
+    pub(super) fn entry(&self, id: &str, fields: &Row, bytes: &mut usize) -> Option<Value> {
+        if fields.is_empty() {
+            return None;
+        }
+        let entry = self.session.redactor.json(json!({ "id": id, "fields": fields }));
+        *bytes += entry.to_string().len();
+        (*bytes <= KEPT_AS_BYTES_MAX).then_some(entry)
+    }
+
+    /// Reads the values that updates are about to overwrite, where JSON does not express them.
+    pub(super) async fn literals(&self, updates: &[Piece<'_>]) -> Result<Vec<Value>, Fault> {
+        let mut rows: BTreeMap<String, Row> = BTreeMap::new();
+        for piece in updates {
+            for (column, kind) in self.table.typed(piece) {
+                let mut ids: Vec<&str> = Vec::new();
+                for (_, record) in &piece.records {
+                    let old = record.expected.as_ref().and_then(|fields| fields.0.get(column));
+                    if kind.ends_with("[]") || old.is_some_and(|old| old.get() == "null") {
+                        ids.push(&record.id);
+                    }
+                }
+                if ids.is_empty() {
+                    continue;
+                }
+                let query = self.table.rows.literals(column, kind);
+                for pair in self.session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await? {
+                    if let Ok((id, text)) = serde_json::from_str::<(String, Value)>(&pair) {
+                        rows.entry(id).or_default().insert(column.to_owned(), text);
+                    }
+                }
             }
         }
-        written.retain(|(_, record)| record.operation == Operation::Insert && !record.is_rollback);
-        Ok(Stored { kept_as, defaults: self.defaults(&written).await? })
+        let mut bytes = 0;
+        Ok(rows.iter().filter_map(|(id, fields)| self.entry(id, fields, &mut bytes)).collect())
     }
 
     /// The same for an intent that an earlier attempt has committed. Only rows that nobody has
@@ -102,7 +124,11 @@ impl ReadBack<'_> {
         let found: HashSet<String> = found.into_iter().collect();
         let mut untouched = records.to_vec();
         untouched.retain(|(_, record)| found.contains(&record.id));
-        self.stored(&untouched, &Differences::default()).await
+        let mut stored = self.stored(&untouched, &Differences::default()).await?;
+        if untouched.len() < records.len() && self.target.allows(Operation::Insert) {
+            self.expect_nulls(&mut stored).await?;
+        }
+        Ok(stored)
     }
 
     /// What the records of a rollback ask for, and the table does not have. The key stands for a
@@ -166,35 +192,8 @@ impl ReadBack<'_> {
         }
         Ok(rows)
     }
-
-    async fn defaults(&self, inserts: &[(usize, &Record)]) -> Result<Row, Fault> {
-        if inserts.is_empty() {
-            return Ok(Row::new());
-        }
-        let table = quoted(&self.target.table);
-        let mut plain = self.session.texts(PLAIN_COLUMNS, &[(&table, Type::TEXT)]).await?;
-        plain.retain(|column| *column != self.target.key);
-        let unset = pieces_of(inserts.iter().map(|&(at, record)| {
-            let columns = plain.iter().filter(|column| !record.set.0.contains_key(*column));
-            (columns.map(String::as_str).collect(), (at, record))
-        }));
-        // A column in which the rows disagree has no constant default after all.
-        let mut common: BTreeMap<String, Option<Value>> = BTreeMap::new();
-        for piece in &unset {
-            for (_, text) in self.table.current(self.session, piece, &mut 0).await? {
-                for (column, value) in parse(&text) {
-                    let known = common.entry(column).or_insert_with(|| Some(value.clone()));
-                    known.take_if(|known| *known != value);
-                }
-            }
-        }
-        let redacted = |(column, value): (String, Option<Value>)| {
-            Some((column, self.session.redactor.json(value?)))
-        };
-        Ok(common.into_iter().filter_map(redacted).collect())
-    }
 }
 
-fn parse(row: &str) -> Row {
+pub(super) fn parse(row: &str) -> Row {
     serde_json::from_str(row).unwrap_or_default()
 }

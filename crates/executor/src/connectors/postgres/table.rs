@@ -23,7 +23,7 @@ const ROWS_SKIPPED: &str = "a trigger or a policy of the table left rows unchang
 /// A table, its key and the types of its columns.
 pub(super) struct Table<'t> {
     target: &'t PostgresTarget,
-    rows: Rows,
+    pub(super) rows: Rows,
     /// By column.
     types: BTreeMap<String, String>,
 }
@@ -197,13 +197,14 @@ impl<'t> Table<'t> {
     }
 
     /// The columns of a piece with their types.
-    fn typed<'c>(&'c self, piece: &Piece<'c>) -> Vec<(&'c str, &'c str)> {
+    pub(super) fn typed<'c>(&'c self, piece: &Piece<'c>) -> Vec<(&'c str, &'c str)> {
         piece.columns.iter().map(|column| (*column, self.types[*column].as_str())).collect()
     }
 
     /// Writes a piece, whose rows are locked.
     pub(super) async fn update(&self, session: &Session, piece: &Piece<'_>) -> Result<(), Fault> {
-        self.write(session, piece, &self.rows.update(&self.typed(piece))).await
+        let is_rollback = piece.records.iter().all(|(_, record)| record.is_rollback);
+        self.write(session, piece, &self.rows.update(&self.typed(piece), is_rollback)).await
     }
 
     /// Adds the rows of a piece.
@@ -269,7 +270,7 @@ impl<'t> Table<'t> {
         let columns = self.typed(piece);
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let fields: Vec<String> =
-            piece.records.iter().map(|(_, record)| values::text(&record.set, &columns)).collect();
+            piece.records.iter().map(|(_, record)| values::to_write(record, &columns)).collect();
         let values: [Value<'_>; 2] = [(&ids, Type::TEXT_ARRAY), (&fields, Type::TEXT_ARRAY)];
         match session.change(statement, &values).await {
             Ok(changed) if changed == piece.records.len() as u64 => return Ok(()),

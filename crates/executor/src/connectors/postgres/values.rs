@@ -2,9 +2,9 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
 
-use crate::connectors::records::Fields;
+use crate::connectors::records::{Fields, Record};
 use crate::connectors::whole::whole;
 
 /// Types that accept digits alone.
@@ -30,6 +30,18 @@ pub(super) fn text(fields: &Fields, columns: &[(&str, &str)]) -> String {
     let mut fields = fields.clone();
     fields.0.extend(spelled);
     fields.text()
+}
+
+/// The same for a record's `set`, with the SQL texts of a rollback in the order of the columns.
+pub(super) fn to_write(record: &Record, columns: &[(&str, &str)]) -> String {
+    let literals = record.hints().literals;
+    if literals.is_empty() {
+        return text(&record.set, columns);
+    }
+    let listed: Vec<_> = columns.iter().map(|(column, _)| literals.get(*column)).collect();
+    let mut fields = record.set.clone();
+    fields.0.insert(String::new(), to_raw_value(&listed).expect("texts are JSON"));
+    text(&fields, columns)
 }
 
 /// `timestamp without time zone` and `time without time zone`, with or without a precision, and

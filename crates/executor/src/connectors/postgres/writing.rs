@@ -40,13 +40,16 @@ pub(super) async fn write(
     table.check(records)?;
     let left = Differences::default();
     let mut writer = Writer { session, target, table, wanted, differing, left };
-    let (updates, deletes) = writer.lock(records).await?;
-    let updates = writer.compare_updates(pieces(&updates)).await?;
+    let (updated, deletes) = writer.lock(records).await?;
+    let updates = writer.compare_updates(pieces(&updated)).await?;
     let deletes = writer.compare_deletes(deletes).await?;
     let inserts = writer.compare_inserts(placed(records, Operation::Insert)).await?;
     if differing == Differing::Refuse && writer.left.count > 0 {
         return Err(Fault::Refused(writer.left.refusal()));
     }
+    let rows = ReadBack { session, target, table };
+    let literals = rows.literals(&updates).await?;
+    let unset = rows.unset(&updated).await?;
     let mut changes = Vec::with_capacity(records.len());
     for piece in [pieces(&deletes), updates, pieces(&inserts)].into_iter().flatten() {
         for (at, record) in piece.records {
@@ -64,9 +67,10 @@ pub(super) async fn write(
     }
     let mut accepted: Vec<Placed<'_>> = records.iter().enumerate().collect();
     accepted.retain(|(at, _)| !written.refused.contains_key(at));
-    let rows = ReadBack { session, target, table };
     written.left = rows.still_left(&accepted, &writer.left).await?;
     written.stored = rows.stored(&accepted, &written.left).await?;
+    written.stored.literals = literals;
+    rows.add_reactions(&updated, unset, &mut written.stored).await?;
     Ok(written)
 }
 
@@ -196,6 +200,18 @@ impl Writer<'_> {
             let found = (&mut self.left, self.differing);
             let differing = self.table.differing(self.session, &piece, found).await?;
             changed.extend(differing.keys().map(|index| piece.records[*index].0));
+            if self.differing == Differing::Leave {
+                let rows =
+                    ReadBack { session: self.session, target: self.target, table: self.table };
+                let alike = pieces_of(differing.iter().map(|(index, columns)| {
+                    (columns.iter().map(String::as_str).collect(), piece.records[*index])
+                }));
+                for suspects in &alike {
+                    for at in rows.always_rewritten(suspects).await? {
+                        changed.remove(&at);
+                    }
+                }
+            }
         }
         deletes.retain(|(at, _)| !changed.contains(at));
         Ok(deletes)

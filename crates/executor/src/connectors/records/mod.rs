@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use gate::restore::Hints;
 use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
@@ -209,6 +210,15 @@ pub struct Current {
     pub before: Fields,
     /// Over all that the target shows of it, where nothing of that may change.
     pub whole: Option<Digest>,
+}
+
+impl Record {
+    /// Only a rollback has hints.
+    pub(crate) fn hints(&self) -> Hints {
+        let before = self.expected.as_ref().filter(|_| self.is_rollback);
+        let hints = before.and_then(|fields| fields.0.get(Hints::MEMBER));
+        hints.and_then(|raw| serde_json::from_str(raw.get()).ok()).unwrap_or_default()
+    }
 }
 
 impl Current {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use serde_json::json;
 use tokio::time::{Instant, sleep};
 use types::limits::REST_TRIES_MAX;
 
@@ -109,7 +110,9 @@ impl Writing<'_> {
             if is_taken && has_shown && !is_answer {
                 let record = &chunk.records[places[0]];
                 tally.set(chunk.first + places[0], State::Refused);
-                tally.because(|| ignored(record, self.set_of(record, sent, places[0]).0.keys()));
+                let why = ignored(record, self.set_of(record, sent, places[0]).0.keys());
+                tally.answered(chunk.first + places[0], &json!({ "error": why }));
+                tally.because(|| why);
                 return Ok(());
             }
             if tries + 1 >= looks {

@@ -1,0 +1,158 @@
+//! What defaults and triggers put into the columns that a write does not set.
+//!
+//! A rollback deletes an inserted row only if nobody has edited any of its columns, so it must know
+//! the table's own values. Invariant: they are measured, and any other value counts as an edit.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+use tokio_postgres::types::Type;
+use types::Operation;
+use types::limits::SQL_READ_BYTES_MAX;
+
+use super::pieces::{Piece, pieces_of};
+use super::sql::quoted;
+use super::stored::{ReadBack, Row, Stored, parse};
+use crate::connectors::records::{Fault, Record};
+
+/// The stored columns on which the user has a privilege. `$1`: the table, `$2`: the privilege.
+const PERMITTED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
+     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
+     AND attgenerated = '' AND attidentity <> 'a' \
+     AND pg_catalog.has_column_privilege(attrelid, attnum, $2::text) ORDER BY attnum";
+
+/// The JSON of all rows that are kept in memory for one comparison.
+const TOTAL_BYTES_MAX: usize = 4 * SQL_READ_BYTES_MAX;
+
+/// Rows by the positions of their records.
+type Rows = HashMap<usize, Row>;
+
+impl ReadBack<'_> {
+    /// Reads the columns that records do not set, in a table into which the gate may insert.
+    pub(super) async fn unset(&self, records: &[(usize, &Record)]) -> Result<Rows, Fault> {
+        if records.is_empty() || !self.target.allows(Operation::Insert) {
+            return Ok(Rows::new());
+        }
+        let readable = self.readable_columns().await?;
+        let pieces = pieces_of(records.iter().map(|&(at, record)| {
+            let columns = readable.iter().filter(|column| !record.set.0.contains_key(*column));
+            (columns.map(String::as_str).collect(), (at, record))
+        }));
+        self.read(&pieces).await
+    }
+
+    /// Adds what the inserts among some records have in the columns that they did not set.
+    pub(super) async fn add_defaults(
+        &self,
+        records: &[(usize, &Record)],
+        stored: &mut Stored,
+    ) -> Result<(), Fault> {
+        let mut inserts = records.to_vec();
+        inserts.retain(|(_, record)| record.operation == Operation::Insert && !record.is_rollback);
+        let (mut rows, mut bytes) = (self.unset(&inserts).await?, 0);
+        let is_incomplete = rows.len() < inserts.len();
+        for (at, record) in inserts {
+            let mut row = rows.remove(&at).unwrap_or_default();
+            row.retain(|column, value| {
+                let first = || self.session.redactor.json(value.clone());
+                let common = stored.defaults.entry(column.as_str()).or_insert_with(first);
+                *common != *value
+            });
+            stored.generated.extend(self.entry(&record.id, &row, &mut bytes));
+        }
+        if is_incomplete {
+            self.expect_nulls(stored).await?;
+        }
+        Ok(())
+    }
+
+    /// In a new row that was not read, any value may be somebody's edit.
+    pub(super) async fn expect_nulls(&self, stored: &mut Stored) -> Result<(), Fault> {
+        for column in self.readable_columns().await? {
+            stored.defaults.entry(column).or_insert(Value::Null);
+        }
+        Ok(())
+    }
+
+    /// Adds how the [`Self::unset`] columns of updated rows differ from what they were `before`.
+    pub(super) async fn add_reactions(
+        &self,
+        updates: &[(usize, &Record)],
+        mut before: Rows,
+        stored: &mut Stored,
+    ) -> Result<(), Fault> {
+        let (mut after, mut bytes) = (self.unset(updates).await?, 0);
+        for (at, record) in updates {
+            let Some((mut old, mut new)) = before.remove(at).zip(after.remove(at)) else {
+                continue;
+            };
+            new.retain(|column, value| old.get(column) != Some(&*value));
+            old.retain(|column, _| new.contains_key(column));
+            stored.replaced.extend(self.entry(&record.id, &old, &mut bytes));
+            stored.generated.extend(self.entry(&record.id, &new, &mut bytes));
+        }
+        Ok(())
+    }
+
+    /// The positions of the locked rows in which every update rewrites all columns of the piece,
+    /// as it does `updated_at`. Such a column cannot keep anybody's edit. An update of another
+    /// column finds that out, and is rolled back.
+    pub(super) async fn always_rewritten(&self, piece: &Piece<'_>) -> Result<Vec<usize>, Fault> {
+        let session = self.session;
+        let mut others = self.permitted_columns("UPDATE").await?;
+        others.retain(|column| !piece.columns.contains(&column.as_str()));
+        let Some(other) = others.first() else { return Ok(Vec::new()) };
+        let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
+        let (pieces, touch) = (std::slice::from_ref(piece), self.table.rows.touch(other));
+        let before = self.read(pieces).await?;
+        session.run("SAVEPOINT touch").await.map_err(|error| session.fault(&error))?;
+        let is_touched = session.change(&touch, &[(&ids, Type::TEXT_ARRAY)]).await.is_ok();
+        let after = if is_touched { self.read(pieces).await? } else { Rows::new() };
+        let undone = session.run("ROLLBACK TO touch; RELEASE touch").await;
+        undone.map_err(|error| session.fault(&error))?;
+        let mut rewritten = Vec::new();
+        for (at, record) in &piece.records {
+            let (Some(old), Some(new), Some(expected)) =
+                (before.get(at), after.get(at), &record.expected)
+            else {
+                continue;
+            };
+            // A trigger that resets a column, such as `is_reviewed`, has removed an edit.
+            let expected = expected.values();
+            if new.iter().all(|(column, value)| {
+                old.get(column) != Some(value) && expected.get(column) != Some(value)
+            }) {
+                rewritten.push(*at);
+            }
+        }
+        Ok(rewritten)
+    }
+
+    async fn readable_columns(&self) -> Result<Vec<String>, Fault> {
+        let mut columns = self.permitted_columns("SELECT").await?;
+        columns.retain(|column| *column != self.target.key);
+        Ok(columns)
+    }
+
+    async fn permitted_columns(&self, privilege: &str) -> Result<Vec<String>, Fault> {
+        let table = quoted(&self.target.table);
+        self.session
+            .texts(PERMITTED_COLUMNS, &[(&table, Type::TEXT), (&privilege, Type::TEXT)])
+            .await
+    }
+
+    /// Rows that exceed the limit of a read are left out, so that they do not fail the write.
+    async fn read(&self, pieces: &[Piece<'_>]) -> Result<Rows, Fault> {
+        let (mut rows, mut total) = (Rows::new(), 0);
+        for piece in pieces {
+            let mut bytes = 0;
+            let found = self.table.current(self.session, piece, &mut bytes).await;
+            total += bytes;
+            if bytes > SQL_READ_BYTES_MAX || total > TOTAL_BYTES_MAX {
+                break;
+            }
+            rows.extend(found?.into_iter().map(|(at, text)| (at, parse(&text))));
+        }
+        Ok(rows)
+    }
+}
