@@ -11,10 +11,10 @@ use alloc::vec::Vec;
 use policy::Facts;
 use policy::visibility::Restriction;
 use types::codec::encode;
-use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
+use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL, UNDO_LEVEL};
 use types::{
     Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
-    SourceLocation, Stamp, StandingId,
+    SourceLocation, Stamp, StandingId, glob,
 };
 
 use crate::admin::settings;
@@ -235,7 +235,8 @@ pub(crate) fn judgement(
     };
     take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
     judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-    for (at, reason) in scope_reasons(agent, command).into_iter().enumerate() {
+    let has_patterns = agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
+    for (at, reason) in scope_reasons(agent, command, has_patterns).into_iter().enumerate() {
         judged.reasons.insert(at, reason);
     }
     if judged.reasons.iter().any(|reason| reason.outcome == Outcome::Block) {
@@ -260,7 +261,7 @@ pub(crate) fn resent(
 }
 
 /// What the agent's own row forbids: a recorded block.
-fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
+fn scope_reasons(agent: &AgentRow, command: &Submit, has_patterns: bool) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut block = |rule: &str, message: String| {
         reasons.push(Reason {
@@ -274,7 +275,9 @@ fn scope_reasons(agent: &AgentRow, command: &Submit) -> Vec<Reason> {
         });
     };
     let destination = &command.proposal.destination;
-    if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.contains(destination) {
+    let covers =
+        |one: &String| one == destination || (has_patterns && glob::matches(one, destination));
+    if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.iter().any(covers) {
         block(
             DESTINATION_NOT_ALLOWED,
             format!("Agent {} may not use destination '{destination}'", agent.name),

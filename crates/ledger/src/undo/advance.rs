@@ -2,7 +2,7 @@
 //!
 //! Invariant: a command that is repeated, or that comes from a former leader, changes nothing.
 
-use types::{IntentId, NamespaceId, Outcome, Phase, Role, Stamp};
+use types::{IntentId, NamespaceId, Outcome, Phase, Stamp};
 
 use crate::admin::settings;
 use crate::command::{Envelope, Submit};
@@ -114,12 +114,8 @@ fn submit_step(
     if (command.facts.policy_version, command.facts.destinations_version) != versions {
         return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
     }
-    let mut starter =
+    let starter =
         state::agent(ledger, namespace, undo.agent)?.ok_or_else(|| missing("an agent"))?;
-    if starter.role == Role::Reviewer {
-        // A reviewer's destinations are patterns, which were checked at the start.
-        starter.allowed_destinations.clear();
-    }
     let mut command = command.clone();
     command.facts = release::undo::without_budgets(&policy.set, command.facts);
     command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
