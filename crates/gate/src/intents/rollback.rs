@@ -15,10 +15,11 @@ use crate::intents::guarded_rollback;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 use crate::restore::{History, Unrestorable, succeeded_rollback};
+use crate::undo::earlier::erased_rollback;
 
 /// What the rollback of an intent is made from.
 enum Source {
-    Records { history: History, phase: Phase, earlier: Option<IntentId> },
+    Records { history: History, phase: Phase, earlier: Option<IntentId>, last: Option<IntentId> },
     Ready(Box<SubmitRequest>),
     Refused(Refusal),
 }
@@ -36,14 +37,23 @@ impl Gate {
         reason: Option<String>,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        let read = |state: &dyn Read, _| Source::read(state, caller, id, reason.as_deref());
+        let read = |state: &dyn Read, _| {
+            let is_retry = match &request_key {
+                Some(key) => query::knows_request(state, caller.namespace, key)?,
+                None => false,
+            };
+            Source::read(state, caller, id, reason.as_deref(), is_retry)
+        };
         let (source, point) = self.read(Freshness::default(), read).await?;
         let request = match source {
-            Source::Records { history, phase, earlier } => {
+            Source::Records { history, phase, earlier, last } => {
                 let bytes = history.bytes();
-                let build = move || restore(history, id, earlier, reason);
+                let build = move || restore(history, id, earlier, last.is_none(), reason);
                 let request = self.pool().run(bytes, build).await?;
-                request.ok_or(Refusal::NothingWritten { id, phase })
+                request.ok_or(match last {
+                    Some(by) => Refusal::RolledBack { id, by },
+                    None => Refusal::NothingWritten { id, phase },
+                })
             }
             Source::Ready(request) => Ok(*request),
             Source::Refused(refusal) => Err(refusal),
@@ -64,6 +74,7 @@ impl Source {
         caller: &Caller,
         id: IntentId,
         reason: Option<&str>,
+        is_retry: bool,
     ) -> Result<Self, GateError> {
         let namespace = caller.namespace;
         let Some(head) = query::head(state, namespace, id)? else {
@@ -78,7 +89,12 @@ impl Source {
             None => {
                 let may_repeat = query::feature_level(state)? >= UNDO_LEVEL;
                 let earlier = succeeded_rollback(state, namespace, &head)?.filter(|_| may_repeat);
-                Self::Records { history, phase, earlier }
+                // The ledger does not know that a failed step may have restored all of this write.
+                let last = head.undone_by.filter(|_| may_repeat && !is_retry);
+                match last.and(erased_rollback(state, namespace, &head)?) {
+                    Some(by) => Self::Refused(Refusal::RolledBack { id, by }),
+                    None => Self::Records { history, phase, earlier, last },
+                }
             }
             Some(Unrestorable::NothingWritten) => {
                 Self::Refused(Refusal::NothingWritten { id, phase })
@@ -99,16 +115,17 @@ impl Source {
     }
 }
 
-/// The rollback of one write; `None` if the write changed nothing.
+/// The rollback of one write; `None` if there is nothing to restore.
 fn restore(
     mut history: History,
     id: IntentId,
     earlier: Option<IntentId>,
+    asks_ledger: bool,
     reason: Option<String>,
 ) -> Option<SubmitRequest> {
     let mut changes = history.net_changes();
     let continues = earlier.filter(|_| !changes.is_empty());
-    if changes.is_empty() {
+    if changes.is_empty() && asks_ledger {
         // If it is rolled back already, the ledger says so, or replays its earlier answer.
         history.forget_rollbacks();
         changes = history.net_changes();

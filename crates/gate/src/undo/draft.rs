@@ -7,6 +7,7 @@ use types::{Effect, IntentId, LogIndex, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::restore::History;
+use crate::undo::earlier;
 use crate::undo::plan::{Cause, Omitted, Plan, Step, Work};
 
 /// The bytes of payloads and earlier values that one plan is made from.
@@ -38,6 +39,8 @@ pub struct Draft {
     /// The guarded calls, each with the position of its claim in the log.
     pub(super) calls: Vec<(LogIndex, Step)>,
     call_bytes: usize,
+    /// The size of the audit log when it was read.
+    pub(super) leaves_seen: u64,
 }
 
 /// Why an intent is left out, if it is.
@@ -56,6 +59,7 @@ impl Draft {
         selected: &[Head],
     ) -> Result<Self, GateError> {
         let (mut draft, viewer) = (Self::default(), Viewer::new(state, namespace, starter, now)?);
+        draft.leaves_seen = query::tree_size(state)?;
         for head in selected.iter().filter(|head| head.undo.is_none()) {
             let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
             let (resource, policy) = (proposal.destination, proposal.policy);
@@ -120,6 +124,10 @@ impl Draft {
         head: &Head,
         resource: &str,
     ) -> Result<Omission, GateError> {
+        if let Some((cause, reason)) = earlier::obstacle(state, namespace, head, &self.plan)? {
+            self.omit(head.id, resource, cause, &reason);
+            return Ok(None);
+        }
         if self.history.bytes() + self.call_bytes > LOADED_BYTES_MAX {
             return Ok(Some((Cause::Deferred, TOO_LARGE)));
         }

@@ -4,6 +4,7 @@
 //! which becomes the payload of the undo. After the approval, [`run_undos`] works through it.
 
 mod draft;
+pub(crate) mod earlier;
 mod plan;
 mod run;
 mod start;

@@ -36,6 +36,8 @@ pub struct PlannedUndo {
     pub rule: ApprovalRule,
     /// What a person confirms.
     pub digest: Digest,
+    /// The size of the audit log when its writes were read.
+    pub leaves_seen: u64,
 }
 
 /// A person's request to start an undo.
@@ -103,13 +105,13 @@ impl Gate {
                 deferred: BTreeMap::new(),
             };
             cutter.cut(&changes)?;
-            let Draft { plan, mut row, rule, .. } = draft;
+            let Draft { plan, mut row, rule, leaves_seen, .. } = draft;
             row.steps = plan.steps.len() as u64;
             row.is_partial = !plan.blocked.is_empty() || !plan.omitted.is_empty();
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             // The plan has no selection yet, so `--since 2h` gives the same digest a minute later.
             let digest = Digest::of_parts(&[b"undo", &plan.to_bytes(), &encode(&row.targets)]);
-            Ok(PlannedUndo { plan, row, rule, digest })
+            Ok(PlannedUndo { plan, row, rule, digest, leaves_seen })
         });
         planning.await
     }
@@ -168,6 +170,7 @@ impl Gate {
                 writes: plan.writes(),
                 open: ids(&plan.withdraws).collect(),
                 is_confirmed,
+                leaves_seen: planned.leaves_seen,
             })
         });
         let mut start = building.await?;

@@ -15,6 +15,7 @@ use crate::read::{Fault, Read};
 use crate::reply::Refusal;
 use crate::rows::{AgentRow, Head};
 use crate::transition::Stop;
+use crate::undo::queries::reserving_undo;
 
 /// Who may request one, besides those who may submit.
 pub(crate) fn may_ask(role: Role) -> bool {
@@ -26,7 +27,7 @@ pub(crate) fn may_ask(role: Role) -> bool {
 /// # Errors
 /// Refused for others than its own agent, reviewers and admins, unless it wrote something, where
 /// the previous values were not kept, and during or after another rollback of it, unless it
-/// `continues` that one.
+/// `continues` that one. An open undo of it counts as such a rollback.
 pub(crate) fn check(
     ledger: &impl Read,
     namespace: NamespaceId,
@@ -44,6 +45,9 @@ pub(crate) fn check(
     }
     if let Some(gone) = state::content(ledger, namespace, first, head.revision)?.redacted {
         return Err(RetentionRefusal::Redacted { id: first, at: gone.at }.into());
+    }
+    if let Some(by) = reserving_undo(ledger, namespace, first)? {
+        return Err(Refusal::RolledBack { id: first, by }.into());
     }
     if guarded_rollback::check(ledger, namespace, &head)? {
         return Ok(());

@@ -87,4 +87,6 @@ pub use crate::secrets::tokens::oauth_tokens;
 pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};
 pub use crate::trial::shadow::shadow_verdict;
 pub use crate::undo::advance::may_restore_call;
-pub use crate::undo::queries::{is_under_way, undo_row, undo_step, unfinished_undos};
+pub use crate::undo::queries::{
+    is_under_way, reserving_undo, undo_row, undo_step, unfinished_undos,
+};

@@ -70,6 +70,9 @@ pub struct StartUndo {
     /// False if the caller saw another plan, so that the command can only replay an earlier reply.
     #[n(5)]
     pub is_confirmed: bool,
+    /// The size of the audit log when the writes were read. The plan knows no later rollback.
+    #[n(6)]
+    pub leaves_seen: u64,
 }
 
 /// See [`crate::Command::AdvanceUndo`].

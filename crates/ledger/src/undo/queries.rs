@@ -119,6 +119,37 @@ pub fn is_under_way(
     })
 }
 
+/// The held or running undo whose plan has a write. Nothing else may restore it meanwhile.
+///
+/// # Errors
+/// See [`undo_row`].
+pub fn reserving_undo(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    write: IntentId,
+) -> Result<Option<IntentId>, Fault> {
+    for undo in undos_of(ledger, namespace, write)? {
+        if !state::expect_head(ledger, namespace, undo)?.phase.is_terminal() {
+            return Ok(Some(undo));
+        }
+    }
+    Ok(None)
+}
+
+fn undos_of(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    write: IntentId,
+) -> Result<Vec<IntentId>, Fault> {
+    let mut found = Vec::new();
+    let from = table::with_u64(namespace, Table::UndosOfWrites, write.0);
+    ledger.scan(&from, &table::end_of(&from), Direction::Ascending, &mut |key, _| {
+        found.extend(table::last_u64(key).map(IntentId));
+        state::go_on(true)
+    })?;
+    Ok(found)
+}
+
 /// The undos whose plans have values of an intent, or the steps if it is an undo itself.
 pub(crate) fn copies(
     ledger: &impl Read,
@@ -126,11 +157,7 @@ pub(crate) fn copies(
     head: &Head,
 ) -> Result<Vec<IntentId>, Fault> {
     let mut found = Vec::from_iter(head.step_of());
-    let from = table::with_u64(namespace, Table::UndosOfWrites, head.id.0);
-    ledger.scan(&from, &table::end_of(&from), Direction::Ascending, &mut |key, _| {
-        found.extend(table::last_u64(key).map(IntentId));
-        state::go_on(true)
-    })?;
+    found.extend(undos_of(ledger, namespace, head.id)?);
     if head.is_undo() {
         for number in 0..undo_row(ledger, namespace, head.id)?.next {
             found.extend(undo_step(ledger, namespace, head.id, number)?);

@@ -20,6 +20,7 @@ impl<R: Read> Recorder<R> {
         undo: IntentId,
         event: &UndoEvent,
     ) -> Result<(), Fault> {
+        let (mut actor, mut detail) = (None, LeafDetail::default());
         let (intent, leaf) = match event {
             UndoEvent::Started { row, writes, withdrawn } => {
                 self.ledger.put_encoded(row_key(namespace, undo), row);
@@ -30,6 +31,9 @@ impl<R: Read> Recorder<R> {
                 let head = state::expect_head(&self.ledger, namespace, undo)?;
                 let content = state::content(&self.ledger, namespace, undo, head.revision)?;
                 self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&content))?;
+                actor = Some(head.agent);
+                detail.actor_name =
+                    state::agent(&self.ledger, namespace, head.agent)?.map(|row| row.name);
                 let writes = writes.len() as u64;
                 (undo, LeafUndo::Started { writes, steps: row.steps, withdrawn: *withdrawn })
             }
@@ -52,6 +56,6 @@ impl<R: Read> Recorder<R> {
             }
         };
         let body = LeafBody::Undo(leaf);
-        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())
+        self.leaf(stamp, namespace, actor, Some(intent), body, &detail)
     }
 }

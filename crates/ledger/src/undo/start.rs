@@ -5,7 +5,7 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use policy::ApprovalRule;
-use types::{Digest, KeyId, Outcome, Phase, Role, Stamp};
+use types::{Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::command::{Envelope, Submit};
 use crate::credential::principal_who;
@@ -15,7 +15,8 @@ use crate::intents::judge::{Judged, policy_in_force};
 use crate::intents::{preview, submit};
 use crate::people::refusals::PeopleRefusal;
 use crate::people::viewer::{Sight, Viewer, head_for};
-use crate::read::Read;
+use crate::query::state;
+use crate::read::{Fault, Read};
 use crate::release::Context;
 use crate::release::undo::RULE;
 use crate::reply::Effect;
@@ -23,6 +24,7 @@ use crate::rows::{AgentRow, Decided};
 use crate::transition::{Stop, Transition};
 use crate::undo::forms::{StartUndo, UndoEvent};
 use crate::undo::marks::UndoPart;
+use crate::undo::queries::reserving_undo;
 
 /// An undo or a step that is about to be stored.
 pub(super) struct NewPart<'p> {
@@ -51,7 +53,7 @@ pub(crate) fn start(
     }
     let (starter, key) =
         principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
-    if !command.is_confirmed {
+    if !command.is_confirmed || is_overtaken(ledger, namespace, command)? {
         return Err(PeopleRefusal::PlanChanged.into());
     }
     let judged = held(ledger, envelope, command)?;
@@ -88,6 +90,24 @@ pub(crate) fn start(
         done.effects.push(Effect::PhaseChanged(intent));
     }
     Ok(done)
+}
+
+/// Whether another undo or a rollback has taken one of the writes since they were read.
+fn is_overtaken(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    command: &StartUndo,
+) -> Result<bool, Fault> {
+    for write in &command.writes {
+        let rollback = state::head(ledger, namespace, *write)?.and_then(|head| head.undone_by);
+        let rollback = rollback.map(|id| state::expect_head(ledger, namespace, id)).transpose()?;
+        if rollback.is_some_and(|head| head.first_leaf >= command.leaves_seen)
+            || reserving_undo(ledger, namespace, *write)?.is_some()
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 fn held(ledger: &impl Read, envelope: &Envelope, command: &StartUndo) -> Result<Judged, Stop> {

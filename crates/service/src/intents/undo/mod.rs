@@ -100,7 +100,13 @@ async fn stored_plan(call: Authed) -> Answered<api::UndoPlan> {
         let erased = || Problem::new(ErrorCode::Redacted, "the plan of this undo has been erased");
         let plan = Plan::read(state, reader.namespace, &head)?.ok_or_else(erased)?;
         let row = query::undo_row(state, reader.namespace, id)?;
-        Ok(PlannedUndo { plan, row, rule: head.approval.rule, digest: head.approval.digest })
+        Ok(PlannedUndo {
+            plan,
+            row,
+            rule: head.approval.rule,
+            digest: head.approval.digest,
+            leaves_seen: head.first_leaf,
+        })
     });
     let (planned, point) = reading.await?;
     Ok(show_plan(&call, planned, limit).await?.at(point))

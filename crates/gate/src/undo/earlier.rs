@@ -1,0 +1,56 @@
+//! The earlier undos and rollbacks that keep a write out of a plan, so that none is restored twice.
+
+use ledger::{Head, LeafBody, Read, query};
+use types::{IntentId, NamespaceId, Phase};
+
+use crate::errors::GateError;
+use crate::undo::plan::{Cause, Plan};
+
+/// Why a plan must leave out a write. An open rollback is no obstacle if the plan withdraws it.
+pub(super) fn obstacle(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    write: &Head,
+    plan: &Plan,
+) -> Result<Option<(Cause, String)>, GateError> {
+    let taken = |kind: &str, id: IntentId| {
+        let reason = format!("The open {kind} {id} covers it; let that finish, or cancel it");
+        Some((Cause::Deferred, reason))
+    };
+    if let Some(undo) = query::reserving_undo(state, namespace, write.id)? {
+        return Ok(taken("undo", undo));
+    }
+    let rollback = write.undone_by.map(|id| query::head(state, namespace, id)).transpose()?;
+    let Some(Head { id, phase, .. }) = rollback.flatten() else { return Ok(None) };
+    if phase == Phase::InDoubt {
+        let reason = format!("Its rollback {id} is in doubt; resolve that, and repeat the undo");
+        return Ok(Some((Cause::InDoubt, reason)));
+    }
+    if !phase.is_terminal() && !plan.withdraws.contains(&id.to_string()) {
+        return Ok(taken("rollback", id));
+    }
+    Ok(erased_rollback(state, namespace, write)?.map(|id| {
+        (Cause::Irreversible, format!("Its rollback {id} has run, but the result has been erased"))
+    }))
+}
+
+/// A rollback of a write's records that has run and was erased, so that nobody knows what it left.
+pub(crate) fn erased_rollback(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    write: &Head,
+) -> Result<Option<IntentId>, GateError> {
+    if write.undone_by.is_none() || query::preview(state, namespace, write.id)?.is_none() {
+        return Ok(None);
+    }
+    for (leaf, _) in query::trail_of(state, namespace, write, None, usize::MAX)?.entries {
+        if let LeafBody::RollbackBegan(id) = leaf.body
+            && let Some(head) = query::head(state, namespace, id)?.filter(Head::has_written)
+            && query::rolled_back_by(state, namespace, &head)?.is_none()
+            && query::content(state, namespace, id, head.revision)?.redacted.is_some()
+        {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
