@@ -150,4 +150,13 @@ test("wrong writes", async (t) => {
         await sees(page.locator(".line.added"), "team");
         await checkScreen(page, "rollback-guarded");
     });
+
+    await t.test("a plan lists an erased write that may belong to the run", async (t) => {
+        await startCrm(t, gate, { rows: rowsOf(2) });
+        const writes = ["c0", "c1"].map((id) => write("crm.contacts", "tuesday", [id], 0));
+        const ids = await gate.submitAll(writes, gate.keys.agent);
+        for (const id of ids) await gate.reaches(id, "succeeded");
+        await gate.ask("POST", `/v1/intents/${ids[0]}/redact`, { reason: "request 17" }, { key: gate.keys.admin });
+        await reads(await openPage(t, gate, { hash: "#/undo?run=tuesday" }), "To restore 1 Hidden or erased 1");
+    });
 });

@@ -24,6 +24,7 @@ const STATES = {
     blocked: { title: "Blocked", tone: "bad" },
     failed: { title: "Failed", tone: "bad" },
     deferred: { title: "Not attempted", tone: "warn" },
+    unchecked: { title: "Hidden or erased", tone: "warn" },
 };
 const COLUMNS = ["Record", "Field", "As written", "Value to restore"];
 const CSV_COLUMNS =
@@ -93,7 +94,7 @@ export function itemList(title, items, total) {
 }
 
 /** @param {UndoItem} item */
-const textOf = (item) => csvRows(item).flat().join("\n").toLowerCase();
+const textOf = (item) => [...csvRows(item).flat(), item.arguments].join("\n").toLowerCase();
 
 /** @param {UndoItem} item */
 function csvRows({ state, resource, record, operation, intent_id: id, reason, fields }) {
@@ -133,6 +134,7 @@ function group(item, hasResources) {
     }
     const head = el("th", { role: "rowheader", scope: "rowgroup", rowspan: lines.length },
         el("code", { "data-sent": true }, long(record ?? write, NAME_CHARS)), " ",
+        item.arguments && [el("code", { "data-sent": true }, long(item.arguments, NAME_CHARS)), " "],
         hasResources && [el("span", { class: "fine", "data-sent": true }, resource), " "],
         state !== "pending" ? stateMark(state)
             : operation === "delete" ? el("span", { class: "mark bad" }, "To delete")

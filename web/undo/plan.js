@@ -26,11 +26,10 @@ export async function describeSelection(selection, signal) {
 }
 
 /** @param {UndoPlan} plan */
-export function planSummary({ counts, items }) {
+export function planSummary({ counts, items, warning }) {
     const pending = items.filter(({ state }) => state === "pending");
     const deletes = pending.filter(({ operation }) => operation === "delete").length;
-    const unread = pending.filter(({ operation, reason, fields }) =>
-        operation === "call" || reason && fields.every(({ current }) => current === undefined)).length;
+    const unread = pending.filter(({ operation, reason }) => operation === "call" || reason).length;
     return el("div", null, stateTiles(counts), warning && el("p", { class: "notice warn" }, warning),
         deletes > 0 && el("p", null, el("strong", { class: "cleared" },
             `This deletes ${counted(deletes, "record")}`), " that the selected intents created."),

@@ -90,6 +90,7 @@ export class StartedUndo {
         refill(this.summary,
             el("h2", { id: "undo" }, isHeld ? "What this undo would do" : done ? result(status) : "Restoring …"),
             this.isRunning && progress(status), isHeld ? this.about() : stateTiles(counts),
+            !isHeld && status.warning && el("p", { class: "notice warn" }, status.warning),
             withdrawn > 0 && el("p", null, `Starting it cancelled ${counted(withdrawn, "intent")} that had not run.`),
             this.#selection, reason && el("p", { class: "claim said", "data-sent": true }, `“${reason}”`),
             done && selection && this.me.decides && el("p", { class: "actions" },
@@ -99,8 +100,9 @@ export class StartedUndo {
 }
 
 /** @param {Undo} status */
-function result({ selection, restored, total }) {
-    return selection ? `Restored ${count(restored)} of ${count(total)}` : "The plan and the result were erased";
+function result({ selection, restored, partly_restored: partly, total }) {
+    const more = partly > 0 ? `, and ${count(partly)} in part` : "";
+    return selection ? `Restored ${count(restored)} of ${count(total)}${more}` : "The plan and the result were erased";
 }
 
 /** @param {Undo} status */

@@ -38,7 +38,8 @@ export async function undo({ root, query, signal }) {
                 el("div", { id: "notices" }, warning),
                 el("div", { class: "columns" },
                     el("div", null, el("section", null, el("h2", null, "What this undo would do"), planSummary(plan),
-                        plan.total === 0 && el("p", null, "The selected intents have left nothing to restore."))),
+                        plan.total === 0 && el("p", null, plan.selected === 0 ? "No intent matches the selection."
+                            : "The selected intents have left nothing to restore."))),
                     el("aside", null, decision(plan, start)),
                     el("div", null, itemList("Net change of each record", plan.items, plan.total))));
         } catch (error) {
@@ -79,13 +80,13 @@ function decision(plan, start) {
 }
 
 /** @param {UndoPlan} plan */
-function terms({ open, approvals_required: needed, approver_groups: groups }) {
+function terms({ open, approvals_required: needed, approver_groups: groups, starter_may_approve: mayApprove }) {
     return [
         open > 0 && el("p", null, "Starting it cancels ", el("strong", null, counted(open, "intent")),
             ` that ${open === 1 ? "has" : "have"} not run yet.`),
         el("p", null, `It runs after ${counted(needed, "approval")}`,
             groups.length > 0 && [", including from ", el("strong", null, groups.join(" and "))],
-            ". Your confirmation counts as an approval if the policy allows that."),
+            mayApprove ? ". Your confirmation is your approval." : ". The policy does not count your own."),
     ];
 }
 
@@ -102,12 +103,13 @@ function confirm(selection, plan) {
         /** @type {Undo} */
         const { intent_id: id, approval_digest: digest } =
             await ask("POST", ["v1", "undos"], { body: { selection, digest: plan.digest, reason }, once });
+        if (!plan.starter_may_approve) return id;
         // Without this vote the undo waits in the queue, and its page says who may approve it.
         await ask("POST", ["v1", "intents", id, "approve"], { body: { digest, repeat: true } }).catch(skip);
         return id;
     };
     return askPerson({
-        title: `${plan.title}?`, action: "Start and approve", send,
+        title: `${plan.title}?`, action: plan.starter_may_approve ? "Start and approve" : "Start", send,
         about: el("div", { class: "about", tabindex: "-1", autofocus: true }, planSummary(plan), terms(plan)),
         reason: "Reason, for approvers and the audit trail (optional)",
         endsWith: (/** @type {{code?: string}} */ { code }) => code === "plan_changed",

@@ -70,6 +70,7 @@ open_enums! {
         Blocked = "blocked",
         Failed = "failed",
         Deferred = "deferred",
+        Unchecked = "unchecked",
     }
 
     /// Where an intent is in its life cycle.

@@ -47,6 +47,13 @@ pub struct UndoPlan {
     pub approvals_required: u32,
     /// The groups from which approvals are required.
     pub approver_groups: Vec<String>,
+    /// Whether the person who starts the undo may be one of its approvers.
+    pub starter_may_approve: bool,
+    /// The number of intents that match the selection.
+    pub selected: u64,
+    /// What the selection may have missed besides its `unchecked` items, for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// The number of items, including those beyond the limit.
     pub total: u64,
     /// The number of items in each state that has any.
@@ -92,6 +99,11 @@ pub struct Undo {
     pub withdrawn: u64,
     /// The number of items that have their earlier values again.
     pub restored: u64,
+    /// The number of `changed` records whose other fields have their earlier values again.
+    pub partly_restored: u64,
+    /// What the selection may have missed besides its `unchecked` items, for people.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
     /// The number of items.
     pub total: u64,
     /// The number of items in each state that has any.
@@ -104,10 +116,10 @@ pub struct Undo {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct UndoItem {
     /// One of `pending`, `restored`, `changed`, `in_doubt`, `running`, `irreversible`, `blocked`,
-    /// `failed` or `deferred`.
+    /// `failed`, `deferred` or `unchecked`.
     #[schema(value_type = String)]
     pub state: UndoState,
-    /// The resource. It is empty if the intent was hidden from the person who planned the undo.
+    /// The resource. It is empty if the intent is unchecked, or hidden from the undo's starter.
     pub resource: String,
     /// The id of the record.
     #[schema(required)]
@@ -115,6 +127,9 @@ pub struct UndoItem {
     /// What the undo does: `update`, `insert`, `delete` or `call`.
     #[schema(required)]
     pub operation: Option<String>,
+    /// The arguments of a guarded call as JSON text, cut after 200 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub arguments: Option<String>,
     /// The newest selected intent that wrote it.
     pub intent_id: String,
     /// The rollback that restores it, once that has been submitted.

@@ -23,7 +23,7 @@ const ITEMS: &[Column<UndoItem>] = &[
     ("details", |item| filled(&details(item))),
 ];
 
-const STATES: [(UndoState, &str); 8] = [
+const STATES: [(UndoState, &str); 9] = [
     (UndoState::Pending, "will be restored"),
     (UndoState::Restored, "already restored"),
     (UndoState::Changed, "changed by others since; their values are kept"),
@@ -32,13 +32,18 @@ const STATES: [(UndoState, &str); 8] = [
     (UndoState::Irreversible, "cannot be undone"),
     (UndoState::Blocked, "blocked by a rule"),
     (UndoState::Deferred, "left for another undo"),
+    (UndoState::Unchecked, "hidden or erased, and may belong to the selection"),
 ];
+
+/// The states that repeating an undo does not change.
+const SETTLED: [UndoState; 4] =
+    [UndoState::Restored, UndoState::Changed, UndoState::Irreversible, UndoState::Unchecked];
 
 /// Restore what a selection of intents wrote, and withdraw those that have not run.
 ///
-/// The command shows the plan first. Confirming it counts as your approval. Values that others have
-/// changed since are kept. The exit code is 10 if the undo needs more approvals, and 17 if it did
-/// not restore everything.
+/// The command shows the plan first. Confirming it counts as your approval if the policy allows
+/// that. Values that others have changed since are kept. The exit code is 1 if nothing matches, 10
+/// if the undo needs more approvals, and 17 if it did not restore everything.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
     qgate undo --agent enrichment-bot --since 3d\n  \
@@ -94,7 +99,12 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     let request = api::UndoPlanRequest { selection: selection.clone(), limit: Some(args.limit) };
     let answer = client.plan_undo(&request).await?;
     let plan = &answer.data;
+    if plan.selected == 0 {
+        let next = plan.warning.as_deref().unwrap_or("check the filters with: qgate intent list");
+        return Err(Failure::refused("no intent matches the selection").next(harmless(next)));
+    }
     print_plan(output, plan);
+    let approves = plan.starter_may_approve && !args.no_approve;
     let has_work = plan.open > 0 || has_values_to_restore(plan);
     let command = format!("qgate undo{} --digest {}", as_options(&selection), plan.digest);
     if args.dry_run || !has_work {
@@ -107,14 +117,14 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
         return Ok(if args.dry_run || is_complete { Exit::Done } else { Exit::Incomplete });
     }
     if !args.yes && args.digest.is_none() {
-        let verbs = if args.no_approve { "Start" } else { "Start and approve" };
+        let verbs = if approves { "Start and approve" } else { "Start" };
         confirm(output, &format!("{verbs} this undo?"), &command)?;
     }
     let digest = args.digest.clone().unwrap_or_else(|| plan.digest.clone());
     let request = api::UndoRequest { selection, digest, reason: args.reason.clone() };
     let undo = client.start_undo(&request).await?.data;
     output.say(&format!("started {}", undo.intent_id));
-    if !args.no_approve {
+    if approves {
         let decision = Decision { digest: Some(undo.approval_digest), ..Decision::default() };
         match client.approve(&undo.intent_id, &decision).await {
             Ok(_) => {}
@@ -168,7 +178,7 @@ fn count(plan: &api::UndoPlan, state: &UndoState) -> u64 {
     plan.counts.get(state.as_str()).copied().unwrap_or(0)
 }
 
-fn print_plan(output: Output, plan: &api::UndoPlan) {
+pub(crate) fn print_plan(output: Output, plan: &api::UndoPlan) {
     output.say(&harmless(&plan.title));
     print_items(output, &plan.items, plan.total);
     let counts = STATES.map(|(state, text)| (count(plan, &state), text));
@@ -177,9 +187,19 @@ fn print_plan(output: Output, plan: &api::UndoPlan) {
             output.say(&format!("{number:>7}  {text}"));
         }
     }
+    if plan.items.iter().any(|item| item.arguments.is_some()) {
+        output.say("The current state of calls was not read. A worker keeps any that has changed.");
+    }
+    if let Some(warning) = &plan.warning {
+        output.say(&harmless(warning));
+    }
+    if plan.open == 0 && !has_values_to_restore(plan) {
+        return;
+    }
+    let others = if plan.starter_may_approve { "" } else { ", not counting whoever starts it" };
     let groups = filled(&plan.approver_groups.join(", ")).map(|names| format!(" ({names})"));
     let groups = harmless(&groups.unwrap_or_default());
-    output.say(&format!("approvals required: {}{groups}\n", plan.approvals_required));
+    output.say(&format!("approvals required: {}{groups}{others}\n", plan.approvals_required));
 }
 
 fn print_result(output: Output, undo: &api::Undo) -> Exit {
@@ -202,12 +222,23 @@ fn print_result(output: Output, undo: &api::Undo) -> Exit {
     if !matches!(undo.phase, Phase::Succeeded | Phase::Failed) {
         output.say(&format!("the undo ended early: {}", undo.phase));
     }
-    output.say(&format!("restored {restored} of {total}"));
+    output.say(&match undo.partly_restored {
+        0 => format!("restored {restored} of {total}"),
+        partly => format!("restored {restored} of {total}, and {partly} in part"),
+    });
+    if let Some(warning) = &undo.warning {
+        output.say(&harmless(warning));
+    }
     if undo.complete {
         return Exit::Done;
     }
     print_items(output, &undo.rest, total.saturating_sub(*restored));
-    output.say(&harmless(&format!("to try the rest again: qgate undo{}", as_options(selection))));
+    let is_settled = |name: &String| SETTLED.iter().any(|state| state.as_str() == name.as_str());
+    output.say(&if undo.counts.keys().all(is_settled) {
+        "the undo has done all that it can; check the rest by hand".to_owned()
+    } else {
+        harmless(&format!("to try the rest again: qgate undo{}", as_options(selection)))
+    });
     Exit::Incomplete
 }
 
@@ -227,7 +258,8 @@ fn details(item: &UndoItem) -> String {
         (None, true) => format!("{}: kept", one.field),
         (_, false) => format!("{}: {} -> {}", one.field, one.written, one.restores),
     });
-    let operation = item.operation.clone().filter(|name| name != "update");
+    let call = item.arguments.as_ref().map(|arguments| format!("call with {arguments}"));
+    let operation = call.or_else(|| item.operation.clone().filter(|name| name != "update"));
     let is_explained = item.fields.iter().any(|one| one.changed && one.current.is_some());
     let reason = item.reason.clone().filter(|_| !is_explained);
     operation.into_iter().chain(fields).chain(reason).collect::<Vec<_>>().join("; ")

@@ -44,6 +44,7 @@ def test_an_undo_restores_a_run_except_for_what_others_changed(real: DevGate) ->
     notes.texts["b"] = "corrected"
     body = {"selection": {"run": run}}
     plan = real.reviewer.request("POST", "/v1/undos/plan", body)
+    assert '"text":"third"' in plan["items"][0]["arguments"]
     undo = real.reviewer.request("POST", "/v1/undos", body | {"digest": plan["digest"]})
     real.reviewer.approve(undo["intent_id"], digest=undo["approval_digest"])
     worker = qg.AsyncGate(real.endpoints, real.register("restorer", "worker"))

@@ -14,6 +14,8 @@ use crate::undo::plan::{Cause, Omitted, Plan, Step, Work};
 const LOADED_BYTES_MAX: usize = 256 * 1024 * 1024;
 /// The intents that one command withdraws.
 const WITHDRAWN_MAX: usize = 10_000;
+/// How much a plan shows of the arguments of a call.
+const ARGUMENT_CHARS_MAX: usize = 200;
 
 pub(super) const NO_ROOM: &str = "It does not fit into this undo; repeat the undo afterwards";
 const TOO_LARGE: &str = "The selection is too large; undo its earlier part with `until` afterwards";
@@ -150,7 +152,13 @@ impl Draft {
             return Ok(Some((Cause::InDoubt, ATTEMPTED)));
         }
         self.call_bytes += kept.before.len() + kept.after.len();
+        let payload = query::payload(state, namespace, head.id, head.revision)?.unwrap_or_default();
+        let mut arguments = String::from_utf8_lossy(&payload).into_owned();
+        if let Some((end, _)) = arguments.char_indices().nth(ARGUMENT_CHARS_MAX) {
+            arguments = format!("{}…", &arguments[..end]);
+        }
         let work = Work::Call {
+            arguments,
             function: kept.function,
             from: serde_json::from_str(&kept.after).unwrap_or_default(),
             to: serde_json::from_str(&kept.before).unwrap_or_default(),

@@ -25,6 +25,10 @@ pub struct Plan {
     pub omitted: Vec<Omitted>,
     /// The intents that it withdraws.
     pub withdraws: Vec<String>,
+    /// The number of intents that matched.
+    pub selected: u64,
+    /// What the selection may have missed, besides the omitted intents.
+    pub warning: Option<String>,
 }
 
 /// One rollback.
@@ -57,6 +61,8 @@ pub enum Work {
     Call {
         /// The name of the guarded function.
         function: String,
+        /// The beginning of the JSON of its arguments.
+        arguments: String,
         /// The state after the call.
         from: Value,
         /// The state before it.
@@ -69,7 +75,7 @@ pub enum Work {
 pub struct Omitted {
     /// Its id.
     pub intent: String,
-    /// Its resource, which is empty if the intent is hidden from the starter.
+    /// Its resource, which is empty if the intent is unchecked or hidden from the starter.
     pub resource: String,
     /// The kind of reason.
     pub cause: Cause,
@@ -89,6 +95,8 @@ pub enum Cause {
     Irreversible,
     /// Another undo can restore it.
     Deferred,
+    /// It is hidden or erased, so the selection could not tell whether it matches.
+    Unchecked,
 }
 
 impl Plan {

@@ -107,7 +107,6 @@ impl Gate {
             cutter.cut(&changes)?;
             let Draft { plan, mut row, rule, leaves_seen, .. } = draft;
             row.steps = plan.steps.len() as u64;
-            row.is_partial = !plan.blocked.is_empty() || !plan.omitted.is_empty();
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             // The plan has no selection yet, so `--since 2h` gives the same digest a minute later.
             let digest = Digest::of_parts(&[b"undo", &plan.to_bytes(), &encode(&row.targets)]);
@@ -163,9 +162,10 @@ impl Gate {
             submit.labels = None;
             submit.payload = Some(plan.to_bytes());
             submit.proposal.payload_digest = submit.payload.as_deref().map(Digest::of);
+            let is_partial = !plan.blocked.is_empty() || !plan.omitted.is_empty();
             Box::new(StartUndo {
                 submit,
-                row: planned.row,
+                row: UndoRow { is_partial, ..planned.row },
                 restrictions: planned.rule.restrictions,
                 writes: plan.writes(),
                 open: ids(&plan.withdraws).collect(),

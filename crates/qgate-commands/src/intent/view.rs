@@ -3,6 +3,7 @@
 
 use api::Phase;
 use client::{Client, TypedBody};
+use policy::coverage::UNDO_RESOURCE;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{Column, Output, cell, fields_of, filled, table_of};
 use serde_json::{Value, json};
@@ -11,6 +12,10 @@ use crate::audit::whole_trail;
 use crate::common::reasons;
 use crate::intent::diff::in_short;
 use crate::intent::{action, grounds};
+use crate::undo::print_plan;
+
+/// The records of an undo that are listed.
+const UNDO_ITEMS: u64 = 20;
 
 const ONE: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
@@ -78,7 +83,16 @@ pub(crate) async fn print_whole(
         intent.audit_trail = whole_trail(client, id).await?.data.events;
     }
     let all = format!("qgate intent show {id} --output json");
-    action::print(output, &intent, &all);
+    if intent.summary.resource == UNDO_RESOURCE
+        && intent.summary.phase == Phase::Held
+        && let Ok(plan) = client.undo_plan(id, UNDO_ITEMS).await
+    {
+        print_plan(output, &plan.data);
+        output.say(&format!("the whole plan: qgate undo --show {id} --limit {}", plan.data.total));
+        output.value("metadata", &intent.metadata, &all);
+    } else {
+        action::print(output, &intent, &all);
+    }
     if let (Some(revised), None) = (&intent.revised, &intent.summary.redacted) {
         output.say("\nrevised by a reviewer; compared with what the agent sent:");
         print_changes(output, revised);

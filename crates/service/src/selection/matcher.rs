@@ -25,7 +25,7 @@ const SCAN_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Intents that are read at a time.
 const STEP: usize = 250;
 /// Scans of a request that needs the whole selection.
-const WHOLE_SCANS_MAX: usize = 64;
+pub(super) const WHOLE_SCANS_MAX: usize = 64;
 /// Scans that may be spent on narrowing a search of the audit log.
 const NARROWING_SCANS_MAX: usize = 4;
 

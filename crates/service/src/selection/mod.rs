@@ -10,6 +10,7 @@ mod meanings;
 pub(crate) mod sums;
 mod text;
 pub(crate) mod totals;
+pub(crate) mod unchecked;
 pub(crate) mod values;
 
 pub(crate) use filters::Selection;

@@ -18,10 +18,12 @@ impl Items {
                 Cause::InDoubt => UndoState::InDoubt,
                 Cause::Irreversible => UndoState::Irreversible,
                 Cause::Deferred => UndoState::Deferred,
+                Cause::Unchecked => UndoState::Unchecked,
             },
             resource: one.resource.clone(),
             record: None,
             operation: None,
+            arguments: None,
             intent_id: one.intent.clone(),
             step_id: None,
             reason: Some(one.reason.clone()),
@@ -55,11 +57,12 @@ impl Items {
                     (item.state, item.reason) = (state.clone(), reason.map(Into::into));
                 }
             }
-            Work::Call { function, from, to } => self.0.push(UndoItem {
+            Work::Call { function, arguments, from, to } => self.0.push(UndoItem {
                 state: state.clone(),
                 resource: step.resource.clone(),
                 record: None,
                 operation: Some("call".into()),
+                arguments: Some(arguments.clone()),
                 intent_id: step.writes.first().cloned().unwrap_or_default(),
                 step_id: rollback.map(|id| id.to_string()),
                 reason: reason.map(Into::into),
@@ -91,15 +94,26 @@ impl Items {
             resource: step.resource.clone(),
             record: Some(result.id),
             operation: Some(result.operation.name().into()),
+            arguments: None,
             intent_id: write.clone(),
             step_id: rollback.map(|id| id.to_string()),
             reason: result.reason.or_else(|| step.warning.clone().filter(|_| rollback.is_none())),
-            fields: result.fields.into_iter().map(field).collect(),
+            fields: result.fields.into_iter().filter(is_shown).map(field).collect(),
         }));
     }
 
     pub(super) fn total(&self) -> u64 {
         self.0.len() as u64
+    }
+
+    /// The changed records whose other fields a step has restored.
+    pub(super) fn partly_restored(&self) -> u64 {
+        let is_partly = |item: &&UndoItem| {
+            item.state == UndoState::Changed
+                && item.operation.as_deref() == Some("update")
+                && item.fields.iter().any(|field| !field.changed)
+        };
+        self.0.iter().filter(is_partly).count() as u64
     }
 
     pub(super) fn counts(&self) -> BTreeMap<String, u64> {
@@ -116,11 +130,16 @@ impl Items {
             UndoState::Restored => 4,
             UndoState::Pending if item.reason.is_none() => 3,
             UndoState::Pending => 2,
-            UndoState::Irreversible | UndoState::Deferred => 1,
+            UndoState::Irreversible | UndoState::Deferred | UndoState::Unchecked => 1,
             _ => 0,
         });
         self.0.into_iter()
     }
+}
+
+/// An insert or a delete also names the fields that are null.
+fn is_shown(field: &FieldResult) -> bool {
+    field.changed || !(field.written.is_null() && field.restores.is_null())
 }
 
 fn field(FieldResult { field, written, restores, current, changed }: FieldResult) -> UndoField {

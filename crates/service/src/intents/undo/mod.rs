@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use gate::restore::RecordsToRead;
-use gate::undo::{Confirmation, Draft, Plan, PlannedUndo, Work};
+use gate::undo::{Cause, Confirmation, Draft, Omitted, Plan, PlannedUndo, Work};
 use gate::{ErrorCode, Freshness};
 use ledger::{Disclosed, Head, Read, Reply, query};
 use serde_json::json;
@@ -25,6 +25,7 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
 use crate::selection::Selection;
+use crate::selection::unchecked::Unchecked;
 
 /// The intents of one selection, and the items of one answer.
 const SELECTED_MAX: usize = 100_000;
@@ -35,6 +36,9 @@ const DISCLOSURES_AT_ONCE: usize = 256;
 const READ_FOR: Duration = Duration::from_secs(10);
 
 const UNKNOWN: &str = "Undo not found";
+const NOT_CHECKED: &str = "These filters cannot match hidden or erased intents, and there may be \
+                           some that are not listed. Selecting only by agent, resource and time \
+                           lists them all.";
 const QUERY: &[&str] = &["limit", "consistency", "min_index"];
 const UNDO: Permission =
     Permission::role(Role::may_decide, "an undo needs a key of role reviewer or admin");
@@ -43,6 +47,30 @@ const FOLLOW: Permission = Permission::role(
     "reading an undo needs a key of role reviewer, auditor or admin",
 )
 .on(Scope::IntentContent);
+
+/// What a selection has found.
+struct Selected {
+    draft: Draft,
+    count: u64,
+    unchecked: Unchecked,
+}
+
+impl Selected {
+    /// The digest leaves out unchecked intents, so that unrelated writes do not outdate the plan.
+    async fn plan(self, call: &Authed) -> Result<PlannedUndo, Problem> {
+        let Self { draft, count, unchecked } = self;
+        let mut planned = call.app.gate.plan_undo(&call.caller, draft).await?;
+        planned.plan.selected = count;
+        planned.plan.warning = unchecked.has_others.then(|| NOT_CHECKED.into());
+        planned.plan.omitted.extend(unchecked.near.into_iter().map(|(id, reason)| Omitted {
+            intent: id.to_string(),
+            resource: String::new(),
+            cause: Cause::Unchecked,
+            reason: reason.into(),
+        }));
+        Ok(planned)
+    }
+}
 
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
@@ -62,15 +90,15 @@ pub(crate) fn operations() -> Vec<Operation> {
 async fn plan(call: Authed, body: Json<api::UndoPlanRequest>) -> Answered<api::UndoPlan> {
     let request = body.read(&[])?;
     let limit = limit(request.limit)?;
-    let draft = draft(&call, &request.selection).await?;
-    for ids in draft.restricted.chunks(DISCLOSURES_AT_ONCE) {
+    let selected = select(&call, &request.selection).await?;
+    for ids in selected.draft.restricted.chunks(DISCLOSURES_AT_ONCE) {
         let mut recording = Vec::new();
         for id in ids {
             recording.push(call.record(Some(Disclosed::Intent(*id))));
         }
         try_join_all(recording).await?;
     }
-    let planned = call.app.gate.plan_undo(&call.caller, draft).await?;
+    let planned = selected.plan(&call).await?;
     show_plan(&call, planned, limit).await
 }
 
@@ -80,7 +108,7 @@ async fn start(call: Authed, body: Json<api::UndoRequest>) -> Answered<api::Undo
     if digest.is_empty() {
         return Err(Problem::field("$.digest", "required; send the `digest` of the plan"));
     }
-    let planned = call.app.gate.plan_undo(&call.caller, draft(&call, &selection).await?).await?;
+    let planned = select(&call, &selection).await?.plan(&call).await?;
     let confirmation = Confirmation { digest, selection: json!(selection), reason, request_key };
     let answer = call.app.gate.start_undo(&call.caller, planned, confirmation).await?;
     let Reply::Submitted(head, _) = answer.unwrapped().0 else { return Err(not_accepted(&answer)) };
@@ -112,14 +140,18 @@ async fn stored_plan(call: Authed) -> Answered<api::UndoPlan> {
     Ok(show_plan(&call, planned, limit).await?.at(point))
 }
 
-async fn draft(call: &Authed, sent: &api::Selection) -> Result<Draft, Problem> {
+async fn select(call: &Authed, sent: &api::Selection) -> Result<Selected, Problem> {
     if sent.is_empty() {
         return Err(Problem::field("$.selection", "name at least one filter, such as `agent`"));
     }
     let (selection, now) = (Selection::new(sent)?, call.app.gate.now());
     let reading = call.read_aside(Freshness::default(), move |state, reader, progress| {
         let selected = selection.all(state, reader, SELECTED_MAX)?;
-        Ok(Draft::read(state, reader.namespace, reader, now.max(progress.time), &selected)?)
+        Ok(Selected {
+            draft: Draft::read(state, reader.namespace, reader, now.max(progress.time), &selected)?,
+            count: selected.len() as u64,
+            unchecked: selection.unchecked(state, reader, &selected)?,
+        })
     });
     Ok(reading.await?.0)
 }
@@ -156,6 +188,9 @@ async fn show_plan(call: &Authed, planned: PlannedUndo, limit: usize) -> Answere
             open: planned.plan.withdraws.len() as u64,
             approvals_required: planned.rule.count,
             approver_groups: planned.rule.all_of.iter().map(|need| need.group.clone()).collect(),
+            starter_may_approve: !planned.rule.excludes_revisers,
+            selected: planned.plan.selected,
+            warning: planned.plan.warning.clone(),
             total: items.total(),
             counts: items.counts(),
             items: items.into_sorted().take(limit).collect(),

@@ -43,6 +43,7 @@ pub(super) fn read(
     };
     let (total, counts) = (items.total(), items.counts());
     let restored = counts.get(UndoState::Restored.as_str()).copied().unwrap_or(0);
+    let partly_restored = items.partly_restored();
     let rest = items
         .into_sorted()
         .filter(|item| !matches!(item.state, UndoState::Restored | UndoState::Pending));
@@ -62,6 +63,8 @@ pub(super) fn read(
         waiting_for,
         withdrawn: plan.withdraws.len() as u64,
         restored,
+        partly_restored,
+        warning: plan.warning,
         total,
         counts,
         rest: rest.take(limit).collect(),
@@ -119,6 +122,20 @@ fn obstacle(
     }
     let resource = query::content(state, namespace, id, other.revision)?.proposal.destination;
     let holdup = query::holdup(state, namespace, (other, &resource), now)?;
+    if holdup.reason == Some("not_its_turn")
+        && let Some(first) = query::before_it(state, namespace, other)?
+        && let Some(head) = query::head(state, namespace, first)?
+    {
+        let resource = query::content(state, namespace, first, head.revision)?.proposal.destination;
+        let holdup = query::holdup(state, namespace, (&head, &resource), now)?;
+        let why = match (holdup.frozen_by, holdup.reason) {
+            _ if head.phase == Phase::InDoubt => " and is in doubt; resolve it to continue".into(),
+            (Some(freeze), _) => format!(" and is frozen by {freeze}; cancel it to continue"),
+            (None, Some(reason)) => format!(" and is held back: {reason}"),
+            (None, None) => String::new(),
+        };
+        return Ok(Some(format!("the intent {first}, which must run first{why}")));
+    }
     Ok(match (holdup.frozen_by, holdup.reason) {
         (Some(freeze), _) => Some(format!("the end of the freeze {freeze}")),
         (None, Some(reason)) => Some(format!("{id}, which is held back: {reason}")),
