@@ -3,6 +3,8 @@
 //! Invariant: the work is bounded, whatever the payload's size. Stored indexes depend on these
 //! functions, so a change that finds more ids needs a feature level.
 
+use std::borrow::Cow;
+
 use ledger::{Label, Labels};
 use payload_views::{Number, declaration_of, with_reader};
 use payloads::reading::names::split_last_word;
@@ -25,6 +27,17 @@ pub fn run_name(sent: &str) -> Option<String> {
 pub fn subject_fingerprint(id: &str) -> u64 {
     let folded = Number::parse(id).map_or_else(|| id.to_lowercase(), |number| number.to_string());
     Label::Subject(&folded).fingerprint()
+}
+
+/// A record id as it is indexed and compared. Only a UUID is known to mean the same in any case.
+#[must_use]
+pub fn record_id(id: &str) -> Cow<'_, str> {
+    let fits = |(at, byte): (usize, u8)| match at {
+        8 | 13 | 18 | 23 => byte == b'-',
+        _ => byte.is_ascii_hexdigit(),
+    };
+    let is_uuid = id.len() == 36 && id.bytes().enumerate().all(fits);
+    if is_uuid { id.to_ascii_lowercase().into() } else { id.into() }
 }
 
 /// Whether a test accepts any record id in a payload. These are the values of the fields whose last
@@ -83,5 +96,6 @@ fn any_id_below(value: &Value, name: &str, accepts: &mut dyn FnMut(&str) -> bool
         Value::Null | Value::Bool(_) => return false,
     };
     let (_, word) = split_last_word(name);
-    ["id", "ids", "uuid"].iter().any(|known| word.eq_ignore_ascii_case(known)) && accepts(id)
+    ["id", "ids", "uuid"].iter().any(|known| word.eq_ignore_ascii_case(known))
+        && accepts(&record_id(id))
 }

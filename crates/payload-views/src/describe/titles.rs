@@ -246,8 +246,16 @@ fn records_title(layout: &Layout<'_>, resource: &str) -> Option<String> {
     let items = part.value.as_array()?;
     let records = counted(items.len(), "record");
     let is_update = |item: &Value| item["set"].is_object() && item.get("op").is_none();
+    let is_delete = |item: &Value| item["op"] == "delete" && item.get("set").is_none();
+    let is_insert = |item: &Value| item["op"] == "insert";
     Some(match part.path.last().copied() {
         Some("records") if items.iter().all(is_update) => format!("Update {records} in {resource}"),
+        Some("records") if items.iter().all(is_delete) => {
+            format!("Delete {records} from {resource}")
+        }
+        Some("records") if items.iter().all(is_insert) => {
+            format!("Insert {records} into {resource}")
+        }
         None | Some("data" | "items" | "records" | "rows") => {
             format!("Send {records} to {resource}")
         }

@@ -62,7 +62,7 @@ impl Selection {
             until,
             run: value("run").and_then(gate::run_name),
             subject: value("subject").map(SubjectFilter::new).transpose()?,
-            record: value("record").map(Into::into),
+            record: value("record").map(|id| gate::record_id(id).into_owned()),
             phases: None,
             text: value("search").map(SearchText::new),
             approver: value("approver").map(person_name),

@@ -116,7 +116,10 @@ impl<'s> StoredIntent<'s> {
         // Canonical JSON never escapes such an id, so most large payloads need not be parsed.
         let is_literal = kind == PayloadKind::Json
             && wanted.bytes().all(|byte| byte.is_ascii_graphic() && !b"\"\\".contains(&byte));
-        if is_literal && memchr::memmem::find(&bytes, wanted.as_bytes()).is_none() {
+        let folded = wanted.to_ascii_lowercase();
+        if is_literal
+            && memchr::memmem::find(&bytes.to_ascii_lowercase(), folded.as_bytes()).is_none()
+        {
             return Ok(false);
         }
         let payload = self.payload.get_or_init(|| Payload::of_stored(kind, &bytes));

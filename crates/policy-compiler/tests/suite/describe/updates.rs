@@ -26,6 +26,7 @@ fn a_small_update_names_its_records_and_fields() {
         ("r", json!({"records": [one(1), {"id": 2, "set": {"b": 1}}]}), "Update 2 records in r"),
         ("r", json!({"records": [{"id": 1, "op": "delete", "set": {"a": 1}}]}),
          "Send 1 record to r"),
+        ("r", json!({"records": [{"id": 1, "op": "delete"}]}), "Delete 1 record from r"),
         ("r", json!({"id": 1, "a": 2}), "Call r with id 1 and a 2"),
         ("delete", json!({"records": [one(1)]}), "Delete 1 record with delete"),
     ];
