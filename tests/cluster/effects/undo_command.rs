@@ -5,8 +5,8 @@ use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::effects::interfaces::destination;
-use crate::support::crm::Crm;
-use crate::support::node::{LOOPBACK, Node};
+use crate::support::crm::{Crm, Fault};
+use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 
 const BUDGET: &str = "budgets: [{name: hourly, max: 5, within: 1h}]";
 
@@ -25,8 +25,13 @@ async fn write(node: &Node, record: &str, score: u32, phase: &str) -> String {
 /// Runs a command as the reviewer, and returns the JSON that it prints.
 #[track_caller]
 fn qgate(node: &Node, line: &str, exit: i32) -> Value {
+    qgate_as(node, &node.keys[0], line, exit)
+}
+
+#[track_caller]
+fn qgate_as(node: &Node, key: &str, line: &str, exit: i32) -> Value {
     let words: Vec<_> = line.split(' ').chain(["--output", "json"]).collect();
-    let output = node.qgate(&node.keys[0], &words);
+    let output = node.qgate(key, &words);
     assert_eq!(output.status.code(), Some(exit), "{line}: {output:?}");
     let printed = if output.stdout.is_empty() { output.stderr } else { output.stdout };
     serde_json::from_slice(&printed).unwrap()
@@ -85,5 +90,111 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     let reason = json!({ "reason": "erasure request" });
     let erased = node.admin.post(&["v1", "intents", &last, "redact"], &reason).await.unwrap().body;
     assert!(erased.to_string().contains(first["intent_id"].as_str().unwrap()), "{erased}");
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_write_is_restored_twice() {
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let crm = Crm::start(&["a", "b", "c"].map(|id| json!({ "id": id, "score": 70 }))).await;
+    node.admin.send(destination(&crm)).await.unwrap();
+    apply(&node, "require_approval_when: rollback").await;
+    let mut writes = Vec::new();
+    for record in ["a", "b", "c"] {
+        writes.push(write(&node, record, 1, "succeeded").await);
+    }
+    let roll_back =
+        async |id: &str| node.admin.post(&["v1", "intents", id, "rollback"], &json!({})).await;
+    let undo = |more: &str, exit| qgate(&node, &format!("undo --agent the-agent {more}"), exit);
+    roll_back(&writes[2]).await.unwrap();
+    let first = undo("--yes --no-approve", 10);
+    assert_eq!(first["counts"], json!({ "deferred": 1, "pending": 2 }));
+    let id = first["intent_id"].as_str().unwrap();
+    let second = undo("--record a --yes", 17);
+    assert!(second["items"][0]["reason"].as_str().unwrap().contains(id), "{second}");
+    assert!(refusal(roll_back(&writes[0]).await).message.contains(id));
+
+    // The step fails, but restores one of its two writes.
+    crm.state().faults.insert(5, Fault::Refused(422));
+    let shown = node.qgate(&node.keys[0], &["intent", "approve", id, "--yes"]);
+    assert!(String::from_utf8_lossy(&shown.stdout).contains("score: 1 -> 70"), "{shown:?}");
+    let ended = qgate(&node, &format!("undo --show {id}"), 17);
+    let restored = &writes[usize::from(scores(&crm)[1] == 70)];
+    assert!(refusal(roll_back(restored).await).is("rolled_back"));
+    let step = ended["rest"][0]["step_id"].as_str().unwrap();
+    node.admin.post(&["v1", "intents", step, "redact"], &json!({ "reason": "17" })).await.unwrap();
+    assert!(refusal(roll_back(restored).await).is("rolled_back"));
+    assert_eq!(undo("--yes", 17)["counts"], json!({ "deferred": 1, "irreversible": 2 }));
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undo_names_what_it_cannot_check_and_is_erased_with_its_writes() {
+    const UUID: &str = "0A1b2c3d-0000-4000-8000-00000000abcd";
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let crm = Crm::start(&[UUID, "b", "c"].map(|id| json!({ "id": id, "score": 70 }))).await;
+    node.admin.send(destination(&crm)).await.unwrap();
+    let gates = "gates: [{name: all, resource: '*', policies: [require_approval_over: 9]}]";
+    node.admin.put(&["v1", "policies"], &json!({ "policies": { "gates": gates } })).await.unwrap();
+    let register = async |body: Value| {
+        let made = node.admin.post(&["v1", "agents", "register"], &body).await.unwrap();
+        made.text("apiKey").unwrap().to_owned()
+    };
+    let admin = register(json!({ "name": "ada", "role": "admin" })).await;
+    let sam = json!({ "name": "sam", "role": "reviewer", "allowed_destinations": ["crm.*"] });
+    let sam = register(sam).await;
+    let single = write(&node, "c", 1, "succeeded").await;
+    qgate_as(&node, &sam, &format!("intent rollback {single}"), 0);
+    write(&node, "b", 1, "succeeded").await;
+    write(&node, UUID, 1, "succeeded").await;
+    let undo = format!("undo --record {} --yes", UUID.to_uppercase());
+    qgate(&node, "undo --run mistyped --yes", 1);
+
+    // What another agent has written causes only a warning.
+    let other = json!({ "resource": "hr.notes", "payload": { "id": 1 } });
+    node.admin.submit(&other, None).await.unwrap();
+    let first = qgate_as(&node, &sam, &undo, 0);
+    assert!(first["warning"].is_string(), "{first}");
+    node.submit("hr.notes", json!({ "id": 2 })).await;
+    assert_eq!(qgate_as(&node, &sam, &undo, 17)["counts"], json!({ "unchecked": 1 }));
+    assert!(qgate(&node, &undo, 0)["warning"].is_null());
+
+    let redact = |record: &str| {
+        let line = format!("intent redact --agent the-agent --record {record} --reason 17 --yes");
+        qgate_as(&node, &admin, &line, 0)["redacted"].as_array().unwrap().len()
+    };
+    assert_eq!(redact("b"), 1);
+    assert_eq!(qgate(&node, &undo, 17)["counts"], json!({ "unchecked": 1 }));
+    assert_eq!(redact(UUID), 3, "the write, the undo and its step");
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_undo_names_the_frozen_write_ahead_of_it() {
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let crm = Crm::start(&[json!({ "id": "a", "score": 70 })]).await;
+    let url = format!("{{url: 'http://127.0.0.1:{}/contacts/{{{{ record.id }}}}'}}", crm.port);
+    let ordered = format!("{{kind: rest, read: {url}, write: {url}, order_by: records.0.id}}");
+    node.put("destinations", "crm.contacts", &ordered).await;
+    apply(&node, BUDGET).await;
+    write(&node, "a", 1, "succeeded").await;
+    qgate(&node, "freeze agent the-agent --reason wrong", 0);
+    let payload = json!({ "records": [{ "id": "a", "set": { "score": 2 } }] });
+    let intent = json!({ "resource": "crm.contacts", "payload": payload });
+    let submitted = node.agent.submit(&intent, None).await.unwrap();
+    let frozen = submitted.answer.text("intentId").unwrap();
+    let undo = qgate(&node, "undo --outcome succeeded --yes --no-wait", 0);
+    let id = undo["intent_id"].as_str().unwrap();
+    let waiting = eventually("the undo waits", || async {
+        let shown = node.admin.undo(id, 0).await.unwrap();
+        shown.data.waiting_for
+    });
+    let why = waiting.await;
+    assert!(why.contains(frozen) && why.contains("frz_"), "{why}");
+    qgate(&node, &format!("intent cancel {frozen}"), 0);
+    qgate(&node, &format!("undo --show {id}"), 0);
     node.stop();
 }

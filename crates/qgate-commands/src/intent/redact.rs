@@ -1,7 +1,7 @@
 //! `qgate intent redact`: erase the payload and all texts of a finished intent, or of a selection.
 //!
 //! Invariant: nothing is erased without confirmation, or `--yes`. A selection erases only the
-//! intents that were listed, so running it again finishes the rest.
+//! intents that were listed, with their rollbacks and undos.
 
 use std::collections::BTreeSet;
 use std::io::IsTerminal;
@@ -9,6 +9,7 @@ use std::io::IsTerminal;
 use clap::Args;
 use client::{Client, Error, Request, TypedBody};
 use futures::future::join_all;
+use policy::coverage::UNDO_RESOURCE;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, intent_id};
 use qgate_terminal::names::Names;
@@ -140,7 +141,9 @@ async fn redact_selection(global: &Global, args: &RedactArgs) -> Outcome {
                 let what = "other intents match than when that code was shown: nothing was erased";
                 return Err(Failure::refused(what).next("check them with --dry-run"));
             }
-            None if !args.yes => confirm(output, "the matching intents", &next)?,
+            None if !args.yes => {
+                confirm(output, "these intents, their rollbacks and undos", &next)?;
+            }
             _ => {}
         }
         ended = report.redact_all(&client, args).await;
@@ -153,7 +156,7 @@ async fn redact_selection(global: &Global, args: &RedactArgs) -> Outcome {
     ended?;
     if !report.refused.is_empty() {
         let what = format!("{} of the intents could not be redacted", report.refused.len());
-        return Err(Failure::refused(what).next("remove the causes, then run the command again"));
+        return Err(Failure::refused(what).next("remove the causes, then redact those intents"));
     }
     Ok(Exit::Done)
 }
@@ -174,18 +177,47 @@ impl Report {
         Ok(Self { selection, matched, ..Self::default() })
     }
 
-    /// Stops at the first error that is not about one intent, once the open requests are answered.
+    /// Erases the matches, and then the rollbacks and undos that have copied their values.
     async fn redact_all(&mut self, client: &Client, args: &RedactArgs) -> Result<(), Failure> {
-        let mut failure = None;
-        for part in self.matched.chunks(many::AT_ONCE) {
-            let requests =
-                part.iter().map(|one| many::within_quota(|| send(client, &one.id, args)));
-            for (one, answer) in part.iter().zip(join_all(requests).await) {
-                let id = one.id.clone();
+        let mut ids: Vec<String> = self.matched.iter().map(|one| one.id.clone()).collect();
+        let mut seen: BTreeSet<String> = ids.iter().cloned().collect();
+        let mut found = self.redact_each(client, args, &ids).await?;
+        self.copies.clone_from(&found);
+        while !found.is_empty() {
+            ids.clear();
+            for id in &found - &seen {
+                let read = || client.fetch(Request::get(&["v1", "intents", &id]));
+                let answer: TypedBody<api::Intent> = many::within_quota(read).await?;
+                if answer.data.undoes.is_some() {
+                    ids.push(id);
+                } else if answer.data.summary.resource == UNDO_RESOURCE {
+                    // Its other steps have only the values of other writes.
+                    self.redact_each(client, args, &[id]).await?;
+                }
+            }
+            seen.extend(found);
+            found = self.redact_each(client, args, &ids).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the intents that share values with these. It stops at the first error that is not
+    /// about one intent, once the open requests are answered.
+    async fn redact_each(
+        &mut self,
+        client: &Client,
+        args: &RedactArgs,
+        ids: &[String],
+    ) -> Result<BTreeSet<String>, Failure> {
+        let (mut copies, mut failure) = (BTreeSet::new(), None);
+        for part in ids.chunks(many::AT_ONCE) {
+            let requests = part.iter().map(|id| many::within_quota(move || send(client, id, args)));
+            let answers = join_all(requests).await;
+            for (id, answer) in part.iter().cloned().zip(answers) {
                 match answer {
                     Ok(answer) => {
                         let places = answer.data.still_in.into_iter();
-                        self.copies.extend(places.filter_map(|place| place.intents).flatten());
+                        copies.extend(places.filter_map(|place| place.intents).flatten());
                         self.redacted.insert(id);
                     }
                     Err(Error::Refused(why)) if why.is("not_over") || why.is("legal_hold") => {
@@ -195,10 +227,11 @@ impl Report {
                 }
             }
             if failure.is_some() {
+                self.copies.append(&mut copies);
                 break;
             }
         }
-        failure.map_or(Ok(()), Err)
+        failure.map_or(Ok(copies), Err)
     }
 
     fn show_matches(&self, output: Output, shown_max: usize) {
@@ -211,10 +244,16 @@ impl Report {
             output.say(&format!("... {} more, which --dry-run lists", count - shown_max));
         }
         output.say(&format!("\n{count} to redact, selection {}", self.selection));
+        output.say("Any rollbacks and undos of them have the same values, and are redacted too.");
     }
 
     fn show_result(&self, output: Output) {
-        output.say(&format!("redacted {} of {}", self.redacted.len(), self.matched.len()));
+        let count = self.matched.iter().filter(|one| self.redacted.contains(&one.id)).count();
+        output.say(&format!("redacted {count} of {}", self.matched.len()));
+        if self.redacted.len() > count {
+            output
+                .say(&format!("and {} of their rollbacks and undos", self.redacted.len() - count));
+        }
         if !self.redacted.is_empty() {
             output.say("Running nodes rewrite their files within 24 hours. Backups keep the data.");
         }
