@@ -37,7 +37,7 @@ use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
         14  The wait timed out.\n  \
         15  The execution failed.\n  \
         16  The outcome is in doubt.\n\
-        `undo` and `intent rollback` also use:\n  \
+        `undo` and `intent rollback --wait` also use:\n  \
         17  Not everything was restored."
 )]
 pub(crate) struct Cli {

@@ -146,7 +146,7 @@ async fn an_undo_names_what_it_cannot_check_and_is_erased_with_its_writes() {
     let sam = json!({ "name": "sam", "role": "reviewer", "allowed_destinations": ["crm.*"] });
     let sam = register(sam).await;
     let single = write(&node, "c", 1, "succeeded").await;
-    qgate_as(&node, &sam, &format!("intent rollback {single}"), 0);
+    qgate_as(&node, &sam, &format!("intent rollback {single} --wait"), 0);
     write(&node, "b", 1, "succeeded").await;
     write(&node, UUID, 1, "succeeded").await;
     let undo = format!("undo --record {} --yes", UUID.to_uppercase());

@@ -28,20 +28,18 @@ const LEFT: &[Column<api::UnrestoredRecord>] = &[
 ];
 
 /// Submit a new intent that undoes what an intent wrote. Later changes by others are kept.
-///
-/// Unless the rollback is held, the command waits up to 30 seconds for its result. If records were
-/// not restored, it lists them and exits with 17, and you can run it again.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate intent rollback int_2c2846cac3071a90 --reason 'wrong list'")]
+#[command(after_help = "Example: qgate intent rollback int_2c2846cac3071a90 --wait")]
 pub(crate) struct RollbackArgs {
     #[command(flatten)]
     intent: IntentRef,
     /// Reason for the rollback, shown to its reviewers, e.g. 'wrong list'
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
-    /// Do not wait for the result
+    /// Wait up to 30 seconds for the result, unless the rollback is held. The exit code is 17 if it
+    /// has not restored everything by then
     #[arg(long)]
-    no_wait: bool,
+    wait: bool,
 }
 
 pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
@@ -50,7 +48,7 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
     let body = api::OptionalReason { reason: args.reason }.released_form();
     let mut answer = client.fetch::<api::SubmitAnswer>(Request::post(&path, &body)).await?;
     let id = answer.data.intent.intent_id.clone();
-    let ended = if args.no_wait { None } else { follow(&client, &id).await };
+    let ended = if args.wait { follow(&client, &id).await } else { None };
     if let Some(result) = ended.as_ref().and_then(|intent| intent.rollback_result.as_ref()) {
         answer.body["rollback_result"] = json!(result);
     }
@@ -58,7 +56,7 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
     let Some(intent) = ended else {
         output.say(&format!("\nwhat it restores: qgate intent diff {id}"));
         output.say(&format!("its result: qgate intent wait {id} --until done"));
-        return Ok(Exit::Done);
+        return Ok(if args.wait { Exit::Incomplete } else { Exit::Done });
     };
     if intent.rollback_result.is_none() {
         output.say(&format!("\nresult: {}", intent.summary.phase.as_str()));
@@ -72,7 +70,7 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
 }
 
 /// Whether an intent is a rollback that has not restored all its records.
-pub(super) fn has_left_records(intent: &api::Intent) -> bool {
+fn has_left_records(intent: &api::Intent) -> bool {
     intent.rollback_result.as_ref().is_some_and(|result| result.restored < result.records)
 }
 
@@ -82,7 +80,7 @@ pub(super) fn print_result(output: Output, intent: &api::Intent) {
     output.say(&format!("\nrestored {} of {} records", result.restored, result.records));
     if has_left_records(intent) {
         output.say(&table_of(&result.left, LEFT));
-        output.say(&format!("\nto try the rest again: qgate intent rollback {original}"));
+        output.say(&format!("\nto try the rest again: qgate intent rollback {original} --wait"));
     }
 }
 

@@ -41,8 +41,7 @@ const OUTCOME: &[Column<api::Intent>] = &[
     13  The intent is allowed but cannot run yet.\n  \
     14  The wait timed out.\n  \
     15  The execution failed.\n  \
-    16  The outcome is in doubt.\n  \
-    17  The intent is a rollback, and has not restored every record.")]
+    16  The outcome is in doubt.")]
 pub(crate) struct WaitArgs {
     #[command(flatten)]
     intent: IntentRef,
@@ -123,9 +122,6 @@ fn exit_code(intent: &api::Intent, until: Until) -> Result<Option<Exit>, Failure
         Phase::Held => None,
         Phase::Allowed | Phase::Claimed if until == Until::Done => None,
         Phase::Allowed if intent.held_back.is_some() => Some(Exit::HeldBack),
-        Phase::Succeeded if until == Until::Done && rollback::has_left_records(intent) => {
-            Some(Exit::Incomplete)
-        }
         Phase::Allowed | Phase::Claimed | Phase::Succeeded | Phase::Delivered => Some(Exit::Done),
         Phase::Failed => Some(Exit::Failed),
         Phase::InDoubt => Some(Exit::InDoubt),

@@ -108,7 +108,7 @@ async fn single_rollbacks_say_what_they_left_can_be_repeated_and_keep_their_orde
     for phone in 1..6 {
         writes.push(write(&node.agent, CONTACTS, phones(1, phone)).await);
     }
-    let output = node.qgate(&node.keys[0], &["intent", "rollback", &writes[0]]);
+    let output = node.qgate(&node.keys[0], &["intent", "rollback", &writes[0], "--wait"]);
     let printed = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(17), "{output:?}");
     assert!(printed.contains("restored 1 of 2 records"), "{printed}");
