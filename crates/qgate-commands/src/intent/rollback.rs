@@ -55,6 +55,11 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
     output.answer(&answer, SUBMITTED);
     let Some(intent) = ended else {
         output.say(&format!("\nwhat it restores: qgate intent diff {id}"));
+        let read =
+            client.intent(&id).await.ok().and_then(|answer| answer.typed::<api::Intent>().ok());
+        if read.is_some_and(|read| awaits_request(&read.data)) {
+            output.say(&format!("start it once it is allowed: qgate intent execute {id}"));
+        }
         output.say(&format!("its result: qgate intent wait {id} --until done"));
         return Ok(if args.wait { Exit::Incomplete } else { Exit::Done });
     };
@@ -91,6 +96,12 @@ async fn reported_error(client: &Client, intent: &api::Intent) -> Option<String>
     cell(result.get("error")?)
 }
 
+/// Whether its destination will not start it without a request.
+fn awaits_request(intent: &api::Intent) -> bool {
+    let execute = intent.carried_out_by.as_ref().and_then(|by| by.execute.as_deref());
+    execute == Some("on_request") && matches!(intent.summary.phase, Phase::Held | Phase::Allowed)
+}
+
 /// The rollback once it has run; `None` if it does not run now, or cannot be read.
 async fn follow(client: &Client, id: &str) -> Option<api::Intent> {
     let started = Instant::now();
@@ -101,6 +112,7 @@ async fn follow(client: &Client, id: &str) -> Option<api::Intent> {
             Phase::Succeeded | Phase::Failed | Phase::InDoubt => return Some(intent),
             // The policy may allow it once the target has been read.
             Phase::Held if preview == Some(&PreviewState::Pending) => {}
+            Phase::Allowed if awaits_request(&intent) => return None,
             Phase::Allowed | Phase::Claimed if intent.frozen_by.is_none() => {}
             _ => return None,
         }
