@@ -93,9 +93,10 @@ impl Setup {
         self.received.lock().unwrap().iter().map(|request| request.body.clone()).collect()
     }
 
-    fn review(&self, words: &[&str]) {
+    fn review(&self, words: &[&str]) -> String {
         let output = self.node.qgate(&self.node.keys[0], words);
         assert!(output.status.success(), "{output:?}");
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
     }
 
     async fn approve(&self, id: &str) {
@@ -238,6 +239,17 @@ async fn two_proxies_tell_retries_from_new_writes() {
     drop(stream);
     assert_eq!(setup.proxies[1].post("200", 3, "a").await.code, "200");
     assert_eq!(setup.bodies().len(), 15);
+
+    let freeze = setup.review(&["freeze", "resource", "refund", "--reason", "outage"]);
+    for key in ["a", "b", "abandoned"] {
+        assert_eq!(setup.proxies[0].post("200", 4, key).await.code, "deferred");
+    }
+    let freeze = freeze.split_whitespace().find(|word| word.starts_with("frz_")).unwrap();
+    setup.review(&["unfreeze", freeze, "--reason", "over"]);
+    for key in ["b", "a", "b", "a"] {
+        assert_eq!(setup.proxies[0].post("200", 4, key).await.code, "200", "{key}");
+    }
+    assert_eq!(setup.bodies()[15..], ["amount=4"; 2]);
 }
 
 #[tokio::test]
@@ -252,7 +264,7 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     let intent = setup.node.agent.get(&["v1", "intents", &held.intent]).await.unwrap().body;
     assert_eq!(intent["phase"], "allowed");
     assert_eq!(intent["run"], "run-7");
-    for (key, code) in [("third", "200"), ("third", "200"), ("first", "duplicate")] {
+    for (key, code) in [("third", "200"), ("third", "200"), ("first", "held")] {
         assert_eq!(hasty.post("200", 500, key).await.code, code, "{key}");
     }
     assert_eq!(setup.bodies(), ["amount=150"]);
@@ -263,7 +275,9 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     setup.node.trail(&held.intent, "intent_joined").await;
     setup.approve(&held.intent).await;
     assert_eq!(waiting.await.unwrap().body, hasty.post("200", 500, "fourth").await.body);
-    assert_eq!(hasty.post("no/route", 1, "").await.code, "held");
+    let unmapped = hasty.post("200?x=1", 1, "").await;
+    assert_eq!(unmapped.code, "held");
+    assert!(unmapped.body.contains("matches /{answer}, but"), "{}", unmapped.body);
     assert_eq!(setup.bodies(), ["amount=150", "amount=500"]);
 }
 
@@ -283,10 +297,25 @@ async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     let held = update(Value::Null).await;
     assert!(held.body.contains("require_approval_if_clears"), "{}", held.body);
     setup.approve(&held.intent).await;
-    assert_eq!(update(Value::Null).await.code, "204");
-    assert_eq!(update(Value::Null).await.code, "duplicate");
+    let restarted = |id: u32, phone: Value| {
+        let Proxy { http, base_url, .. } = &setup.proxies[0];
+        let request = http.patch(format!("{base_url}/contacts/{id}"));
+        send(request.bearer_auth(format!("{TOKEN}~run-8")).json(&json!({ "phone": phone })))
+    };
+    assert_eq!(restarted(1, Value::Null).await.code, "204");
+    let repeat = update(Value::Null).await;
+    assert_eq!(repeat.code, "duplicate");
+    assert!(repeat.body.contains("If you mean to write again"), "{}", repeat.body);
     assert_eq!((crm.state().writes, setup.bodies().len()), (2, 0));
-    setup.review(&["undo", "--run", "run-7", "--yes"]);
+    let missing = restarted(2, json!("557")).await.body;
+    assert!(missing.contains("no such record"), "{missing}");
+    setup.review(&["undo", "--run", "run-8", "--yes"]);
+    assert_eq!(crm.rows()[0]["phone"], "556");
+
+    let printed = setup.review(&["intent", "rollback", &allowed.intent]);
+    let rollback = printed.split("intent execute ").nth(1).unwrap().lines().next().unwrap();
+    setup.review(&["intent", "execute", rollback]);
+    setup.node.in_phase(rollback, "succeeded").await;
     assert_eq!(crm.rows()[0]["phone"], "555");
 }
 

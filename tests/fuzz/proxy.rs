@@ -135,6 +135,9 @@ fn a_revision_is_sent_exactly_or_not_at_all() {
     assert!(refund.revised(&json!({ "charge": "2", "amount": 5 })).is_none());
     assert!(refund.revised(&json!({ "charge": "1", "amount": null })).is_none());
     assert!(refund.revised(&json!({ "charge": "1", "a[b]": "c" })).is_none());
+    let numeric = write(&request("POST /charges/1", JSON, r#"{"charge":1,"a":1}"#).unwrap());
+    assert_eq!(numeric.resource, "refund");
+    assert_eq!(numeric.revised(&json!({ "charge": "1" })).unwrap().body, r#"{"charge":1}"#);
     let update = write(&request("PATCH /contacts/1", JSON, "{}").unwrap());
     let record = json!({ "id": "1", "set": { "a": 2 } });
     assert_eq!(update.revised(&json!({ "records": [record] })).unwrap().body, r#"{"a":2}"#);

@@ -82,6 +82,8 @@ pub type Submitted = (Intent, Option<Box<Order>>);
 pub enum Claim {
     /// The caller may make the call.
     Granted(Box<Order>),
+    /// This claim has started it, and a destination of the gate carries it out.
+    RunByGate,
     /// Somebody else carries it out, or it is no longer allowed: the intent says which.
     Gone,
     /// It stays allowed, but may not start now, for this reason.
@@ -128,14 +130,7 @@ impl Gate {
         let mut request = Request::post(&["v1", "intents"], &Value::Null)
             .json_text(body.to_string())
             .idempotency_key(call.key.clone());
-        if let Some(repeats) = call.repeats {
-            request = request
-                .query("repeat_window", seconds(repeats.window))
-                .query_if("repeat_key", repeat_key);
-        }
-        if let Some(run) = call.run {
-            request = request.run(run);
-        }
+        request = identified(request, call.run, call.repeats);
         if let Some(trace) = call.trace {
             request = request.header(TRACEPARENT, trace.to_string());
         }
@@ -165,6 +160,7 @@ impl Gate {
                 let id = if self.may_name(&id, call.user).await { id } else { String::new() };
                 let rules = answer.duplicate.block_reason;
                 let mut intent = Intent::new(id, call.tool.into(), Phase::Duplicate, rules);
+                intent.is_in_repeat_window = answer.duplicate.rule == "repeat_window";
                 intent.user = call.user.cloned();
                 return Ok((intent, None));
             }
@@ -208,12 +204,17 @@ impl Gate {
         Ok(now)
     }
 
-    /// Asks for the order of an allowed intent.
-    pub async fn claim(&self, id: &str) -> Result<Claim, Error> {
+    /// Asks for the order of an allowed intent, which then has this run and repeat window.
+    pub async fn claim(
+        &self,
+        id: &str,
+        run: Option<&str>,
+        repeats: Option<Repeats<'_>>,
+    ) -> Result<Claim, Error> {
         let body = api::ExecuteRequest { mode: None, lease: self.lease.map(seconds) };
         // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
         let request = Request::post(&["v1", "intents", id, "execute"], &body);
-        let answer = match self.client.send(request).await {
+        let answer = match self.client.send(identified(request, run, repeats)).await {
             Ok(answer) => answer,
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
                 let stays = ["frozen", "window_held", "submitter_inactive"];
@@ -225,7 +226,7 @@ impl Gate {
         match answer.read::<api::Order>()?.run_by.as_str() {
             "caller" => {}
             "" => return Err(not_a_gate("an order without `run_by`")),
-            _ => return Ok(Claim::Gone),
+            _ => return Ok(Claim::RunByGate),
         }
         let order = self.granted(id, &answer.read()?, answer.is_replayed()).await?;
         Ok(order.map_or(Claim::Gone, Claim::Granted))
@@ -331,6 +332,16 @@ impl Gate {
         let has_trigger = intent.trigger.as_deref() == Some(TRIGGER);
         tool_of(&self.prefix, &intent.resource).filter(|_| is_plain && has_trigger)
     }
+}
+
+fn identified(mut request: Request, run: Option<&str>, repeats: Option<Repeats<'_>>) -> Request {
+    if let Some(Repeats { window, key }) = repeats {
+        request = request.query("repeat_window", seconds(window)).query_if("repeat_key", key);
+    }
+    if let Some(run) = run {
+        request = request.run(run);
+    }
+    request
 }
 
 fn waiting(request: Request, wait: Duration) -> Request {

@@ -112,9 +112,14 @@ pub struct Intent {
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
     pub awaits_preview: bool,
+    /// Whether a caller has started it, and not the gate by itself.
+    pub was_requested: bool,
+    /// For a duplicate, whether its own repeat window refused it, and not a rule of the policy.
+    pub is_in_repeat_window: bool,
     pub(crate) execution: Option<String>,
     expires_at: String,
-    rules: String,
+    /// The reasons why it was held or refused.
+    pub rules: String,
     /// In the words of whoever rejected or cancelled it.
     remark: String,
     /// Whether the reviewer who rejected it asks for a corrected call.
@@ -142,6 +147,8 @@ impl Intent {
             joined_in: None,
             held_back: None,
             awaits_preview: false,
+            was_requested: false,
+            is_in_repeat_window: false,
             execution: None,
             expires_at: String::new(),
             rules,
@@ -193,6 +200,10 @@ impl Intent {
             position: position(&intent.audit_trail),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
             awaits_preview: awaits_preview(&intent.reasons),
+            was_requested: intent
+                .audit_trail
+                .iter()
+                .any(|event| event.event_type == "execution_requested"),
             execution: intent.execution_id,
             expires_at: summary.expires_at,
             remark: remark(intent.decided.and_then(|decided| decided.reason)),

@@ -82,7 +82,7 @@ pub use command::retention::{LiftLegalHold, PlaceLegalHold};
 pub use command::retention::{Redact, Redacted, RetentionRefusal};
 pub use command::revise::{PayloadChange, Revise, RevisionFault};
 pub use command::worker::IssueOrder;
-pub use command::worker::{ClaimOrder, Heartbeat, SubmitClaim};
+pub use command::worker::{ClaimOrder, Heartbeat, Starter, SubmitClaim};
 pub use command::{
     ApplyPolicies, Approve, Bootstrap, Cancel, Command, CreateNamespace, Envelope, FirstKey,
     RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus,

@@ -65,7 +65,7 @@ pub struct BadNetwork {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{address} is {kind}, and this node's configuration allows no network that contains it; \
-     add the network there if the target is meant to be reached"
+     add the network to `outbound.allow` if the target is meant to be reached"
 )]
 pub struct AddressRefused {
     /// What would have been connected to.

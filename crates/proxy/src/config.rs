@@ -120,7 +120,7 @@ impl Config {
                         || secrets.check_host(text, &host.name).is_err()
                     {
                         return Err(format!(
-                            "services.{name}: declare `{secret}` under `secrets`, with hosts: [{}]",
+                            "services.{name}: `secrets.{secret}` must exist, with {} in `hosts`",
                             host.name
                         ));
                     }

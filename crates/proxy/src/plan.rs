@@ -8,11 +8,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use calls::Repeats;
 use hyper::{HeaderMap, Request};
 use payloads::reading::statements::graphql;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::value::RawValue;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use types::Digest;
 
 use crate::answer::Refusal;
@@ -65,9 +66,11 @@ pub struct Write {
     pub outgoing: Outgoing,
     pub(crate) action: String,
     pub(crate) key_digest: Option<String>,
-    pub(crate) repeat_window: Duration,
+    repeat_window: Duration,
     format: Format,
     shape: Shape,
+    /// The fields of the body that repeat a value from the URL, as they were sent.
+    restated: Map<String, Value>,
 }
 
 /// How a payload is made from a body.
@@ -103,14 +106,21 @@ impl Service {
         let format = parsed.body.format;
         let is_body_expected = format == Format::None
             || (self.formats.contains(&format) && !matches!(&*parsed.method, "GET" | "HEAD"));
-        let mut found = found.filter(|_| is_body_expected && !parsed.overrides_method());
+        let mut found = match found {
+            None => Err("none matches its method and path exactly"),
+            Some(_) if !is_body_expected => Err("its method or `formats` allows no such body"),
+            Some(_) if parsed.overrides_method() => Err("a parameter overrides its method"),
+            Some(found) => Ok(found),
+        };
         let mut mutations = None;
-        if found.as_ref().is_some_and(|found| found.route.graphql) {
+        if found.as_ref().is_ok_and(|found| found.route.graphql) {
             mutations = parsed.mutations();
-            found = found.filter(|_| mutations.is_some());
+            if mutations.is_none() {
+                found = Err("it is not a single GraphQL document that the proxy can read");
+            }
         }
         let is_query = mutations.as_ref().is_some_and(Vec::is_empty);
-        if is_query || found.as_ref().is_some_and(|found| found.route.read) {
+        if is_query || found.as_ref().is_ok_and(|found| found.route.read) {
             let query = utf8_percent_encode(request.uri().query().unwrap_or_default(), ESCAPED);
             return Ok(Plan::Read(parsed.into_outgoing(&query.to_string())));
         }
@@ -148,17 +158,26 @@ impl Service {
         })
     }
 
-    fn write(&self, mut parsed: Parsed, found: Option<Matched<'_>>) -> Result<Write, Refusal> {
+    fn write(
+        &self,
+        mut parsed: Parsed,
+        found: Result<Matched<'_>, &str>,
+    ) -> Result<Write, Refusal> {
         let query: Params = parsed.query.iter().cloned().collect();
         if query.len() < parsed.query.len() {
             return Err(Refusal::bad_request("a name occurs twice in the query of a write"));
         }
-        let mapped = found.and_then(|found| {
-            Some((found.route.resource(&found.params)?, parsed.shape(&found, &query)?, found))
+        let mapped = found.map_err(str::to_owned).and_then(|found| {
+            let near = |why: &str| format!("it matches {}, but {why}", found.pattern);
+            let resource = found.route.resource(&found.params);
+            let resource =
+                resource.ok_or_else(|| near("its resource would not be a plain name"))?;
+            let shape = parsed.shape(&found, &query).map_err(|why| near(&why))?;
+            Ok((resource, shape, found))
         });
-        let is_unmapped = mapped.is_none();
-        let repeats = mapped.as_ref().is_some_and(|(_, _, found)| found.route.repeats);
-        let (resource, shape, pattern, params) = match mapped {
+        let why_unmapped = mapped.as_ref().err().cloned();
+        let repeats = mapped.as_ref().is_ok_and(|(_, _, found)| found.route.repeats);
+        let (resource, shape, pattern, params) = match mapped.ok() {
             Some((resource, shape, found)) => (resource, shape, found.pattern, found.params),
             None => {
                 let resource = format!("http.{}.{}", self.name, parsed.method.to_lowercase());
@@ -170,6 +189,7 @@ impl Service {
             resource,
             // A standing approval is for one action, so it never covers another route.
             action: format!("{} {pattern}", parsed.method),
+            restated: shape.restated_in(&parsed.body.value),
             payload: calls::json::raw(&shape.payload(parsed.body.value.take())),
             metadata: json!({ "http": {
                 "service": self.name, "origin": self.origin, "method": parsed.method,
@@ -182,7 +202,8 @@ impl Service {
             shape,
             outgoing: parsed.into_outgoing(&encoded_query),
         };
-        if is_unmapped {
+        if let Some(why) = why_unmapped {
+            write.metadata["http"]["why_unmapped"] = why.into();
             write.metadata["http"]["unmapped"] = true.into();
         }
         Ok(write)
@@ -190,6 +211,10 @@ impl Service {
 }
 
 impl Write {
+    pub(crate) fn repeats(&self) -> Repeats<'_> {
+        Repeats { window: self.repeat_window, key: self.key_digest.as_deref() }
+    }
+
     /// The request for a payload that a reviewer has revised. Returns `None` if the revision
     /// changes a value from the URL, or does not fit the body's format.
     #[must_use]
@@ -206,11 +231,19 @@ impl Write {
         if self.shape.payload(body.clone()) != *payload {
             return None;
         }
+        if let Some(members) = body.as_object_mut() {
+            members.extend(self.restated.clone());
+        }
         Some(Outgoing { body: self.format.encode(body)?, ..self.outgoing.clone() })
     }
 }
 
 impl Shape {
+    fn restated_in(&self, body: &Value) -> Map<String, Value> {
+        let Self::Fields(added) = self else { return Map::new() };
+        added.keys().filter_map(|name| Some((name.clone(), body.get(name)?.clone()))).collect()
+    }
+
     fn payload(&self, mut body: Value) -> Value {
         match self {
             Self::Record(id) => json!({ "records": [{ "id": id, "set": body }] }),
@@ -258,27 +291,33 @@ impl Parsed {
         (are_known && !operations.has_unnamed_mutation).then_some(operations.mutations)
     }
 
-    /// Returns `None` if the route's payload would leave out or misstate a part of the request.
-    fn shape(&self, found: &Matched<'_>, query: &Params) -> Option<Shape> {
+    /// Fails if the route's payload would leave out or misstate a part of the request.
+    fn shape(&self, found: &Matched<'_>, query: &Params) -> Result<Shape, String> {
         let Matched { route, params, .. } = found;
-        if !query.keys().all(|name| route.query.contains(name)) {
-            return None;
+        if let Some(name) = query.keys().find(|name| !route.query.contains(name)) {
+            return Err(format!("the route's `query` does not list {name:?}"));
         }
         if let Some(name) = &route.record {
             // A destination sends its own headers, so it would ignore a condition.
             let is_plain = self.headers.keys().all(|name| FORMAT_HEADERS.contains(&name.as_str()));
-            let id = params.get(name).filter(|_| is_plain && self.body.value.is_object())?;
-            return Some(Shape::Record(id.clone()));
+            let id = params.get(name).filter(|_| is_plain && self.body.value.is_object());
+            let id = id.ok_or("`record` needs an object, and no condition or forwarded header")?;
+            return Ok(Shape::Record(id.clone()));
         }
         let mut added = Params::new();
         for name in &route.to_payload {
             let Some(value) = params.get(name).or_else(|| query.get(name)) else { continue };
-            if self.body.value.as_object()?.get(name).is_some_and(|sent| sent != value) {
-                return None;
+            let members = self.body.value.as_object().ok_or("its body is not an object")?;
+            let agrees = members.get(name).is_none_or(|sent| match sent {
+                Value::String(text) => text == value,
+                other => calls::json::raw(other).get() == value.as_str(),
+            });
+            if !agrees {
+                return Err(format!("{name:?} differs between its URL and its body"));
             }
             added.insert(name.clone(), value.clone());
         }
-        Some(Shape::Fields(added))
+        Ok(Shape::Fields(added))
     }
 
     fn into_outgoing(self, query: &str) -> Outgoing {

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use calls::json::raw;
-use calls::{Claim, Intent, Order, Outcome, Phase, Repeats, Submission};
+use calls::{Claim, Intent, Order, Outcome, Phase, Submission};
 use hyper::StatusCode;
 use serde::Deserialize as _;
 use tokio::sync::{oneshot, watch};
@@ -74,10 +74,7 @@ impl Call {
                 trace: None,
                 run: self.caller.run.as_deref(),
                 action: Some(&write.action),
-                repeats: Some(Repeats {
-                    window: write.repeat_window,
-                    key: write.key_digest.as_deref(),
-                }),
+                repeats: Some(write.repeats()),
             };
             let (intent, order) = Box::pin(self.caller.agent.gate.submit(submission)).await?;
             drop(turn);
@@ -101,6 +98,7 @@ impl Call {
         let is_own = joined_in.is_none_or(Phase::is_waiting);
         let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
         let (submitted_at, mut running_since) = (Instant::now(), None);
+        let mut has_started = false;
         while !self.reply.is_closed() && !*self.stopping.borrow() {
             let left = held_until.saturating_duration_since(Instant::now());
             let wait = match intent.phase {
@@ -108,32 +106,31 @@ impl Call {
                 Phase::Held if intent.awaits_preview && submitted_at.elapsed() < RUNNING_WAIT => {
                     SHORT_POLL
                 }
-                // The gate remembers this request's key only if it joins an allowed intent.
-                Phase::Allowed if joined_in.is_some_and(|phase| phase != Phase::Allowed) => {
-                    return Ok(None);
-                }
                 Phase::Allowed | Phase::Claimed => {
                     if running_since.get_or_insert_with(Instant::now).elapsed() > patience {
                         break;
                     }
-                    if let Some(order) = Box::pin(self.claim(&intent)).await? {
-                        return Ok(Some(Next::Send(order)));
+                    match Box::pin(self.claim(&intent)).await? {
+                        Claim::Granted(order) => return Ok(Some(Next::Send(order))),
+                        Claim::RunByGate => has_started = true,
+                        Claim::Gone => {}
+                        Claim::Deferred(why) => return Err(deferred(&intent, &why)),
                     }
                     SHORT_POLL
                 }
                 Phase::Succeeded | Phase::Failed => {
-                    let by_gate = Box::pin(agent.gate.is_run_by_gate(&intent))
-                        .await
-                        .map_err(|_| stopped(&intent))?;
-                    return if is_own && by_gate {
-                        run_by_gate(&intent).map(Some)
+                    // A write belongs to the request that started it. If the gate did, it belongs
+                    // to the one that submitted it or waited for its approval.
+                    let has_asked = joined_in.is_none() || (is_own && intent.is_reviewed);
+                    return if has_started || (has_asked && !intent.was_requested) {
+                        Box::pin(self.run_by_gate(&intent)).await.map(Some)
                     } else {
                         Ok(None)
                     };
                 }
                 Phase::Duplicate => {
                     let replayed = Box::pin(self.replay(&intent.id)).await;
-                    return replayed.map(Some).ok_or_else(|| stopped(&intent));
+                    return replayed.map(Some).ok_or_else(|| self.stopped(&intent));
                 }
                 _ => break,
             };
@@ -150,23 +147,49 @@ impl Call {
                 }
             }
         }
-        Err(stopped(&intent))
+        Err(self.stopped(&intent))
     }
 
-    /// Returns `None` if another request or the gate's own destination makes the write.
-    async fn claim(&self, intent: &Intent) -> Result<Option<Box<Order>>, Refusal> {
+    async fn claim(&self, intent: &Intent) -> Result<Claim, Refusal> {
         if intent.phase != Phase::Allowed {
-            return Ok(None);
+            return Ok(Claim::Gone);
         }
-        match self.caller.agent.gate.claim(&intent.id).await {
-            Ok(Claim::Granted(order)) => Ok(Some(order)),
-            Ok(Claim::Gone) => Ok(None),
-            Ok(Claim::Deferred(why)) => {
-                let message = format!("{} cannot start: {why}. Repeat it later.", intent.id);
-                Err(Refusal::new("deferred", message).about(&intent.id))
-            }
-            Err(error) => Err(Refusal::from(error).about(&intent.id)),
+        let (gate, run) = (&self.caller.agent.gate, self.caller.run.as_deref());
+        let claim = gate.claim(&intent.id, run, Some(self.write.repeats())).await;
+        claim.map_err(|error| Refusal::from(error).about(&intent.id))
+    }
+
+    /// The answer for a write that a destination has made. The gate keeps the service's own answer.
+    async fn run_by_gate(&self, intent: &Intent) -> Result<Next, Refusal> {
+        if intent.phase != Phase::Succeeded {
+            let result = self.caller.agent.gate.result(intent).await.unwrap_or_default();
+            let cause = result["error"].as_str().map(|why| format!(" Cause: {why}."));
+            let message = intent.described() + &cause.unwrap_or_default();
+            return Err(Refusal::new("failed", message).about(&intent.id));
         }
+        let mut response = with_intent(whole(Bytes::new()), &intent.id);
+        *response.status_mut() = StatusCode::NO_CONTENT;
+        Ok(Next::Answer(Box::new(response)))
+    }
+
+    fn stopped(&self, intent: &Intent) -> Refusal {
+        let (code, advice) = match intent.phase {
+            Phase::Held => ("held", " Once it is approved, repeat only this request to run it."),
+            Phase::Allowed | Phase::Claimed => ("running", " Its outcome is not known yet."),
+            Phase::Succeeded => ("duplicate", " Do not repeat it."),
+            phase => (phase.name(), ""),
+        };
+        let mut message = intent.described() + advice;
+        if intent.is_in_repeat_window {
+            message = format!(
+                "Refused as a repeat of {}: {}. This request did nothing. If it is a retry, stop. \
+                 If you mean to write again, wait until then or send a new value in the header {}.",
+                intent.id, intent.rules, self.upstream.service.idempotency_header
+            );
+        } else if let Some(why) = self.write.metadata["http"]["why_unmapped"].as_str() {
+            message = format!("{message} The request has no route: {why}.");
+        }
+        Refusal::new(code, message).about(&intent.id)
     }
 
     /// The answer that the first request with this idempotency key got.
@@ -219,7 +242,7 @@ impl Call {
                 (outcome, Ok(with_intent(head.apply_to(whole(body)), id)))
             }
             Err(Failure::NotSent(why)) => {
-                let message = format!("{id} was not sent: {why}. It may be repeated.");
+                let message = format!("{id} was not sent: {why}. A repeat is a new write.");
                 (Outcome::not_done(&why), Err(Refusal::new("not_sent", message)))
             }
             Err(Failure::Lost(why)) => {
@@ -242,22 +265,7 @@ impl From<client::Error> for Refusal {
     }
 }
 
-/// The answer for a write that a destination has made. The gate keeps the service's own answer.
-fn run_by_gate(intent: &Intent) -> Result<Next, Refusal> {
-    if intent.phase != Phase::Succeeded {
-        return Err(stopped(intent));
-    }
-    let mut response = with_intent(whole(Bytes::new()), &intent.id);
-    *response.status_mut() = StatusCode::NO_CONTENT;
-    Ok(Next::Answer(Box::new(response)))
-}
-
-fn stopped(intent: &Intent) -> Refusal {
-    let (code, advice) = match intent.phase {
-        Phase::Held => ("held", " Once it is approved, repeat the same request to run it."),
-        Phase::Allowed | Phase::Claimed => ("running", " Its outcome is not known yet."),
-        Phase::Succeeded => ("duplicate", " Do not repeat it."),
-        phase => (phase.name(), ""),
-    };
-    Refusal::new(code, intent.described() + advice).about(&intent.id)
+fn deferred(intent: &Intent, why: &str) -> Refusal {
+    let message = format!("{} cannot start: {why}. Repeat it later.", intent.id);
+    Refusal::new("deferred", message).about(&intent.id)
 }

@@ -2,9 +2,9 @@
 
 use ledger::{
     ClaimOrder, Command, Heartbeat, IssueOrder, KeptStates, OrderRow, Reply, ReportOrder,
-    RequestKey, Resolve,
+    RequestKey, Resolve, Starter,
 };
-use types::levels::{GUARDED_CALLS_LEVEL, GUARDED_ROLLBACKS_LEVEL};
+use types::levels::{GUARDED_CALLS_LEVEL, GUARDED_ROLLBACKS_LEVEL, REPEATS_LEVEL, SELECTION_LEVEL};
 use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
 
 use crate::errors::GateError;
@@ -28,9 +28,9 @@ pub struct IssuedOrder {
 
 /// Who asks for an order.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Holder {
+pub(crate) enum Holder<'s> {
     /// The intent's own agent, or an admin.
-    Agent { lease_ms: Option<u64> },
+    Agent { lease_ms: Option<u64>, starter: Option<&'s Starter> },
     /// A worker that claims it.
     Worker { lease_ms: u64 },
 }
@@ -65,12 +65,19 @@ impl Gate {
         intent: IntentId,
         mode: String,
         lease_ms: Option<u64>,
+        starter: &Starter,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         if lease_ms.is_some() {
             self.need_level(GUARDED_CALLS_LEVEL, "`lease`").await?;
         }
-        self.hand_out(caller, (intent, mode), Holder::Agent { lease_ms }, request_key).await
+        if starter.repeats.is_some() {
+            self.need_level(REPEATS_LEVEL, "`repeat_window`").await?;
+        }
+        let is_kept = starter.repeats.is_some()
+            || (starter.run.is_some() && self.feature_level()? >= SELECTION_LEVEL);
+        let holder = Holder::Agent { lease_ms, starter: is_kept.then_some(starter) };
+        self.hand_out(caller, (intent, mode), holder, request_key).await
     }
 
     /// Issues an order to the caller, or with a lease to a worker that claims it.
@@ -78,7 +85,7 @@ impl Gate {
         &self,
         caller: &Caller,
         (intent, mode): (IntentId, String),
-        holder: Holder,
+        holder: Holder<'_>,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         let mut facts = None;
@@ -93,10 +100,12 @@ impl Gate {
                 token_sealed,
                 facts: facts.take(),
                 lease_ms: None,
+                starter: None,
             };
             let command = match holder {
-                Holder::Agent { lease_ms } => {
-                    Command::IssueOrder(Box::new(IssueOrder { lease_ms, ..issue }))
+                Holder::Agent { lease_ms, starter } => {
+                    let starter = starter.cloned().map(Box::new);
+                    Command::IssueOrder(Box::new(IssueOrder { lease_ms, starter, ..issue }))
                 }
                 Holder::Worker { lease_ms } => {
                     Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms }))

@@ -292,7 +292,7 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             "Send `return=minimal` to get a shorter response for an intent that is allowed.",
         ),
         (
-            submits || route.id == "submitBatch",
+            submits || matches!(route.id, "submitBatch" | "executeIntent"),
             "Gate-Run",
             "The conversation or job that the intents belong to, percent-encoded.",
         ),

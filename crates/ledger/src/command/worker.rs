@@ -8,6 +8,7 @@ use minicbor::{Decode, Encode};
 use policy::Facts;
 use types::{Digest, Effect, ExecutionId, IntentId};
 
+use crate::command::Repeats;
 use crate::rows::order::KeptStates;
 
 /// See [`crate::Command::ClaimOrder`].
@@ -56,6 +57,20 @@ pub struct IssueOrder {
     /// The lease that the intent's own agent asks for, in milliseconds; from feature level 5 on.
     #[n(6)]
     pub lease_ms: Option<u64>,
+    /// The call that asks for the order; from feature level 16 on.
+    #[n(7)]
+    pub starter: Option<Box<Starter>>,
+}
+
+/// The call that starts an intent, which may be another than the one that submitted it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Starter {
+    /// It replaces the intent's run.
+    #[n(0)]
+    pub run: Option<String>,
+    /// It replaces the intent's repeat window and key.
+    #[n(1)]
+    pub repeats: Option<Repeats>,
 }
 
 /// See [`crate::Submit::claim`].

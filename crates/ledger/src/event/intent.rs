@@ -36,9 +36,16 @@ pub enum OpenEvent {
         /// The key of the next joinable intent to add; `None` once all are added.
         next: Option<Vec<u8>>,
     },
-    /// A submit is bound to an intent, so that its repeats are refused. No leaf.
+    /// An intent belongs to the run that has started it. No leaf.
+    StartedInRun {
+        /// The intent.
+        intent: IntentId,
+        /// The run.
+        run: String,
+    },
+    /// A call is bound to an intent in place of any other, to refuse its repeats. No leaf.
     RepeatBound {
-        /// The intent that it created or may start.
+        /// The intent that it created or started.
         intent: IntentId,
         /// What it has in common with its repeats.
         digest: Digest,

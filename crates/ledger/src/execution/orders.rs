@@ -22,6 +22,7 @@ use crate::event::parts::elsewhere;
 use crate::execution::{claim, doubt};
 use crate::intents::expired::too_late;
 use crate::intents::guarded_rollback::{self, RESTORE_MODE};
+use crate::intents::repeats::started_by;
 use crate::people::viewer::head_for;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
@@ -103,10 +104,12 @@ pub(crate) fn hand_out(
         }
         None => worker_order(stamp, command, head, caller.id, lease),
     };
+    let starter = command.starter.as_deref().filter(|_| caller.id == head.agent);
+    let started = starter.into_iter().flat_map(|starter| started_by(head, starter));
     let issued = Event::OrderIssued { order: Box::new(order.clone()), name: caller.name.clone() };
     Ok(Transition {
         reply: Reply::Order(Box::new(order)),
-        events: evidence.into_iter().chain([issued]).collect(),
+        events: evidence.into_iter().chain([issued]).chain(started).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }

@@ -54,5 +54,14 @@ pub(crate) fn after_submit(
 fn request(intent: IntentId, claim: &SubmitClaim) -> IssueOrder {
     let SubmitClaim { execution, token_hash, token_sealed, lease_ms, .. } = claim.clone();
     let mode = USUAL_MODE.into();
-    IssueOrder { intent, execution, mode, token_hash, token_sealed, facts: None, lease_ms }
+    IssueOrder {
+        intent,
+        execution,
+        mode,
+        token_hash,
+        token_sealed,
+        facts: None,
+        lease_ms,
+        starter: None,
+    }
 }

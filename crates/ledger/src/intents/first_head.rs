@@ -58,5 +58,6 @@ pub(super) fn first_head(
         booked_at: None,
         counts_in_shadow: None,
         undo: None,
+        repeat_binding: None,
     }
 }

@@ -3,13 +3,15 @@
 //! Joins cover equal intents that are open. To cover those that have ended, such a submit binds a
 //! digest of its proposal and its key to its intent, in the table of idempotency keys. Ending,
 //! revising or redacting the intent touches no binding: the intent's head says whether it counts.
+//! An equal call with another key that starts the intent takes its binding over.
 //! Invariant: a binding refuses submits from its intent's end until its window has passed, unless
 //! the intent is known to have changed nothing.
 
 use types::codec::decode;
 use types::{Digest, Effect, LogTime, Phase};
 
-use crate::command::Submit;
+use crate::command::worker::Starter;
+use crate::command::{Repeats, Submit};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::event::parts::RefusedBy;
@@ -18,7 +20,7 @@ use crate::intents::join::join_key;
 use crate::query::state;
 use crate::read::Read;
 use crate::release::Context;
-use crate::reply::{Duplicate, Reply};
+use crate::reply::Duplicate;
 use crate::rows::{AgentRow, Head, IdempotencyKeyRow};
 use crate::table;
 use crate::transition::{Stop, Transition};
@@ -37,8 +39,7 @@ pub(crate) fn unless_repeated(
         return submit();
     };
     let Context { ledger, namespace, stamp } = *context;
-    let key = repeats.key.as_ref().map_or(&[][..], |key| &key.0[..]);
-    let digest = Digest::of_parts(&[b"repeat", &join_key(agent.id, &command.proposal).0, key]);
+    let digest = binding(&join_key(agent.id, &command.proposal), &repeats);
     if let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? {
         let row: IdempotencyKeyRow = decode(&bytes, "idempotency key")?;
         let first = state::expect_head(ledger, namespace, row.first)?;
@@ -60,17 +61,29 @@ pub(crate) fn unless_repeated(
         }
     }
     let mut done = submit()?;
-    let intent = match &done.reply {
-        // Only a submit that can start the intent makes it its own. One with another key that
-        // finds it held or running may be a separate write.
-        Reply::Joined(open) => (open.phase == Phase::Allowed).then_some(open.id),
-        _ => done.accepted().filter(|head| !head.phase.is_terminal()).map(|head| head.id),
-    };
+    let intent = done.accepted().filter(|head| !head.phase.is_terminal()).map(|head| head.id);
     if let Some(intent) = intent {
         let window_ms = repeats.window_ms;
         done.events.push(Event::Open(OpenEvent::RepeatBound { intent, digest, window_ms }));
     }
     Ok(done)
+}
+
+/// The events that give an intent the key and the run of the call that starts it.
+pub(crate) fn started_by(head: &Head, starter: &Starter) -> impl Iterator<Item = Event> {
+    let intent = head.id;
+    let bound = head.join_key.zip(starter.repeats).map(|(call, repeats)| OpenEvent::RepeatBound {
+        intent,
+        digest: binding(&call, &repeats),
+        window_ms: repeats.window_ms,
+    });
+    let moved = starter.run.clone().map(|run| OpenEvent::StartedInRun { intent, run });
+    bound.into_iter().chain(moved).map(Event::Open)
+}
+
+fn binding(call: &Digest, repeats: &Repeats) -> Digest {
+    let key = repeats.key.as_ref().map_or(&[][..], |key| &key.0[..]);
+    Digest::of_parts(&[b"repeat", &call.0, key])
 }
 
 /// Until when a binding to this intent is needed, as far as is known now.

@@ -5,10 +5,10 @@
 
 use alloc::vec::Vec;
 
-use types::{Digest, NamespaceId};
+use types::{Digest, IntentId, NamespaceId};
 
 use crate::audit::terms::{Term, leaves_of};
-use crate::query::state::go_on;
+use crate::query::state::{self, go_on};
 use crate::query::submits::label_index;
 use crate::read::{Direction, Fault, Read};
 use crate::record::Recorder;
@@ -49,6 +49,28 @@ impl<R: Read> Recorder<R> {
             self.set_term(namespace, term, head.first_leaf, true)?;
         }
         Ok(())
+    }
+
+    /// An intent without labels, such as a rollback, gets no run.
+    pub(super) fn move_to_run(
+        &mut self,
+        namespace: NamespaceId,
+        intent: IntentId,
+        run: &str,
+    ) -> Result<(), Fault> {
+        let Some(index) = label_index(&self.ledger, namespace)? else { return Ok(()) };
+        let head = state::expect_head(&self.ledger, namespace, intent)?;
+        let mut row = state::content_row(&self.ledger, namespace, intent, head.revision)?;
+        let labels = row.content.labels.as_mut().filter(|old| old.run.as_deref() != Some(run));
+        let Some(labels) = labels else { return Ok(()) };
+        // Searches check what they find, so the earlier run can stay in the index.
+        labels.run = Some(run.into());
+        let fingerprint = Label::Run(run).fingerprint();
+        if !labels.fingerprints.contains(&fingerprint) {
+            labels.fingerprints.push(fingerprint);
+        }
+        self.ledger.put_encoded(table::content(namespace, intent, head.revision), &row);
+        self.set_term(namespace, Term::label(&index, fingerprint), head.first_leaf, true)
     }
 
     pub(super) fn erase_labels(

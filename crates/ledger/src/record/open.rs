@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use types::codec::encode;
+use types::codec::{decode, encode};
 use types::levels::GUARDED_CALLS_LEVEL;
 use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
 
@@ -47,18 +47,42 @@ impl<R: Read> Recorder<R> {
                 Ok(())
             }
             OpenEvent::RepeatBound { intent, digest, window_ms } => {
-                let bound_until = stamp.time.plus_ms(*window_ms);
-                let row =
-                    IdempotencyKeyRow { first: *intent, bound_until, window_ms: Some(*window_ms) };
-                self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
-                self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
-                Ok(())
+                self.bind_repeats(stamp, namespace, *intent, digest, *window_ms)
             }
+            OpenEvent::StartedInRun { intent, run } => self.move_to_run(namespace, *intent, run),
             OpenEvent::KeptLonger { kind, subject, until } => {
                 self.schedule.add(*until, namespace, *kind, subject);
                 Ok(())
             }
         }
+    }
+
+    fn bind_repeats(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        intent: IntentId,
+        digest: &Digest,
+        window_ms: u64,
+    ) -> Result<(), Fault> {
+        let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        if let Some(replaced) = head.repeat_binding.replace(Box::new(*digest)) {
+            let key = table::idempotency_key(namespace, &replaced);
+            let row: Option<IdempotencyKeyRow> = self
+                .ledger
+                .get(&key)?
+                .map(|bytes| decode(&bytes, "idempotency key"))
+                .transpose()?;
+            if let Some(row) = row.filter(|row| row.first == intent) {
+                self.ledger.put_encoded(key, &IdempotencyKeyRow { window_ms: Some(0), ..row });
+            }
+        }
+        self.ledger.put(table::intent(namespace, intent), encode(&head));
+        let bound_until = stamp.time.plus_ms(window_ms);
+        let row = IdempotencyKeyRow { first: intent, bound_until, window_ms: Some(window_ms) };
+        self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
+        self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
+        Ok(())
     }
 
     /// Lets equal submits find a new intent, from feature level 5 on.
@@ -82,6 +106,7 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         head: &mut Head,
     ) -> Result<(), Fault> {
+        head.repeat_binding = None;
         let Some(key) = head.join_key.take() else { return Ok(()) };
         let joinable = table::joinable(namespace, &key, Some(head.id));
         if let Some(twin) = self.ledger.get(&joinable)?.filter(|twin| !twin.is_empty()) {

@@ -205,6 +205,7 @@ pub(crate) fn strip_head(head: &mut Head) {
     }
     head.order_key = None;
     head.join_key = None;
+    head.repeat_binding = None;
     head.has_windows = false;
 }
 

@@ -234,6 +234,9 @@ pub struct Head {
     /// Its part in an undo; from feature level 16 on.
     #[n(40)]
     pub undo: Option<UndoPart>,
+    /// The digest that its repeat window is bound to, while it is open; from feature level 16 on.
+    #[n(41)]
+    pub repeat_binding: Option<Box<Digest>>,
 }
 
 impl Head {

@@ -169,7 +169,7 @@ impl Hook {
         self.uses.make_room()?;
         let order = match self.submit(&tool, &input, &key, event).await.map_err(not_asked)? {
             (_, Some(order)) => *order,
-            (intent, None) => self.claim(intent, &key, answer).await?,
+            (intent, None) => self.claim(intent, &key, event, answer).await?,
         };
         if !order.arguments.is_object() {
             let why = "the approved payload is not an object of arguments";
@@ -223,6 +223,7 @@ impl Hook {
         &self,
         mut intent: Intent,
         key: &str,
+        event: &Object,
         answer: &mut OutputSender,
     ) -> Result<Order, String> {
         let ends = Instant::now() + self.wait;
@@ -240,10 +241,11 @@ impl Hook {
             return Err(intent.described());
         }
         if intent.phase == Phase::Allowed {
-            match self.gate.claim(&intent.id).await.map_err(not_asked)? {
+            let run = event.text("session_id");
+            match self.gate.claim(&intent.id, run.as_deref(), None).await.map_err(not_asked)? {
                 Claim::Granted(order) => return Ok(*order),
                 Claim::Deferred(why) => intent.held_back = Some(why),
-                Claim::Gone => {
+                Claim::Gone | Claim::RunByGate => {
                     intent = self.gate.follow(&intent, Duration::ZERO).await.map_err(not_asked)?;
                 }
             }

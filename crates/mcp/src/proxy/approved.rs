@@ -266,10 +266,10 @@ async fn claim(
     if let Some(waiting) = awaited_user(state, intent) {
         return Ok(waiting);
     }
-    let claim = state.gate.claim(&intent.id).await;
+    let claim = state.gate.claim(&intent.id, None, None).await;
     let order = match claim.map_err(|error| error.to_string())? {
         Claim::Granted(order) => *order,
-        Claim::Gone => return Ok(Attempt::Gone),
+        Claim::Gone | Claim::RunByGate => return Ok(Attempt::Gone),
         Claim::Deferred(why) => return Err(why),
     };
     let params = match definition.needs_task && !peer.is_stateless() {

@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use super::caller::Caller;
 use super::spans::CallSpan;
 use super::state::{Stage, State};
-use super::submit::submit;
+use super::submit::{run_of, submit};
 use super::turns::Turn;
 use super::{approved, results, run, tasks, withdraw};
 use crate::limits::{RESULT_WAIT_MAX, RUNNING_WAIT, SETTLE_WAIT};
@@ -164,7 +164,8 @@ async fn decided(state: &Arc<State>, mut caller: Caller, mut intent: Intent) {
         }
     }
     if may_start {
-        match state.gate.claim(&intent.id).await {
+        let run_name = run_of(state, &caller);
+        match state.gate.claim(&intent.id, Some(&run_name), None).await {
             Ok(Claim::Granted(order)) => {
                 return run::carry_out(state, *order, &intent.tool, caller).await;
             }
@@ -172,10 +173,12 @@ async fn decided(state: &Arc<State>, mut caller: Caller, mut intent: Intent) {
                 intent.held_back = Some(why);
                 state.backlog.lock().queue(&intent.id);
             }
-            Ok(Claim::Gone) => match state.gate.follow(&intent, Duration::ZERO).await {
-                Ok(now) => intent = now,
-                Err(error) => return caller.result(results::unreadable(&error)).await,
-            },
+            Ok(Claim::Gone | Claim::RunByGate) => {
+                match state.gate.follow(&intent, Duration::ZERO).await {
+                    Ok(now) => intent = now,
+                    Err(error) => return caller.result(results::unreadable(&error)).await,
+                }
+            }
             Err(error) => return caller.result(results::failure(&not_asked(error))).await,
         }
     }

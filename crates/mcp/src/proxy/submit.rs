@@ -21,6 +21,12 @@ const META_CONTEXT: &str = "quorum-gate/context";
 /// The member of `_meta` in which a client names its conversation.
 const META_RUN: &str = "quorum-gate/run";
 
+/// The run that a request belongs to.
+pub(super) fn run_of(state: &State, caller: &Caller) -> String {
+    let named = caller.params.object("_meta").text(META_RUN);
+    named.or_else(|| state.settings.run.clone()).unwrap_or_else(|| caller.client.run())
+}
+
 /// The intent of a call, or what the model is told instead.
 pub(super) async fn submit(
     state: &State,
@@ -41,8 +47,7 @@ pub(super) async fn submit(
         Some(intent) => return Err(barred(&intent)),
         None => {
             let (none, meta) = (raw(&Object::default()), caller.params.object("_meta"));
-            let named = meta.text(META_RUN).or_else(|| state.settings.run.clone());
-            let run = named.unwrap_or_else(|| caller.client.run());
+            let run = run_of(state, caller);
             let call = Submission {
                 tool,
                 arguments: caller.params.raw("arguments").unwrap_or(&none),

@@ -7,7 +7,7 @@
 use api::legacy::aliases::{IGNORED_IN_EXECUTIONS, OF_REPORTS};
 use api::{ExecuteRequest, Field, OrderStatus, ResolveRequest, field};
 use gate::{ErrorCode, ReportRequest};
-use ledger::{KeptStates, Refusal, Reply, Resolve, USUAL_MODE, query};
+use ledger::{KeptStates, Refusal, Reply, Resolve, Starter, USUAL_MODE, query};
 use serde_json::Value;
 use types::limits::{KEPT_STATE_BYTES_MAX, STRING_BYTES_MAX};
 use types::{Effect, ExecutionId, Phase, Role};
@@ -18,6 +18,7 @@ use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
+use crate::intents::submit::{header_run, read_repeats};
 use crate::operation::{Operation, READ, get, post};
 use crate::request::body::Json;
 use crate::request::call::Authed;
@@ -45,6 +46,7 @@ pub(crate) fn operations() -> Vec<Operation> {
     vec![
         post("executeIntent", "/v1/intents/{id}/execute", EXECUTE, execute)
             .summary("Issue an intent's execution order")
+            .query(&["repeat_window", "repeat_key"])
             .statuses(&[201]),
         get("getOrder", "/v1/executions/{id}", READ_ORDER, order)
             .summary("Read an execution order")
@@ -64,8 +66,12 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let lease_ms = read_lease(&mut fields, field!(ExecuteRequest, lease))?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
     fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
-    let issued =
-        call.app.gate.issue_order(&call.caller, intent, mode, lease_ms, request_key).await?;
+    let starter = Starter { run: header_run(&call.headers), repeats: read_repeats(&call)? };
+    let issued = call
+        .app
+        .gate
+        .issue_order(&call.caller, intent, mode, lease_ms, &starter, request_key)
+        .await?;
     let order = match issued.answer.unwrapped().0 {
         Reply::Order(order) => order,
         Reply::Refused(refusal) => return Err(not_issued(refusal).committed(&issued.answer)),

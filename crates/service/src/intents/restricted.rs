@@ -18,7 +18,8 @@ pub(super) fn row(head: &Head, resource: String, agent_name: Option<String>) -> 
         digests: 1,
         involved: None,
     };
-    let head = Head { approval, decided: None, effect: None, link: None, standing: None, ..*head };
+    let head =
+        Head { approval, decided: None, effect: None, link: None, standing: None, ..head.clone() };
     let content = empty_content(&head, resource);
     let summary = summary(&head, &content, None, |at| api::LinkTime::UnixMs(at.0));
     api::ListedIntent {

@@ -175,7 +175,7 @@ async fn read_request(
     Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
 }
 
-fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
+pub(crate) fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
     let (window, key) = (call.query("repeat_window")?, call.query("repeat_key")?);
     if window.is_none() && key.is_none() {
         return Ok(None);

@@ -306,7 +306,8 @@ class Api:
 
         # A random key: whoever repeats a claim's key gets its order, and would write again.
         path, body = intent_path(intent_id, "/execute"), dump({"lease": duration(lease)})
-        request = Request("POST", path, body, key=random_key(), may_look_up=True)
+        headers = run_headers(current_run())
+        request = Request("POST", path, body, key=random_key(), may_look_up=True, headers=headers)
         try:
             return await self.transport.send(request, read)
         except Refused as error:

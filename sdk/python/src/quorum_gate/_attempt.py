@@ -23,6 +23,7 @@ from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
+from ._runs import in_run
 from .call import Call, Cancellation
 from .errors import AlreadyDone, Cancelled, GateError, Held, InDoubt, NotDone, Refused, Unavailable
 from .models import Intent, Order, Simulation
@@ -210,7 +211,8 @@ class Attempt:
     async def _claim(self, api: Api, intent: Intent) -> Lease | None:
         """None if a connector writes."""
         asked_at = time.monotonic()
-        order = await api.execute(intent.id, lease=self._call.lease)
+        with in_run(self._call.run):
+            order = await api.execute(intent.id, lease=self._call.lease)
         if order.run_by == "gate":
             return None
         lease = self._lease(api, order, came_with_submit=False)

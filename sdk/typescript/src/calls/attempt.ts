@@ -17,6 +17,7 @@ import {
   Unavailable,
 } from "../errors.js";
 import { isPlainObject } from "../json.js";
+import { inRun } from "../runs.js";
 import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
 import { declaredFailure, Lease, reportOfError } from "./lease.js";
@@ -144,7 +145,8 @@ export class Attempt {
       const askedAt = performance.now();
       let order: Order;
       try {
-        order = await client.execute(intent.id, { leaseMs: this.#call.leaseMs });
+        const { run, leaseMs } = this.#call;
+        order = await inRun(run, () => client.execute(intent.id, { leaseMs }));
       } catch (error) {
         if (!(error instanceof Refused) || error.status !== 409) throw error;
         this.intent = intent = await client.intent(intent.id);

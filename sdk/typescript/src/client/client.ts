@@ -280,8 +280,9 @@ export class Client {
     const body = stringify({ lease: duration(leaseMs) } satisfies wire.ExecuteRequest);
     // The key is random, because whoever repeats a claim's key gets its order and writes again.
     const request = { method: "POST", path: `${intentPath(id)}/execute`, body, key: randomKey() };
+    const options = { signal, mayLookUp: true, headers: runHeaders() };
     return this.transport
-      .send({ ...request, signal, mayLookUp: true }, (response) => new Order(response.json(), id))
+      .send({ ...request, ...options }, (response) => new Order(response.json(), id))
       .catch((error: unknown) => this.#throwSpecific(error, id));
   }
 

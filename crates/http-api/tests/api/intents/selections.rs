@@ -190,6 +190,21 @@ async fn another_run_is_the_same_request() {
 }
 
 #[tokio::test]
+async fn an_intent_moves_to_the_run_in_which_its_agent_starts_it() {
+    let api = TestApi::policed(&[("gates", GATES)]).await;
+    for (key, run) in [(&api.agent, "second"), (&api.admin, "first")] {
+        let id =
+            api.submit(json!({ "resource": "notes", "payload": { "n": 1 }, "run": "first" })).await;
+        let request = bearer(Request::post(format!("/v1/intents/{id}/execute")), key)
+            .header("Content-Type", "application/json")
+            .header("Gate-Run", "second");
+        api.send(request.body(Body::from("{}"))).await.is(201);
+        let (found, _) = find(&api, &api.auditor, &format!("run={run}")).await;
+        assert_eq!(json!(found), json!([id]));
+    }
+}
+
+#[tokio::test]
 async fn sums_are_exact_and_keep_currencies_apart() {
     let api = TestApi::policed(&[("gates", GATES)]).await;
     api.submit(payment("pay.refund", "ada", 1)).await;

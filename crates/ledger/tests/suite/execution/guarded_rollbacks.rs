@@ -41,7 +41,16 @@ fn roll_back(node: &mut Node, call: IntentId) -> (IntentId, String) {
 fn issue(intent: IntentId) -> IssueOrder {
     let execution = ExecutionId(intent.0);
     let (mode, token_hash, token_sealed) = (RESTORE_MODE.into(), token(execution), Vec::new());
-    IssueOrder { intent, execution, mode, token_hash, token_sealed, facts: None, lease_ms: None }
+    IssueOrder {
+        intent,
+        execution,
+        mode,
+        token_hash,
+        token_sealed,
+        facts: None,
+        lease_ms: None,
+        starter: None,
+    }
 }
 
 fn restore(node: &mut Node, intent: IntentId) -> Phase {

@@ -43,6 +43,7 @@ impl Setting {
             token_sealed: vec![1, 2, 3],
             facts: None,
             lease_ms: None,
+            starter: None,
         };
         self.node.send(Some(key), Command::IssueOrder(Box::new(command)))
     }
@@ -214,6 +215,7 @@ fn a_stricter_policy_takes_an_allowed_intent_back_before_it_is_handed_out() {
         token_sealed: vec![],
         facts: Some(facts),
         lease_ms: None,
+        starter: None,
     };
     let reply = setting.node.send(Some(setting.agent), Command::IssueOrder(Box::new(command)));
     assert_eq!(word(&reply), "policy changed");
@@ -288,6 +290,7 @@ fn a_header_key_does_not_replay_a_policy_that_changed() {
             token_sealed: vec![],
             facts: Some(setting.node.facts_of(setting.intent)),
             lease_ms: None,
+            starter: None,
         };
         let command = Command::IssueOrder(Box::new(command));
         let mut envelope = setting.node.envelope(Some(setting.agent), command);
@@ -317,6 +320,7 @@ fn an_order_id_that_is_taken_is_drawn_again() {
         token_sealed: vec![],
         facts: None,
         lease_ms: None,
+        starter: None,
     };
     let reply = setting.node.send(Some(agent), Command::IssueOrder(Box::new(command)));
     assert_eq!(reply, Reply::IdTaken);

@@ -277,6 +277,7 @@ fn an_order_that_was_asked_for_has_its_time_and_no_lease() {
         token_sealed: vec![],
         facts: None,
         lease_ms: None,
+        starter: None,
     };
     let reply = scene.node.send(Some(scene.agent), Command::IssueOrder(Box::new(issue)));
     let Reply::Order(order) = reply else { panic!("{reply:?}") };

@@ -1,8 +1,7 @@
 //! Golden bytes of every durable form: what an older build wrote, this one reads, and writes the
 //! same way. A new field changes no line of `tests/golden/formats.txt`, but adds newly named ones.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p ledger --test suite golden::` rewrites the file; read the
-//! difference.
+//! `UPDATE_GOLDEN=1 cargo test -p ledger --test suite golden::` rewrites the file; read the diff.
 
 use std::fmt::{Debug, Write as _};
 
@@ -137,6 +136,7 @@ fn commands(golden: &mut Golden, submit: &Submit) {
                 token_sealed: vec![1, 2],
                 facts: None,
                 lease_ms: None,
+                starter: None,
             })),
         ),
         (
@@ -209,6 +209,7 @@ fn executed(node: &mut Node, agent: KeyId, person: KeyId, intent: IntentId) {
         token_sealed: vec![1, 2],
         facts: None,
         lease_ms: None,
+        starter: None,
     }));
     node.send(Some(agent), issue);
     node.wait_ms(15 * 60_000);
@@ -343,6 +344,7 @@ fn asked() -> Node {
             token_sealed: vec![1, 2],
             facts: None,
             lease_ms: None,
+            starter: None,
         };
         node.send(Some(agent), Command::IssueOrder(Box::new(issue)));
         intent
@@ -350,8 +352,7 @@ fn asked() -> Node {
     node.claim_as(epoch, begun, ExecutionId(6_999));
     node.apply_destinations(vec![]);
     node.claim_as(epoch, given_back, ExecutionId(6_997));
-    let withdraws = Some(true);
-    let cancel = Cancel { intent: given_back, reason: None, guard: None, withdraws };
+    let cancel = Cancel { intent: given_back, reason: None, guard: None, withdraws: Some(true) };
     node.send(Some(agent), Command::Cancel(cancel));
     node
 }

@@ -218,6 +218,7 @@ fn run(steps: &[Step]) -> Node {
                     token_sealed: vec![],
                     facts: Some(node.facts_of(intent)),
                     lease_ms: None,
+                    starter: None,
                 };
                 node.send(Some(ADMIN), Command::IssueOrder(Box::new(issue)));
             }

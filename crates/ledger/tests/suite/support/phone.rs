@@ -131,5 +131,6 @@ pub fn issue_order(
         token_sealed: vec![1],
         facts,
         lease_ms: None,
+        starter: None,
     }))
 }

@@ -26,6 +26,7 @@ impl Node {
                 token_sealed,
                 facts,
                 lease_ms: None,
+                starter: None,
             };
             Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms }))
         };

@@ -289,6 +289,7 @@ impl<'a> Runner<'a> {
                     token_sealed: Vec::new(),
                     facts,
                     lease_ms: None,
+                    starter: None,
                 }))
             })?;
             if !matches!(reply, Reply::Order(_)) {

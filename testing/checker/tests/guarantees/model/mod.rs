@@ -71,7 +71,7 @@ impl Model {
             Event::Submitted { name, request, mode, answer } => {
                 if !self.refused_as_repeat(*request, *mode, answer)? {
                     self.submitted(*name, *request, mode.joins(), answer)?;
-                    self.bind(*request, *mode, answer);
+                    self.bind(*mode, answer);
                 }
             }
             Event::UndoStarted { name, request, selected } => {
@@ -85,6 +85,7 @@ impl Model {
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
+            Event::StartedOnce(name, key) => self.bind_to(*name, *key),
             Event::Claimed { order, view } => self.claimed(*order, view)?,
             Event::Stalled(name) => self.stalled(*name)?,
             Event::Ended(name, ending) => self.ended(*name, *ending),

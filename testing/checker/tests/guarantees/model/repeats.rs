@@ -4,7 +4,7 @@ use super::Guarantee::Duplicates;
 use super::{Model, Violation};
 use crate::scenario::*;
 
-/// The latest intent that such a submit created, or found ready to start.
+/// The latest intent that such a call created or started. An intent has at most one.
 pub(crate) struct Binding {
     pub(crate) request: Request,
     pub(crate) key: Option<u8>,
@@ -32,14 +32,18 @@ impl Model {
         Ok(is_repeat)
     }
 
-    pub(super) fn bind(&mut self, request: Request, mode: SubmitMode, answer: &Answer) {
-        let SubmitMode::Once(key) = mode else { return };
-        let intent = match answer {
-            Answer::Created(view) if view.phase.is_open() => view.name,
-            Answer::Joined(name) if self.intents[name].phase == Phase::Allowed => *name,
-            _ => return,
-        };
-        self.bindings.retain(|one| one.request != request || one.key != key);
+    pub(super) fn bind(&mut self, mode: SubmitMode, answer: &Answer) {
+        if let (SubmitMode::Once(key), Answer::Created(view)) = (mode, answer)
+            && view.phase.is_open()
+        {
+            self.bind_to(view.name, key);
+        }
+    }
+
+    pub(super) fn bind_to(&mut self, intent: Name, key: Option<u8>) {
+        let request = self.intents[&intent].original;
+        self.bindings
+            .retain(|one| one.intent != intent && (one.request, one.key) != (request, key));
         self.bindings.push(Binding { request, key, intent });
     }
 }

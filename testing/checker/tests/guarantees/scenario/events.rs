@@ -55,6 +55,8 @@ pub(crate) enum Event {
     },
     /// The executor has begun with an intent, but cannot claim it before the bank is readable.
     Stalled(Name),
+    /// The claim that has just started this intent had a repeat window, with this key.
+    StartedOnce(Name, Option<u8>),
     Reported(Name, Attempt),
     Redacted(Name),
     StandingCreated {

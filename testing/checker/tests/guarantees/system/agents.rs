@@ -20,11 +20,8 @@ impl System {
     ) -> Option<()> {
         let has_repeats = answered(self.gate.feature_level()) >= types::levels::REPEATS_LEVEL;
         let mode = if mode.joins() && !has_repeats { SubmitMode::Join } else { mode };
-        let mut body = SubmitRequest { joins: mode.joins(), ..body(request) };
-        if let SubmitMode::Once(key) = mode {
-            let key = key.map(|key| Digest::of(&[key]));
-            body.repeats = Some(ledger::Repeats { window_ms: WINDOW * 1_000, key });
-        }
+        let mut body =
+            SubmitRequest { joins: mode.joins(), repeats: repeats(mode), ..body(request) };
         if mode == SubmitMode::Claim {
             body.claim = answered(self.gate.new_submit_claim(Digest::of(b"nonce"), None));
         }
@@ -73,16 +70,25 @@ impl System {
             Reply::Submitted(head, _) => {
                 let (id, first_digest) = (head.id, head.approval.digest);
                 let round = (first_digest, head.approval.digests);
-                self.intents.insert(name, Submitted { id, request, first_digest, round });
+                self.intents.insert(name, Submitted { id, request, first_digest, round, mode });
                 // The reply has the phase from before a claim that came with the submit.
                 Answer::Created(View { phase: phase(&head), ..self.view(name)? })
             }
-            Reply::Joined(open) => Answer::Joined(self.name_of(open.id)),
+            Reply::Joined(open) => {
+                let joined = self.name_of(open.id);
+                self.intents.get_mut(&joined)?.mode = mode;
+                Answer::Joined(joined)
+            }
             Reply::Duplicate(duplicate) => Answer::DuplicateOf(self.name_of(duplicate.first)),
             _ => Answer::Refused,
         };
         self.emit(Event::Submitted { name, request, mode, answer })
     }
+}
+
+pub(super) fn repeats(mode: SubmitMode) -> Option<ledger::Repeats> {
+    let SubmitMode::Once(key) = mode else { return None };
+    Some(ledger::Repeats { window_ms: WINDOW * 1_000, key: key.map(|key| Digest::of(&[key])) })
 }
 
 fn body(request: Request) -> SubmitRequest {

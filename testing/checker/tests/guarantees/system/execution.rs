@@ -65,8 +65,16 @@ impl System {
         let Submitted { id, request, .. } = *self.intents.get(&name)?;
         if request.resource == Resource::Payout {
             let (agent, mode) = (&self.principals.agents[request.agent], ledger::USUAL_MODE.into());
-            let order = answered(self.gate.issue_order(agent, id, mode, None, None).await);
-            return self.claimed(name, matches!(order.answer.reply, Reply::Order(_)));
+            let call = self.intents[&name].mode;
+            let starter = ledger::Starter { run: None, repeats: super::agents::repeats(call) };
+            let order =
+                answered(self.gate.issue_order(agent, id, mode, None, &starter, None).await);
+            let is_issued = matches!(order.answer.reply, Reply::Order(_));
+            self.claimed(name, is_issued)?;
+            return match call {
+                SubmitMode::Once(key) if is_issued => self.emit(Event::StartedOnce(name, key)),
+                _ => Some(()),
+            };
         }
         let mut claimed = answered(self.gate.claim(self.epoch, NS, id).await);
         if matches!(claimed, Claimed::RowsFirst) {

@@ -61,6 +61,8 @@ struct Submitted {
     first_digest: Digest,
     /// The digest and the number of the last round of approvals that the model was told of.
     round: (Digest, u32),
+    /// The mode of the latest submit that created or joined it. That call makes the claim.
+    mode: SubmitMode,
 }
 
 /// The bank as the gate's look-ups reach it.

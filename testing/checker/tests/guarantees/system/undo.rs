@@ -63,6 +63,7 @@ impl System {
     fn remember(&mut self, name: Name, head: &Head, request: Request) {
         let (id, first_digest) = (head.id, head.approval.digest);
         let round = (first_digest, head.approval.digests);
-        self.intents.insert(name, Submitted { id, request, first_digest, round });
+        self.intents
+            .insert(name, Submitted { id, request, first_digest, round, mode: SubmitMode::Plain });
     }
 }
