@@ -165,13 +165,20 @@ fn lost(id: &str, error: client::Error) -> Failure {
     Failure::from(error).next(format!("see how far the undo is with: qgate undo --show {id}"))
 }
 
-/// A record that others have changed may have further fields, which are restored.
+/// A record that others have changed may have further fields, which are restored. Only the step
+/// can tell whether a row to delete differs just in columns that the table maintains.
 fn has_values_to_restore(plan: &api::UndoPlan) -> bool {
     let is_kept = |item: &&UndoItem| {
-        item.state == UndoState::Changed && item.fields.iter().all(|field| field.changed)
+        item.state == UndoState::Changed
+            && !is_delete(item)
+            && item.fields.iter().all(|field| field.changed)
     };
     let kept = plan.items.iter().filter(is_kept).count() as u64;
     count(plan, &UndoState::Pending) + count(plan, &UndoState::Changed) > kept
+}
+
+fn is_delete(item: &UndoItem) -> bool {
+    item.operation.as_deref() == Some("delete")
 }
 
 fn count(plan: &api::UndoPlan, state: &UndoState) -> u64 {
@@ -261,6 +268,6 @@ fn details(item: &UndoItem) -> String {
     let call = item.arguments.as_ref().map(|arguments| format!("call with {arguments}"));
     let operation = call.or_else(|| item.operation.clone().filter(|name| name != "update"));
     let is_explained = item.fields.iter().any(|one| one.changed && one.current.is_some());
-    let reason = item.reason.clone().filter(|_| !is_explained);
+    let reason = item.reason.clone().filter(|_| !is_explained || is_delete(item));
     operation.into_iter().chain(fields).chain(reason).collect::<Vec<_>>().join("; ")
 }
