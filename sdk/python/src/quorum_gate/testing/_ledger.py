@@ -234,6 +234,8 @@ class Ledger:
             raise Problem(410, "approval_expired", "it has expired")
         if view["phase"] != "allowed":
             raise Problem(409, "not_allowed", f"it is {view['phase']}")
+        if request.run:
+            view["run"] = request.run
         view["execution_id"] = f"exe_{secrets.token_hex(8)}"
         intent.order = {n: view[n] for n in ("execution_id", "resource", "payload", "revision")} | {
             "intent_id": view["intentId"],
