@@ -1,6 +1,6 @@
 //! `qgate undo` against a CRM: the plan, its confirmation, the approvals, and what is exempt.
 
-use client::{Decision, Request};
+use client::{Decision, Method, Request};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -47,6 +47,14 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     let mut node = Node::start(home.path(), LOOPBACK).await;
     let crm = Crm::start(&["a", "b", "c", "d"].map(|id| json!({ "id": id, "score": 70 }))).await;
     node.admin.send(destination(&crm)).await.unwrap();
+    // Matching a channel reads the undo's row, even if the channel is for other resources.
+    let channel = format!(
+        "kind: slack\nurl: http://127.0.0.1:{}/unused\nresources: [billing]\n\
+         events: [held, expiring, expired, executed, failed, in_doubt]\n",
+        crm.port
+    );
+    let put = Request::new(Method::Put, &["v1", "channels", "billing"]);
+    node.admin.send(put.yaml(channel.into_bytes())).await.unwrap();
     apply(&node, BUDGET).await;
     for (record, score) in [("a", 1), ("a", 2), ("b", 1), ("c", 1)] {
         write(&node, record, score, "succeeded").await;

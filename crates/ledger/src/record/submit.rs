@@ -64,11 +64,12 @@ impl<R: Read> Recorder<R> {
         self.ledger.put(inline::intent_by_phase(namespace, phase_byte(head.phase), id), []);
         self.count_phase(namespace, head.phase, 1)?;
         self.index_labels(namespace, &head, content)?;
+        // An undo asks people once its row is stored, which selects its channels.
+        let asks_people = head.phase == Phase::Held && !head.is_undo();
         match rows {
             // People are asked once they can see what it would change.
             Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,
-            // An undo is announced once its row is stored, which selects its channels.
-            None if head.phase == Phase::Held && !head.is_undo() => {
+            None if asks_people => {
                 self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
             }
             None => {}
@@ -79,7 +80,7 @@ impl<R: Read> Recorder<R> {
             let subject = id.0.to_be_bytes();
             self.schedule.add(head.expires_at, namespace, DueKind::IntentExpiry, &subject);
         }
-        if head.phase == Phase::Held {
+        if asks_people {
             self.schedule_reminder(stamp.time, namespace, &head)?;
             self.schedule_escalations(stamp.time, namespace, &head);
         }

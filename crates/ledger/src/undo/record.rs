@@ -31,6 +31,8 @@ impl<R: Read> Recorder<R> {
                 let head = state::expect_head(&self.ledger, namespace, undo)?;
                 let content = state::content(&self.ledger, namespace, undo, head.revision)?;
                 self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&content))?;
+                self.schedule_reminder(stamp.time, namespace, &head)?;
+                self.schedule_escalations(stamp.time, namespace, &head);
                 actor = Some(head.agent);
                 detail.actor_name =
                     state::agent(&self.ledger, namespace, head.agent)?.map(|row| row.name);
