@@ -315,7 +315,7 @@ async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     let printed = setup.review(&["intent", "rollback", &allowed.intent]);
     let rollback = printed.split("intent execute ").nth(1).unwrap().lines().next().unwrap();
     setup.review(&["intent", "execute", rollback]);
-    setup.node.in_phase(rollback, "succeeded").await;
+    setup.review(&["intent", "wait", rollback, "--until", "done"]);
     assert_eq!(crm.rows()[0]["phone"], "555");
 }
 

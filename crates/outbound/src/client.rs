@@ -97,7 +97,9 @@ impl SendError {
     pub fn public(&self) -> String {
         match self {
             Self::NotSent(NotSent::Refused(_)) => {
-                "nothing was sent: `outbound.allow` does not let it connect there".into()
+                "nothing was sent: this node's configuration does not let it connect there; see \
+                 `outbound.allow`"
+                    .into()
             }
             Self::NotSent(NotSent::Url(_)) => {
                 "nothing was sent: the URL is invalid or unsupported".into()

@@ -54,7 +54,7 @@ async fn an_address_that_is_not_allowed_is_not_connected_to() {
     let mut scene = Scene::of(1).await;
     scene.context.client = Client::new(AddressRule::public_only(), Roots::none());
     let why = refused(scene.write(7, &one()).await);
-    assert!(why.contains("`outbound.allow` does not let it connect there"), "{why}");
+    assert!(why.contains("configuration does not let it connect there"), "{why}");
     assert!(!why.contains("127.0.0.1"), "{why}");
 }
 
