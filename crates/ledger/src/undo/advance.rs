@@ -61,6 +61,8 @@ pub(crate) fn advance(
             let phase = if is_whole { Phase::Succeeded } else { Phase::Failed };
             return Ok(with(nothing, UndoEvent::Finished(Some(phase))));
         }
+        // A step takes its turn from the write that it names, and redaction erases that key.
+        UndoAction::RestoreRecords(step, _) if names_erased_write(&context, step)? => nothing,
         UndoAction::RestoreRecords(step, writes) => {
             submit_step(&context, envelope, &undo, step, writes, true)?
         }
@@ -92,6 +94,13 @@ pub fn may_restore_call(
         Err(Stop::Refused(_)) => Ok(false),
         Err(Stop::Fault(fault)) => Err(fault),
     }
+}
+
+fn names_erased_write(context: &Context<'_, impl Read>, step: &Submit) -> Result<bool, Fault> {
+    let Context { ledger, namespace, .. } = *context;
+    let Some(write) = step.proposal.undoes else { return Ok(false) };
+    let Some(head) = state::head(ledger, namespace, write)? else { return Ok(false) };
+    Ok(state::content(ledger, namespace, write, head.revision)?.redacted.is_some())
 }
 
 fn submit_step(

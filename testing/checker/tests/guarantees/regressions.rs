@@ -67,6 +67,22 @@ fn an_undo_overrules_holds_but_not_blocks_stricter_approvers_or_a_stop() {
 }
 
 #[test]
+fn an_undo_skips_a_step_whose_write_was_erased_with_its_ordering_key() {
+    let wrong = Fields { amount: Some(Amount::Number(900)), ..Fields::PLAIN };
+    let steps = [
+        submit(1, Resource::Mandate, wrong),
+        Claim(1),
+        Report(1, Attempt::Succeeded),
+        Step::StartUndo(2),
+        Step::Redact(1),
+        Step::Approve(2, STARTER.into(), Channel::Key),
+        Step::AdvanceUndo { undo: 2, step: 3 },
+        Step::AdvanceUndo { undo: 2, step: 4 },
+    ];
+    assert_eq!(phases(&[Rule::HoldOrgWide], &steps), [Phase::Succeeded, Phase::Failed]);
+}
+
+#[test]
 fn an_intent_that_is_allowed_twice_hides_no_other_from_hold_after() {
     let rule = Rule::HoldAfter(Order { resource: Resource::Debit, blocks: false });
     let debit = |name| submit(name, Resource::Debit, Fields::PLAIN);

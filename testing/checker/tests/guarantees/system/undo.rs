@@ -44,7 +44,9 @@ impl System {
         let head = self.head(undo).filter(Head::is_undo)?;
         let plan =
             answered(self.query(|state| Ok(Plan::read(state, NS, &head)))).unwrap_or_default();
-        let is_partial = plan.blocked.len() + plan.omitted.len() > 0;
+        let was_skipped = !plan.steps.is_empty()
+            && self.query(|state| query::undo_step(state, NS, head.id, 0)).is_none();
+        let is_partial = was_skipped || plan.blocked.len() + plan.omitted.len() > 0;
         match answered(self.gate.advance_undo(NS, head.id, &plan).await) {
             Advance::Waits(_) => return None,
             Advance::Finished => return self.emit(Event::UndoFinished { undo, is_partial }),
