@@ -460,3 +460,40 @@ resources:
   claude.Edit: *file_tool
   claude.MultiEdit: *file_tool
   claude.NotebookEdit: *file_tool
+  claude.Agent: &harmless_tool
+    schema:
+      properties: { discard_changes: {}, file_path: {}, path: {}, pattern: {}, prompt: {}, query: {}, url: {} }
+  claude.AskUserQuestion: *harmless_tool
+  claude.BashOutput: *harmless_tool
+  claude.CronList: *harmless_tool
+  claude.EnterPlanMode: *harmless_tool
+  claude.EnterWorktree: *harmless_tool
+  claude.ExitPlanMode: *harmless_tool
+  claude.ExitWorktree: *harmless_tool
+  claude.Glob: *harmless_tool
+  claude.Grep: *harmless_tool
+  claude.KillShell: *harmless_tool
+  claude.LSP: *harmless_tool
+  claude.ListMcpResourcesTool: *harmless_tool
+  claude.NotebookRead: *harmless_tool
+  claude.Read: *harmless_tool
+  claude.ReadMcpResourceDirTool: *harmless_tool
+  claude.ReadMcpResourceTool: *harmless_tool
+  claude.ReadNotifications: *harmless_tool
+  claude.RefreshMcpTools: *harmless_tool
+  claude.ScheduleWakeup: *harmless_tool
+  claude.Skill: *harmless_tool
+  claude.StructuredOutput: *harmless_tool
+  claude.Task: *harmless_tool
+  claude.TaskCreate: *harmless_tool
+  claude.TaskGet: *harmless_tool
+  claude.TaskList: *harmless_tool
+  claude.TaskOutput: *harmless_tool
+  claude.TaskStop: *harmless_tool
+  claude.TaskUpdate: *harmless_tool
+  claude.TodoRead: *harmless_tool
+  claude.TodoWrite: *harmless_tool
+  claude.ToolSearch: *harmless_tool
+  claude.WaitForMcpServers: *harmless_tool
+  claude.WebFetch: *harmless_tool
+  claude.WebSearch: *harmless_tool

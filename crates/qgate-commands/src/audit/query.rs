@@ -137,7 +137,7 @@ pub(crate) struct TailArgs {
     /// Start after the entry with this number, e.g. 1200. By default only new entries are shown
     #[arg(long, value_name = "LEAF")]
     after: Option<u64>,
-    /// The `index` of that entry. With it, the command fails if a restore has lost the entry
+    /// The `index` of that entry, e.g. 4711. The command then fails if a restore has lost it
     #[arg(long, value_name = "INDEX", requires = "after")]
     seen_index: Option<u64>,
 }
