@@ -185,6 +185,7 @@ impl Node {
             joins: None,
             claim: None,
             refuses_twins: None,
+            continues: None,
             repeats: None,
             shadow: None,
             trace: None,

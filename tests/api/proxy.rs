@@ -281,7 +281,8 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     assert_eq!(setup.bodies(), ["amount=150", "amount=500"]);
 }
 
-#[tokio::test]
+// The CRM must answer while `qgate undo` blocks the test's thread.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     let setup = Setup::start().await;
     let crm = Crm::start(&[json!({ "id": "1", "phone": "555" })]).await;

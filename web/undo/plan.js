@@ -29,7 +29,8 @@ export async function describeSelection(selection, signal) {
 export function planSummary({ counts, items, warning }) {
     const pending = items.filter(({ state }) => state === "pending");
     const deletes = pending.filter(({ operation }) => operation === "delete").length;
-    const unread = pending.filter(({ operation, reason }) => operation === "call" || reason).length;
+    const unread = pending.filter(({ operation, reason, fields }) =>
+        operation === "call" || reason && fields.every(({ current }) => current === undefined)).length;
     return el("div", null, stateTiles(counts), warning && el("p", { class: "notice warn" }, warning),
         deletes > 0 && el("p", null, el("strong", { class: "cleared" },
             `This deletes ${counted(deletes, "record")}`), " that the selected intents created."),

@@ -71,7 +71,7 @@ function decision(plan, start) {
     // Of a record that somebody has changed, the other fields are still restored. A delete is compared again.
     const hasWork = plan.open > 0 || plan.counts.pending > 0 || plan.items.some(({ state, operation, fields }) =>
         state === "changed"
-        && (operation === "delete" || (operation === "update" && fields.some(({ changed }) => !changed))));
+        && (operation === "delete" || (operation !== "insert" && fields.some(({ changed }) => !changed))));
     return el("section", { class: "sheet", id: "decision", "aria-labelledby": "decide" },
         el("h2", { id: "decide" }, "Decision"),
         !hasWork ? el("p", null, "There is nothing that an undo can restore.") : [terms(plan),

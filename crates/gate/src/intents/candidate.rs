@@ -112,6 +112,7 @@ impl Candidate {
             context: said,
             claim: request.claim,
             refuses_twins: request.refuses_twins.then_some(true),
+            continues: request.continues,
             repeats: request.repeats,
             trace,
             labels,
@@ -349,6 +350,8 @@ pub struct SubmitRequest {
     pub claim: Option<Box<SubmitClaim>>,
     /// Creates no intent while the agent has an open one for the same call.
     pub refuses_twins: bool,
+    /// See [`Submit::continues`].
+    pub continues: Option<IntentId>,
     /// Creates no intent if an equal one has run. It needs `joins`.
     pub repeats: Option<ledger::Repeats>,
     /// The `Idempotency-Key` header.

@@ -67,4 +67,7 @@ pub struct Submit {
     /// Without them, searches have to read the intent; from feature level 16 on.
     #[n(12)]
     pub labels: Option<Box<Labels>>,
+    /// The succeeded rollback whose rest this one restores; from feature level 16 on.
+    #[n(15)]
+    pub continues: Option<IntentId>,
 }

@@ -83,7 +83,7 @@ pub(crate) struct RedactArgs {
     yes: bool,
 }
 
-/// A selected intent that is not redacted yet.
+/// A selected intent.
 #[derive(Serialize)]
 struct Match {
     id: String,
@@ -167,7 +167,8 @@ impl Report {
         many::for_each(client, Request::get(&["v1", "intents"]).selection(selection), |row| {
             let api::IntentSummary { id, phase, created_at, redacted, .. } = row.summary;
             let (agent, title) = (row.agent_name, row.description.title);
-            if redacted.is_none() {
+            // Text can be added after a redaction, for example by a late report.
+            if redacted.is_none() || selection.search.is_some() {
                 matched.push(Match { id, phase, agent, created_at, title });
             }
         })

@@ -209,6 +209,7 @@ impl Node {
             joins: request["join"].as_bool(),
             claim: None,
             refuses_twins: request["refuses_twins"].as_bool(),
+            continues: None,
             labels: None,
             repeats: None,
             context: request.get("context").map(Value::to_string),

@@ -188,6 +188,7 @@ impl<'a> Runner<'a> {
             joins: sent.request.joins.then_some(true),
             claim: None,
             refuses_twins: None,
+            continues: None,
             repeats: None,
             shadow: None,
             trace: None,

@@ -120,6 +120,7 @@ fn body(request: Request) -> SubmitRequest {
         joins: false,
         claim: None,
         refuses_twins: false,
+        continues: None,
         run: None,
         repeats: None,
         request_key: None,
