@@ -52,7 +52,11 @@ def test_one_trace_leads_from_the_agent_to_the_target_across_a_leader_change(sho
 
     # The look-up before the approval, the one before the write, and the write.
     traces = [request.headers["traceparent"].split("-")[1] for request in shop.requests.items]
-    assert traces == [agent.trace] * 3
+    assert set(traces) == {agent.trace}
+    # A further election repeats look-ups, but never the write.
+    paths = [request.path for request in shop.requests.items]
+    assert len(paths) >= 3
+    assert paths.count("/refunds") == 1
 
     assert first_leader not in (node_of(hold), node_of(execution))
     assert submitted.attributes["gate.resource"] == "refund"
