@@ -92,7 +92,9 @@ class Scenarios:
         agent = crm.agent(self.driver)
         assert [agent.call(contacts(1)), agent.call(contacts(1))] == ["written"] * 2
         assert len(crm.writes) == 2
-        assert len({intent.raw["run"] for intent in crm.intents()}) == 2
+        # Without an adapter, nothing names the conversation.
+        if isinstance(self, AdapterScenarios):
+            assert len({intent.raw["run"] for intent in crm.intents()}) == 2
 
     def test_a_held_call_is_written_once_after_its_approval(self, crm):
         agent = crm.agent(self.driver)
