@@ -124,11 +124,13 @@ test("when the node dies the rows stay, deciding is disabled, and other nodes ar
     assert.equal(await one.getByRole("dialog").count(), 0);
     await checkScreen(queue, "node-down");
 
-    await queue.getByRole("link", { name: "Intents", exact: true }).click();
+    await queue.getByRole("link", { name: "Freezes", exact: true }).click();
     await sees(queue, "This view loads as soon as");
     await gate.start(0);
-    await queue.getByRole("heading", { name: "Intents" }).waitFor();
+    await queue.getByRole("heading", { name: "Freezes", level: 1 }).waitFor();
     assert.equal(await alerts.count(), 0);
+    await queue.getByRole("link", { name: "Intents", exact: true }).click();
+    await sees(queue, "crm.contacts");
     await approve(one);
 
     await Promise.all([gate.kill(1), gate.kill(2)]);
