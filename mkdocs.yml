@@ -191,3 +191,4 @@ nav:
           - development/decisions/0033-undo.md
           - development/decisions/0034-http-proxy.md
           - development/decisions/0035-continuous-backup.md
+          - development/decisions/0036-archive.md
