@@ -50,7 +50,7 @@ pub fn transition(
     envelope: &Envelope,
 ) -> Result<Transition, Fault> {
     let mut done = decide(ledger, stamp, envelope)?;
-    done.reply = final_reply(done.reply, done.events.first().cloned());
+    done.reply = final_reply(done.reply, done.events.iter().cloned());
     Ok(done)
 }
 

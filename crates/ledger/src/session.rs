@@ -149,7 +149,7 @@ impl<R: Read> Session<R> {
         if let Some(claim) = after_submit(&self.recorder.ledger, stamp, envelope, &done.events)? {
             self.record(stamp, envelope.namespace, &claim)?;
         }
-        let reply = final_reply(done.reply, done.events.into_iter().next());
+        let reply = final_reply(done.reply, done.events.into_iter());
         let reply = filled_in(reply, stamp, first_leaf);
         self.remember(stamp, envelope, &reply)?;
         Ok(reply)

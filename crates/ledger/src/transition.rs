@@ -29,10 +29,10 @@ impl Transition {
 
     /// The head of the intent that the command has accepted, if it has accepted one.
     pub(crate) fn accepted(&self) -> Option<&Head> {
-        match self.events.first()? {
-            Event::Submitted { head, .. } => Some(head),
+        self.events.iter().find_map(|event| match event {
+            Event::Submitted { head, .. } => Some(&**head),
             _ => None,
-        }
+        })
     }
 }
 

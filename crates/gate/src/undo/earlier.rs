@@ -47,7 +47,7 @@ pub(crate) fn erased_rollback(
         if let LeafBody::RollbackBegan(id) = leaf.body
             && let Some(head) = query::head(state, namespace, id)?.filter(Head::has_written)
             && query::rolled_back_by(state, namespace, &head)?.is_none()
-            && query::content(state, namespace, id, head.revision)?.redacted.is_some()
+            && query::is_redacted(state, namespace, &head)?
         {
             return Ok(Some(id));
         }

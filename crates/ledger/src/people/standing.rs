@@ -206,7 +206,7 @@ fn approve(
     // Its later approvers must be able to see what the first one saw.
     let is_gone = like.revision != row.revision
         || like.phase == Phase::Rejected
-        || state::content(ledger, namespace, like.id, like.revision)?.redacted.is_some();
+        || state::is_redacted(ledger, namespace, &like)?;
     if is_gone {
         let why = "it was revised, rejected or redacted since; create another from a newer intent";
         return Err(PeopleRefusal::NotCoverable(like.id, why.into()).into());

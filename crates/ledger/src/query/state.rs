@@ -245,6 +245,18 @@ pub fn content(
     content_row(ledger, namespace, id, revision).map(|row| row.content)
 }
 
+/// Whether the texts of an intent have been erased.
+///
+/// # Errors
+/// See [`cluster`].
+pub fn is_redacted(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<bool, Fault> {
+    Ok(content(ledger, namespace, head.id, head.revision)?.redacted.is_some())
+}
+
 /// The current content of an intent, decoded only once for all commands of a session.
 pub(crate) fn shared_content(
     ledger: &(impl Read + ?Sized),

@@ -64,8 +64,7 @@ impl<R: Read> Recorder<R> {
         self.ledger.put(inline::intent_by_phase(namespace, phase_byte(head.phase), id), []);
         self.count_phase(namespace, head.phase, 1)?;
         self.index_labels(namespace, &head, content)?;
-        // An undo asks people once its row is stored, which selects its channels.
-        let asks_people = head.phase == Phase::Held && !head.is_undo();
+        let asks_people = head.phase == Phase::Held;
         match rows {
             // People are asked once they can see what it would change.
             Some(wanted) => self.want_rows(namespace, id, *wanted, None)?,

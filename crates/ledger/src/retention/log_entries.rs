@@ -30,7 +30,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
     let namespace = envelope.namespace;
     let is_intact = |intent: IntentId| -> Result<bool, Fault> {
         let Some(head) = state::head(ledger, namespace, intent)? else { return Ok(false) };
-        Ok(state::content(ledger, namespace, intent, head.revision)?.redacted.is_none())
+        Ok(!state::is_redacted(ledger, namespace, &head)?)
     };
     let order = |execution| state::order(ledger, namespace, execution);
     let intent = match &envelope.command {

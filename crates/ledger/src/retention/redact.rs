@@ -144,7 +144,7 @@ fn copies(
             continue;
         }
         let other = state::expect_head(ledger, namespace, id)?;
-        if state::content(ledger, namespace, id, other.revision)?.redacted.is_none() {
+        if !state::is_redacted(ledger, namespace, &other)? {
             found.push(id);
         }
     }

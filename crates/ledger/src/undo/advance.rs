@@ -100,7 +100,7 @@ fn names_erased_write(context: &Context<'_, impl Read>, step: &Submit) -> Result
     let Context { ledger, namespace, .. } = *context;
     let Some(write) = step.proposal.undoes else { return Ok(false) };
     let Some(head) = state::head(ledger, namespace, write)? else { return Ok(false) };
-    Ok(state::content(ledger, namespace, write, head.revision)?.redacted.is_some())
+    state::is_redacted(ledger, namespace, &head)
 }
 
 fn submit_step(

@@ -109,10 +109,12 @@ pub enum UndoAction {
 /// See [`crate::OpenEvent::Undo`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum UndoEvent {
+    /// The undo is about to be submitted. Its row comes first, because it selects the channels.
+    Planned(UndoRow),
     /// The undo was just submitted.
     Started {
-        /// Its row.
-        row: UndoRow,
+        /// The number of its steps.
+        steps: u64,
         /// The writes whose values its plan contains.
         writes: Vec<IntentId>,
         /// How many intents it withdraws.

@@ -22,22 +22,21 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let (mut actor, mut detail) = (None, LeafDetail::default());
         let (intent, leaf) = match event {
-            UndoEvent::Started { row, writes, withdrawn } => {
+            UndoEvent::Planned(row) => {
                 self.ledger.put_encoded(row_key(namespace, undo), row);
+                return Ok(());
+            }
+            UndoEvent::Started { steps, writes, withdrawn } => {
                 self.ledger.put(unfinished_key(namespace, undo), []);
                 for write in writes {
                     self.ledger.put(write_key(namespace, *write, undo), []);
                 }
                 let head = state::expect_head(&self.ledger, namespace, undo)?;
-                let content = state::content(&self.ledger, namespace, undo, head.revision)?;
-                self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&content))?;
-                self.schedule_reminder(stamp.time, namespace, &head)?;
-                self.schedule_escalations(stamp.time, namespace, &head);
                 actor = Some(head.agent);
                 detail.actor_name =
                     state::agent(&self.ledger, namespace, head.agent)?.map(|row| row.name);
                 let writes = writes.len() as u64;
-                (undo, LeafUndo::Started { writes, steps: row.steps, withdrawn: *withdrawn })
+                (undo, LeafUndo::Started { writes, steps: *steps, withdrawn: *withdrawn })
             }
             UndoEvent::Advanced(row) => {
                 self.ledger.put_encoded(row_key(namespace, undo), row);

@@ -71,8 +71,10 @@ pub(crate) fn start(
     };
     let mut done = new.store(&Context { ledger, namespace, stamp }, &command.submit, judged);
     let open: BTreeSet<_> = command.open.iter().copied().collect();
-    let (row, writes) = (command.row.clone(), command.writes.clone());
-    let started = UndoEvent::Started { row, writes, withdrawn: open.len() as u64 };
+    let planned = UndoEvent::Planned(command.row.clone());
+    done.events.insert(0, Event::Open(OpenEvent::Undo(undo, planned)));
+    let (steps, writes) = (command.row.steps, command.writes.clone());
+    let started = UndoEvent::Started { steps, writes, withdrawn: open.len() as u64 };
     done.events.push(Event::Open(OpenEvent::Undo(undo, started)));
     for intent in open {
         let head = head_for(ledger, namespace, &starter, intent, stamp.time)?;
