@@ -15,7 +15,7 @@ use super::results::{RecordResult, RecordState};
 use crate::handle::Gate;
 use crate::intents::lookups::{CurrentRows, RecordsToRead};
 
-/// How long one call of this module waits for targets.
+/// How long a plan waits for targets to describe their tables.
 const READING_MAX: Duration = Duration::from_secs(10);
 
 /// When a change runs. A table has a greater depth than the tables that it refers to.
@@ -32,20 +32,23 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         read: RecordsToRead<'_>,
+        deadline: Instant,
     ) -> Vec<RecordResult> {
-        let deadline = Instant::now() + READING_MAX;
         let mut results = Vec::with_capacity(read.records.len());
         for records in read.records.chunks(ROWS_AT_A_TIME) {
             let rows = self.current_rows(namespace, RecordsToRead { records, ..read });
-            let why = match timeout_at(deadline, rows).await {
-                Ok(Ok(rows)) => {
+            // An expired timeout would still begin to connect.
+            let is_late = Instant::now() >= deadline;
+            let rows = if is_late { None } else { timeout_at(deadline, rows).await.ok() };
+            let why = match rows {
+                Some(Ok(rows)) => {
                     for (record, row) in records.iter().zip(rows) {
                         results.push(RecordResult::compared(record, row.as_ref()));
                     }
                     continue;
                 }
-                Ok(Err(why)) => format!("its current values could not be read: {why}"),
-                Err(_) => "its current values were not read in time".to_owned(),
+                Some(Err(why)) => format!("its current values could not be read: {why}"),
+                None => "it was not read in time, and is compared before it is restored".to_owned(),
             };
             for record in &read.records[results.len()..] {
                 results.push(RecordResult::pending(record).with(RecordState::Unknown, &why));

@@ -146,18 +146,33 @@ impl<'s> Matcher<'s> {
         self.bytes_read() >= SCAN_BYTES_MAX
     }
 
-    fn collect(&self, max: usize, scans: usize) -> Result<IntentPage, Fault> {
-        let (mut heads, mut next) = (Vec::new(), None);
+    /// Scans at most `scans` times, until `visit` returns that it has seen enough. The scan in
+    /// which it does so is completed. Returns the next cursor, unless all matches were visited.
+    pub(super) fn scan_repeatedly(
+        &self,
+        scans: usize,
+        visit: &mut dyn FnMut(Head) -> Result<bool, Fault>,
+    ) -> Result<Option<IntentId>, Fault> {
+        let (mut next, mut is_enough) = (None, false);
         for _ in 0..scans {
             next = self.scan(next, usize::MAX, &mut |head| {
-                heads.push(head);
+                is_enough = visit(head)?;
                 Ok(())
             })?;
             self.source.bytes.set(0);
-            if next.is_none() || heads.len() > max {
+            if next.is_none() || is_enough {
                 break;
             }
         }
+        Ok(next)
+    }
+
+    fn collect(&self, max: usize, scans: usize) -> Result<IntentPage, Fault> {
+        let mut heads = Vec::new();
+        let next = self.scan_repeatedly(scans, &mut |head| {
+            heads.push(head);
+            Ok(heads.len() > max)
+        })?;
         Ok(IntentPage { heads, next })
     }
 

@@ -54,24 +54,17 @@ impl Selection {
                 until: self.until.or(Some(newest.submitted_at.plus_ms(NEAR_MS))),
                 ..wide.clone()
             };
-            let (matcher, mut next) = (Matcher::new(state, reader, &near)?, None);
-            for _ in 0..WHOLE_SCANS_MAX {
-                next = matcher.scan(next, usize::MAX, &mut |head| {
-                    if found.near.len() < NEAR_MAX
-                        && agents.contains(&head.agent)
-                        && known.insert(head.id)
-                    {
-                        found
-                            .near
-                            .extend(self.why_unchecked(&matcher, &head)?.map(|why| (head.id, why)));
-                    }
-                    Ok(())
-                })?;
-                matcher.source.bytes.set(0);
-                if next.is_none() || found.near.len() == NEAR_MAX {
-                    break;
+            let matcher = Matcher::new(state, reader, &near)?;
+            matcher.scan_repeatedly(WHOLE_SCANS_MAX, &mut |head| {
+                if found.near.len() < NEAR_MAX
+                    && agents.contains(&head.agent)
+                    && known.insert(head.id)
+                    && let Some(why) = self.why_unchecked(&matcher, &head)?
+                {
+                    found.near.push((head.id, why));
                 }
-            }
+                Ok(found.near.len() == NEAR_MAX)
+            })?;
         }
         let matcher = Matcher::new(state, reader, &wide)?;
         let next = matcher.scan(None, usize::MAX, &mut |head| {

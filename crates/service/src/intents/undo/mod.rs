@@ -166,18 +166,8 @@ async fn show_plan(call: &Authed, planned: PlannedUndo, limit: usize) -> Answere
             continue;
         };
         let read = RecordsToRead { resource: &step.resource, intent, metadata, records };
-        let mut results = None;
-        if tokio::time::Instant::now() < deadline {
-            let reading = call.app.gate.compare_records(call.namespace(), read);
-            results = tokio::time::timeout_at(deadline, reading).await.ok();
-        }
-        match results {
-            Some(results) => items.add_records(step, results, None),
-            None => {
-                let reason = "It was not read in time, and is compared before it is restored";
-                items.add_step(step, &api::UndoState::Pending, Some(reason), None);
-            }
-        }
+        let results = call.app.gate.compare_records(call.namespace(), read, deadline).await;
+        items.add_records(step, results, None);
     }
     let printing = call.print(usize::MAX, move || {
         Answer::ok(&api::UndoPlan {
