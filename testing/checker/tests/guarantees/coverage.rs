@@ -33,7 +33,7 @@ const INCOMPATIBLE: &[(&str, &[&str])] = &[
     // The gate writes a rollback itself, and people must decide it as it is.
     ("rollback", &["batch", "join", "revision", "standing approval"]),
     // These need the executor.
-    ("worker", &["order_by", "preview", "rollback"]),
+    ("worker", &["order_by", "preview"]),
     // An intent that was in doubt is never held again.
     ("rejection", &["doubt"]),
 ];
@@ -114,7 +114,7 @@ impl Meetings {
         self.add_if(intent.has_lookup() && model.policy.pin.is_some(), name, "pin");
         self.add_if(intent.has_standing_approval(), name, "standing approval");
         self.add_if(request.resource != Resource::Payout, name, "order_by");
-        self.add_if(request.undoes().is_some(), name, "rollback");
+        self.add_if(request.is_rollback(), name, "rollback");
         self.add_if(matches!(request.fields.amount, Some(Amount::Text(_))), name, "wrong type");
     }
 

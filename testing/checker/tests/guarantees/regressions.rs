@@ -3,7 +3,7 @@
 use types::levels::FEATURE_LEVEL;
 
 use crate::campaign::Campaign;
-use crate::scenario::Step::{ChangeBank, Claim, Preview, Report, RollBack};
+use crate::scenario::Step::{ChangeBank, Claim, Preview, Pull, Report, RollBack};
 use crate::scenario::*;
 
 #[test]
@@ -122,6 +122,45 @@ fn the_dedup_window_of_an_allowed_payload_outlasts_its_revision() {
     ];
     let phases = phases_when(Some(Condition::AmountOver(100)), &[Rule::Dedup], &steps);
     assert_eq!(phases, [Phase::Held; 2], "the second payout is a duplicate");
+}
+
+#[test]
+fn a_call_is_restored_again_only_after_a_rollback_without_effect() {
+    let alone = |name| vec![RollBack { original: 1, rollback: name }, Claim(name), Pull(name)];
+    let by_undo = |step| {
+        let undo = step - 1;
+        let start = Step::UndoCall { undo, call: 1 };
+        vec![start, approve(undo), Step::AdvanceUndo { undo, step }, Claim(step), Pull(step)]
+    };
+    for attempt in
+        [Attempt::Succeeded, Attempt::FailedWithoutEffect, Attempt::FailedHalfway, Attempt::Unknown]
+    {
+        for (first, second) in
+            [(alone(3), alone(6)), (alone(3), by_undo(6)), (by_undo(3), alone(6))]
+        {
+            let end = vec![Report(3, attempt), Step::AdvanceUndo { undo: 2, step: 4 }];
+            let steps = [paid_out(1), first, end, second].concat();
+            let runs_again = phases(&[Rule::HoldOrgWide], &steps).contains(&Phase::Claimed);
+            assert_eq!(runs_again, attempt == Attempt::FailedWithoutEffect, "{steps:?}");
+        }
+    }
+}
+
+#[test]
+fn calls_are_restored_one_at_a_time() {
+    let restore = |original, rollback| vec![RollBack { original, rollback }, Pull(rollback)];
+    let mut steps = [paid_out(1), paid_out(2), restore(1, 3), restore(2, 4)].concat();
+    assert_eq!(phases(&[Rule::HoldOrgWide], &steps)[2..], [Phase::Claimed, Phase::Allowed]);
+    steps.extend([Report(3, Attempt::Succeeded), Pull(4)]);
+    assert_eq!(phases(&[Rule::HoldOrgWide], &steps)[2..], [Phase::Succeeded, Phase::Claimed]);
+}
+
+fn paid_out(name: Name) -> Vec<Step> {
+    vec![
+        submit(name, Resource::Payout, Fields::PLAIN),
+        Claim(name),
+        Report(name, Attempt::Succeeded),
+    ]
 }
 
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {

@@ -24,7 +24,7 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
     let mut policy = Policy { gates, pin, is_per_record: dice.percent(50), ..Policy::default() };
     if level >= types::levels::LOOKUP_OPTIONS_LEVEL {
         policy.retries = dice.percent(40);
-        if main == Resource::Mandate && dice.percent(50) {
+        if main != Resource::Debit && dice.percent(50) {
             policy.gates.iter_mut().for_each(exempt_rollbacks);
         }
     }

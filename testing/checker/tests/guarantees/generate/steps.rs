@@ -98,7 +98,7 @@ impl Steps {
         ];
         let mode = self.dice.weighted(&modes);
         let requests = model.intents.values().map(|one| one.request);
-        let earlier = self.dice.pick_from(requests.filter(|one| one.undoes().is_none()));
+        let earlier = self.dice.pick_from(requests.filter(|one| !one.is_rollback()));
         let repeated = earlier.filter(|_| mode == SubmitMode::Join || self.dice.percent(15));
         Some(Step::Submit(self.name(), repeated.unwrap_or_else(|| self.request(model)), mode))
     }
@@ -108,27 +108,23 @@ impl Steps {
     }
 
     fn roll_back(&mut self, model: &Model) -> Option<Step> {
-        let has_rollback = |one: &Intent| one.request.undoes().is_some() && one.phase.is_open();
-        (!model.intents.values().any(has_rollback)).then_some(())?;
-        let original = self.intent(model, |one| {
-            one.request.resource == Resource::Mandate && one.phase == Phase::Succeeded
-        })?;
+        let has_rollback = |one: &Intent| one.request.is_rollback() && one.phase.is_open();
+        let tries_anyway = self.main == Resource::Payout && self.dice.percent(20);
+        (tries_anyway || !model.intents.values().any(has_rollback)).then_some(())?;
+        let original = self.intent(model, can_be_undone)?;
         Some(Step::RollBack { original, rollback: self.name() })
     }
 
     fn undo(&mut self, model: &Model) -> Option<Step> {
         let Some(undo) = model.intents.values().rfind(|one| one.is_undo()) else {
-            self.intent(model, |one| {
-                one.request.resource == Resource::Mandate && one.phase == Phase::Succeeded
-            })?;
-            return Some(Step::StartUndo(self.name()));
+            return self.start_undo(model);
         };
         let is_busy = |one: &Intent| {
             one.request.agent == STARTER_AS_AGENT && !one.is_undo() && one.phase.is_open()
         };
         let is_due = undo.phase == Phase::Allowed && !model.intents.values().any(is_busy);
         match self.dice.below(20) {
-            0 => Some(Step::StartUndo(self.name())),
+            0 => self.start_undo(model),
             1 => Some(Step::End(undo.name, Ending::Withdraw { agent: STARTER_AS_AGENT })),
             4.. if undo.phase == Phase::Held => {
                 Some(Step::Approve(undo.name, self.vote(model), Channel::Key))
@@ -136,6 +132,12 @@ impl Steps {
             4.. if !is_due => None,
             _ => Some(Step::AdvanceUndo { undo: undo.name, step: self.name() }),
         }
+    }
+
+    fn start_undo(&mut self, model: &Model) -> Option<Step> {
+        let (call, undo) = (self.intent(model, can_be_undone)?, self.name());
+        let is_payout = model.intents[&call].request.resource == Resource::Payout;
+        Some(if is_payout { Step::UndoCall { undo, call } } else { Step::StartUndo(undo) })
     }
 
     fn approve(&mut self, model: &Model) -> Option<Step> {
@@ -178,8 +180,10 @@ impl Steps {
 
     fn claim(&mut self, model: &Model) -> Option<Step> {
         let name = self.intent(model, |one| one.phase == Phase::Allowed)?;
-        let is_payout = model.intents[&name].request.resource == Resource::Payout;
-        Some(if is_payout && self.dice.percent(35) { Step::Pull(name) } else { Step::Claim(name) })
+        let request = model.intents[&name].request;
+        let share = if request.is_rollback() { 85 } else { 35 };
+        let is_pulled = request.resource == Resource::Payout && self.dice.percent(share);
+        Some(if is_pulled { Step::Pull(name) } else { Step::Claim(name) })
     }
 
     fn report(&mut self, model: &Model) -> Option<Step> {
@@ -408,6 +412,12 @@ impl Steps {
         self.last_name += 1;
         self.last_name
     }
+}
+
+fn can_be_undone(intent: &Intent) -> bool {
+    intent.phase == Phase::Succeeded
+        && intent.request.resource != Resource::Debit
+        && intent.request.restores().is_none()
 }
 
 fn awaits_people(intent: &Intent) -> bool {

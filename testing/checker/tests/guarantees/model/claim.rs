@@ -64,6 +64,7 @@ impl Model {
         let has_run = intent.phase.is_running() || intent.phase == Phase::Succeeded;
         Once.forbids(has_run, "an intent was claimed twice")?;
         Stops.forbids(intent.phase != Phase::Allowed, "an intent ran that is not allowed")?;
+        self.may_start_restore(intent)?;
         let is_frozen = self.freeze.is_some_and(|scope| match scope {
             FreezeScope::Everything => true,
             FreezeScope::Agent(agent) => agent == request.agent,

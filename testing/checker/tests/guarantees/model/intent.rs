@@ -50,6 +50,7 @@ pub(crate) struct Intent {
     /// Whether a gate with `visible_to` has applied to it. No edit or revision undoes that.
     pub(super) is_restricted: bool,
     pub(super) is_redacted: bool,
+    pub(super) has_states: bool,
     pub(super) step_of: Option<Name>,
 }
 
@@ -97,6 +98,7 @@ impl Intent {
             is_joinable: false,
             is_restricted: false,
             is_redacted: false,
+            has_states: false,
             step_of: None,
         }
     }
@@ -127,7 +129,11 @@ impl Intent {
     }
 
     pub(crate) fn can_be_sample(&self) -> bool {
-        !self.shown.needs_people() && self.revisers.is_empty() && self.request.undoes().is_none()
+        !self.shown.needs_people() && self.revisers.is_empty() && !self.request.is_rollback()
+    }
+
+    pub(super) fn has_written(&self) -> bool {
+        self.phase == Phase::Succeeded || (self.phase == Phase::Failed && self.release.is_some())
     }
 
     pub(super) fn is_run_by_gate(&self) -> bool {

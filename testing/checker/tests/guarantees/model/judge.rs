@@ -108,7 +108,7 @@ impl Model {
                 || gate.rules.iter().any(|rule| !rule.looks_up().is_empty());
             // Nobody can supply what a rollback lacks, but a look-up can be read again.
             let people_decide =
-                request.undoes().is_some() && !(has_lookups && matches!(lookup, Lookup::Failed));
+                request.is_rollback() && !(has_lookups && matches!(lookup, Lookup::Failed));
             for &rule in &gate.rules {
                 verdict.rules.push((gate.id, rule));
                 verdict.quorum.add(rule);
@@ -140,7 +140,7 @@ impl Model {
         let (built_in, severity) = match (self.policy.declarations, request.fields.amount) {
             (Declarations::Nothing, _) => return None,
             _ if !self.policy.declares(request.resource) => ("undeclared_resource", Severity::Hold),
-            _ if request.undoes().is_some() => return None,
+            _ if request.is_rollback() => return None,
             (_, Some(Amount::Text(_))) if self.policy.has_schema => ("schema", Severity::Block),
             (Declarations::Meanings, None) => ("meaning", Severity::Hold),
             _ => return None,
@@ -161,10 +161,8 @@ impl Model {
         let is_broken = match rule {
             Rule::HoldAlways | Rule::HoldAllWeek => Some(true),
             Rule::HoldWhen(test) | Rule::BlockWhen(test) => evaluate(test, request, lookup),
-            Rule::HoldManyRecords | Rule::AllowFewRecords => {
-                Some(request.extra == Some(Extra::ManyRecords))
-            }
-            Rule::HoldOrgWide => Some(request.extra == Some(Extra::OrgWide)),
+            Rule::HoldManyRecords | Rule::AllowFewRecords => Some(request.has_many_records()),
+            Rule::HoldOrgWide => Some(request.is_org_wide()),
             Rule::HoldPlaceholders => Some(note == Some(Note::Placeholder)),
             Rule::HoldClearing => {
                 Some(note == Some(Note::Empty) && before.is_none_or(|old| old.note != note))
@@ -201,7 +199,7 @@ impl Model {
             other.request.agent == intent.request.agent
                 && self.now.time < other.submitted_at.time + 3_600
         });
-        let is_new = intent.submitted_at == self.now && intent.request.undoes().is_none();
+        let is_new = intent.submitted_at == self.now && !intent.request.is_rollback();
         is_new && recent.count() >= RATE_LIMIT
     }
 
@@ -226,7 +224,7 @@ impl Model {
     fn has_earlier_success(&self, intent: &Intent, order: Order) -> bool {
         self.related(intent, order, Rule::RequireEarlier).any(|(other, _)| {
             other.phase == Phase::Succeeded
-                && other.request.undoes().is_none()
+                && !other.request.is_rollback()
                 && other.ended_at.is_some_and(|at| self.is_in_window(at))
         })
     }
@@ -260,7 +258,7 @@ impl Model {
 fn evaluate(condition: Condition, request: &Request, lookup: Lookup) -> Option<bool> {
     let (amount, account) = (request.fields.amount, lookup.account());
     match condition {
-        Condition::UnlessRollback(_) if request.undoes().is_some() => Some(false),
+        Condition::UnlessRollback(_) if request.is_rollback() => Some(false),
         Condition::AmountOver(limit) | Condition::UnlessRollback(limit) => {
             is_greater(amount?, Amount::Number(limit))
         }

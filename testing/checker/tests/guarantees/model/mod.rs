@@ -12,6 +12,7 @@ mod intent;
 mod judge;
 mod people;
 mod repeats;
+mod restore;
 mod retry;
 mod review;
 mod standing;
@@ -90,6 +91,8 @@ impl Model {
             Event::Stalled(name) => self.stalled(*name)?,
             Event::Ended(name, ending) => self.ended(*name, *ending),
             Event::Reported(name, attempt) => self.reported(*name, *attempt),
+            Event::StatesKept(name) => self.intent(*name).has_states = true,
+            Event::RollbackRefused(name) => self.rollback_refused(*name)?,
             Event::Redacted(name) => {
                 let is_open = self.intents[name].phase.is_open();
                 Guarantee::Erasure.forbids(is_open, "an open intent lost its payload")?;

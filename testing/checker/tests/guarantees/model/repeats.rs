@@ -22,9 +22,7 @@ impl Model {
         let is_equal = |one: &&Binding| one.request == request && mode == SubmitMode::Once(one.key);
         let Some(binding) = self.bindings.iter().find(is_equal) else { return Ok(false) };
         let first = &self.intents[&binding.intent];
-        let has_run = first.phase == Phase::Succeeded
-            || (first.phase == Phase::Failed && first.release.is_some());
-        let is_repeat = has_run
+        let is_repeat = first.has_written()
             && first.ended_at.is_some_and(|at| self.is_in_window(at))
             && !matches!(answer, Answer::Refused);
         let is_refused = matches!(answer, Answer::DuplicateOf(name) if *name == first.name);

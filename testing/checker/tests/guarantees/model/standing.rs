@@ -56,7 +56,7 @@ impl Model {
         StandingLimits.forbids(!is_same_kind, "an intent of another kind was covered")?;
 
         let needs_people =
-            request.undoes().is_some() || verdict.needs_people() || self.was_rejected(request);
+            request.is_rollback() || verdict.needs_people() || self.was_rejected(request);
         StandingLimits.forbids(needs_people, "an intent that people must see was covered")?;
 
         let (limits, used) = (standing.limits, standing.used.iter().sum::<u32>());
@@ -93,7 +93,7 @@ impl Model {
 
     fn was_rejected(&self, request: &Request) -> bool {
         let payload =
-            |one: &Request| (one.agent, one.resource, one.account, one.fields, one.undoes());
+            |one: &Request| (one.agent, one.resource, one.account, one.fields, one.is_rollback());
         self.intents
             .values()
             .filter(|other| other.phase == Phase::Rejected && !other.is_redacted)

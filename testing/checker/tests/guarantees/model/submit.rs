@@ -19,12 +19,14 @@ impl Model {
     ) -> Check {
         let mut intent = Intent::new(name, request, self.now);
         intent.shown = self.judge_with(&intent, None);
-        match request.undoes() {
-            Some(_) => intent.expires_at = self.now.time + ROLLBACK_EXPIRY,
-            None => intent.windows = intent.shown.gates_with(Rule::Dedup),
+        if request.is_rollback() {
+            intent.expires_at = self.now.time + ROLLBACK_EXPIRY;
+        } else {
+            intent.windows = intent.shown.gates_with(Rule::Dedup);
         }
         self.check_admission(&intent, joins, answer)?;
         let Answer::Created(view) = answer else { return Ok(()) };
+        self.may_request_restore(&intent)?;
 
         let (must_block, is_blocked) =
             (intent.shown.has(Severity::Block), view.phase == Phase::Blocked);

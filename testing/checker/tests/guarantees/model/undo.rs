@@ -1,6 +1,6 @@
 //! An undo needs the strictest approval of its resource, and releases no step that a rule blocks.
 //!
-//! The undos here cover one record, so each has at most one step.
+//! The undos here cover one record or one guarded call, so each has at most one step.
 
 use super::Guarantee::{NoNeedlessHold, Undo};
 use super::intent::{Authority, Release};
@@ -19,10 +19,10 @@ impl Model {
         selected: &[Name],
     ) -> Check {
         Undo.forbids(self.people.absent.contains(&STARTER), "a former reviewer started an undo")?;
-        let (now, mut quorum) = (self.now, self.strictest(Quorum::default()));
+        let (now, mut quorum) = (self.now, self.strictest(request.resource, Quorum::default()));
         for name in selected {
             let one = self.intent(*name);
-            let is_copied = one.phase == Phase::Succeeded && one.request.undoes().is_none();
+            let is_copied = one.phase == Phase::Succeeded && !one.request.is_rollback();
             quorum.insiders_only |= is_copied && one.is_restricted;
             if one.phase.is_waiting() {
                 one.end_unclaimed(Phase::Cancelled, now);
@@ -38,7 +38,8 @@ impl Model {
     }
 
     pub(super) fn undo_voted(&mut self, cast: CastVote, is_accepted: bool, view: &View) -> Check {
-        let quorum = self.strictest(self.intents[&view.name].shown.quorum);
+        let undo = &self.intents[&view.name];
+        let quorum = self.strictest(undo.request.resource, undo.shown.quorum);
         let undo = self.intent(view.name);
         if view.asks_again {
             undo.hold();
@@ -64,6 +65,7 @@ impl Model {
         Undo.forbids(!is_approved, "an undo that is not allowed submitted a step")?;
         let mut step = Intent::new(view.name, request, self.now);
         (step.step_of, step.expires_at) = (Some(undo), self.intents[&undo].expires_at);
+        self.may_request_restore(&step)?;
         step.shown = self.judge_step(&step);
         if view.phase == Phase::Allowed {
             self.step_may_run(&step, undo)?;
@@ -98,7 +100,7 @@ impl Model {
     pub(super) fn step_may_run(&self, step: &Intent, undo: Name) -> Check {
         let undo = &self.intents[&undo];
         Undo.forbids(undo.phase != Phase::Allowed, "a step ran after its undo was stopped")?;
-        let quorum = self.strictest(Quorum::default());
+        let quorum = self.strictest(undo.request.resource, Quorum::default());
         let is_met = undo.release.as_ref().is_some_and(|one| quorum.is_met_by(&one.approvals));
         Undo.forbids(!is_met, "a step ran that now needs other approvers")?;
         self.judge_step(step).check_not_blocked()
@@ -119,8 +121,8 @@ impl Model {
         verdict
     }
 
-    fn strictest(&self, mut quorum: Quorum) -> Quorum {
-        for gate in self.policy.enforced(Resource::Mandate) {
+    fn strictest(&self, resource: Resource, mut quorum: Quorum) -> Quorum {
+        for gate in self.policy.enforced(resource) {
             gate.rules.iter().for_each(|rule| quorum.add(*rule));
             quorum.insiders_only |= gate.is_restricted && gate.when.is_none();
         }

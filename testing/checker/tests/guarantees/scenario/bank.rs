@@ -1,9 +1,12 @@
 //! The bank's records, and the requests that agents make to change them.
 
+use super::Name;
+
 /// The three resources differ in who makes the write.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Resource {
-    /// The agent or a worker takes the amount from the account's balance.
+    /// The agent or a worker takes the amount from the account's balance. It is a guarded call,
+    /// so only a worker with its function can roll it back.
     Payout,
     /// The executor does the same, for one intent of an account at a time (`order_by`). A write
     /// that was not sent waits again, even after a take-over (`if_unreachable: wait`).
@@ -96,9 +99,39 @@ pub(crate) enum Extra {
     Key,
     /// It rolls back a write of these values.
     Undoes(Fields),
+    /// It rolls back this payout, and has the same values, count and scope.
+    Restores { call: Name, has_many_records: bool, is_org_wide: bool },
 }
 
 impl Request {
+    /// The rollback of this request, which is the payout with the given name.
+    pub(crate) fn rollback_of(self, call: Name) -> Self {
+        let (has_many_records, is_org_wide) = (self.has_many_records(), self.is_org_wide());
+        Self { extra: Some(Extra::Restores { call, has_many_records, is_org_wide }), ..self }
+    }
+
+    pub(crate) fn has_many_records(&self) -> bool {
+        matches!(
+            self.extra,
+            Some(Extra::ManyRecords | Extra::Restores { has_many_records: true, .. })
+        )
+    }
+
+    pub(crate) fn is_org_wide(&self) -> bool {
+        matches!(self.extra, Some(Extra::OrgWide | Extra::Restores { is_org_wide: true, .. }))
+    }
+
+    pub(crate) fn is_rollback(&self) -> bool {
+        matches!(self.extra, Some(Extra::Undoes(_) | Extra::Restores { .. }))
+    }
+
+    pub(crate) fn restores(&self) -> Option<Name> {
+        match self.extra {
+            Some(Extra::Restores { call, .. }) => Some(call),
+            _ => None,
+        }
+    }
+
     pub(crate) fn undoes(&self) -> Option<Fields> {
         match self.extra {
             Some(Extra::Undoes(written)) => Some(written),
@@ -185,7 +218,9 @@ impl Bank {
 
     pub(crate) fn write(&mut self, request: &Request) {
         let balance = self.accounts[request.account].balance.value();
-        let rest = balance.saturating_sub(request.fields.amount.map_or(0, Amount::value));
+        let amount = request.fields.amount.map_or(0, Amount::value);
+        let rest =
+            if request.is_rollback() { balance + amount } else { balance.saturating_sub(amount) };
         let change = match request.resource {
             Resource::Payout | Resource::Debit => BankChange::Balance(Amount::Number(rest)),
             Resource::Mandate => BankChange::Mandate(request.fields),

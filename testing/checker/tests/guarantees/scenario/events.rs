@@ -58,6 +58,9 @@ pub(crate) enum Event {
     /// The claim that has just started this intent had a repeat window, with this key.
     StartedOnce(Name, Option<u8>),
     Reported(Name, Attempt),
+    /// The report of this payout had the states that a rollback needs.
+    StatesKept(Name),
+    RollbackRefused(Name),
     Redacted(Name),
     StandingCreated {
         standing: Name,

@@ -20,6 +20,11 @@ pub(crate) enum Step {
     },
     /// Starts an undo of agent 0's writes to the first mandate.
     StartUndo(Name),
+    /// Starts an undo of one successful payout.
+    UndoCall {
+        undo: Name,
+        call: Name,
+    },
     /// The leader tries to submit the next step of an undo, or to finish it.
     AdvanceUndo {
         undo: Name,
@@ -35,7 +40,7 @@ pub(crate) enum Step {
     Retry(Name, Option<Box<Step>>),
     /// The agent claims a payout, or the executor claims any other intent.
     Claim(Name),
-    /// A worker asks for work while this is the only allowed payout.
+    /// A worker asks for work while this is the only allowed payout, or rollback of a payout.
     Pull(Name),
     /// Whoever claimed the intent attempts the write, and reports the result.
     Report(Name, Attempt),

@@ -51,7 +51,17 @@ impl System {
         let Submitted { id, request, .. } =
             *self.intents.get(&original).filter(|one| one.request.agent != STARTER_AS_AGENT)?;
         let agent = &self.principals.agents[request.agent];
-        let reply = accepted(self.gate.roll_back(agent, id, None, None).await)?;
+        let Some(reply) = accepted(self.gate.roll_back(agent, id, None, None).await) else {
+            return self.emit(Event::RollbackRefused(original));
+        };
+        if request.resource == Resource::Payout {
+            return self.submitted(
+                rollback,
+                request.rollback_of(original),
+                SubmitMode::Plain,
+                reply,
+            );
+        }
         let Reply::Submitted(head, _) = &reply else { panic!("a rollback got {reply:?}") };
         let record = self.stored_record(head);
         let fields = json::parse_fields(&record["set"]);

@@ -1,12 +1,16 @@
 //! The calls of whoever makes the write: the agent, a worker or the executor.
 
 use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
-use ledger::{AttemptEnd, DiffCounts, Reply, Resolve, RowsRead, TargetRow, TargetRows};
+use ledger::{AttemptEnd, DiffCounts, KeptStates, Reply, Resolve, RowsRead, TargetRow, TargetRows};
+use types::levels::GUARDED_ROLLBACKS_LEVEL;
 use types::{Effect, IntentId, Operation};
 
 use super::views::phase;
 use super::{NS, Submitted, System, accepted, answered, json};
 use crate::scenario::*;
+
+/// The guarded function that makes payouts.
+const FUNCTION: &str = "pay_out";
 
 impl System {
     pub(super) async fn preview(&mut self, name: Name) -> Option<()> {
@@ -69,6 +73,8 @@ impl System {
             let starter = ledger::Starter { run: None, repeats: super::agents::repeats(call) };
             let order =
                 answered(self.gate.issue_order(agent, id, mode, None, &starter, None).await);
+            // An agent never gets a rollback, so the model expects its phase to stay as it is.
+            (!request.is_rollback()).then_some(())?;
             let is_issued = matches!(order.answer.reply, Reply::Order(_));
             self.claimed(name, is_issued)?;
             return match call {
@@ -88,14 +94,20 @@ impl System {
     }
 
     pub(super) async fn pull(&mut self, name: Name) -> Option<()> {
+        let is_rollback = self.intents.get(&name)?.request.is_rollback();
         let offered = self.phases().filter(|(name, phase)| {
-            *phase == Phase::Allowed && self.intents[name].request.resource == Resource::Payout
+            let request = self.intents[name].request;
+            *phase == Phase::Allowed
+                && request.resource == Resource::Payout
+                && request.is_rollback() == is_rollback
+                && self.head(*name).is_some_and(|head| !head.is_undo())
         });
         offered.map(|(name, _)| name).eq([name]).then_some(())?;
         // Workers with the same filter share a queue, which retries by the wall clock.
         let unique = format!("other.{}", self.log.state.read().applied.index.0);
         let destinations = vec![Resource::Payout.to_string(), unique];
-        let request = ClaimRequest { destinations, restores: Vec::new(), lease_ms: LEASE * 1_000 };
+        let restores = Vec::from_iter(is_rollback.then(|| FUNCTION.to_owned()));
+        let request = ClaimRequest { destinations, restores, lease_ms: LEASE * 1_000 };
         let order = self.gate.claim_order(&self.principals.worker, request, None, async {}).await;
         self.claimed(name, answered(order).is_some_and(|order| order.token.is_some()))
     }
@@ -132,8 +144,11 @@ impl System {
                 AttemptEnd::InDoubt => (false, None, Some("timed out".into())),
                 _ => return None,
             };
+            let has_states = succeeded && !request.is_rollback();
+            let states =
+                KeptStates { function: FUNCTION.into(), before: "0".into(), after: "1".into() };
             let report = ReportRequest {
-                states: None,
+                states: has_states.then(|| Box::new(states)),
                 execution,
                 succeeded,
                 effect,
@@ -142,6 +157,9 @@ impl System {
                 executed_at: None,
             };
             answered(self.gate.report_by_key(&self.principals.admin, report, None).await);
+            if has_states && answered(self.gate.feature_level()) >= GUARDED_ROLLBACKS_LEVEL {
+                self.emit(Event::StatesKept(name));
+            }
         } else {
             // The executor describes every attempt whose outcome it does not know.
             let account = matches!(end, AttemptEnd::InDoubt).then(|| "{}".into());

@@ -93,6 +93,7 @@ impl System {
             Step::SubmitBatch(ref requests) => self.submit_batch(requests).await,
             Step::RollBack { original, rollback } => self.roll_back(original, rollback).await,
             Step::StartUndo(name) => self.start_undo(name).await,
+            Step::UndoCall { undo, call } => self.undo_call(undo, call).await,
             Step::AdvanceUndo { undo, step } => self.advance_undo(undo, step).await,
             Step::Approve(name, vote, channel) => self.approve(name, vote, channel).await,
             Step::ApproveMany(ref names, vote) => self.approve_many(names, vote).await,

@@ -5,6 +5,7 @@ use ledger::{Head, Reply, Viewer, query};
 use serde_json::Value;
 use types::levels::UNDO_LEVEL;
 
+use super::views::phase;
 use super::{NS, Submitted, System, accepted, answered, json};
 use crate::scenario::*;
 
@@ -18,13 +19,33 @@ const UNDO: Request = Request {
 
 impl System {
     pub(super) async fn start_undo(&mut self, name: Name) -> Option<()> {
+        let matching = self.intents.iter().rev().filter(|(_, Submitted { request, .. })| {
+            (request.agent, request.resource, request.account) == (0, UNDO.resource, UNDO.account)
+        });
+        let selected = matching.map(|(name, _)| *name).collect();
+        self.undo_selected(name, UNDO, selected).await
+    }
+
+    pub(super) async fn undo_call(&mut self, name: Name, call: Name) -> Option<()> {
+        self.head(call).filter(|head| phase(head) == Phase::Succeeded)?;
+        let request = self.intents[&call].request;
+        (request.resource == Resource::Payout && !request.is_rollback()).then_some(())?;
+        let request = Request { agent: STARTER_AS_AGENT, ..request.rollback_of(call) };
+        self.undo_selected(name, request, vec![call]).await
+    }
+
+    async fn undo_selected(
+        &mut self,
+        name: Name,
+        request: Request,
+        mut selected: Vec<Name>,
+    ) -> Option<()> {
         (answered(self.gate.feature_level()) >= UNDO_LEVEL).then_some(())?;
         let (starter, now) = (self.reviewer(STARTER), self.time_in(0));
-        let matching = self.intents.iter().rev().filter(|(_, Submitted { id, request, .. })| {
-            (request.agent, request.resource, request.account) == (0, UNDO.resource, UNDO.account)
-                && self.query(|state| Viewer::new(state, NS, &starter.agent, now)?.sees(*id))
+        selected.retain(|name| {
+            let id = self.intents[name].id;
+            self.query(|state| Viewer::new(state, NS, &starter.agent, now)?.sees(id))
         });
-        let selected: Vec<Name> = matching.map(|(name, _)| *name).collect();
         let heads: Vec<Head> = selected.iter().filter_map(|name| self.head(*name)).collect();
         let draft = self.query(|state| Ok(Draft::read(state, NS, &starter.agent, now, &heads)));
         let planned = answered(self.gate.plan_undo(starter, answered(draft)).await);
@@ -36,8 +57,8 @@ impl System {
         };
         let reply = accepted(self.gate.start_undo(starter, planned, confirmation).await)?;
         let Reply::Submitted(head, _) = &reply else { panic!("an undo got {reply:?}") };
-        self.remember(name, head, UNDO);
-        self.emit(Event::UndoStarted { name, request: UNDO, selected })
+        self.remember(name, head, request);
+        self.emit(Event::UndoStarted { name, request, selected })
     }
 
     pub(super) async fn advance_undo(&mut self, undo: Name, step: Name) -> Option<()> {
@@ -54,9 +75,11 @@ impl System {
         }
         let id = self.query(|state| query::undo_row(state, NS, head.id)).last?;
         let head = self.query(|state| query::head(state, NS, id))?;
-        let record = self.stored_record(&head);
-        let extra = Some(Extra::Undoes(json::parse_fields(&record["before"])));
-        let request = Request { fields: json::parse_fields(&record["set"]), extra, ..UNDO };
+        let (record, mut request) = (self.stored_record(&head), self.intents[&undo].request);
+        if request.resource == Resource::Mandate {
+            request.fields = json::parse_fields(&record["set"]);
+            request.extra = Some(Extra::Undoes(json::parse_fields(&record["before"])));
+        }
         self.remember(step, &head, request);
         let view = self.view(step)?;
         self.emit(Event::StepSubmitted { undo, request, view })

@@ -78,7 +78,8 @@ impl System {
     pub(super) fn stored_record(&self, head: &Head) -> Value {
         let payload = self.query(|state| query::payload(state, NS, head.id, head.revision));
         let payload = serde_json::from_slice::<Value>(&payload.unwrap_or_default());
-        payload.expect("the payload is JSON")["records"][0].take()
+        let payload = payload.expect("the payload is JSON");
+        payload.get("arguments").unwrap_or(&payload)["records"][0].clone()
     }
 
     pub(super) fn name_of(&self, id: IntentId) -> Name {
