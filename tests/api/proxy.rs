@@ -259,6 +259,9 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     let held = hasty.post("200", 500, "first").await;
     assert_eq!(held.code, "held", "{}", held.body);
     assert_eq!(hasty.post("200", 500, "second").await.intent, held.intent);
+    let unsendable = ["intent", "revise", &held.intent, "--payload", r#"{"amount":null}"#, "--yes"];
+    let refused = setup.node.qgate(&setup.node.keys[0], &unsendable);
+    assert!(String::from_utf8_lossy(&refused.stderr).contains("proxy cannot send"), "{refused:?}");
     setup.review(&["intent", "revise", &held.intent, "--payload", r#"{"amount":150}"#, "--yes"]);
     setup.approve(&held.intent).await;
     let intent = setup.node.agent.get(&["v1", "intents", &held.intent]).await.unwrap().body;
@@ -297,6 +300,11 @@ async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {
     assert_eq!(allowed.code, "204", "{}", allowed.body);
     let held = update(Value::Null).await;
     assert!(held.body.contains("require_approval_if_clears"), "{}", held.body);
+    let other_record =
+        json!({ "payload": { "records": [{ "id": "2", "set": { "phone": "1" } }] } });
+    let refused =
+        setup.node.reviewer.post(&["v1", "intents", &held.intent, "revise"], &other_record).await;
+    assert!(matches!(refused, Err(client::Error::Refused(why)) if why.is("not_revised")));
     setup.approve(&held.intent).await;
     let restarted = |id: u32, phone: Value| {
         let Proxy { http, base_url, .. } = &setup.proxies[0];

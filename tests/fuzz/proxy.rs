@@ -8,10 +8,11 @@ mod support;
 
 use bytes::Bytes;
 use hyper::Request;
+use payloads::http::{Encoding, form};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use proptest::prelude::*;
-use proxy::{Outgoing, Plan, Refusal, Service, Write, form};
-use serde_json::{Value, json};
+use proxy::{Outgoing, Plan, Refusal, Service, Write};
+use serde_json::{Map, Value, json};
 use support::{Target, shape};
 use url::{Url, form_urlencoded};
 
@@ -132,16 +133,41 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
 fn a_revision_is_sent_exactly_or_not_at_all() {
     let refund = write(&request("POST /charges/1", FORM, "amount=9").unwrap());
     assert_eq!(refund.revised(&json!({ "charge": "1", "amount": 5 })).unwrap().body, "amount=5");
-    assert!(refund.revised(&json!({ "charge": "2", "amount": 5 })).is_none());
-    assert!(refund.revised(&json!({ "charge": "1", "amount": null })).is_none());
-    assert!(refund.revised(&json!({ "charge": "1", "a[b]": "c" })).is_none());
+    assert!(refund.revised(&json!({ "charge": "2", "amount": 5 })).is_err());
+    assert!(refund.revised(&json!({ "charge": "1", "amount": null })).is_err());
+    assert!(refund.revised(&json!({ "charge": "1", "a[b]": "c" })).is_err());
     let numeric = write(&request("POST /charges/1", JSON, r#"{"charge":1,"a":1}"#).unwrap());
     assert_eq!(numeric.resource, "refund");
     assert_eq!(numeric.revised(&json!({ "charge": "1" })).unwrap().body, r#"{"charge":1}"#);
     let update = write(&request("PATCH /contacts/1", JSON, "{}").unwrap());
     let record = json!({ "id": "1", "set": { "a": 2 } });
     assert_eq!(update.revised(&json!({ "records": [record] })).unwrap().body, r#"{"a":2}"#);
-    assert!(update.revised(&json!({ "records": [record, record] })).is_none());
+    assert!(update.revised(&json!({ "records": [record, record] })).is_err());
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_metadata_tells_the_gate_why_a_revision_cannot_be_sent() {
+    let other_record = json!({ "records": [{ "id": "2", "set": {} }] });
+    let cases = [
+        ("POST /charges/1",   FORM,         "a=1", json!({ "charge": "2" }), "part of the URL"),
+        ("POST /charges/1",   JSON,         "{}",  json!([]),                "part of the URL"),
+        ("PATCH /contacts/1", JSON,         "{}",  other_record,             "names the record"),
+        ("POST /objects/a",   FORM,         "a=1", json!({ "a": [] }),       "a form needs"),
+        ("POST /objects/a",   JSON,         "{}",  json!(1),                 "object or list"),
+        ("DELETE /files",     "",           "",    json!({ "a": 1 }),        "has no body"),
+        ("PUT /files",        "text/plain", "a",   json!({}),                "must be a string"),
+        ("PUT /files",        "image/png",  "\0",  json!({ "base64": "?" }), "is binary"),
+    ];
+    for (line, kind, body, revision, expected) in cases {
+        let write = write(&request(line, kind, body).unwrap());
+        let encoding = Encoding::from_metadata(&write.metadata.to_string()).unwrap();
+        let unchanged = serde_json::from_str(write.payload.get()).unwrap();
+        assert_eq!(encoding.body(&unchanged, Map::new()).unwrap(), body.as_bytes());
+        let why = encoding.body(&revision, Map::new()).unwrap_err();
+        assert!(why.contains(expected), "{line}: {why}");
+        assert_eq!(write.revised(&revision).unwrap_err(), why);
+    }
 }
 
 #[test]

@@ -4,6 +4,7 @@
 //! Invariant: what cannot be read is never treated as harmless.
 
 pub mod highlight;
+pub mod http;
 pub mod json;
 pub mod meanings;
 mod payload;

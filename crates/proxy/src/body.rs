@@ -3,23 +3,11 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use payloads::http::{Format, form};
 use serde_json::{Value, json};
-
-use crate::form;
 
 /// Replaces the random boundary of a multipart body, so that a repeat is equal to the first.
 const BOUNDARY: &str = "quorum-gate-5f0c7d1e9b3a4862";
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Format {
-    None,
-    Json,
-    Form,
-    Text,
-    Binary,
-}
 
 pub(crate) struct Body {
     pub(crate) format: Format,
@@ -61,22 +49,6 @@ impl Body {
             _ => (Format::Binary, json!({ "base64": STANDARD.encode(&bytes) })),
         };
         Ok(Self { format, value, bytes })
-    }
-}
-
-impl Format {
-    /// Encodes a value that a reviewer has written, if this format can say exactly that.
-    pub(crate) fn encode(self, value: Value) -> Option<Bytes> {
-        match self {
-            Self::None => value.as_object()?.is_empty().then(Bytes::new),
-            Self::Json => (value.is_object() || value.is_array()).then(|| value.to_string().into()),
-            Self::Form => Some(form::encode(&form::flatten(value)?).into()),
-            Self::Text => Some(value.as_str()?.to_owned().into()),
-            Self::Binary => {
-                let members = value.as_object().filter(|members| members.len() == 1)?;
-                Some(STANDARD.decode(members.get("base64")?.as_str()?).ok()?.into())
-            }
-        }
     }
 }
 

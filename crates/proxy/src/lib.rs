@@ -12,7 +12,6 @@ mod certificates;
 mod clients;
 mod config;
 mod environment;
-pub mod form;
 mod limits;
 mod path;
 mod plan;

@@ -12,10 +12,6 @@ pub(crate) const HEAD_BYTES_MAX: usize = 64 * 1024;
 pub(crate) const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Bytes of a streamed answer that are kept back because they may begin a secret.
 pub(crate) const PENDING_BYTES_MAX: usize = 1024 * 1024;
-/// Levels in the name of a form's field.
-pub(crate) const FORM_DEPTH_MAX: usize = 16;
-/// Names in a form, counting each one in brackets.
-pub(crate) const FORM_NAMES_MAX: usize = 100_000;
 /// Connections at a time. More wait in the accept queue.
 pub(crate) const CONNECTIONS_MAX: usize = 4_096;
 /// Writes that wait or run at a time.

@@ -10,6 +10,8 @@ use std::time::Duration;
 use bytes::Bytes;
 use calls::Repeats;
 use hyper::{HeaderMap, Request};
+use payloads::http::form::{self, Pairs};
+use payloads::http::{Encoding, Format, FromUrl};
 use payloads::reading::statements::graphql;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::value::RawValue;
@@ -17,8 +19,7 @@ use serde_json::{Map, Value, json};
 use types::Digest;
 
 use crate::answer::Refusal;
-use crate::body::{Body, Format};
-use crate::form::{self, Pairs};
+use crate::body::Body;
 use crate::limits::KEY_LIFE;
 use crate::path::Path;
 use crate::route::{self, Matched, Params};
@@ -67,19 +68,9 @@ pub struct Write {
     pub(crate) action: String,
     pub(crate) key_digest: Option<String>,
     repeat_window: Duration,
-    format: Format,
-    shape: Shape,
+    encoding: Encoding,
     /// The fields of the body that repeat a value from the URL, as they were sent.
     restated: Map<String, Value>,
-}
-
-/// How a payload is made from a body.
-#[derive(Debug)]
-enum Shape {
-    /// The body with these parameters as further fields.
-    Fields(Params),
-    /// An update of the record with this id, in the format of destinations.
-    Record(String),
 }
 
 /// A request that has been taken apart.
@@ -172,16 +163,16 @@ impl Service {
             let resource = found.route.resource(&found.params);
             let resource =
                 resource.ok_or_else(|| near("its resource would not be a plain name"))?;
-            let shape = parsed.shape(&found, &query).map_err(|why| near(&why))?;
-            Ok((resource, shape, found))
+            let from_url = parsed.url_values(&found, &query).map_err(|why| near(&why))?;
+            Ok((resource, from_url, found))
         });
         let why_unmapped = mapped.as_ref().err().cloned();
         let repeats = mapped.as_ref().is_ok_and(|(_, _, found)| found.route.repeats);
-        let (resource, shape, pattern, params) = match mapped.ok() {
-            Some((resource, shape, found)) => (resource, shape, found.pattern, found.params),
+        let (resource, from_url, pattern, params) = match mapped.ok() {
+            Some((resource, from_url, found)) => (resource, from_url, found.pattern, found.params),
             None => {
                 let resource = format!("http.{}.{}", self.name, parsed.method.to_lowercase());
-                (resource, Shape::Fields(Params::new()), &*parsed.path.text, Params::new())
+                (resource, FromUrl::Fields(Params::new()), &*parsed.path.text, Params::new())
             }
         };
         let encoded_query = form::encode(&parsed.query);
@@ -189,17 +180,16 @@ impl Service {
             resource,
             // A standing approval is for one action, so it never covers another route.
             action: format!("{} {pattern}", parsed.method),
-            restated: shape.restated_in(&parsed.body.value),
-            payload: calls::json::raw(&shape.payload(parsed.body.value.take())),
+            restated: from_url.restated_in(&parsed.body.value),
+            payload: calls::json::raw(&from_url.payload(parsed.body.value.take())),
             metadata: json!({ "http": {
                 "service": self.name, "origin": self.origin, "method": parsed.method,
                 "path": parsed.path.text, "params": params, "query": query,
-                "headers": parsed.headers, "format": parsed.body.format,
+                "headers": parsed.headers, "format": parsed.body.format, "from_url": from_url,
             } }),
             key_digest: None,
             repeat_window: if repeats { Duration::ZERO } else { self.repeat_window },
-            format: parsed.body.format,
-            shape,
+            encoding: Encoding { format: parsed.body.format, from_url },
             outgoing: parsed.into_outgoing(&encoded_query),
         };
         if let Some(why) = why_unmapped {
@@ -215,45 +205,13 @@ impl Write {
         Repeats { window: self.repeat_window, key: self.key_digest.as_deref() }
     }
 
-    /// The request for a payload that a reviewer has revised. Returns `None` if the revision
-    /// changes a value from the URL, or does not fit the body's format.
-    #[must_use]
-    pub fn revised(&self, payload: &Value) -> Option<Outgoing> {
-        let mut body = payload.clone();
-        match &self.shape {
-            Shape::Record(_) => body = body.pointer_mut("/records/0/set")?.take(),
-            Shape::Fields(added) => {
-                for name in added.keys() {
-                    body.as_object_mut()?.remove(name);
-                }
-            }
-        }
-        if self.shape.payload(body.clone()) != *payload {
-            return None;
-        }
-        if let Some(members) = body.as_object_mut() {
-            members.extend(self.restated.clone());
-        }
-        Some(Outgoing { body: self.format.encode(body)?, ..self.outgoing.clone() })
-    }
-}
-
-impl Shape {
-    fn restated_in(&self, body: &Value) -> Map<String, Value> {
-        let Self::Fields(added) = self else { return Map::new() };
-        added.keys().filter_map(|name| Some((name.clone(), body.get(name)?.clone()))).collect()
-    }
-
-    fn payload(&self, mut body: Value) -> Value {
-        match self {
-            Self::Record(id) => json!({ "records": [{ "id": id, "set": body }] }),
-            Self::Fields(added) => {
-                if let Some(members) = body.as_object_mut() {
-                    members.extend(added.iter().map(|(name, value)| (name.clone(), json!(value))));
-                }
-                body
-            }
-        }
+    /// The request for a payload that a reviewer has revised.
+    ///
+    /// # Errors
+    /// The revision changes a value from the URL, or does not fit the body's format.
+    pub fn revised(&self, payload: &Value) -> Result<Outgoing, String> {
+        let body = self.encoding.body(payload, self.restated.clone())?.into();
+        Ok(Outgoing { body, ..self.outgoing.clone() })
     }
 }
 
@@ -292,7 +250,7 @@ impl Parsed {
     }
 
     /// Fails if the route's payload would leave out or misstate a part of the request.
-    fn shape(&self, found: &Matched<'_>, query: &Params) -> Result<Shape, String> {
+    fn url_values(&self, found: &Matched<'_>, query: &Params) -> Result<FromUrl, String> {
         let Matched { route, params, .. } = found;
         if let Some(name) = query.keys().find(|name| !route.query.contains(name)) {
             return Err(format!("the route's `query` does not list {name:?}"));
@@ -302,7 +260,7 @@ impl Parsed {
             let is_plain = self.headers.keys().all(|name| FORMAT_HEADERS.contains(&name.as_str()));
             let id = params.get(name).filter(|_| is_plain && self.body.value.is_object());
             let id = id.ok_or("`record` needs an object, and no condition or forwarded header")?;
-            return Ok(Shape::Record(id.clone()));
+            return Ok(FromUrl::Record(id.clone()));
         }
         let mut added = Params::new();
         for name in &route.to_payload {
@@ -317,7 +275,7 @@ impl Parsed {
             }
             added.insert(name.clone(), value.clone());
         }
-        Ok(Shape::Fields(added))
+        Ok(FromUrl::Fields(added))
     }
 
     fn into_outgoing(self, query: &str) -> Outgoing {

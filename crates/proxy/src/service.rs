@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use calls::Effect;
 use hyper::header::HeaderName;
+use payloads::http::Format;
 use serde::Deserialize;
 use serde_json::Value;
 use url::Url;
 
-use crate::body::Format;
 use crate::config::{Host, duration, is_plain};
 use crate::limits::KEY_LIFE;
 use crate::route::Route;

@@ -224,12 +224,11 @@ impl Call {
         let request = if order.is_revised {
             write.revised(&order.arguments)
         } else {
-            Some(write.outgoing.clone())
+            Ok(write.outgoing.clone())
         };
-        let unfit = "the revised payload changes a value from the URL, or does not fit the body";
         let sent = match request {
-            Some(request) => self.upstream.write(&request).await,
-            None => Err(Failure::NotSent(unfit.into())),
+            Ok(request) => self.upstream.write(&request).await,
+            Err(why) => Err(Failure::NotSent(format!("it was revised, but {why}"))),
         };
         match sent {
             Ok((head, body)) => {

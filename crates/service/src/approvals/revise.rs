@@ -4,12 +4,13 @@
 
 use api::field;
 use api::legacy::aliases::{OF_REVISIONS, REVISED_RECORD_COUNT};
-use gate::{ErrorCode, ReviseRequest};
+use gate::{ErrorCode, Freshness, ReviseRequest};
 use ledger::{Content, PreviewRow, Refusal, Reply, RevisionFault, query};
 use payloads::Payload;
-use serde_json::Value;
+use payloads::http::Encoding;
+use serde_json::{Map, Value};
 use types::limits::RECORD_COUNT_CLAIM_MAX;
-use types::{IntentId, Role};
+use types::{IntentId, Phase, Role};
 
 use crate::access::permission::{Permission, Scope};
 use crate::approvals::decide::parse_digest;
@@ -69,6 +70,7 @@ async fn revise(call: Authed, Json(body, _): Json<api::ReviseRequest>) -> Answer
         Problem::invalid(field!(api::ReviseRequest, payload), "required: the complete new payload")
     };
     let payload = payload.ok_or_else(missing)?;
+    require_sendable(&call, intent, &payload, body_bytes).await?;
     if is_dry_run {
         return dry_run(&call, intent, payload, body_bytes).await.map(Answer::alternative);
     }
@@ -96,6 +98,46 @@ async fn revise(call: Authed, Json(body, _): Json<api::ReviseRequest>) -> Answer
     Ok(Answer::ok(&view).committed(&answer))
 }
 
+/// Refuses a revision of a proxied request that would fail only after its approval.
+async fn require_sendable(
+    call: &Authed,
+    id: IntentId,
+    payload: &Payload,
+    body_bytes: usize,
+) -> Result<(), Problem> {
+    let namespace = call.namespace();
+    // The dispatcher has checked the caller's access, and this read discloses no value.
+    let read = call.app.gate.read(Freshness::default(), |state, _| {
+        let held = query::head(state, namespace, id)?.filter(|head| head.phase == Phase::Held);
+        let Some(head) = held else { return Ok(None) };
+        Ok(query::content(state, namespace, id, head.revision)?.proposal.metadata)
+    });
+    let (metadata, _) = read.await?;
+    let Some(encoding) = metadata.as_deref().and_then(Encoding::from_metadata) else {
+        return Ok(());
+    };
+    let payload = payload.clone();
+    let encode = move || match payload {
+        Payload::Dense(_) => Err("it has too many values to be checked".to_owned()),
+        payload => encoding.body(&into_value(payload), Map::new()).map(drop),
+    };
+    call.app.gate.pool().run(body_bytes, encode).await?.map_err(|why| {
+        let message = format!(
+            "{id} was not revised. The proxy cannot send this payload: {why}. Correct the \
+             payload, or reject the request."
+        );
+        Problem::new(ErrorCode::NotRevised, message)
+    })
+}
+
+fn into_value(payload: Payload) -> Value {
+    match payload {
+        Payload::Json(value) => value,
+        Payload::Text(text) | Payload::Dense(text) | Payload::Reference(text) => text.into(),
+        Payload::Absent => Value::Null,
+    }
+}
+
 /// What a payload would change in the present one.
 async fn dry_run(
     call: &Authed,
@@ -111,12 +153,7 @@ async fn dry_run(
     let bytes = body_bytes.saturating_add(stored.as_ref().map_or(0, Vec::len));
     let compare = move || {
         let before = stored_value(content.proposal.payload_kind, stored.as_deref());
-        let after = match payload {
-            Payload::Json(value) => value,
-            Payload::Text(text) | Payload::Dense(text) | Payload::Reference(text) => text.into(),
-            Payload::Absent => Value::Null,
-        };
-        changes_between(&before, &after)
+        changes_between(&before, &into_value(payload))
     };
     Ok(Answer::ok(&call.app.gate.pool().run(bytes, compare).await?).at(point))
 }

@@ -2,10 +2,14 @@
 //!
 //! Invariant: a form that two servers could read differently is refused.
 
-use percent_encoding::{percent_decode, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode, utf8_percent_encode};
 use serde_json::{Map, Value};
 
-use crate::limits::{FORM_DEPTH_MAX, FORM_NAMES_MAX};
+/// Levels in the name of a form's field.
+const FORM_DEPTH_MAX: usize = 16;
+/// Names in a form, counting each one in brackets.
+const FORM_NAMES_MAX: usize = 100_000;
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Names and values, in their order.
 pub type Pairs = Vec<(String, String)>;
@@ -31,7 +35,7 @@ pub fn decode(bytes: &[u8]) -> Result<Pairs, String> {
 /// Escapes everything that a server could take for a separator.
 #[must_use]
 pub fn encode(pairs: &[(String, String)]) -> String {
-    let escape = |text: &str| utf8_percent_encode(text, outbound::QUERY).to_string();
+    let escape = |text: &str| utf8_percent_encode(text, ESCAPED).to_string();
     let fields = pairs.iter().map(|(name, value)| format!("{}={}", escape(name), escape(value)));
     fields.collect::<Vec<_>>().join("&")
 }
