@@ -9,6 +9,7 @@ mod compare;
 mod compile;
 mod error;
 mod evaluate;
+mod fields;
 mod functions;
 mod json;
 mod letter_case;

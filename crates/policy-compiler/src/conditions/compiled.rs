@@ -62,11 +62,9 @@ impl Expression {
         self.uses.contains(variable)
     }
 
-    /// The fields that it selects of the commands in a macro such as `shell.exists(c, …)`.
+    /// The fields that it selects of the commands in `shell`.
     pub(crate) fn command_fields(&self) -> BTreeSet<String> {
-        let macros = self.source.split("shell.").skip(1).filter(|_| self.uses("shell"));
-        let variables = macros.filter_map(|rest| rest.split(['(', ',']).nth(1));
-        variables.flat_map(|variable| selected_fields(&self.source, variable.trim())).collect()
+        self.program.iter().flat_map(|program| program.item_fields_of("shell")).collect()
     }
 
     /// Whether it names a look-up.
@@ -187,7 +185,7 @@ impl Declarations {
         let mut expression = Expression {
             source: source.to_owned(),
             uses: program.iter().flat_map(Program::variables).cloned().collect(),
-            record_fields: selected_fields(source, "record"),
+            record_fields: program.iter().flat_map(|one| one.fields_of("record")).collect(),
             is_per_record: false,
             has_two_variable_macro: program.as_ref().is_ok_and(Program::has_two_variable_macro),
             program,
@@ -201,17 +199,4 @@ impl Declarations {
         expression.is_per_record = expression.uses("record") || expression.uses("before");
         expression
     }
-}
-
-/// The names that follow a variable and a dot in an expression.
-fn selected_fields(source: &str, variable: &str) -> BTreeSet<String> {
-    let prefix = format!("{variable}.");
-    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
-    let selections = source.match_indices(&prefix).filter_map(|(start, found)| {
-        let is_variable = !source[..start].ends_with(|letter| is_in_name(letter) || letter == '.');
-        let rest = source[start + found.len()..].trim_start_matches('?');
-        let (name, after) = rest.split_at(rest.find(|c| !is_in_name(c)).unwrap_or(rest.len()));
-        (is_variable && !name.is_empty() && !after.starts_with('(')).then(|| name.to_owned())
-    });
-    selections.collect()
 }

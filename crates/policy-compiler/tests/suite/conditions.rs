@@ -81,6 +81,20 @@ fn a_field_is_not_passed_over_because_it_stands_elsewhere() {
 }
 
 #[test]
+fn a_field_further_down_is_noticed_however_the_condition_selects_it() {
+    let cases = [
+        ("record[?'mg'].orValue(0) > 100", Hold),
+        ("cel.bind(dose, record, has(dose.mg) && dose.mg > 100)", Hold),
+        ("record\n  .?mg.orValue(0) > 100", Hold),
+        ("string(record.id) == 'record.mg'", Allow),
+    ];
+    for (condition, outcome) in cases {
+        let ask = Ask::to("r").json(r#"{"id": 1, "fields": {"mg": 500}}"#);
+        assert_eq!(verdict(&ask.judged(&when(condition))).0, outcome, "{condition}");
+    }
+}
+
+#[test]
 fn every_variable_has_its_value() {
     let true_ones = [
         "payload.command == 'DELETE FROM t WHERE id IN (1, 2)'",

@@ -43,8 +43,18 @@ fn the_command_line_is_found_in_every_documented_place() {
 
 #[test]
 fn only_the_newer_fields_of_a_command_need_level_16() {
-    for (test, expected) in [("size(c.files) > 0", [1, 0]), ("c.text in payload.files", [0, 0])] {
-        let rule = json!({"block_when": format!("shell.exists(c, {test})")});
+    let cases = [
+        ("shell.exists(c, size(c.files) > 0)", [1, 0]),
+        ("shell\n  .exists(c, size(c['files']) > 0)", [1, 0]),
+        ("shell.filter(c, c.text != '').exists(d, size(d.files) > 0)", [1, 0]),
+        ("cel.bind(first, shell[0], size(first.files) > 0)", [1, 0]),
+        ("shell.exists(i, c, size(c.files) > i)", [2, 0]),
+        ("shell.exists(c, c.text in payload.files)", [0, 0]),
+        ("shell.exists(c, c.text == 'cat c.files')", [0, 0]),
+        ("shell.exists(c, payload.commits.exists(c, has(c.files)))", [0, 0]),
+    ];
+    for (test, expected) in cases {
+        let rule = json!({"block_when": test});
         let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
         let set = compiled(&[("p.yaml", &text.to_string())]).set;
         let problems = [15, 16].map(|level| policy_compiler::beyond_level(&set, level).len());

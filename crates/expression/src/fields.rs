@@ -1,0 +1,105 @@
+//! Which fields an expression selects of the objects in a variable.
+//!
+//! The objects are followed through macros, `cel.bind`, lists, optionals and conditionals.
+
+use std::collections::BTreeSet;
+
+use crate::Program;
+use crate::operators::Operator;
+use crate::tree::{Kind, Loop, LoopKind, Node};
+
+/// How many collections enclose the objects in a value. It is `None` if the value has none of them.
+type Depth = Option<usize>;
+
+struct Search<'v> {
+    variable: &'v str,
+    variable_depth: usize,
+    locals: Vec<Depth>,
+    fields: BTreeSet<String>,
+}
+
+impl Program {
+    /// The fields that it selects of a variable, as `a.b` or `a["b"]`.
+    pub fn fields_of(&self, variable: &str) -> BTreeSet<String> {
+        self.search(variable, 0)
+    }
+
+    /// The fields that it selects of the items of a variable that is a list.
+    pub fn item_fields_of(&self, variable: &str) -> BTreeSet<String> {
+        self.search(variable, 1)
+    }
+
+    fn search(&self, variable: &str, variable_depth: usize) -> BTreeSet<String> {
+        let mut search =
+            Search { variable, variable_depth, locals: Vec::new(), fields: BTreeSet::new() };
+        search.visit(&self.root);
+        search.fields
+    }
+}
+
+impl Search<'_> {
+    fn visit(&mut self, node: &Node) -> Depth {
+        match &node.kind {
+            Kind::Constant(_) => None,
+            Kind::Variable(name) => (&**name == self.variable).then_some(self.variable_depth),
+            Kind::Local(slot) => self.locals[*slot],
+            Kind::List(items) => Some(self.visit_all(items)? + 1),
+            Kind::Map(entries) => {
+                Some(self.visit_all(entries.iter().flat_map(|(key, value)| [key, value]))? + 1)
+            }
+            Kind::Select(target, name, _) => self.select(target, Some(name)),
+            Kind::Binary(Operator::Index | Operator::OptionalIndex, operands) => {
+                let [target, key] = &**operands;
+                self.visit(key);
+                let name = if let Kind::Constant(key) = &key.kind { key.as_text() } else { None };
+                self.select(target, name)
+            }
+            // A function or an operator may return what it is given.
+            Kind::Not(inner) | Kind::Negate(inner) | Kind::Matches(inner, _) => self.visit(inner),
+            Kind::Binary(_, operands) | Kind::Fallback { operands, .. } => {
+                self.visit_all(operands.iter())
+            }
+            Kind::Logic { terms, .. } | Kind::Call(_, terms) => self.visit_all(terms),
+            Kind::Conditional(parts) => {
+                self.visit(&parts[0]);
+                self.visit_all(&parts[1..])
+            }
+            Kind::Bind(parts) => {
+                let value = self.visit(&parts[0]);
+                self.locals.push(value);
+                let result = self.visit(&parts[1]);
+                self.locals.pop();
+                result
+            }
+            Kind::Loop(body) => self.visit_loop(body),
+        }
+    }
+
+    fn visit_all<'n>(&mut self, nodes: impl IntoIterator<Item = &'n Node>) -> Depth {
+        nodes.into_iter().filter_map(|node| self.visit(node)).max()
+    }
+
+    /// Records the name at any depth, because a function may have taken the object out of its list.
+    fn select(&mut self, target: &Node, name: Option<&str>) -> Depth {
+        let depth = self.visit(target)?;
+        self.fields.extend(name.map(str::to_owned));
+        depth.checked_sub(1)
+    }
+
+    fn visit_loop(&mut self, body: &Loop) -> Depth {
+        let item = self.visit(&body.range).and_then(|depth| depth.checked_sub(1));
+        let outer = self.locals.len();
+        if body.has_two_variables {
+            self.locals.push(None);
+        }
+        self.locals.push(item);
+        self.visit_all(&body.condition);
+        let result = body.transform.as_ref().map_or(item, |node| self.visit(node));
+        self.locals.truncate(outer);
+        match body.kind {
+            LoopKind::All | LoopKind::Exists | LoopKind::ExistsOne => None,
+            LoopKind::Collect | LoopKind::TransformMap => Some(result? + 1),
+            LoopKind::TransformMapEntry => result,
+        }
+    }
+}
