@@ -7,6 +7,7 @@ use std::cmp::Reverse;
 
 use gate::{Dispatch, NotifiedIntent, TargetChanges};
 use ledger::{DeliveryRow, DeliveryStatus, DiffCounts, Receiver};
+use types::words::counted;
 use types::{DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Outcome, Phase};
 
 use crate::values::Values;
@@ -219,15 +220,11 @@ fn losses(cleared: u64, missing: u64) -> Option<String> {
 fn needed(intent: &NotifiedIntent) -> Option<String> {
     let need = |(count, groups): &(u32, Vec<String>)| format!("{count} of {}", groups.join(" or "));
     let needs: Vec<String> = intent.needs.iter().map(need).collect();
-    let approvals = counted(intent.required.into(), "approval");
+    let approvals = counted(intent.required, "approval");
     match needs.is_empty() {
         true => (intent.required > 1).then(|| format!("Needs {approvals}")),
         false => Some(format!("Needs {approvals}: {}", needs.join(", "))),
     }
-}
-
-pub(crate) fn counted(count: u64, thing: &str) -> String {
-    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }
 
 /// A text of at most so many characters, with an ellipsis if it was longer.

@@ -5,9 +5,10 @@
 
 use gate::{Dispatch, KeyField, NotifiedValues, Target};
 use types::name::visible;
+use types::words::counted;
 use types::{ChannelKind, Reason};
 
-use crate::message::{REASON_CHARS_MAX, Style, counted};
+use crate::message::{REASON_CHARS_MAX, Style};
 
 /// Characters that the title and the fields share. With the other lines they fit a section of
 /// Slack, which has 3,000 (<https://docs.slack.dev/reference/block-kit/blocks/section-block>).

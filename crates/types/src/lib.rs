@@ -31,6 +31,7 @@ pub mod text;
 pub mod time;
 pub mod trace;
 pub mod uuid;
+pub mod words;
 
 pub use agent::{AgentStatus, Role};
 pub use channel::{

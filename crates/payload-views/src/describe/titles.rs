@@ -10,6 +10,7 @@ use payloads::shell;
 use policy::coverage::{ROLLBACK_TRIGGER, UNDO_RESOURCE};
 use serde_json::Value;
 use types::limits::{SQL_TOKENS_MAX, TITLE_VALUE_CHARS_MAX};
+use types::words::counted;
 use types::{PayloadKind, Proposal};
 
 use super::Described;
@@ -313,8 +314,4 @@ pub(super) fn listed(mut names: impl Iterator<Item = String>, thing: &str) -> St
 fn joined(mut words: Vec<String>) -> String {
     let last = words.pop().unwrap_or_default();
     if words.is_empty() { last } else { format!("{} and {last}", words.join(", ")) }
-}
-
-fn counted(count: usize, thing: &str) -> String {
-    format!("{count} {thing}{}", if count == 1 { "" } else { "s" })
 }

@@ -16,6 +16,7 @@ use policy::{Facts, PolicySet, ScopeRef};
 use serde_json::Value;
 use types::LookupResult;
 use types::limits::POLICY_PROBLEMS_MAX;
+use types::words::counted;
 use yaml_reader::Problem;
 
 use super::paths::ANYWHERE;
@@ -223,8 +224,4 @@ fn has_anywhere(value: &Value, steps: &[String]) -> bool {
 fn children(value: &Value) -> impl Iterator<Item = &Value> {
     let fields = value.as_object().into_iter().flat_map(serde_json::Map::values);
     value.as_array().into_iter().flatten().chain(fields)
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
