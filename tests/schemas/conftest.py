@@ -35,6 +35,9 @@ class Parsers:
         if kind == "node":
             (self.directory / "checked.yaml").write_text(text)
             return self.run("serve", "--check", "--config", "checked.yaml")
+        if kind == "proxy":
+            (self.directory / "proxy.yaml").write_text(text)
+            return self.run("proxy", "env", "--client=bot")
         if kind in ("policy", "policy-test"):
             name = "checked.yaml" if kind == "policy" else "checked.test.yaml"
             (self.directory / kind / name).write_text(text)

@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import Any
 
 from jsonschema import Draft7Validator
+from referencing import Registry, Resource
 from ruamel.yaml import YAML
 from ruamel.yaml.constructor import SafeConstructor
 
@@ -56,7 +57,8 @@ def load(text: str) -> list[Any]:
 @cache
 def schema(kind: str, pointer: str = "#") -> Schema:
     """Returns the schema of a kind of document, or the part of it at a JSON Pointer."""
-    found: Any = json.loads((ROOT / f"schemas/{kind}.schema.json").read_text())
+    file = pointer.partition("#")[0] or f"{kind}.schema.json"
+    found: Any = json.loads((ROOT / "schemas" / file).read_text())
     for key in pointer.split("/")[1:]:
         found = found[int(key) if isinstance(found, list) else key]
     return dict(found)
@@ -68,7 +70,9 @@ def resolved(kind: str, part: Schema) -> Schema:
 
 
 def errors(kind: str, value: Any, pointer: str = "#") -> list[str]:
-    validator = Draft7Validator(schema(kind)).evolve(schema=schema(kind, pointer))
+    node: Resource[Any] = Resource.from_contents(schema("node"))
+    files = Registry[Any]().with_resource("node.schema.json", node)
+    validator = Draft7Validator(schema(kind), registry=files).evolve(schema=schema(kind, pointer))
     return [f"{error.json_path}: {error.message}" for error in validator.iter_errors(value)]
 
 
@@ -96,7 +100,7 @@ def uses(kind: str) -> dict[str, list[Location]]:
     def visit(pointer: str, location: Location) -> None:
         part, value = schema(kind, pointer), location.value
         found.setdefault(pointer, []).append(location)
-        if "$ref" in part:
+        if part.get("$ref", "").startswith("#"):
             visit(part["$ref"], location)
         for keyword in ("allOf", "anyOf", "oneOf"):
             for index in range(len(part.get(keyword, []))):

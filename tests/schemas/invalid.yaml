@@ -53,3 +53,10 @@ node:
   - [exactly one of, {<<: *node, secrets: {a: {env: null, hosts: [localhost]}}}]
   - [exactly one of, {<<: *node, secrets: {a: {env: A, file: a, hosts: [localhost]}}}]
   - [exactly one of, {<<: *node, secrets: {a: {hosts: [localhost]}}}]
+proxy:
+  - [at least one entry, {<<: &proxy {clients: {bot: {token: {env: A}, api_key: {env: B}}}}, services: {}}]
+  - [without a path, {<<: *proxy, services: {a: {origin: "https://localhost/v1"}}}]
+  - [refer to a secret, {<<: *proxy, services: {a: {use: stripe, credentials: {Authorization: abc}}}}]
+  - [exactly one of, {<<: *proxy, services: {a: {use: stripe, routes: [{match: GET /a, read: true, resource: a}]}}}]
+  - [is not a pattern, {<<: *proxy, services: {a: {use: stripe, routes: [{match: /a, read: true}]}}}]
+  - [missing field, {<<: *proxy, services: {a: {use: stripe}}, secrets: {a: {env: A}}}]

@@ -42,7 +42,8 @@ def mappings(kind: str, pointer: str) -> list[Location]:
 
 def listed(error: str) -> set[str]:
     """Returns the keys or words that an error offers as valid."""
-    match = re.search(r"(?:known are|one of|` is(?! one of)) (.+?)(?:, not |[;\"\n]| \(|$)", error)
+    start = r"known are|one of|` is(?! one of)|expected(?= `)"
+    match = re.search(rf"(?:{start}) (.+?)(?:, not | at line |[;\"\n]| \(|$)", error)
     assert match, f"expected a list of valid words in {error!r}"
     return {word.strip("`") for word in re.split(", | or ", match[1])}
 

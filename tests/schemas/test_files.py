@@ -15,7 +15,7 @@ PATTERNS = {
     "deploy/helm/*/*": None,
     "deploy/kubernetes/*": None,
     "deploy/prometheus/*": None,
-    "examples/proxy/proxy.yaml": None,
+    "examples/proxy/proxy.yaml": "proxy",
     "*.test.yaml": "policy-test",
     "secrets.yaml": "node",
     "node*.yaml": "node",
@@ -61,6 +61,12 @@ def test_files_are_valid(folder: str) -> None:
                 # These files have only some sections of a configuration.
                 document = MINIMAL_NODE | document
             assert not errors(kind, document), path
+
+
+@pytest.mark.parametrize("name", schema("proxy", "#/definitions/service/properties/use")["enum"])
+def test_service_files_of_the_proxy_are_valid(name: str) -> None:
+    [service] = load((ROOT / f"crates/proxy/services/{name}.yaml").read_text())
+    assert not errors("proxy", service | {"use": name}, "#/definitions/service")
 
 
 def test_kubernetes_node_configuration_is_valid() -> None:
