@@ -78,12 +78,13 @@ test("a gate with refunds", async (t) => {
         const http = {
             service: "shop", origin: "https://shop.example", method: "POST", path: "/v1/charges/ch_1/refunds",
             params: { charge: "ch_1" }, query: { expand: "all" }, headers: { "shop-account": "acct_7" },
-            format: "form", other: "kept",
+            format: "form", from_url: { fields: { charge: "ch_1" } }, other: "kept",
         };
         await visit(page, await gate.submit({ ...refund(["cy", "900", "USD"]), metadata: { http } }));
         await reads(page, "POST https://shop.example/v1/charges/ch_1/refunds Service shop Query expand all "
             + "Headers shop-account acct_7 Values in the path charge ch_1 Body, decoded from a form");
         await reads(page, "metadata.http.other kept");
+        assert.doesNotMatch(await textOf(page), /http\.from_url/);
         await checkScreen(page, "proxied-call");
     });
 });

@@ -30,6 +30,10 @@ export function httpRequest({ metadata, payload }, room) {
         const given = parts.take(place(name), isObject) ?? {};
         return Object.keys(given).length > 0 && [heading(title), fields(entries(given), room)];
     });
+    const inUrl = ["params", "query"].flatMap((name) => Object.values(parts.at(place(name)) ?? {}));
+    const isShown = (/** @type {unknown} */ part) => inUrl.includes(part);
+    parts.take(place("from_url/record"), isShown);
+    parts.take(place("from_url/fields"), (part) => isObject(part) && Object.values(part ?? {}).every(isShown));
     const head = [
         el("p", { class: "bar" },
             el("strong", { class: method === "DELETE" ? "mark bad" : "mark" }, value(method, METHOD_CHARS)), " ",
