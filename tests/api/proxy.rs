@@ -350,10 +350,15 @@ async fn credentials_stay_in_the_proxy_and_only_reads_pass_without_the_gate() {
     tunnel.read_to_string(&mut answer).await.unwrap();
     assert!(answer.ends_with("\"other\""), "{answer}");
 
+    let (mut tunnel, _) = proxy.connect("shop.localhost:443", TOKEN).await;
+    tunnel.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
+    let log = || fs::read_to_string(setup.home.path().join("0s.log")).unwrap();
+    until("HTTP/2 is refused", || log().contains("supports only HTTP/1.1").then_some(()));
+
     setup.node.kill_9();
     assert_eq!(proxy.post("200", 2, "").await.code, "gate_unavailable");
     assert!(proxy.get("200", TOKEN).await.body.contains("Bearer [secret]"));
     assert!(proxy.process.stop(Signal::TERM).success());
     assert_eq!(setup.bodies(), ["amount=1", "", ""]);
-    assert_no_secret(&fs::read_to_string(setup.home.path().join("0s.log")).unwrap());
+    assert_no_secret(&log());
 }
