@@ -6,5 +6,6 @@
 pub mod body;
 pub mod data;
 pub mod form;
+pub mod members;
 pub mod secret_marks;
 pub mod template;

@@ -87,7 +87,7 @@ const TABLE: &[Arrows] = &[
     arrows("bucket", &["outbound"], &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("gate", &["cluster-keys", "cluster-log", "documents", "failpoints", "ledger",
              "payload-views", "payloads", "platform", "policy", "policy-compiler", "telemetry",
-             "traces", "types", "yaml-reader"],
+             "templates", "traces", "types", "yaml-reader"],
            &["openraft", "rocksdb", "axum", "tonic"]),
     arrows("store", &["failpoints", "ledger", "platform", "telemetry", "tlog", "types"],
            &["openraft", "axum", "tonic"]),

@@ -183,12 +183,16 @@ async fn an_undo_names_what_it_cannot_check_and_is_erased_with_its_writes() {
 async fn an_undo_names_the_frozen_write_ahead_of_it() {
     let home = TempDir::new().unwrap();
     let mut node = Node::start(home.path(), LOOPBACK).await;
-    let crm = Crm::start(&[json!({ "id": "a", "score": 70 })]).await;
+    let crm = Crm::start(&["a", "b", "c"].map(|id| json!({ "id": id, "score": 70 }))).await;
     let url = format!("{{url: 'http://127.0.0.1:{}/contacts/{{{{ record.id }}}}'}}", crm.port);
     let ordered = format!("{{kind: rest, read: {url}, write: {url}, order_by: records.0.id}}");
     node.put("destinations", "crm.contacts", &ordered).await;
     apply(&node, BUDGET).await;
-    write(&node, "a", 1, "succeeded").await;
+    // The key that must wait is not that of the newest write.
+    for record in ["a", "b", "c"] {
+        write(&node, record, 1, "succeeded").await;
+    }
+    crm.change("b", "score", json!(55));
     qgate(&node, "freeze agent the-agent --reason wrong", 0);
     let payload = json!({ "records": [{ "id": "a", "set": { "score": 2 } }] });
     let intent = json!({ "resource": "crm.contacts", "payload": payload });
@@ -198,11 +202,40 @@ async fn an_undo_names_the_frozen_write_ahead_of_it() {
     let id = undo["intent_id"].as_str().unwrap();
     let waiting = eventually("the undo waits", || async {
         let shown = node.admin.undo(id, 0).await.unwrap();
+        assert!(!shown.data.done, "it did not wait");
         shown.data.waiting_for
     });
     let why = waiting.await;
     assert!(why.contains(frozen) && why.contains("frz_"), "{why}");
+    // By now, the node remembers the counts of the steps that have ended.
+    for limit in [0, 1] {
+        let shown = node.admin.undo(id, limit).await.unwrap().data;
+        assert_eq!(json!(shown.counts), json!({ "restored": 1, "changed": 1, "pending": 1 }));
+        assert_eq!(shown.rest.len() as u64, limit);
+    }
     qgate(&node, &format!("intent cancel {frozen}"), 0);
-    qgate(&node, &format!("undo --show {id}"), 0);
+    qgate(&node, &format!("undo --show {id}"), 17);
+    assert_eq!(scores(&crm), json!([70, 55, 70]));
+    node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_rollback_says_when_it_needs_a_request() {
+    let home = TempDir::new().unwrap();
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let crm = Crm::start(&[json!({ "id": "a", "score": 70 })]).await;
+    node.admin.send(destination(&crm)).await.unwrap();
+    apply(&node, BUDGET).await;
+    let id = write(&node, "a", 1, "succeeded").await;
+    let url = format!("{{url: 'http://127.0.0.1:{}/contacts/{{{{ record.id }}}}'}}", crm.port);
+    let manual = format!("{{kind: rest, read: {url}, write: {url}, execute: on_request}}");
+    node.put("destinations", "crm.contacts", &manual).await;
+    let output = node.qgate(&node.keys[0], &["intent", "rollback", &id, "--wait"]);
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let advice = printed.lines().find_map(|line| line.split_once("qgate intent execute "));
+    let (_, rollback) = advice.unwrap_or_else(|| panic!("{printed}"));
+    qgate(&node, &format!("intent execute {rollback}"), 0);
+    qgate(&node, &format!("intent wait {rollback} --until done"), 0);
+    assert_eq!(scores(&crm), json!([70]));
     node.stop();
 }

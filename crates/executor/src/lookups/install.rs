@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use gate::restore::{CurrentRows, RecordsToRead};
+use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
 use gate::{Gate, LookupReader};
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
@@ -67,14 +67,14 @@ impl LookupReader for GateReader {
         })
     }
 
-    fn table_depth<'a>(
+    fn table_facts<'a>(
         &'a self,
         namespace: NamespaceId,
         destination: &'a Destination,
-    ) -> BoxFuture<'a, Option<u32>> {
+    ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async move {
             let name = self.gate.upgrade()?.namespace_name(namespace).ok()?;
-            self.lookups.table_depth(&name, destination).await
+            self.lookups.table_facts(&name, destination).await
         })
     }
 }

@@ -1,12 +1,12 @@
 //! Reads the records of an undo's plan, in the same way as a preview.
 
-use gate::restore::{CurrentRows, RecordsToRead};
+use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
 use serde_json::Value;
 use templates::data::{Payload, TemplateData};
 use types::{Connector, Destination};
 
 use super::Lookups;
-use crate::connectors::postgres::{SessionContext, table_depth};
+use crate::connectors::postgres::{SessionContext, table_facts};
 use crate::connectors::records::{Fault, expect, records};
 use crate::context::Context;
 use crate::expected::Expected;
@@ -33,14 +33,14 @@ impl Lookups {
         Ok(rows.iter().map(|row| row.found.then(|| row.before.values())).collect())
     }
 
-    /// See [`gate::LookupReader::table_depth`].
-    pub(super) async fn table_depth(
+    /// See [`gate::LookupReader::table_facts`].
+    pub(super) async fn table_facts(
         &self,
         namespace: &str,
         destination: &Destination,
-    ) -> Option<u32> {
+    ) -> Option<TableFacts> {
         let Connector::Postgres(target) = destination.writer() else { return None };
         let Context { client, secrets, .. } = &self.context;
-        table_depth(&SessionContext { client, secrets, target, namespace }).await.ok()
+        table_facts(&SessionContext { client, secrets, target, namespace }).await.ok()
     }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 use gate::{Gate, GateError, Read, Work, count_changes};
 use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use tokio::time::{sleep, timeout};
-use types::levels::SQL_EFFECTS_LEVEL;
+use types::levels::{SQL_EFFECTS_LEVEL, UNDO_LEVEL};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
@@ -204,6 +204,7 @@ struct PreviewWriter<'g> {
     counts: DiffCounts,
     /// It is a rollback.
     puts_back: bool,
+    keeps_literals: bool,
 }
 
 impl<'g> PreviewWriter<'g> {
@@ -218,6 +219,7 @@ impl<'g> PreviewWriter<'g> {
             digests: Vec::new(),
             counts: DiffCounts::default(),
             puts_back: work.content.proposal.undoes.is_some(),
+            keeps_literals: gate.feature_level().is_ok_and(|level| level >= UNDO_LEVEL),
         }
     }
 
@@ -232,14 +234,15 @@ impl<'g> PreviewWriter<'g> {
         let asked = (record.operation, &record.set.values());
         count_changes(&mut self.counts, asked, before.as_ref(), wrote.as_ref());
         let before = row.found.then(|| row.before.text());
-        let bytes = row.id.len() + before.as_ref().map_or(0, String::len);
+        let literals = row.literals.filter(|_| self.keeps_literals);
+        let bytes = row.id.len() + before.iter().chain(&literals).map(String::len).sum::<usize>();
         self.bytes += bytes;
         self.bytes_in_all += bytes;
         if self.bytes_in_all > ROWS_BYTES_MAX {
             let mib = ROWS_BYTES_MAX >> 20;
             return Err(refused(format!("its rows hold more than {mib} MiB")));
         }
-        self.chunk.rows.push(TargetRow { id: row.id, before, whole: row.whole });
+        self.chunk.rows.push(TargetRow { id: row.id, before, whole: row.whole, literals });
         Ok(())
     }
 

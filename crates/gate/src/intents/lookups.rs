@@ -46,6 +46,16 @@ pub struct RecordsToRead<'a> {
     pub records: &'a [Value],
 }
 
+/// How a table is related to others.
+#[derive(Default)]
+pub struct TableFacts {
+    /// The number of tables that it reaches through foreign keys, itself included. Unless they form
+    /// a cycle, a table is deeper than those that it refers to.
+    pub depth: u32,
+    /// The relations in which its rows may be stored. Other servers may use the same names.
+    pub storage: Vec<String>,
+}
+
 /// Performs the reads of look-ups.
 pub trait LookupReader: Send + Sync {
     /// Reads once. The future may be dropped at any time.
@@ -66,13 +76,12 @@ pub trait LookupReader: Send + Sync {
         Box::pin(async { Err("this node does not read records".to_owned()) })
     }
 
-    /// The number of tables that a destination's table reaches through foreign keys, itself
-    /// included; `None` if that is not known.
-    fn table_depth<'a>(
+    /// How a destination's table is related to others; `None` if that is not known.
+    fn table_facts<'a>(
         &'a self,
         _namespace: NamespaceId,
         _destination: &'a Destination,
-    ) -> BoxFuture<'a, Option<u32>> {
+    ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async { None })
     }
 }

@@ -43,6 +43,10 @@ pub(super) struct Account {
     pub(super) replaced: ValuesByRecord,
     /// The SQL text of overwritten values that JSON does not express.
     pub(super) literals: ValuesByRecord,
+    /// The columns of inserted rows that the destination's view does not show.
+    pub(super) hidden: Vec<String>,
+    /// The fields in `kept_as` that the target rewrites on every update.
+    pub(super) rewritten: Vec<String>,
 }
 
 /// Values of fields, by the id of their record.
@@ -107,6 +111,8 @@ impl Account {
             generated: ValuesByRecord::new(&account["generated"]),
             replaced: ValuesByRecord::new(&account["replaced"]),
             literals: ValuesByRecord::new(&account["literals"]),
+            hidden: names(&account["hidden"]),
+            rewritten: names(&account["rewritten"]),
             defaults: account["defaults"].as_object().cloned().unwrap_or_default(),
         }
     }
@@ -139,6 +145,10 @@ impl ValuesByRecord {
             Some((one["id"].as_str()?.to_owned(), one["fields"].as_object()?.clone()))
         });
         Self(records.collect())
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     pub(super) fn record(&self, id: &str) -> Option<&Map<String, Value>> {
@@ -194,6 +204,10 @@ pub(super) fn records(payload: &[u8]) -> Vec<Value> {
         Some(Value::Array(records)) => records,
         _ => Vec::new(),
     }
+}
+
+fn names(list: &Value) -> Vec<String> {
+    items(list).filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 fn items(list: &Value) -> impl Iterator<Item = &Value> {

@@ -8,12 +8,15 @@ use payload_views::diff::operation;
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 use types::limits::ROWS_AT_A_TIME;
-use types::{NamespaceId, Operation};
+use types::{Connector, Destination, NamespaceId, Operation};
 
+use super::aliases::Aliases;
+use super::history::History;
 use super::net::NetChange;
 use super::results::{RecordResult, RecordState};
+use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::lookups::{CurrentRows, RecordsToRead};
+use crate::intents::lookups::{CurrentRows, RecordsToRead, TableFacts};
 
 /// How long a plan waits for targets to describe their tables.
 const READING_MAX: Duration = Duration::from_secs(10);
@@ -58,24 +61,43 @@ impl Gate {
         results
     }
 
-    /// Groups changes by resource, in an order that foreign keys permit. Where a target does not
-    /// tell its foreign keys, the resource that was written last comes first.
-    pub async fn order_changes(
+    /// The net changes of some writes, grouped by resource in an order that foreign keys permit.
+    /// Where a target does not tell its foreign keys, the resource written last comes first.
+    pub(crate) async fn ordered_changes(
         &self,
         namespace: NamespaceId,
-        changes: Vec<NetChange>,
-    ) -> Vec<NetChange> {
+        history: History,
+    ) -> Result<Vec<NetChange>, GateError> {
         let deadline = Instant::now() + READING_MAX;
-        let mut depths: BTreeMap<String, u32> =
-            changes.iter().map(|change| (change.resource.clone(), 0)).collect();
-        let has_rows = changes.iter().any(|change| operation(&change.record) != Operation::Update);
-        if has_rows && depths.len() > 1 {
-            for (resource, depth) in &mut depths {
-                let found = timeout_at(deadline, self.table_depth(namespace, resource)).await;
-                *depth = found.ok().flatten().unwrap_or(0);
+        let resources = history.resources();
+        let (mut tables, mut aliases) = (Vec::new(), Aliases::default());
+        for &resource in &resources {
+            let serving = self.serving(namespace, resource)?.filter(|_| resources.len() > 1);
+            let Some(serving) = serving else { continue };
+            match serving.writer() {
+                Connector::Postgres(target) => {
+                    let facts = timeout_at(deadline, self.table_facts(namespace, &serving)).await;
+                    tables.push((resource.to_owned(), target.key.clone(), facts.ok().flatten()));
+                }
+                Connector::Rest(target) => {
+                    let urls = target.requests().map(|(_, request)| fixed_part(&request.url));
+                    aliases.add(resource, "", urls.into());
+                }
+                _ => {}
             }
         }
-        in_order(changes, &depths)
+        // A table that cannot be asked may be a view of any other.
+        let unknown = tables.iter().any(|(.., facts)| facts.is_none()).then(String::new);
+        let mut depths = BTreeMap::new();
+        for (resource, key, facts) in tables {
+            let TableFacts { depth, mut storage } = facts.unwrap_or_default();
+            storage.extend(unknown.clone());
+            aliases.add(&resource, &key, storage);
+            depths.insert(resource, depth);
+        }
+        let bytes = history.bytes();
+        let ordering = move || in_order(history.net_changes_with(&aliases), &depths);
+        Ok(self.pool().run(bytes, ordering).await?)
     }
 
     async fn current_rows(&self, namespace: NamespaceId, read: RecordsToRead<'_>) -> CurrentRows {
@@ -85,10 +107,14 @@ impl Gate {
         reader.read_records(namespace, &serving, read).await
     }
 
-    async fn table_depth(&self, namespace: NamespaceId, resource: &str) -> Option<u32> {
-        let serving = self.serving(namespace, resource).ok()??;
-        self.lookup_reader.get()?.table_depth(namespace, &serving).await
+    async fn table_facts(&self, namespace: NamespaceId, table: &Destination) -> Option<TableFacts> {
+        self.lookup_reader.get()?.table_facts(namespace, table).await
     }
+}
+
+/// The template of a URL, up to its first placeholder or its query.
+fn fixed_part(url: &str) -> String {
+    url.split(['{', '?']).next().unwrap_or(url).trim_end_matches('/').to_owned()
 }
 
 /// Rows come back before the rows that refer to them, and are deleted after those.
@@ -105,13 +131,13 @@ pub(super) fn in_order(
         firsts.entry(group(change)).or_insert(index);
     }
     changes.sort_by_cached_key(|change| {
-        let depth = depths[&change.resource];
+        let depth = depths.get(&change.resource).copied().unwrap_or(0);
         let pass = if operation(&change.record) == Operation::Delete && depth < deepest {
             Pass::ChildrenFirst(Reverse(depth))
         } else {
             Pass::ParentsFirst(depth)
         };
-        (pass, firsts[&group(change)])
+        (change.round, pass, firsts[&group(change)])
     });
     changes
 }

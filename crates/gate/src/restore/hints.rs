@@ -4,9 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use payload_views::diff::is_same;
+use payload_views::diff::{is_same, operation};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
+use types::Operation;
+
+use super::account::Account;
 
 /// The hints of one record.
 #[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -43,12 +46,20 @@ impl Hints {
         Self::deserialize(&record["before"][Self::MEMBER]).unwrap_or_default()
     }
 
-    /// Whether an update has restored a field, although the target `stored` another value.
-    pub(super) fn accepts(&self, record: &Value, field: &str, stored: &Value) -> bool {
+    /// Whether a record has restored a field, although the target `stored` another value.
+    pub(super) fn accepts(
+        &self,
+        record: &Value,
+        field: &str,
+        stored: &Value,
+        account: &Account,
+    ) -> bool {
         let folded = |value: &Value| value.as_str().map(|text| text.trim().to_lowercase());
         let is_respelled = stored.is_string() && folded(stored) == folded(&record["set"][field]);
-        !is_same(stored, &record["before"][field])
-            && (is_respelled || self.generated.iter().any(|name| name == field))
+        let is_in = |names: &[String]| names.iter().any(|name| name == field);
+        let is_bookkeeping = is_in(&account.rewritten)
+            && (operation(record) == Operation::Insert || is_in(&self.generated));
+        !is_same(stored, &record["before"][field]) && (is_respelled || is_bookkeeping)
     }
 }
 

@@ -1,12 +1,14 @@
 //! Loads executed writes from the ledger, with the rollbacks that have restored a part of them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{Head, LeafBody, Read, query};
 use serde_json::{Map, Value};
+use templates::members::MembersRead;
 use types::{Connector, IntentId, LogIndex, NamespaceId, Phase, PostgresTarget, RestTarget};
 
 use super::account::Report;
+use super::aliases::Aliases;
 use super::net::{NetChange, net_changes};
 use super::write::Write;
 use crate::errors::GateError;
@@ -102,9 +104,17 @@ impl History {
     /// cancel out, or if earlier rollbacks have restored them.
     #[must_use]
     pub fn net_changes(&self) -> Vec<NetChange> {
+        self.net_changes_with(&Aliases::default())
+    }
+
+    pub(super) fn resources(&self) -> BTreeSet<&str> {
+        self.writes.values().map(|(_, write)| write.resource.as_str()).collect()
+    }
+
+    pub(super) fn net_changes_with(&self, aliases: &Aliases) -> Vec<NetChange> {
         let mut writes: Vec<_> = self.writes.values().collect();
         writes.sort_by_key(|(turn, _)| *turn);
-        net_changes(writes.into_iter().map(|(_, write)| write))
+        net_changes(writes.into_iter().map(|(_, write)| write), aliases)
     }
 
     pub(crate) fn forget_rollbacks(&mut self) {
@@ -191,6 +201,7 @@ fn read_write(
         resource: proposal.destination,
         metadata,
         location,
+        order_key: head.order_key,
         payload: payload.unwrap_or_default(),
         rows,
         report: Report::read(state, namespace, head)?,
@@ -215,15 +226,13 @@ fn rest_location(target: &RestTarget, resource: &str, metadata: &str) -> String 
     format!("{resource} {named} {:?} {:?}", target.read, target.names)
 }
 
-/// The members of an intent's metadata that templates name, as `metadata.key` or `metadata["key"]`.
+/// The members of an intent's metadata that templates may read.
 fn named_in<'t>(templates: impl Iterator<Item = &'t str>, metadata: &str) -> Map<String, Value> {
-    let uses = templates.flat_map(|template| template.split("metadata").skip(1));
-    let uses: Vec<&str> = uses.map(|rest| rest.trim_start_matches(['.', '[', '"', '\''])).collect();
-    if uses.is_empty() {
+    let read: Vec<_> = templates.filter_map(|text| MembersRead::new(text, "metadata")).collect();
+    if read.is_empty() {
         return Map::new();
     }
-    let ends_name = |rest: &str| !rest.starts_with(|c: char| c.is_alphanumeric() || c == '_');
     let mut members: Map<String, Value> = serde_json::from_str(metadata).unwrap_or_default();
-    members.retain(|key, _| uses.iter().any(|at| at.strip_prefix(key).is_some_and(ends_name)));
+    members.retain(|key, _| read.iter().any(|read| read.contains(key)));
     members
 }

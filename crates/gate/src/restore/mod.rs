@@ -4,6 +4,7 @@
 //! so.
 
 mod account;
+mod aliases;
 mod chain;
 mod current;
 mod hints;
@@ -14,7 +15,7 @@ mod results;
 mod tests;
 mod write;
 
-pub use crate::intents::lookups::{CurrentRows, RecordsToRead};
+pub use crate::intents::lookups::{CurrentRows, RecordsToRead, TableFacts};
 pub use account::listed_fields;
 pub use hints::Hints;
 pub(crate) use history::succeeded_rollback;

@@ -9,13 +9,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
-use types::uuid::is_uuid_with_letters;
-use types::{IntentId, Operation};
+use types::{Digest, IntentId, Operation};
 
 use super::account::id_text;
+use super::aliases::{Aliases, Overlap};
 use super::chain::Chain;
 use super::hints::{Hints, Remainder};
 use super::write::{Edit, FieldEdit, Write};
+use crate::intents::labels::record_id;
 
 /// What restores one record.
 #[derive(Debug, Clone, PartialEq)]
@@ -29,6 +30,10 @@ pub struct NetChange {
     pub record: Value,
     /// The intents that wrote the record, oldest first. There is at least one.
     pub writes: Vec<IntentId>,
+    /// The `order_by` key of the newest of them.
+    pub order_key: Option<Digest>,
+    /// How many changes through other resources may reach the same record, and must run first.
+    pub round: usize,
 }
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -44,6 +49,14 @@ struct Rank {
     record: usize,
 }
 
+/// Consecutive writes of a record, between which no alias of their resource may have written it.
+struct Stretch<'w> {
+    overlap: Overlap,
+    /// How often the writes within that overlap had changed their location before it.
+    number: usize,
+    layers: Vec<Timeline<'w>>,
+}
+
 /// One record, since somebody else last inserted or deleted it.
 struct Timeline<'w> {
     id: Value,
@@ -51,6 +64,7 @@ struct Timeline<'w> {
     write: &'w Write,
     rank: Rank,
     writes: Vec<IntentId>,
+    order_key: Option<Digest>,
     existed: bool,
     exists: bool,
     /// Its deletes that were not rolled back.
@@ -65,37 +79,56 @@ struct Timeline<'w> {
 type Wanted<'t> = BTreeMap<&'t str, BTreeSet<String>>;
 
 /// The changes that undo `writes`, newest first.
-pub(super) fn net_changes<'w>(writes: impl Iterator<Item = &'w Write>) -> Vec<NetChange> {
-    let mut records: BTreeMap<RecordKey<'w>, Vec<Timeline<'w>>> = BTreeMap::new();
-    for (number, write) in writes.enumerate() {
-        for (record, edit) in write.edits().into_iter().enumerate() {
-            let layers = records.entry(RecordKey::new(write, &edit.id)).or_default();
-            let rank = Rank { write: Reverse(number), record };
-            match uncover(layers, Timeline::is_settled, |known| known.leads_to(&edit)) {
-                Some(timeline) if write.is_selected => timeline.add(write, edit, rank),
-                Some(timeline) => timeline.rewind(edit),
-                None if write.is_selected => {
-                    let mut timeline = Timeline::new(write, &edit, rank);
-                    timeline.covers_another = !layers.iter().all(Timeline::is_settled);
-                    timeline.add(write, edit, rank);
-                    layers.push(timeline);
-                }
-                None => {}
-            }
+pub(super) fn net_changes<'w>(
+    writes: impl Iterator<Item = &'w Write>,
+    aliases: &Aliases,
+) -> Vec<NetChange> {
+    let stretches = stretches(writes, aliases);
+    let mut open: Vec<_> = stretches.iter().filter_map(|one| Some((one, one.open()?))).collect();
+    open.sort_by_key(|(stretch, _)| (stretch.overlap.clone(), Reverse(stretch.number)));
+    let mut timelines = Vec::new();
+    for overlapping in open.chunk_by(|one, other| one.0.overlap == other.0.overlap) {
+        let rounds = overlapping.chunk_by(|one, other| one.0.number == other.0.number);
+        for (round, alike) in rounds.enumerate() {
+            timelines.extend(alike.iter().map(|(_, timeline)| (round, *timeline)));
         }
     }
-    let mut timelines: Vec<&Timeline<'w>> = records
-        .values()
-        .filter_map(|layers| layers.iter().rfind(|one| !one.is_settled()))
-        .collect();
-    timelines.sort_by_key(|timeline| timeline.rank);
+    timelines.sort_by_key(|(round, timeline)| (*round, timeline.rank));
     let mut wanted = Wanted::new();
-    for timeline in &timelines {
+    for (_, timeline) in &timelines {
         for (name, chain) in timeline.chains() {
             wanted.entry(name).or_default().extend(chain.first().map(|one| one.json.to_string()));
         }
     }
-    timelines.iter().flat_map(|timeline| timeline.changes(&wanted)).collect()
+    timelines.iter().flat_map(|(round, timeline)| timeline.changes(&wanted, *round)).collect()
+}
+
+fn stretches<'w>(writes: impl Iterator<Item = &'w Write>, aliases: &Aliases) -> Vec<Stretch<'w>> {
+    let mut records: BTreeMap<RecordKey<'w>, Vec<Stretch<'w>>> = BTreeMap::new();
+    let mut newest: BTreeMap<Overlap, (&str, usize)> = BTreeMap::new();
+    for (position, write) in writes.enumerate() {
+        for (record, edit) in write.edits().into_iter().enumerate() {
+            let key = RecordKey::new(write, &edit.id);
+            let (overlap, location) = (aliases.overlap(&write.resource, &key.id), key.location);
+            let all = records.entry(key).or_default();
+            let stretch = if write.is_selected {
+                let (last, number) = newest.entry(overlap.clone()).or_insert((location, 0));
+                *number += usize::from(*last != location);
+                *last = location;
+                if all.last().is_none_or(|stretch| stretch.number != *number) {
+                    all.push(Stretch { overlap, number: *number, layers: Vec::new() });
+                }
+                all.last_mut()
+            } else {
+                // Of several stretches that fit, this is the newest.
+                all.iter_mut().max_by_key(|stretch| stretch.is_restored_by(&edit))
+            };
+            if let Some(stretch) = stretch {
+                stretch.apply(write, edit, Rank { write: Reverse(position), record });
+            }
+        }
+    }
+    records.into_values().flatten().collect()
 }
 
 /// The newest layer that `fits`, if all above it are settled. Those are dropped.
@@ -112,11 +145,39 @@ fn uncover<T>(
 
 impl<'w> RecordKey<'w> {
     fn new(write: &'w Write, id: &Value) -> Self {
-        let mut id = id_text(id);
-        if is_uuid_with_letters(&id) {
-            id.make_ascii_lowercase();
+        Self { location: &write.location, id: record_id(&id_text(id)).into_owned() }
+    }
+}
+
+impl<'w> Stretch<'w> {
+    fn apply(&mut self, write: &'w Write, edit: Edit, rank: Rank) {
+        match uncover(&mut self.layers, Timeline::is_settled, |known| known.leads_to(&edit)) {
+            Some(timeline) if write.is_selected => timeline.add(write, edit, rank),
+            Some(timeline) => timeline.rewind(edit),
+            None if write.is_selected => {
+                let mut timeline = Timeline::new(write, &edit, rank);
+                timeline.covers_another = self.open().is_some();
+                timeline.add(write, edit, rank);
+                self.layers.push(timeline);
+            }
+            None => {}
         }
-        Self { location: &write.location, id }
+    }
+
+    /// The newest layer with something to restore.
+    fn open(&self) -> Option<&Timeline<'w>> {
+        self.layers.iter().rfind(|timeline| !timeline.is_settled())
+    }
+
+    /// Whether the edit of a rollback has replaced what these writes left.
+    fn is_restored_by(&self, edit: &Edit) -> bool {
+        let Some(timeline) = self.open().filter(|one| one.leads_to(edit)) else { return false };
+        if edit.operation != Operation::Update {
+            return timeline.operation() == Some(edit.operation);
+        }
+        timeline.chains().into_iter().any(|(name, chain)| {
+            edit.fields.iter().any(|one| one.name == name && chain.ends_with(one.before.as_ref()))
+        })
     }
 }
 
@@ -128,6 +189,7 @@ impl<'w> Timeline<'w> {
             write,
             rank,
             writes: Vec::new(),
+            order_key: None,
             existed: exists,
             exists,
             deletes: 0,
@@ -149,6 +211,7 @@ impl<'w> Timeline<'w> {
             self.rank = rank;
         }
         self.writes.push(write.intent);
+        self.order_key = write.order_key;
         self.deletes += u32::from(edit.operation == Operation::Delete);
         self.exists = edit.operation != Operation::Delete;
         for FieldEdit { name, before, after, is_set } in edit.fields {
@@ -186,6 +249,11 @@ impl<'w> Timeline<'w> {
         for field in edit.fields {
             if let Some(chain) = self.chain_before(&field) {
                 chain.rewind_to(field.after);
+            }
+        }
+        for field in edit.resets {
+            if let Some(chain) = self.chain_before(&field) {
+                chain.values.push(field.after);
             }
         }
         self.follow(edit.reactions);
@@ -238,13 +306,15 @@ impl<'w> Timeline<'w> {
 
     /// An update is divided among the resources that wrote its fields, since each may be limited
     /// to some columns.
-    fn changes(&self, wanted: &Wanted<'_>) -> Vec<NetChange> {
+    fn changes(&self, wanted: &Wanted<'_>, round: usize) -> Vec<NetChange> {
         let Some(operation) = self.operation() else { return Vec::new() };
         let change = |write: &Write, chains: &[(&str, &Chain<'_>)]| NetChange {
             resource: write.resource.clone(),
             metadata: write.metadata.clone(),
             record: self.record(operation, chains, wanted),
             writes: self.writes.clone(),
+            order_key: self.order_key,
+            round,
         };
         let mut chains = self.chains();
         if operation != Operation::Update {

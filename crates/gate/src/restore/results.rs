@@ -42,7 +42,7 @@ pub enum RecordState {
     Restored,
     /// Somebody else has changed it. An update still restores its other fields.
     Changed,
-    /// It was not written.
+    /// It was not written, or the target does not have its earlier values afterwards.
     Failed,
     /// It could not be read, or the outcome of its write is unknown.
     Unknown,
@@ -162,21 +162,33 @@ impl RecordResult {
     fn written(self, record: &Value, account: &Account) -> Self {
         let hints = Hints::from_record(record);
         let mut notes = Vec::from_iter(self.reason.clone());
-        let is_kept = hints.remainder == Some(Remainder::Row);
-        let mut state = if is_kept { RecordState::Changed } else { RecordState::Restored };
+        let (mut failures, is_insert) = (Vec::new(), self.operation == Operation::Insert);
         for FieldResult { field, .. } in &self.fields {
             if account.ignored.has(&self.id, field) {
-                state = RecordState::Failed;
-                notes.push(format!("the target ignored `{field}`, so repair it by hand"));
+                failures.push(format!("the target ignored `{field}`, so repair it by hand"));
             } else if let Some(stored) = account.kept_as.get(&self.id, field) {
-                if self.operation == Operation::Insert || hints.accepts(record, field, stored) {
+                if hints.accepts(record, field, stored, account) {
                     notes.push(format!("the target chose its own value of `{field}`"));
                 } else {
-                    state = RecordState::Failed;
-                    notes.push(format!("the target stored another `{field}`, so check it by hand"));
+                    let next = if is_insert { "repeat to update it" } else { "check it by hand" };
+                    failures.push(format!("the target stored another `{field}`, so {next}"));
                 }
             }
         }
+        if failures.is_empty() && account.ignored.has_record(&self.id) {
+            let what = self.operation.name();
+            failures.push(format!("the target does not show the {what}, so check it by hand"));
+        }
+        if is_insert && !account.hidden.is_empty() {
+            let columns = account.hidden.join("`, `");
+            failures.push(format!("the view does not show `{columns}`, so repair that by hand"));
+        }
+        let state = match hints.remainder {
+            _ if !failures.is_empty() => RecordState::Failed,
+            Some(Remainder::Row) => RecordState::Changed,
+            _ => RecordState::Restored,
+        };
+        notes.extend(failures);
         Self { state, reason: (!notes.is_empty()).then(|| notes.join("; ")), ..self }
     }
 
@@ -191,7 +203,9 @@ impl RecordResult {
             };
         };
         let is_delete = result.operation == Operation::Delete;
-        let mut is_restored = !is_delete;
+        let hints = Hints::from_record(record);
+        // Only the step compares the SQL text of values.
+        let mut is_restored = !is_delete && hints.literals.is_empty();
         for field in &mut result.fields {
             let current = row.get(&field.field).unwrap_or(&Value::Null);
             let expected = record["before"].get(&field.field);
@@ -202,7 +216,7 @@ impl RecordResult {
             field.current = Some(current.clone());
             is_restored &= is_back;
         }
-        if is_restored && Hints::from_record(record).remainder == Some(Remainder::Row) {
+        if is_restored && hints.remainder == Some(Remainder::Row) {
             Self { state: RecordState::Changed, ..result }
         } else if is_restored {
             Self { state: RecordState::Restored, ..result }

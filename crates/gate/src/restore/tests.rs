@@ -7,6 +7,7 @@ use serde_json::{Map, Value, json};
 use types::{IntentId, Phase};
 
 use super::account::Report;
+use super::aliases::Aliases;
 use super::current::in_order;
 use super::net::net_changes;
 use super::write::Write;
@@ -24,8 +25,9 @@ fn write(record: &Value, found: Option<u8>) -> Write {
         resource: "crm".into(),
         metadata: Map::new(),
         location: String::new(),
+        order_key: None,
         payload: payload(record),
-        rows: vec![TargetRow { id: "7".into(), before, whole: None }],
+        rows: vec![TargetRow { id: "7".into(), before, whole: None, literals: None }],
         report: Report { result: None, is_final: true, has_succeeded: true },
         is_rollback: false,
         is_selected: true,
@@ -84,6 +86,7 @@ fn kept_as(value: u8) -> Value {
 #[rustfmt::skip]
 fn writes_of_one_record_have_one_net_change() {
     let unwritten = json!({ "answer": { "written": [[2, 3]] } });
+    let rewritten = json!({ "kept_as": kept_as(4)["kept_as"], "rewritten": ["a"] });
     let in_doubt = |write| Write { report: Report::default(), ..write };
     let selected = |write| Write { is_selected: true, ..write };
     let generated = write(&json!({ "op": "insert", "id": 7, "set": {} }), None);
@@ -111,7 +114,7 @@ fn writes_of_one_record_have_one_net_change() {
         (vec![update(70, 1), in_doubt(update(1, 2)), update(1, 3)],    Some(changes(3, 70))),
         // There were rollbacks.
         (vec![update(3, 1), reported(rollback(&changes(1, 3)), &kept_as(4))], Some(changes(4, 3))),
-        (vec![delete(70), reported(rollback(&inserts(70)), &kept_as(4))], None),
+        (vec![delete(70), reported(rollback(&inserts(70)), &rewritten)], None),
         (vec![update(70, 1), update(1, 2), rollback(&changes(2, 1))],  Some(changes(1, 70))),
         (vec![update(1, 2), rollback(&changes(2, 70))],                None),
         (vec![update(1, 2), rollback(&deletes(2))],                    None),
@@ -123,9 +126,24 @@ fn writes_of_one_record_have_one_net_change() {
         (vec![selected(reported(rollback(&changes(1, 70)), &left()))], None),
     ];
     for (number, (writes, expected)) in cases.into_iter().enumerate() {
-        let found: Vec<_> = net_changes(writes.iter()).into_iter().map(|one| one.record).collect();
+        let found = net_changes(writes.iter(), &Aliases::default());
+        let found: Vec<_> = found.into_iter().map(|one| one.record).collect();
         assert_eq!(found, Vec::from_iter(expected), "case {number}");
     }
+}
+
+#[test]
+fn writes_through_an_alias_are_undone_in_reverse_order() {
+    let by_view = |write| Write { resource: "view".into(), location: "view".into(), ..write };
+    let mut writes = vec![update(70, 1), by_view(update(1, 2)), update(2, 3)];
+    let mut expected = vec![changes(3, 2), changes(2, 1), changes(1, 70)];
+    for done in [rollback(&expected[0]), by_view(rollback(&expected[1])), rollback(&expected[2])] {
+        let found = in_order(net_changes(writes.iter(), &Aliases::default()), &BTreeMap::new());
+        assert_eq!(Vec::from_iter(found.into_iter().map(|one| one.record)), expected);
+        writes.push(done);
+        expected.remove(0);
+    }
+    assert!(net_changes(writes.iter(), &Aliases::default()).is_empty());
 }
 
 #[test]
@@ -135,6 +153,8 @@ fn parents_are_inserted_first_and_deleted_last() {
         metadata: Map::new(),
         record,
         writes: Vec::new(),
+        order_key: None,
+        round: 0,
     };
     let expected = vec![
         change("customers", inserts(1)),

@@ -3,7 +3,7 @@
 use ledger::TargetRow;
 use payload_views::diff::operation;
 use serde_json::{Map, Value};
-use types::{IntentId, Operation};
+use types::{Digest, IntentId, Operation};
 
 use super::account::{Account, Report, id_text, records};
 use super::chain::Cell;
@@ -17,6 +17,7 @@ pub(super) struct Write {
     pub(super) metadata: Map<String, Value>,
     /// Where its records are. Resources that write to the same place have the same text.
     pub(super) location: String,
+    pub(super) order_key: Option<Digest>,
     pub(super) payload: Vec<u8>,
     pub(super) rows: Vec<TargetRow>,
     pub(super) report: Report,
@@ -32,6 +33,8 @@ pub(super) struct Edit {
     pub(super) fields: Vec<FieldEdit>,
     /// What the target then changed by itself.
     pub(super) reactions: Vec<FieldEdit>,
+    /// What the target replaced in a row that a rollback inserted, and is still to be restored.
+    pub(super) resets: Vec<FieldEdit>,
     /// False if the write may not have reached this record.
     pub(super) is_certain: bool,
 }
@@ -67,15 +70,17 @@ impl Write {
             operation,
             fields: Vec::new(),
             reactions: Vec::new(),
+            resets: Vec::new(),
             is_certain: self.report.is_final,
         };
         // A rollback that found its work done has restored nothing. Whoever did that work may be
         // undone in turn.
         match operation {
-            Operation::Update => self.add_set(&mut edit, record, &read, account),
+            Operation::Update => self.add_set(&mut edit, record, row, &read, account),
             _ if account.left.has_record(&row.id) => return None,
+            _ if !self.is_selected && account.ignored.has_record(&row.id) => return None,
             Operation::Insert if !read.is_null() => return None,
-            Operation::Insert => self.add_set(&mut edit, record, &read, account),
+            Operation::Insert => self.add_set(&mut edit, record, row, &read, account),
             Operation::Delete if read.is_null() => return None,
             Operation::Delete if self.is_selected => edit.fields = deleted(read.as_object()?),
             Operation::Delete => edit.fields = deleted(record["before"].as_object()?),
@@ -85,14 +90,26 @@ impl Write {
         (operation != Operation::Update || !is_empty).then_some(edit)
     }
 
-    fn add_set(&self, edit: &mut Edit, record: &Value, read: &Value, account: &Account) {
+    fn add_set(
+        &self,
+        edit: &mut Edit,
+        record: &Value,
+        row: &TargetRow,
+        read: &Value,
+        account: &Account,
+    ) {
         let (id, is_insert) = (id_text(&edit.id), edit.operation == Operation::Insert);
         let hints = if self.is_rollback { Hints::from_record(record) } else { Hints::default() };
+        // The report is newer than the preview, but it can be lost, and its lists can be cut off.
+        let is_settled = account.is_exact && account.literals.is_empty();
+        let literals = row.literals.as_deref().filter(|_| !is_settled);
+        let literals: Value =
+            literals.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_default();
         for (name, sent) in record["set"].as_object().into_iter().flatten() {
             let sent = Cell::new(sent, hints.literals.get(name).map(String::as_str));
             let kept_as = account.kept_as.get(&id, name);
             let stored = kept_as.map_or_else(|| sent.clone(), |value| Cell::new(value, None));
-            let literal = account.literals.get(&id, name).and_then(Value::as_str);
+            let literal = account.literals.get(&id, name).unwrap_or(&literals[name]).as_str();
             let previewed = read.get(name).map(|value| Cell::new(value, literal));
             let needs_nothing = if self.is_selected { &stored } else { &sent };
             if previewed.as_ref() == Some(needs_nothing)
@@ -115,9 +132,12 @@ impl Write {
             };
             if self.is_selected || kept_as.is_none() {
                 edit.fields.push(field(before, stored));
-            } else if is_insert || hints.accepts(record, name, &stored.json) {
+            } else if hints.accepts(record, name, &stored.json, account) {
                 edit.fields.push(field(before, sent.clone()));
                 edit.reactions.push(field(Some(sent), stored));
+            } else if is_insert {
+                edit.fields.push(field(before, sent.clone()));
+                edit.resets.push(field(Some(sent), stored));
             } else {
                 edit.reactions.push(field(before, stored));
             }

@@ -170,6 +170,7 @@ impl Draft {
             writes: vec![head.id.to_string()],
             work,
             warning: None,
+            follows_alias: false,
         };
         self.calls.push((claimed_at, step));
         Ok(None)

@@ -42,6 +42,9 @@ pub struct Step {
     pub work: Work,
     /// The message of a blocking rule that cannot read it, and leaves it to the approvers.
     pub warning: Option<String>,
+    /// Whether an earlier step may write the same records through another resource.
+    #[serde(default)]
+    pub follows_alias: bool,
 }
 
 /// What a step restores.

@@ -90,8 +90,7 @@ impl Gate {
     ) -> Result<PlannedUndo, GateError> {
         self.need_level(UNDO_LEVEL, "an undo").await?;
         let history = std::mem::take(&mut draft.history);
-        let changes = self.pool().run(history.bytes(), move || history.net_changes()).await?;
-        let changes = self.order_changes(caller.namespace, changes).await;
+        let changes = self.ordered_changes(caller.namespace, history).await?;
         let (starter, now) = (caller.clone(), self.known_time().await?);
         let planning = self.read_aside(caller.reader(), move |gate, state, _| {
             let in_force = gate.engines.in_view(state, starter.namespace)?;

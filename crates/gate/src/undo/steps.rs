@@ -50,7 +50,12 @@ enum Forecast {
 impl Cutter<'_> {
     /// Calls come last, so that a missing worker does not delay the records.
     pub(super) fn cut(mut self, changes: &[NetChange]) -> Result<(), GateError> {
-        let alike = changes.chunk_by(|a, b| a.resource == b.resource && a.metadata == b.metadata);
+        let alike = changes.chunk_by(|a, b| {
+            a.resource == b.resource
+                && a.metadata == b.metadata
+                && a.round == b.round
+                && a.order_key == b.order_key
+        });
         for chunk in alike.flat_map(|changes| changes.chunks(STEP_RECORDS_MAX)) {
             self.add_records(chunk)?;
         }
@@ -140,12 +145,19 @@ impl Cutter<'_> {
 
 /// One step for changes of one resource, of which there is at least one.
 fn merged(changes: &[NetChange]) -> Step {
-    let writes: BTreeSet<_> = changes.iter().flat_map(|change| &change.writes).collect();
+    let mut writes: BTreeSet<_> = changes.iter().flat_map(|change| &change.writes).collect();
     let newest = changes.iter().filter_map(|change| change.writes.last());
+    // The step takes its `order_by` key from the first of its writes.
+    let named = newest.clone().max().and_then(|id| writes.take(id));
     Step {
         resource: changes[0].resource.clone(),
-        writes: writes.into_iter().rev().map(ToString::to_string).collect(),
+        writes: named
+            .into_iter()
+            .chain(writes.into_iter().rev())
+            .map(ToString::to_string)
+            .collect(),
         warning: None,
+        follows_alias: changes[0].round > 0,
         work: Work::Records {
             records: changes.iter().map(|change| change.record.clone()).collect(),
             written_by: newest.map(ToString::to_string).collect(),

@@ -162,6 +162,10 @@ pub struct TargetRow {
     /// Digest over all that the target returned of it, where nothing of that may change.
     #[n(2)]
     pub whole: Option<Digest>,
+    /// The SQL text of the values that `before` does not express, as a JSON object; from feature
+    /// level 16 on.
+    #[n(3)]
+    pub literals: Option<String>,
 }
 
 impl PreviewRow {

@@ -1,5 +1,6 @@
 //! What undos and repeated rollbacks leave at real targets.
 
+mod exactness;
 mod histories;
 mod scenarios;
 mod tables;

@@ -124,10 +124,17 @@ async fn with_patience<T, F: Future<Output = Result<T, Fault>>>(
 }
 
 fn committed(written: &Written) -> Outcome {
-    let Written { records, before, left, is_compared, refused, stored } = written;
+    let Written { records, before, left, is_compared, refused, stored, shortfall } = written;
     let mut answer = json!({ "records": records, "written_before": before });
-    if left.count > 0 {
-        answer["left"] = left.shown_in_full();
+    for (name, fields) in [("left", left), ("ignored", &shortfall.ignored)] {
+        if fields.count > 0 {
+            answer[name] = fields.shown_in_full();
+        }
+    }
+    for (name, columns) in [("hidden", &shortfall.hidden), ("rewritten", &shortfall.rewritten)] {
+        if !columns.is_empty() {
+            answer[name] = json!(columns);
+        }
     }
     if *is_compared {
         answer["compared"] = true.into();

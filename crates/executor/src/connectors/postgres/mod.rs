@@ -18,6 +18,7 @@ mod effects;
 mod generated;
 mod pieces;
 mod reading;
+mod shortfall;
 mod side_effects;
 mod statements;
 mod stored;
@@ -47,8 +48,9 @@ use crate::context::Context;
 use templates::data::TemplateData;
 
 pub use self::reading::Reading;
-pub(crate) use self::reading::table_depth;
+pub(crate) use self::reading::table_facts;
 pub use self::session::SessionContext;
+pub use self::shortfall::Shortfall;
 pub use self::stored::Stored;
 
 impl Connector for PostgresTarget {
@@ -156,6 +158,8 @@ pub struct Written {
     pub refused: BTreeMap<usize, String>,
     /// How the written rows differ from the records.
     pub stored: Stored,
+    /// Where the rows of a rollback fall short of their earlier state.
+    pub shortfall: Box<Shortfall>,
 }
 
 /// The outcome of older attempts.
@@ -184,7 +188,7 @@ pub async fn execute(
     check(place.target, write.records)?;
     let session = Session::begin(place).await?;
     let prepared = timeout_at(deadline, prepare(&session, place.target, write, wanted)).await;
-    let written = prepared.map_err(|_| refused("the server timed out"))??;
+    let mut written = prepared.map_err(|_| refused("the server timed out"))??;
     if !written.before {
         if !wanted.starts() {
             return Err(taken_back());
@@ -192,6 +196,10 @@ pub async fn execute(
         commit(&session, place.target).await?;
     }
     session.end().await;
+    // If this fails, those columns count as not restored.
+    let measuring = shortfall::rewritten_columns(place, write.records, &written.stored);
+    let measured = timeout_at(deadline, Box::pin(measuring)).await;
+    written.shortfall.rewritten = measured.ok().and_then(Result::ok).unwrap_or_default();
     Ok(written)
 }
 
@@ -221,9 +229,9 @@ pub async fn probe(
 
 /// What can be refused without a server.
 fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
-    // An insert is undone by a delete, and a delete by an insert of the whole row. A delete that
-    // was followed by an insert is undone by an update of the whole row.
-    let replaces_rows = target.allows(Operation::Insert) && target.allows(Operation::Delete);
+    // An insert is undone by a delete, and a delete by an insert of the whole row. If the row is
+    // back with other values, that becomes an update of the whole row.
+    let replaces_rows = target.allows(Operation::Delete);
     let undoes_row = |record: &Record| {
         record.is_rollback && (record.operation != Operation::Update || replaces_rows)
     };

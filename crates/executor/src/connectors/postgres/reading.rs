@@ -3,6 +3,8 @@
 //! Invariant: one [`Reading`] is a consistent snapshot, however many pieces are read.
 
 use futures::future::BoxFuture;
+use gate::restore::TableFacts;
+use serde_json::json;
 use tokio_postgres::types::Type;
 use types::Operation;
 
@@ -66,6 +68,15 @@ impl Rows for Reading<'_> {
                     }
                 }
             }
+            // The write reads these too, but its report is lost with the answer to its COMMIT.
+            for piece in pieces(&placed(records, Operation::Update)) {
+                let known: Vec<_> =
+                    piece.records.iter().map(|one| Some(&all[one.0].before)).collect();
+                let literals = self.table.literals(&self.session, &piece, &known).await?;
+                for (at, record) in &piece.records {
+                    all[*at].literals = literals.get(&record.id).map(|row| json!(row).to_string());
+                }
+            }
             Ok(all)
         })
     }
@@ -78,9 +89,10 @@ impl Rows for Reading<'_> {
     }
 }
 
-/// The number of tables that a table reaches through foreign keys, itself included. Unless they
-/// form a cycle, a table has a greater number than those that it refers to.
-pub(crate) async fn table_depth(place: &SessionContext<'_>) -> Result<u32, Fault> {
+/// Reads from the catalogue how a destination's table is related to others.
+pub(crate) async fn table_facts(place: &SessionContext<'_>) -> Result<TableFacts, Fault> {
+    // A server has many addresses, so they are left out.
+    let storage = format!("{WITH_STORAGE} SELECT current_database() || '/' || id FROM stored");
     let query = format!(
         "{WITH_STORAGE}, reached(id) AS (SELECT id FROM stored UNION SELECT k.confrelid \
          FROM reached AS r JOIN pg_catalog.pg_constraint AS k ON k.conrelid = r.id \
@@ -88,7 +100,9 @@ pub(crate) async fn table_depth(place: &SessionContext<'_>) -> Result<u32, Fault
          ON c.oid = id WHERE c.relkind <> 'v' AND NOT c.relispartition"
     );
     let session = Session::begin(place).await?;
-    let tables = session.texts(&query, &[(&quoted(&place.target.table), Type::TEXT)]).await?;
+    let table = quoted(&place.target.table);
+    let depth = session.texts(&query, &[(&table, Type::TEXT)]).await?.len();
+    let storage = session.texts(&storage, &[(&table, Type::TEXT)]).await?;
     session.end().await;
-    Ok(u32::try_from(tables.len()).unwrap_or(u32::MAX))
+    Ok(TableFacts { depth: u32::try_from(depth).unwrap_or(u32::MAX), storage })
 }

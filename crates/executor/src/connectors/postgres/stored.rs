@@ -79,24 +79,8 @@ impl ReadBack<'_> {
     pub(super) async fn literals(&self, updates: &[Piece<'_>]) -> Result<Vec<Value>, Fault> {
         let mut rows: BTreeMap<String, Row> = BTreeMap::new();
         for piece in updates {
-            for (column, kind) in self.table.typed(piece) {
-                let mut ids: Vec<&str> = Vec::new();
-                for (_, record) in &piece.records {
-                    let old = record.expected.as_ref().and_then(|fields| fields.0.get(column));
-                    if kind.ends_with("[]") || old.is_some_and(|old| old.get() == "null") {
-                        ids.push(&record.id);
-                    }
-                }
-                if ids.is_empty() {
-                    continue;
-                }
-                let query = self.table.rows.literals(column, kind);
-                for pair in self.session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await? {
-                    if let Ok((id, text)) = serde_json::from_str::<(String, Value)>(&pair) {
-                        rows.entry(id).or_default().insert(column.to_owned(), text);
-                    }
-                }
-            }
+            let known: Vec<_> = piece.records.iter().map(|one| one.1.expected.as_ref()).collect();
+            rows.extend(self.table.literals(self.session, piece, &known).await?);
         }
         let mut bytes = 0;
         Ok(rows.iter().filter_map(|(id, fields)| self.entry(id, fields, &mut bytes)).collect())
@@ -178,14 +162,24 @@ impl ReadBack<'_> {
     }
 
     /// For each record that has a row, by position, the values that are not those of its `set`.
-    async fn differing(&self, records: &[(usize, &Record)]) -> Result<HashMap<usize, Row>, Fault> {
+    pub(super) async fn differing(
+        &self,
+        records: &[(usize, &Record)],
+    ) -> Result<HashMap<usize, Row>, Fault> {
         let by_position: HashMap<usize, &Record> = records.iter().copied().collect();
         let mut rows = HashMap::with_capacity(records.len());
         for piece in pieces(records) {
+            let known: Vec<_> =
+                piece.records.iter().map(|one| one.1.is_rollback.then_some(&one.1.set)).collect();
+            let literals = self.table.literals(self.session, &piece, &known).await?;
             for (at, text) in self.table.current(self.session, &piece, &mut 0).await? {
-                let sent = by_position[&at].set.values();
+                let record = by_position[&at];
+                let (sent, hints) = (record.set.values(), record.hints());
                 let differs = |(field, value): &(String, Value)| {
+                    let wanted = hints.literals.get(field).map(String::as_str);
+                    let found = literals.get(&record.id).and_then(|row| row.get(field)?.as_str());
                     sent.get(field).is_some_and(|sent| !is_same(sent, value))
+                        || (wanted.is_some() || value.is_null()) && wanted != found
                 };
                 rows.insert(at, parse(&text).into_iter().filter(differs).collect());
             }

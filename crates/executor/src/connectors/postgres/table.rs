@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::pin::pin;
 
 use futures::TryStreamExt as _;
+use serde_json::{Map, Value as Json};
 use tokio_postgres::Error;
 use tokio_postgres::types::Type;
 use types::limits::SQL_READ_BYTES_MAX;
@@ -151,6 +152,36 @@ impl<'t> Table<'t> {
                 Err(given.blame(session, self.target, &error).await)
             }
         }
+    }
+
+    /// The SQL text of the values of a piece that JSON does not express, by id and column. It reads
+    /// arrays, and the columns that are null in the `known` fields of each of the piece's records.
+    pub(super) async fn literals(
+        &self,
+        session: &Session,
+        piece: &Piece<'_>,
+        known: &[Option<&Fields>],
+    ) -> Result<BTreeMap<String, Map<String, Json>>, Fault> {
+        let mut rows: BTreeMap<String, Map<String, Json>> = BTreeMap::new();
+        for (column, kind) in self.typed(piece) {
+            let mut ids: Vec<&str> = Vec::new();
+            for (index, (_, record)) in piece.records.iter().enumerate() {
+                let value = known[index].and_then(|fields| fields.0.get(column));
+                if value.is_some_and(|value| kind.ends_with("[]") || value.get() == "null") {
+                    ids.push(&record.id);
+                }
+            }
+            if ids.is_empty() {
+                continue;
+            }
+            let query = self.rows.literals(column, kind);
+            for pair in session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await? {
+                if let Ok((id, text)) = serde_json::from_str::<(String, Json)>(&pair) {
+                    rows.entry(id).or_default().insert(column.to_owned(), text);
+                }
+            }
+        }
+        Ok(rows)
     }
 
     /// Digests of everything that the gate may write in the rows of a piece, by place.

@@ -60,7 +60,9 @@ pub(super) async fn write(
     let side_effects = SideEffects::watch(session, target).await?;
     let mut applier = Applier { session, table, wanted, side_effects };
     let mut written = Written { records: records.len() as u64, ..Written::default() };
-    if records.iter().all(|record| record.is_rollback) {
+    let is_rollback = records.iter().all(|record| record.is_rollback);
+    if is_rollback {
+        written.shortfall.hidden = rows.hidden_columns(records).await?;
         written.refused = applier.apply_most(changes).await?;
     } else {
         applier.apply(&changes).await?;
@@ -70,6 +72,9 @@ pub(super) async fn write(
     written.left = rows.still_left(&accepted, &writer.left).await?;
     written.stored = rows.stored(&accepted, &written.left).await?;
     written.stored.literals = literals;
+    if is_rollback {
+        written.shortfall.ignored = rows.ignored(&accepted, &written.left, &written.stored).await?;
+    }
     rows.add_reactions(&updated, unset, &mut written.stored).await?;
     Ok(written)
 }
@@ -87,6 +92,7 @@ pub(super) async fn recover(
     let mut written = earlier.clone();
     if write.differing == Differing::Leave {
         written.left = rows.unrestored(&records).await?;
+        written.shortfall.hidden = rows.hidden_columns(write.records).await?;
         written.is_compared = true;
     } else {
         written.stored = rows.stored_earlier(write.intent, &records).await?;

@@ -210,6 +210,8 @@ pub struct Current {
     pub before: Fields,
     /// Over all that the target shows of it, where nothing of that may change.
     pub whole: Option<Digest>,
+    /// See [`ledger::TargetRow::literals`].
+    pub literals: Option<String>,
 }
 
 impl Record {
@@ -224,7 +226,13 @@ impl Record {
 impl Current {
     /// For a record of which nothing was found yet.
     pub(crate) fn missing(record: &Record) -> Self {
-        Self { id: record.id.clone(), found: false, before: Fields::default(), whole: None }
+        Self {
+            id: record.id.clone(),
+            found: false,
+            before: Fields::default(),
+            whole: None,
+            literals: None,
+        }
     }
 }
 

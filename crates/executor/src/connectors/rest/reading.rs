@@ -314,7 +314,13 @@ impl<'a> Reading<'a> {
             // In whatever order the target names them.
             Digest::of(canonical(&Json::Object(fields.clone())).as_bytes())
         });
-        Current { id: record.id.clone(), found: true, before: Fields(before), whole }
+        Current {
+            id: record.id.clone(),
+            found: true,
+            before: Fields(before),
+            whole,
+            literals: None,
+        }
     }
 
     /// The value of a field that a payload names. Many targets accept names in any case and answer

@@ -121,7 +121,8 @@ mod tests {
                 expected_whole: None,
                 said_before: None,
             };
-            let current = Current { id: "1".into(), found: true, before: fields(now), whole: None };
+            let (id, before) = ("1".into(), fields(now));
+            let current = Current { id, found: true, before, whole: None, literals: None };
             let word = |may_be_written| {
                 let remaining = RemainingWrite::of(&record, &current, may_be_written);
                 match (remaining.open.0.is_empty(), remaining.differing.is_empty()) {
@@ -137,7 +138,13 @@ mod tests {
     #[test]
     fn a_target_may_ignore_a_field_or_write_it_in_its_own_way() {
         let set = fields(r#"{"a":1,"b":null,"c":"Ann@X","d":5}"#);
-        let row = |text| Current { id: "1".into(), found: true, before: fields(text), whole: None };
+        let row = |text| Current {
+            id: "1".into(),
+            found: true,
+            before: fields(text),
+            whole: None,
+            literals: None,
+        };
         let before = row(r#"{"a":0,"b":"x","c":"bob@x","d":5}"#);
         let made =
             WriteDeviation::of(&set, &before, &row(r#"{"a":1.0,"b":"x","c":"ann@x","d":5}"#));

@@ -28,6 +28,7 @@ async fn preview(scene: &Scene, all: &Value) -> Expected {
         before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
         id: now.id,
         whole: now.whole,
+        literals: now.literals,
     };
     Expected::Rows(rows.into_iter().map(row).collect())
 }

@@ -129,7 +129,12 @@ impl Scene {
                 let before = fields.map(|field| (field.clone(), row.get(field).cloned()));
                 serde_json::to_string(&before.collect::<std::collections::BTreeMap<_, _>>())
             });
-            TargetRow { id: id.into(), before: before.map(Result::unwrap), whole: None }
+            TargetRow {
+                id: id.into(),
+                before: before.map(Result::unwrap),
+                whole: None,
+                literals: None,
+            }
         };
         Expected::Rows(all.as_array().unwrap().iter().map(row).collect())
     }
@@ -144,6 +149,7 @@ impl Scene {
             id: now.id,
             before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
             whole: now.whole,
+            literals: now.literals,
         };
         Expected::Rows(rows.of(&records).await.unwrap().into_iter().map(row).collect())
     }

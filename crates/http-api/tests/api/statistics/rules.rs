@@ -25,7 +25,12 @@ async fn preview(api: &TestApi, epoch: LogIndex, intent: &str, row: Option<&str>
     let reading = reading.unwrap().unwrap();
     let mut read = Err("no answer".to_owned());
     if let Some(id) = row {
-        let row = TargetRow { id: id.into(), before: Some(r#"{"phone":"5"}"#.into()), whole: None };
+        let row = TargetRow {
+            id: id.into(),
+            before: Some(r#"{"phone":"5"}"#.into()),
+            whole: None,
+            literals: None,
+        };
         let rows = TargetRows { rows: vec![row], ..TargetRows::default() };
         let (_, chunk) = api.gate.keep_rows(namespace, reading, 0, &rows).await.unwrap();
         let counts = DiffCounts { records: 1, ..DiffCounts::default() };

@@ -102,7 +102,7 @@ impl Scene {
         let revision = self.node.head(intent).revision;
         let reading = Reading { epoch: self.epoch, intent, revision, number: 1 };
         let before = Some(json!({ "phone": WORD }).to_string());
-        let rows = vec![TargetRow { id: WORD.into(), before, whole: None }];
+        let rows = vec![TargetRow { id: WORD.into(), before, whole: None, literals: None }];
         let rows = encode(&TargetRows { first: 0, rows, tables: Vec::new() });
         let digest = Digest::of(&rows);
         let keep = KeepRows { reading, chunk: 0, rows };

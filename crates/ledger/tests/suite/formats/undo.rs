@@ -34,3 +34,11 @@ fn undos_keep_their_bytes() {
         assert_eq!(hex(&bytes), expected);
     }
 }
+
+#[test]
+fn a_previewed_row_has_literals_only_if_it_needs_them() {
+    for (literals, golden) in [(None, "816137"), (Some("{}".into()), "846137f6f6627b7d")] {
+        let row = ledger::TargetRow { id: "7".into(), before: None, whole: None, literals };
+        assert_eq!(hex(&encode(&row)), golden);
+    }
+}

@@ -165,6 +165,11 @@ async fn show_plan(call: &Authed, planned: PlannedUndo, limit: usize) -> Answere
             items.add_step(step, &api::UndoState::Pending, None, None);
             continue;
         };
+        if step.follows_alias {
+            let reason = "It is compared once later writes through another resource are undone";
+            items.add_step(step, &api::UndoState::Pending, Some(reason), None);
+            continue;
+        }
         let read = RecordsToRead { resource: &step.resource, intent, metadata, records };
         let results = call.app.gate.compare_records(call.namespace(), read, deadline).await;
         items.add_records(step, results, None);

@@ -86,7 +86,7 @@ pub(super) async fn preview(
         is_measured: true,
         ..AffectedTable::default()
     });
-    let row = |row| TargetRow { id: String::new(), before: Some(row), whole: None };
+    let row = |row| TargetRow { id: String::new(), before: Some(row), whole: None, literals: None };
     Ok(TargetRows {
         first: 0,
         rows: sample.into_iter().map(row).collect(),
