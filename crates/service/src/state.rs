@@ -12,6 +12,7 @@ use types::KeyId;
 use types::limits::IN_FLIGHT_PER_KEY_MAX;
 
 use crate::intents::diff::cache::DiffCache;
+use crate::intents::undo::tallies::StepTallies;
 use crate::sign_in::sessions::FirstUses;
 
 /// The API's part of the node's configuration.
@@ -44,6 +45,7 @@ pub struct Shared {
     /// The other systems.
     pub outside: Outside,
     pub(crate) diffs: DiffCache,
+    pub(crate) undo_steps: StepTallies,
     pub(crate) first_uses: FirstUses,
     /// Held by the running backtest. Each can take much memory, so they run one at a time.
     pub(crate) backtest_turn: tokio::sync::Mutex<()>,
@@ -69,6 +71,7 @@ impl App {
             config,
             outside,
             diffs: DiffCache::default(),
+            undo_steps: StepTallies::default(),
             first_uses: FirstUses::default(),
             backtest_turn: tokio::sync::Mutex::default(),
             in_flight: Mutex::default(),

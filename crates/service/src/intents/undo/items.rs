@@ -7,6 +7,9 @@ use gate::restore::{FieldResult, RecordResult, RecordState};
 use gate::undo::{Cause, Plan, Step, Work};
 use types::IntentId;
 
+use super::tallies::Tally;
+
+#[derive(Default)]
 pub(super) struct Items(Vec<UndoItem>);
 
 impl Items {
@@ -102,12 +105,22 @@ impl Items {
         }));
     }
 
+    /// Adds those of other items that are neither restored nor pending.
+    pub(super) fn add_rest(&mut self, mut other: Self) {
+        other.0.retain(|item| !matches!(item.state, UndoState::Restored | UndoState::Pending));
+        self.0.extend(other.0);
+    }
+
+    pub(super) fn tally(&self) -> Tally {
+        Tally { counts: self.counts(), partly_restored: self.partly_restored() }
+    }
+
     pub(super) fn total(&self) -> u64 {
         self.0.len() as u64
     }
 
     /// The changed records whose other fields a step has restored.
-    pub(super) fn partly_restored(&self) -> u64 {
+    fn partly_restored(&self) -> u64 {
         let is_partly = |item: &&UndoItem| {
             item.state == UndoState::Changed
                 && item.operation.as_deref() == Some("update")

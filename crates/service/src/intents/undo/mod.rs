@@ -2,6 +2,7 @@
 
 mod items;
 mod progress;
+pub(crate) mod tallies;
 
 use std::time::Duration;
 
@@ -200,9 +201,11 @@ async fn show_progress(
     freshness: Freshness,
     limit: usize,
 ) -> Answered<api::Undo> {
+    let app = call.app.clone();
     let reading = call.read_aside(freshness, move |state, reader, applied| {
         let head = find(state, reader, id)?;
-        Ok(Answer::ok(&progress::read(state, reader.namespace, &head, applied.time, limit)?))
+        let known = &app.undo_steps;
+        Ok(Answer::ok(&progress::read(state, reader.namespace, &head, applied.time, limit, known)?))
     });
     reading.await.map(|(answer, point)| answer.at(point))
 }

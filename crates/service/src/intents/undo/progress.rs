@@ -6,9 +6,10 @@ use gate::restore::rollback_results;
 use gate::undo::{Plan, Step, Work, awaited};
 use ledger::{Head, Read, query};
 use serde_json::Value;
-use types::{IntentId, LogTime, NamespaceId, Phase};
+use types::{LogTime, NamespaceId, Phase};
 
 use super::items::Items;
+use super::tallies::{StepTallies, Tally};
 
 const NOT_RUN: &str = "The undo did not run this step; repeat the undo";
 
@@ -18,20 +19,19 @@ pub(super) fn read(
     undo: &Head,
     now: LogTime,
     limit: usize,
+    known: &StepTallies,
 ) -> Result<api::Undo, GateError> {
     let content = query::content(state, namespace, undo.id, undo.revision)?;
     let plan = Plan::read(state, namespace, undo)?.unwrap_or_default();
     let row = query::undo_row(state, namespace, undo.id)?;
     let is_open = matches!(undo.phase, Phase::Held | Phase::Allowed);
-    let mut items = Items::left_out_by(&plan);
-    for (number, step) in (0..).zip(&plan.steps) {
-        match query::undo_step(state, namespace, undo.id, number)? {
-            Some(id) => add_submitted(&mut items, state, namespace, step, id)?,
-            None if is_open && number >= row.next => {
-                items.add_step(step, &UndoState::Pending, None, None);
-            }
-            None => items.add_step(step, &UndoState::Deferred, Some(NOT_RUN), None),
-        }
+    let mut ended = known.take(namespace, undo.id);
+    // The result is always read anew, and this view may be older than that of the last poll.
+    let usable = if is_open { row.next.saturating_sub(1) } else { 0 };
+    ended.truncate(usize::try_from(usable).unwrap_or(0));
+    let (tally, rest) = read_steps(state, namespace, undo, &plan, &mut ended, limit)?;
+    if is_open {
+        known.put(namespace, undo.id, ended);
     }
     let other = awaited(state, namespace, &row, &plan)?;
     let is_step_running = other.is_some() && row.last.is_some();
@@ -41,12 +41,8 @@ pub(super) fn read(
         Some(other) if !done => obstacle(state, namespace, &other, now)?,
         _ => None,
     };
-    let (total, counts) = (items.total(), items.counts());
-    let restored = counts.get(UndoState::Restored.as_str()).copied().unwrap_or(0);
-    let partly_restored = items.partly_restored();
-    let rest = items
-        .into_sorted()
-        .filter(|item| !matches!(item.state, UndoState::Restored | UndoState::Pending));
+    let (total, restored) = (tally.total(), tally.restored());
+    let Tally { counts, partly_restored } = tally;
     Ok(api::Undo {
         intent_id: undo.id.to_string(),
         title: content.proposal.action,
@@ -67,8 +63,52 @@ pub(super) fn read(
         warning: plan.warning,
         total,
         counts,
-        rest: rest.take(limit).collect(),
+        rest: rest.into_sorted().take(limit).collect(),
     })
+}
+
+/// Counts all items, and lists those that need attention. `ended` has the tallies of the first
+/// steps, which are read again only to fill that list. Steps that have ended since are added.
+fn read_steps(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    undo: &Head,
+    plan: &Plan,
+    ended: &mut Vec<Tally>,
+    limit: usize,
+) -> Result<(Tally, Items), GateError> {
+    let next = query::undo_row(state, namespace, undo.id)?.next;
+    let mut rest = Items::left_out_by(plan);
+    let (mut tally, enough) = (rest.tally(), rest.total() + limit as u64);
+    for (number, step) in plan.steps.iter().enumerate() {
+        if number as u64 >= next && !undo.phase.is_terminal() {
+            tally.add_pending(match &step.work {
+                Work::Records { records, .. } => records.len(),
+                Work::Call { .. } => 1,
+            });
+        } else if let Some(known) = ended.get(number)
+            && (known.restored() == known.total() || rest.total() >= enough)
+        {
+            tally.add(known);
+        } else {
+            let (mut items, mut has_ended) = (Items::default(), true);
+            if let Some(id) = query::undo_step(state, namespace, undo.id, number as u64)? {
+                let head = query::head(state, namespace, id)?;
+                let head = head.ok_or(GateError::NotFound("the step"))?;
+                has_ended = head.phase.is_terminal();
+                add_submitted(&mut items, state, namespace, step, head)?;
+            } else {
+                items.add_step(step, &UndoState::Deferred, Some(NOT_RUN), None);
+            }
+            let counted = items.tally();
+            tally.add(&counted);
+            if has_ended && number == ended.len() {
+                ended.push(counted);
+            }
+            rest.add_rest(items);
+        }
+    }
+    Ok((tally, rest))
 }
 
 fn add_submitted(
@@ -76,9 +116,9 @@ fn add_submitted(
     state: &dyn Read,
     namespace: NamespaceId,
     step: &Step,
-    id: IntentId,
+    head: Head,
 ) -> Result<(), GateError> {
-    let head = query::head(state, namespace, id)?.ok_or(GateError::NotFound("the step"))?;
+    let id = head.id;
     let (item_state, reason): (_, Option<String>) = match head.phase {
         _ if query::is_under_way(state, namespace, &head)? => (UndoState::Pending, None),
         Phase::Blocked => {
