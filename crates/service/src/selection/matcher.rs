@@ -18,7 +18,7 @@ use crate::response::problem::Problem;
 use crate::selection::candidates::Candidates;
 use crate::selection::filters::Selection;
 use crate::selection::meanings::{Source, StoredIntent};
-use crate::selection::values::principal;
+use crate::selection::values::{check_approver, principal};
 
 /// Bytes of payloads and texts after which a scan stops.
 const SCAN_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -76,6 +76,9 @@ impl<'s> Matcher<'s> {
         }
         if let Some(subject) = &selection.subject {
             source.require_subject("subject", subject.name.as_deref())?;
+        }
+        if let Some(approver) = &selection.approver {
+            check_approver(state, reader, approver)?;
         }
         let reach = match reader.role {
             role if role.may_administer() => TextReach::All,
