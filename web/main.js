@@ -48,6 +48,7 @@ const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 
 let me = null;
+let hasFailedImport = false;
 let leaving = new AbortController();
 /** What the links of the bar count. */
 const waiting = { queue: 0, freezes: 0 };
@@ -55,12 +56,24 @@ const waiting = { queue: 0, freezes: 0 };
 /** A view that is loaded on first use, so that the queue does not wait for it. */
 function onDemand(folder, name) {
     return async (parts) => {
-        const loaded = await import(`./${folder}/${name}.js`).catch(() => {
-            // A browser does not fetch a module again once that has failed.
-            throw new Problem({ message: "This view could not be loaded.", next: "Reload the page." });
+        if (hasFailedImport || connection.outage === "no_answer") await checkNode(parts.signal);
+        // A browser does not fetch a module again once that has failed. The address and the session
+        // survive a reload.
+        if (hasFailedImport) return parts.signal.aborted || location.reload();
+        const loaded = await import(`./${folder}/${name}.js`).catch(async () => {
+            hasFailedImport = true;
+            await checkNode(parts.signal);
+            throw new Problem({ message: "This view could not be loaded.", next: "Try again." });
         });
         if (!parts.signal.aborted) await loaded[name](parts);
     };
+}
+
+/** Throws during an outage, so that the view waits for its end. */
+function checkNode(signal) {
+    return ask("GET", ["v1", "agents", "self"], { signal, withinMs: LOOK_MS_MAX }).catch((error) => {
+        if (error.isOffline) throw error;
+    });
 }
 
 function viewName() {

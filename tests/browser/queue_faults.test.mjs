@@ -124,16 +124,29 @@ test("when the node dies the rows stay, deciding is disabled, and other nodes ar
     assert.equal(await one.getByRole("dialog").count(), 0);
     await checkScreen(queue, "node-down");
 
-    await queue.getByRole("link", { name: "Freezes", exact: true }).click();
+    await queue.getByRole("link", { name: "Intents", exact: true }).click();
     await sees(queue, "This view loads as soon as");
     await gate.start(0);
-    await queue.getByRole("heading", { name: "Freezes", level: 1 }).waitFor();
+    await queue.getByRole("heading", { name: "Intents" }).waitFor();
     assert.equal(await alerts.count(), 0);
-    await queue.getByRole("link", { name: "Intents", exact: true }).click();
-    await sees(queue, "crm.contacts");
     await approve(one);
 
     await Promise.all([gate.kill(1), gate.kill(2)]);
     await sees(queue, "cannot reach a majority");
     await sees(queue, "crm.contacts");
+});
+
+test("a view whose module fails in an unnoticed outage loads when the node is back", async (t) => {
+    const gate = await startGate(t, { policy: HOLD_ALL });
+    await gate.submitAll(ofKind("crm.contacts", 1));
+    const page = await openPage(t, gate);
+    await sees(page, "crm.contacts");
+    await page.route("**/ui/budgets.js", async (route) => {
+        await gate.kill(0);
+        await route.abort();
+    }, { times: 1 });
+    await page.getByRole("link", { name: "Budgets", exact: true }).click();
+    await sees(page, "This view loads as soon as");
+    await gate.start(0);
+    await page.getByRole("heading", { name: "Budgets", level: 1 }).waitFor();
 });
