@@ -7,11 +7,14 @@ import { isGuardedRollback } from "./payload.js";
 import { isOpen } from "./story.js";
 
 /** Who carries it out, and when; null where the reader may not know. */
-export function runs({ carried_out_by: by, phase }) {
+export function runs({ carried_out_by: by, phase, undoes, id }) {
     if (by === null) return null;
     if (by.kind === "worker") return ["handed to a worker by destination ", el("code", null, by.name)];
-    const at = by.execute === "on_approval" ? "as soon as it is allowed" : "when its agent asks for it";
-    return [by.method && `${by.method} `, el("code", null, by.url), ["held", "allowed"].includes(phase) && ` ${at}`];
+    // No agent is waiting to start a rollback.
+    const onRequest = undoes ? ["once its requester or an admin runs ", el("code", null, `qgate intent execute ${id}`)]
+        : "when its agent asks for it";
+    const at = by.execute === "on_approval" ? "as soon as it is allowed" : onRequest;
+    return [by.method && `${by.method} `, el("code", null, by.url), ["held", "allowed"].includes(phase) && [" ", at]];
 }
 
 /** The newest order, for those who may read it; null without one. */
