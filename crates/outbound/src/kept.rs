@@ -32,6 +32,16 @@ pub struct KeptConnection {
     opened: Instant,
 }
 
+/// The connection that a streamed request takes.
+pub enum Via {
+    /// A new one.
+    New,
+    /// One from [`Client::connect`], or a new one if that is closed. The request is sent once.
+    Unused(KeptConnection),
+    /// This one, and then a new one if that fails. The request must be safe to repeat.
+    Kept(KeptConnection),
+}
+
 impl Client {
     /// Sends a GET on the connection in `kept`, or on a new one, and leaves there a connection that
     /// can be used again. Reading stops after `keeps` bytes. If the future is dropped, the
@@ -63,24 +73,22 @@ impl Client {
                 return Ok(answer);
             }
         }
-        let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;
-        let lost = |error: hyper::Error| SendError::Lost(innermost(&error));
-        let mut connection = KeptConnection::new(origin, stream).await.map_err(lost)?;
+        let mut connection = self.connect_to(&target, deadline).await?;
         let exchange = timeout_at(deadline, connection.exchange(message, keeps));
-        let answer = exchange.await.map_err(late)?.map_err(lost)?;
+        let answer = exchange.await.map_err(late)?.map_err(|error| lost(&error))?;
         *kept = (!answer.truncated).then_some(connection);
         Ok(answer)
     }
 
     /// Sends a request, and returns as soon as the answer's head has arrived. The body can be read
-    /// until the connection is dropped. Pass `kept` only for a request that is safe to repeat.
+    /// until the connection is dropped.
     ///
     /// # Errors
     /// See [`SendError`].
     pub async fn stream(
         &self,
         request: OutboundRequest,
-        kept: Option<KeptConnection>,
+        via: Via,
     ) -> Result<(Response<Incoming>, KeptConnection), SendError> {
         let deadline = Instant::now() + request.timeout;
         let target = Target::parse(&request.url).map_err(NotSent::Url)?;
@@ -94,18 +102,44 @@ impl Client {
         }
         let origin = (target.tls, target.host.clone(), target.port);
         let late = |_| SendError::Lost("timed out before the answer began".into());
-        if let Some(mut connection) = kept.filter(|found| found.origin == origin) {
+        let (kept, unused) = match via {
+            Via::Kept(found) if found.origin == origin => (Some(found), None),
+            Via::Unused(found) if found.origin == origin && !found.sender.is_closed() => {
+                (None, Some(found))
+            }
+            _ => (None, None),
+        };
+        if let Some(mut connection) = kept {
             let sent =
                 timeout_at(deadline, connection.send(message.clone())).await.map_err(late)?;
             if let Some(answer) = sent.ok().filter(|answer| answer.status() != REQUEST_TIMEOUT) {
                 return Ok((answer, connection));
             }
         }
-        let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;
-        let lost = |error: hyper::Error| SendError::Lost(innermost(&error));
-        let mut connection = KeptConnection::new(origin, stream).await.map_err(lost)?;
+        let mut connection = match unused {
+            Some(connection) => connection,
+            None => self.connect_to(&target, deadline).await?,
+        };
         let sent = timeout_at(deadline, connection.send(message)).await.map_err(late)?;
-        Ok((sent.map_err(lost)?, connection))
+        Ok((sent.map_err(|error| lost(&error))?, connection))
+    }
+
+    /// Opens a connection for a request that is about to follow.
+    ///
+    /// # Errors
+    /// See [`SendError`].
+    pub async fn connect(&self, url: &str, deadline: Instant) -> Result<KeptConnection, SendError> {
+        self.connect_to(&Target::parse(url).map_err(NotSent::Url)?, deadline).await
+    }
+
+    async fn connect_to(
+        &self,
+        target: &Target,
+        deadline: Instant,
+    ) -> Result<KeptConnection, SendError> {
+        let stream = self.connector.connect(target, connect_deadline(deadline)).await?;
+        let origin = (target.tls, target.host.clone(), target.port);
+        KeptConnection::new(origin, stream).await.map_err(|error| lost(&error))
     }
 }
 
@@ -144,4 +178,8 @@ impl Drop for KeptConnection {
     fn drop(&mut self) {
         self.driver.abort();
     }
+}
+
+fn lost(error: &hyper::Error) -> SendError {
+    SendError::Lost(innermost(error))
 }

@@ -34,7 +34,7 @@ pub use configured::{Secret, ValueSource};
 pub use connect::Roots;
 pub use grant::{OAuthClient, Unanswered};
 pub use jwt::install_jwt_crypto;
-pub use kept::KeptConnection;
+pub use kept::{KeptConnection, Via};
 pub use mail::{Mail, MailAnswer, MailError, MailLogin, MailServer, MailSession, MailStep};
 pub use mailbox::{check_line, mailbox};
 pub use oauth::{Grant, TokenSource};

@@ -5,6 +5,7 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use calls::{Gate, Intent, Phase};
@@ -21,13 +22,20 @@ pub(crate) struct Agent {
     pub(crate) gate: Gate,
     /// Limits the submits and reads that are in flight.
     pub(crate) turns: Semaphore,
+    /// Whether its last submit came with an order. Only then does the next write connect early.
+    pub(crate) was_granted: AtomicBool,
     /// By intent. The task that reads the feed runs exactly while this is not empty.
     watched: Mutex<HashMap<String, watch::Sender<()>>>,
 }
 
 impl Agent {
     pub(crate) fn new(gate: Gate) -> Self {
-        Self { gate, turns: Semaphore::new(GATE_REQUESTS_MAX), watched: Mutex::default() }
+        Self {
+            gate,
+            turns: Semaphore::new(GATE_REQUESTS_MAX),
+            was_granted: AtomicBool::new(false),
+            watched: Mutex::default(),
+        }
     }
 
     /// Reads an intent again once it is decided or has ended, or after this time.

@@ -33,6 +33,9 @@ pub(crate) const CONNECT_WAIT: Duration = Duration::from_secs(10);
 pub(crate) const TUNNEL_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
 /// How long a connection to a service is reused for reads.
 pub(crate) const CONNECTION_LIFE: Duration = Duration::from_secs(60);
+/// How long a new connection may wait for its write. This is far below the idle time-outs of
+/// servers, which would leave the write in doubt.
+pub(crate) const UNUSED_LIFE: Duration = Duration::from_millis(250);
 /// How long a request waits for its preview, or for an equal request that is running.
 pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(10);
 /// How long a submit waits for the earlier ones of its client.

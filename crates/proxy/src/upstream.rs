@@ -11,13 +11,16 @@ use futures::stream;
 use http_body_util::{BodyExt as _, StreamBody};
 use hyper::StatusCode;
 use hyper::body::{Frame, Incoming};
-use outbound::{KeptConnection, OutboundRequest, Redactor, Secrets, SendError};
+use outbound::{KeptConnection, OutboundRequest, Redactor, Secrets, SendError, Via};
 use parking_lot::Mutex;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 use types::Digest;
 
 use crate::answer::{Head, Refusal, Response};
-use crate::limits::{ANSWER_BYTES_MAX, CONNECTION_LIFE, IDLE_CONNECTIONS_MAX, PENDING_BYTES_MAX};
+use crate::limits::{
+    ANSWER_BYTES_MAX, CONNECTION_LIFE, IDLE_CONNECTIONS_MAX, PENDING_BYTES_MAX, UNUSED_LIFE,
+};
 use crate::plan::Outgoing;
 use crate::service::Service;
 
@@ -42,6 +45,9 @@ pub(crate) struct Upstream {
     /// With the digest of the credentials that it knows. Building one costs more than a read.
     redactor: Mutex<Option<(Digest, Arc<Redactor>)>>,
 }
+
+/// The task, if any, that opens the connection of a write. Dropping this ends it.
+pub(crate) type Connecting = JoinSet<Option<KeptConnection>>;
 
 /// Why there is no answer.
 pub(crate) enum Failure {
@@ -68,11 +74,15 @@ impl Upstream {
     /// Sends a read, and streams its answer.
     pub(crate) async fn read(self: &Arc<Self>, request: &Outgoing) -> Result<Response, Refusal> {
         let kept = self.idle.lock().pop().filter(|kept| kept.opened().elapsed() < CONNECTION_LIFE);
-        let (head, download) = self.send(request, kept).await.map_err(|failure| {
-            let (Failure::NotSent(why) | Failure::Lost(why)) = failure;
-            Refusal::new("upstream_failed", format!("Reading {} failed: {why}.", self.service.name))
+        let (head, download) =
+            self.send(request, kept.map_or(Via::New, Via::Kept)).await.map_err(|failure| {
+                let (Failure::NotSent(why) | Failure::Lost(why)) = failure;
+                Refusal::new(
+                    "upstream_failed",
+                    format!("Reading {} failed: {why}.", self.service.name),
+                )
                 .with_status(StatusCode::BAD_GATEWAY)
-        })?;
+            })?;
         let frames = stream::try_unfold(download, |mut download| async move {
             let chunk = download.next_chunk().await?;
             Ok::<_, String>(chunk.map(|chunk| (Frame::data(Bytes::from(chunk)), download)))
@@ -80,12 +90,21 @@ impl Upstream {
         Ok(head.apply_to(Response::new(StreamBody::new(frames).boxed_unsync())))
     }
 
+    /// Begins to connect, so that the handshake and the submit of a write overlap.
+    pub(crate) fn connect(self: Arc<Self>) -> Connecting {
+        let (mut task, deadline) = (JoinSet::new(), Instant::now() + self.service.timeout);
+        task.spawn(async move { self.client.connect(&self.service.origin, deadline).await.ok() });
+        task
+    }
+
     /// Sends a write, and reads its whole answer.
     pub(crate) async fn write(
         self: &Arc<Self>,
         request: &Outgoing,
+        mut connecting: Connecting,
     ) -> Result<(Head, Bytes), Failure> {
-        let (head, mut download) = self.send(request, None).await?;
+        let unused = connecting.join_next().await.and_then(Result::ok).flatten();
+        let (head, mut download) = self.send(request, unused.map_or(Via::New, Via::Unused)).await?;
         let (mut body, began) = (Vec::new(), Instant::now());
         while let Some(chunk) = download.next_chunk().await.map_err(Failure::Lost)? {
             body.extend(chunk);
@@ -100,15 +119,15 @@ impl Upstream {
     async fn send(
         self: &Arc<Self>,
         request: &Outgoing,
-        kept: Option<KeptConnection>,
+        via: Via,
     ) -> Result<(Head, Download), Failure> {
         let sent_at = Instant::now();
-        let (head, download) = self.send_once(request, kept).await?;
+        let (head, download) = self.send_once(request, via).await?;
         if head.status == 401 {
             let texts: Vec<&str> = self.service.credentials.values().map(String::as_str).collect();
             let is_renewed = self.secrets.renew(texts.into_iter(), sent_at).await;
             if is_renewed && self.service.effect(head.status, &[]) == Effect::Nothing {
-                return self.send_once(request, None).await;
+                return self.send_once(request, Via::New).await;
             }
         }
         Ok((head, download))
@@ -117,7 +136,7 @@ impl Upstream {
     async fn send_once(
         self: &Arc<Self>,
         request: &Outgoing,
-        kept: Option<KeptConnection>,
+        via: Via,
     ) -> Result<(Head, Download), Failure> {
         let Outgoing { method, target, mut headers, body } = request.clone();
         headers.entry("user-agent".into()).or_insert_with(|| USER_AGENT.into());
@@ -126,7 +145,11 @@ impl Upstream {
         let redactor = self.add_credentials(&mut headers).await?;
         let (url, timeout) = (format!("{}{target}", self.service.origin), self.service.timeout);
         let message = OutboundRequest { method, url, headers, body, timeout, keeps: 0 };
-        let (answer, connection) = self.client.stream(message, kept).await.map_err(|error| {
+        let via = match via {
+            Via::Unused(old) if old.opened().elapsed() > UNUSED_LIFE => Via::New,
+            via => via,
+        };
+        let (answer, connection) = self.client.stream(message, via).await.map_err(|error| {
             tracing::warn!(service = self.service.name, %error, "a request to a service failed");
             match error {
                 SendError::Lost(_) => Failure::Lost(error.public()),

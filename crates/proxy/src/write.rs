@@ -7,6 +7,7 @@
 
 use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -21,7 +22,7 @@ use crate::answer::{Refusal, Response, StoredAnswer, whole, with_intent};
 use crate::clients::Caller;
 use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX, TURN_WAIT};
 use crate::plan::Write;
-use crate::upstream::{Failure, Upstream};
+use crate::upstream::{Connecting, Failure, Upstream};
 
 /// The longest single wait for a decision.
 const LONG_POLL: Duration = Duration::from_secs(30);
@@ -39,7 +40,7 @@ pub(crate) struct Call {
 
 /// How a request goes on if the gate has not stopped it.
 enum Next {
-    Send(Box<Order>),
+    Send(Box<Order>, Connecting),
     Answer(Box<Response>),
 }
 
@@ -47,7 +48,9 @@ impl Call {
     pub(crate) async fn run(mut self) {
         let answer = match self.ask().await {
             // Boxed, so that a waiting call does not take up the memory for sending.
-            Ok(Next::Send(order)) => return Box::pin(self.carry_out(order)).await,
+            Ok(Next::Send(order, connecting)) => {
+                return Box::pin(self.carry_out(order, connecting)).await;
+            }
             Ok(Next::Answer(response)) => Ok(*response),
             Err(refusal) => Err(refusal),
         };
@@ -76,11 +79,15 @@ impl Call {
                 action: Some(&write.action),
                 repeats: Some(write.repeats()),
             };
+            let was_granted = &self.caller.agent.was_granted;
+            let connecting = was_granted.load(Relaxed).then(|| self.upstream.clone().connect());
             let (intent, order) = Box::pin(self.caller.agent.gate.submit(submission)).await?;
             drop(turn);
+            was_granted.store(order.is_some(), Relaxed);
             if let Some(order) = order {
-                return Ok(Next::Send(order));
+                return Ok(Next::Send(order, connecting.unwrap_or_default()));
             }
+            drop(connecting);
             if let Some(next) = self.follow(intent, held_until).await? {
                 return Ok(next);
             }
@@ -111,7 +118,9 @@ impl Call {
                         break;
                     }
                     match Box::pin(self.claim(&intent)).await? {
-                        Claim::Granted(order) => return Ok(Some(Next::Send(order))),
+                        Claim::Granted(order) => {
+                            return Ok(Some(Next::Send(order, Connecting::new())));
+                        }
                         Claim::RunByGate => has_started = true,
                         Claim::Gone => {}
                         Claim::Deferred(why) => return Err(deferred(&intent, &why)),
@@ -201,9 +210,9 @@ impl Call {
         Some(Next::Answer(Box::new(with_intent(response, id))))
     }
 
-    async fn carry_out(self, order: Box<Order>) {
+    async fn carry_out(self, order: Box<Order>, connecting: Connecting) {
         let (outcome, answer) = {
-            let mut sending = pin!(self.send(&order));
+            let mut sending = pin!(self.send(&order, connecting));
             tokio::select! {
                 sent = &mut sending => sent,
                 // A late report still settles the doubt.
@@ -219,7 +228,11 @@ impl Call {
         }
     }
 
-    async fn send(&self, order: &Order) -> (Outcome, Result<Response, Refusal>) {
+    async fn send(
+        &self,
+        order: &Order,
+        connecting: Connecting,
+    ) -> (Outcome, Result<Response, Refusal>) {
         let (write, id) = (&self.write, &order.intent);
         let request = if order.is_revised {
             write.revised(&order.arguments)
@@ -227,7 +240,7 @@ impl Call {
             Ok(write.outgoing.clone())
         };
         let sent = match request {
-            Ok(request) => self.upstream.write(&request).await,
+            Ok(request) => self.upstream.write(&request, connecting).await,
             Err(why) => Err(Failure::NotSent(format!("it was revised, but {why}"))),
         };
         match sent {
