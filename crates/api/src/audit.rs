@@ -281,7 +281,7 @@ pub struct Redacted {
 /// A place where a copy of the erased data still exists.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct RemainingCopy {
-    /// One of `log`, `state`, `snapshots`, `backups` or `intents`.
+    /// One of `log`, `state`, `snapshots`, `backups`, `archive` or `intents`.
     pub place: String,
     /// A description of where the copy is stored.
     pub what: String,

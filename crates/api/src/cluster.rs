@@ -42,6 +42,22 @@ pub struct Cluster {
     /// The continuous backup. It is absent if the node is not configured for one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub backup: Option<ContinuousBackup>,
+    /// The archive. It is absent until something has been archived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<ArchiveStatus>,
+}
+
+/// The state of the archive.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct ArchiveStatus {
+    /// The start of the live period. Finished intents from before it may be archived.
+    #[schema(format = DateTime)]
+    pub live_since: String,
+    /// The number of audit entries in the archive.
+    pub sealed_leaves: u64,
+    /// The number of segments that wait to be rewritten, for example after a redaction. At most
+    /// 4,000 are counted.
+    pub stale_segments: usize,
 }
 
 /// The state of the continuous backup.

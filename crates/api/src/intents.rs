@@ -396,6 +396,10 @@ pub struct IntentList {
     pub next: Option<String>,
     /// The intents, newest first.
     pub intents: Vec<ListedIntent>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// Another intent with the same content.

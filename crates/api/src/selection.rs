@@ -79,6 +79,10 @@ pub struct Totals {
     /// If this is not null, the totals are partial. Pass it as `before`, and add up the answers.
     #[schema(required)]
     pub next: Option<String>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// The totals of the intents that have the same keys.

@@ -86,7 +86,7 @@ pub struct IntentCounts {
     /// The average time that intents waited for approval, in milliseconds.
     #[schema(required)]
     pub avg_approval_latency_ms: Option<u64>,
-    /// Always `all_time`.
+    /// `all_time`, or `live` if the numbers of intents leave out archived ones.
     pub period: String,
     /// The number of intents in each phase.
     #[schema(value_type = HashMap<String, u64>)]
@@ -95,6 +95,10 @@ pub struct IntentCounts {
     /// absent if there are none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restricted: Option<usize>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// The features that the gate supports.

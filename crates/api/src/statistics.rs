@@ -41,6 +41,10 @@ pub struct Statistics {
     pub rules_total: usize,
     /// What gates in shadow mode would have done.
     pub shadow: ShadowCounts,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// Requests by the first decision of the policies. If the gate reads a preview first, this is the

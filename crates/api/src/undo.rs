@@ -60,6 +60,10 @@ pub struct UndoPlan {
     pub counts: BTreeMap<String, u64>,
     /// The items, beginning with those that will not be restored.
     pub items: Vec<UndoItem>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// The progress or the result of an undo.

@@ -22,6 +22,9 @@ pub enum GateError {
     /// A long read did not get its turn in time.
     #[error("this node is busy with other long reads; retry in a moment, or use another node")]
     ReadsBusy,
+    /// The request needs archived rows, which are unavailable for this reason.
+    #[error("cannot read the archive: {0}")]
+    Archive(String),
     /// No header, or another scheme than `Bearer`.
     #[error("send the header `Authorization: Bearer <API key>`")]
     NoKey,
@@ -151,6 +154,7 @@ error_codes! {
     ApprovalDigestMismatch: "approval_digest_mismatch", 409;
     ApprovalExpired: "approval_expired", 410;
     ApprovalNotNeeded: "approval_not_needed", 403;
+    ArchiveUnavailable: "archive_unavailable", 503;
     BodyTooLarge: "body_too_large", 413;
     ClusterChangeRefused: "cluster_change_refused", 409;
     DelegationNotFound: "delegation_not_found", 403;

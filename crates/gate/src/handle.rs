@@ -16,6 +16,7 @@ use traces::{Span, SpanKind};
 use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase};
 
 use crate::admin::checks::DocumentChecks;
+use crate::archive::fetch::{Archive, RECALL_TRIES_MAX, overtaken};
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueues;
 use crate::execution::command_batch::CommandBatch;
@@ -56,6 +57,7 @@ pub struct Gate {
     pub(crate) log: Arc<dyn Log>,
     pub(crate) ids: Arc<IdSource>,
     pub(crate) engines: Engines,
+    pub(crate) archive: Archive,
     pub(crate) lookup_reader: OnceLock<Arc<dyn LookupReader>>,
     /// The version of the caches at which the cluster had the newest feature level of this build.
     pub(crate) newest_level_at: Mutex<Option<LogIndex>>,
@@ -85,6 +87,7 @@ impl Gate {
             log,
             ids: Arc::new(IdSource::new(node, move || clock.now())),
             engines: Engines::default(),
+            archive: Archive::default(),
             lookup_reader: OnceLock::new(),
             newest_level_at: Mutex::default(),
             callers: Callers::default(),
@@ -223,9 +226,22 @@ impl Gate {
         .await
     }
 
-    /// Sends an envelope and waits for its answer.
-    pub(crate) async fn send(&self, envelope: Envelope) -> Result<CommandReply, GateError> {
-        self.answer(self.queue(&envelope, || encode_command(&envelope))).await
+    /// Sends an envelope and waits for its answer. If it names archived intents, recalls them.
+    pub(crate) async fn send(&self, mut envelope: Envelope) -> Result<CommandReply, GateError> {
+        for _ in 0..RECALL_TRIES_MAX {
+            let answer = self.answer(self.queue(&envelope, || encode_command(&envelope))).await?;
+            let (namespace, key) = (envelope.namespace, envelope.credential);
+            // The leader's own commands are about open intents.
+            if !matches!(answer.reply, Reply::Refused(_))
+                || matches!(envelope.command.properties().sender, Sender::Leader)
+                || !Box::pin(self.recall_unknown(namespace, key, &answer)).await?
+            {
+                return Ok(answer);
+            }
+            // The ledger would repeat its refusal for the same request id.
+            envelope.request = random();
+        }
+        Err(overtaken())
     }
 
     /// Puts an envelope into the log's queue, in this encoding.

@@ -6,6 +6,7 @@
 //! Invariant: nothing is decided here, and every answer was committed first.
 
 mod admin;
+mod archive;
 mod audit;
 pub mod backtest;
 mod errors;
@@ -35,6 +36,7 @@ pub use admin::freezes::{FreezeRequest, NewFreeze};
 pub use admin::recovery::RecoveryError;
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};
 pub use admin::warnings::lookup_warning;
+pub use archive::fetch::ArchiveSource;
 pub use audit::checkpoints::run_checkpoints;
 pub use audit::heads::NewestHead;
 pub use audit::hold_spans::run_hold_spans;

@@ -2,14 +2,20 @@
 //!
 //! A read of a few rows runs on the thread of its request. A read whose cost grows with the stored
 //! data runs on the pool for long reads.
+//!
+//! Reads see the archive unless they say otherwise. An attempt that misses an object is discarded,
+//! and is repeated on a new view once the object has been fetched.
 
 use std::sync::Arc;
 
 use cluster_log::{Consistency, Progress, ReadPoint};
+use ledger::archive::ObjectRef;
+use ledger::archived::View;
 use ledger::{Fault, Read, TreeFault};
 use platform::PoolShare;
 use types::LogIndex;
 
+use crate::archive::fetch::Fetches;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::long_reads::Reader;
@@ -34,32 +40,78 @@ impl Freshness {
     }
 }
 
+/// How one attempt at a read has ended.
+enum Attempt<T> {
+    Done(T),
+    Missed(Vec<ObjectRef>),
+}
+
 impl Gate {
     /// Reads one consistent view with the requested freshness.
     ///
     /// # Errors
-    /// [`GateError::Log`] without a quorum, [`GateError::Fault`] if state cannot be read, and the
-    /// errors of `read`.
+    /// [`GateError::Log`] without a quorum, and those of [`Gate::read_at`].
     pub async fn read<T>(
         &self,
         freshness: Freshness,
-        read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,
+        read: impl Fn(&dyn Read, Progress) -> Result<T, GateError>,
     ) -> Result<(T, ReadPoint), GateError> {
         let point = self.log.read_point(freshness.consistency, freshness.min_index).await?;
-        self.read_at(point, read)
+        self.read_at(point, read).await
+    }
+
+    /// As [`Gate::read`], of whatever this node has applied.
+    pub(crate) async fn read_local<T>(
+        &self,
+        read: impl Fn(&dyn Read, Progress) -> Result<T, GateError>,
+    ) -> Result<(T, ReadPoint), GateError> {
+        self.read(Freshness::LOCAL, read).await
     }
 
     /// The second half of [`Gate::read`], for a caller that has waited for the read point itself.
     ///
     /// # Errors
-    /// [`GateError::Fault`] if state cannot be read, and the errors of `read`.
-    pub fn read_at<T>(
+    /// [`GateError::Fault`] if state cannot be read, [`GateError::Archive`], and those of `read`.
+    pub async fn read_at<T>(
         &self,
         point: ReadPoint,
-        read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,
+        read: impl Fn(&dyn Read, Progress) -> Result<T, GateError>,
     ) -> Result<(T, ReadPoint), GateError> {
-        let (value, progress) = self.look(read)?;
-        Ok((value, ReadPoint { index: progress.index.max(point.index), term: point.term }))
+        let mut fetches = Fetches::default();
+        loop {
+            let missed = match self.attempt_read(&fetches, |view, at| read(view, at))? {
+                (Attempt::Done(value), Progress { index, .. }) => {
+                    return Ok((value, ReadPoint { index: index.max(point.index), ..point }));
+                }
+                (Attempt::Missed(missed), _) => missed,
+            };
+            // Boxed, so that the futures of live reads stay small.
+            Box::pin(self.archive.fetch(&mut fetches, missed)).await?;
+        }
+    }
+
+    /// Reads the state that this node has applied, and its archive, as a long read.
+    ///
+    /// # Errors
+    /// [`GateError::Archive`], and those of [`Gate::read_aside`].
+    pub async fn read_archived<T: Send + 'static>(
+        self: &Arc<Self>,
+        reader: Reader,
+        mut read: impl Fn(&View<'_>, Progress) -> Result<T, GateError> + Send + 'static,
+    ) -> Result<T, GateError> {
+        let mut fetches = Fetches::default();
+        loop {
+            let gate = self.clone();
+            let task = move || (gate.attempt_read(&fetches, &read), read, fetches);
+            let attempt;
+            (attempt, read, fetches) = self.long_reads(reader).run(task).await?;
+            match attempt?.0 {
+                Attempt::Done(value) => return Ok(value),
+                Attempt::Missed(missed) => {
+                    Box::pin(self.archive.fetch(&mut fetches, missed)).await?;
+                }
+            }
+        }
     }
 
     /// A reader's share of the threads for long reads.
@@ -68,7 +120,7 @@ impl Gate {
         self.long_reads.share(reader)
     }
 
-    /// Reads the state that this node has applied, as a long read.
+    /// Reads only the live state that this node has applied, as a long read.
     ///
     /// # Errors
     /// [`GateError::ReadsBusy`] if its turn does not come in time, [`GateError::Fault`] if state
@@ -83,7 +135,21 @@ impl Gate {
         Ok(self.long_reads(reader).run(looking).await??.0)
     }
 
-    /// Reads the state that this node has applied.
+    fn attempt_read<T>(
+        &self,
+        fetches: &Fetches,
+        read: impl FnOnce(&View<'_>, Progress) -> Result<T, GateError>,
+    ) -> Result<(Attempt<T>, Progress), GateError> {
+        self.look(|state, progress| {
+            let view = View::new(state, &fetches.objects);
+            let result = read(&view, progress);
+            // The view is asked, because `read` may have ignored the error of a miss.
+            let missed = view.missed();
+            if missed.is_empty() { result.map(Attempt::Done) } else { Ok(Attempt::Missed(missed)) }
+        })
+    }
+
+    /// Reads only the live state that this node has applied.
     pub(crate) fn look<T>(
         &self,
         read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,

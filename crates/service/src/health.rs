@@ -14,6 +14,8 @@ use crate::operation::{Operation, READ, get};
 use crate::request::call::Authed;
 use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
+use crate::response::times::iso;
+use crate::selection::Selection;
 
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
@@ -78,9 +80,10 @@ async fn metrics(call: Authed) -> Answered<api::IntentCounts> {
         let is_limited = reader.role.may_read_all() && reader.viewer(state)?.is_limited();
         let duplicates = query::duplicate_count(state, namespace)?;
         let waits = query::approval_waits(state, namespace)?;
-        Ok((query::phase_counts(state, namespace)?, duplicates, waits, is_limited))
+        let live_since = Selection::default().live_since(state, namespace)?;
+        Ok((query::phase_counts(state, namespace)?, duplicates, waits, is_limited, live_since))
     });
-    let ((counts, duplicates, waits, is_limited), point) = read.await?;
+    let ((counts, duplicates, waits, is_limited, live_since), point) = read.await?;
     let restricted = if is_limited { count_restricted(&call).await? } else { 0 };
     let with_status = |status: api::Status| -> u64 {
         let counted = counts.iter().filter(|(phase, _)| phase.status() == status.as_str());
@@ -105,7 +108,8 @@ async fn metrics(call: Authed) -> Answered<api::IntentCounts> {
         duplicate_actions: duplicates,
         policy_violations: in_phase(Phase::Blocked),
         avg_approval_latency_ms: waits.average_ms(),
-        period: "all_time".into(),
+        period: if live_since.is_some() { "live" } else { "all_time" }.into(),
+        live_since: live_since.map(iso),
         phases,
         restricted: (restricted > 0).then_some(restricted),
     };

@@ -46,7 +46,7 @@ pub(crate) async fn ask(
     let size = newest.row.size;
     let mut old = last;
     loop {
-        let (proof, note) = (gate.consistency_proof(old, size)?, newest.note.clone());
+        let (proof, note) = (gate.consistency_proof(old, size).await?, newest.note.clone());
         let request = AddCheckpoint { old, proof, note };
         let answer = client.send(to_send(witness, &request)).await?;
         let body = String::from_utf8_lossy(&answer.body);

@@ -16,6 +16,10 @@ pub struct ProposalList {
     pub next: Option<String>,
     /// The intents, newest first.
     pub proposals: Vec<ListedIntent>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// A webhook for one intent. Use a notification channel instead.

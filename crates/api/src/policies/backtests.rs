@@ -70,6 +70,10 @@ pub struct Backtest {
     /// The gates, fields and look-ups of the documents that matched nothing in the period.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unmatched: Vec<Diagnostic>,
+    /// Present if archived intents are left out. All of them were submitted before this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime, nullable = false)]
+    pub live_since: Option<String>,
 }
 
 /// The number of intents that a backtest could not judge, by cause.

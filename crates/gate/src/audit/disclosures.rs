@@ -32,7 +32,15 @@ impl Gate {
         let is_required = matches!(disclosure.what, Disclosed::Intent(_));
         if is_required || self.log.status().leader.is_some() {
             let command = Command::ChangeAccess(Box::new(ChangeAccess::Disclosed(disclosure)));
-            let recording = Box::pin(self.without_key(namespace, command));
+            let recording = Box::pin(async {
+                // Only a live intent gets the entry in its trail. The log gets it in any case.
+                if let Some(id) = disclosure.what.intent()
+                    && let Err(error) = self.recall(namespace, &[id]).await
+                {
+                    tracing::warn!(%id, %error, "a disclosure is missing from its intent's trail");
+                }
+                self.without_key(namespace, command).await
+            });
             let limit = Duration::from_millis(READ_WAIT_MS_MAX);
             if let Ok(Ok(_)) = tokio::time::timeout(limit, recording).await {
                 return Ok(());

@@ -36,9 +36,10 @@ impl Gate {
     /// The consistency proof between two sizes of the audit tree.
     ///
     /// # Errors
-    /// [`GateError::Fault`], also for sizes that it has not reached.
-    pub fn consistency_proof(&self, old: u64, new: u64) -> Result<Vec<[u8; 32]>, GateError> {
-        let (proof, _) = self.look(|state, _| Ok(query::consistency_proof(state, old, new)))?;
+    /// [`GateError::Archive`], and [`GateError::Fault`], also for sizes that it has not reached.
+    pub async fn consistency_proof(&self, old: u64, new: u64) -> Result<Vec<[u8; 32]>, GateError> {
+        let read = self.read_local(|state, _| Ok(query::consistency_proof(state, old, new)));
+        let (proof, _) = read.await?;
         proof.map_err(|error| match error {
             ProofError::Nodes(fault) => self.without_tree(fault),
             other => Fault(other.to_string()).into(),

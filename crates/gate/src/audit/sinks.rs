@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -87,17 +88,21 @@ impl Gate {
     }
 
     /// The batch for a sink within a range of leaves; `None` if there is no such sink, or nothing
-    /// for it. The cost is proportional to the number of leaves.
+    /// for it. It is read and formatted as a long read.
     ///
     /// # Errors
-    /// [`GateError::Fault`].
-    pub fn sink_part(
-        &self,
-        (namespace, name): (NamespaceId, &str),
-        (from, to): (u64, u64),
-    ) -> Result<Option<SinkPart>, GateError> {
-        let (part, _) = self.look(|state, _| Ok(part_of(state, (namespace, name), (from, to))))?;
-        part.map_err(|fault| self.without_tree(fault))
+    /// Those of [`Gate::read_archived`].
+    pub async fn sink_part<T: Send + 'static>(
+        self: &Arc<Self>,
+        namespace: NamespaceId,
+        name: String,
+        leaves: Range<u64>,
+        format: fn(SinkPart) -> T,
+    ) -> Result<Option<T>, GateError> {
+        let read = self.read_archived((namespace, None), move |state, _| {
+            Ok(part_of(state, namespace, &name, leaves.clone()).map(|part| part.map(format)))
+        });
+        read.await?.map_err(|fault| self.without_tree(fault))
     }
 
     /// Reports a sink's cursor. Repeated reports have no further effect.
@@ -126,8 +131,9 @@ impl Gate {
 
 fn part_of(
     state: &dyn Read,
-    (namespace, name): (NamespaceId, &str),
-    (from, to): (u64, u64),
+    namespace: NamespaceId,
+    name: &str,
+    Range { start: from, end: to }: Range<u64>,
 ) -> Result<Option<SinkPart>, TreeFault> {
     let Some(head) = query::settings_head(state, namespace)?.sinks else { return Ok(None) };
     let mut set = query::sinks(state, namespace, head.version)?.into_iter();

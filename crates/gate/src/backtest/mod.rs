@@ -13,7 +13,8 @@ mod report;
 
 use std::sync::Arc;
 
-use ledger::{Counters, Direction, Leaf, LeafBody, Read, Term, query};
+use ledger::archived::first_live_leaf_since;
+use ledger::{Counters, Direction, Leaf, LeafBody, Read, Term, archive, query};
 use policy::PolicySet;
 use policy_compiler::Engine;
 use types::limits::{BACKTEST_ROWS_MAX, BACKTEST_STEP_BYTES_MAX, BACKTEST_STEP_LEAVES_MAX};
@@ -47,10 +48,11 @@ pub struct Backtest {
     /// The leaf at which the counters begin to fill.
     first: u64,
     next: u64,
+    live_since: Option<LogTime>,
 }
 
 impl Backtest {
-    /// Prepares a backtest of the log as it is in this view.
+    /// Prepares a backtest of the live part of the log, as it is in this view.
     ///
     /// # Errors
     /// [`GateError::Fault`] if state cannot be read; so for every method here.
@@ -60,23 +62,43 @@ impl Backtest {
         set: Arc<PolicySet>,
         mut period: Period,
     ) -> Result<Self, GateError> {
-        let end = query::first_leaf_since(state, period.until)?;
-        let mut start = query::first_leaf_since(state, period.since)?.min(end);
+        let end = first_live_leaf_since(state, period.until)?;
+        let mut start = first_live_leaf_since(state, period.since)?.min(end);
         if let Some(last) = period.last
             && let Some(leaf) = nth_last(state, namespace, "intent_submitted", start..end, last)?
         {
             (start, period.since) = (leaf.sequence, leaf.time);
         }
         let looks_back_to = set.looks_back_to(period.since);
+        let needed_since = looks_back_to.unwrap_or(period.since);
+        let live_since = archive::state(state)?.live_since.filter(|start| needed_since < *start);
         let first = match looks_back_to {
-            Some(time) => query::first_leaf_since(state, time)?.min(start),
+            Some(time) => first_live_leaf_since(state, time)?.min(start),
             None => start,
         };
         let destinations = destinations_before(state, namespace, first)?;
         let engine = Arc::new(Engine::new(set.clone(), Counters::POLICY_VERSION));
         let candidate = InForce::trying(engine, state, namespace, destinations)?;
-        let replay = Replay::new(namespace, candidate, start..end, looks_back_to.is_some());
-        Ok(Self { counters: Counters::new(set), replay, period, first, next: first })
+        let mut replay = Replay::new(namespace, candidate, start..end, looks_back_to.is_some());
+        if let Some(live_since) = live_since {
+            period.since = period.since.max(live_since).min(period.until);
+            replay.begins_at(live_since);
+        }
+        Ok(Self { counters: Counters::new(set), replay, period, first, next: first, live_since })
+    }
+
+    /// Where the live period begins, if the period or its counters would need earlier intents.
+    #[must_use]
+    pub fn live_since(&self) -> Option<LogTime> {
+        self.live_since
+    }
+
+    /// Whether its next leaves have been archived since it began, so that it cannot go on.
+    ///
+    /// # Errors
+    /// See [`Self::begin`].
+    pub fn is_overtaken(&self, state: &dyn Read) -> Result<bool, GateError> {
+        Ok(self.next < archive::state(state)?.sealed_to)
     }
 
     /// Replays the next leaves.

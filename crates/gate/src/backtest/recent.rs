@@ -23,6 +23,7 @@ pub fn recent_traffic(
     version: u64,
     viewer: &Viewer<'_, impl Read + ?Sized>,
 ) -> Result<Traffic, GateError> {
+    let state = ledger::archived::live(state);
     let set = state.compiled(namespace, version)?;
     let (mut traffic, mut bytes) = (Traffic::new(&set), 0);
     for scope in set.scopes().chain(set.shadow_scopes()) {

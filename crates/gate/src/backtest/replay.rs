@@ -102,6 +102,11 @@ impl Replay {
         }
     }
 
+    /// Notes that the counters lack what happened before this time.
+    pub(super) fn begins_at(&mut self, live_since: LogTime) {
+        self.gaps.note(live_since);
+    }
+
     pub(super) fn open_intents(&self) -> usize {
         self.open.len()
     }

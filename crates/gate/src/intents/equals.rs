@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use ledger::archived::live;
 use ledger::query::{self, LeafSearch};
 use ledger::{Content, Direction, Head, LeafBody, Read, Term};
 use parking_lot::Mutex;
@@ -74,19 +75,21 @@ enum Approved {
 
 impl Gate {
     /// An equal intent that was approved while this one was held, and may have an effect; with its
-    /// phase. It reads what this node has applied.
+    /// phase. It reads what this node has applied, and the archive if this one is old enough.
     ///
     /// # Errors
-    /// [`GateError::Fault`].
+    /// [`GateError::Fault`] and [`GateError::Archive`].
     pub async fn approved_equal(
         self: &Arc<Self>,
         namespace: NamespaceId,
         id: IntentId,
     ) -> Result<Option<(IntentId, Phase)>, GateError> {
         let about = (namespace, id);
-        let (mut found, _) = self.look(|state, _| self.equals().approved(state, about, 1))?;
+        let newest = self.read_local(|state, _| self.equals().approved(state, about, 1));
+        let (mut found, _) = newest.await?;
         if matches!(found, Approved::Unknown) {
-            let all = self.read_aside((namespace, None), move |gate, state, _| {
+            let gate = self.clone();
+            let all = self.read_archived((namespace, None), move |state, _| {
                 gate.equals().approved(state, about, usize::MAX)
             });
             found = all.await?;
@@ -96,7 +99,7 @@ impl Gate {
 }
 
 impl Equals {
-    /// The agent's equal intents that were held at the same time as this one, newest first.
+    /// The agent's live equal intents that were held at the same time as this one, newest first.
     ///
     /// # Errors
     /// [`GateError::Fault`]; so for every function here.
@@ -109,11 +112,11 @@ impl Equals {
         if content.decision.outcome != Outcome::Hold || content.redacted.is_some() {
             return Ok(Vec::new());
         }
-        let mut ids = self.newest_held(state, namespace)?;
+        let mut ids = self.newest_held(live(state), namespace)?;
         ids.extend(query::newest_of(state, namespace, head.agent, NEWEST)?);
         if head.phase == Phase::Held {
             let about = (head, content.proposal.destination.as_str());
-            ids.extend(approved(state, namespace, about, 1)?.0);
+            ids.extend(approved(live(state), namespace, about, 1)?.0);
         }
         self.among(ids, state, namespace, (head, content), |_| true)
     }
@@ -222,7 +225,7 @@ impl Equals {
     ) -> Result<(Option<Mark>, Vec<Option<Mark>>), GateError> {
         let mut memory = self.0.lock();
         let known = memory.of((namespace, tree_size));
-        known.follow(state, namespace, tree_size)?;
+        known.follow(live(state), namespace, tree_size)?;
         let mark = |id| known.intents.get(id).copied().filter(|_| tree_size >= known.valid_from);
         Ok((mark(&own), others.iter().map(mark).collect()))
     }
@@ -284,7 +287,7 @@ impl Known {
 }
 
 /// All of the agent's intents for a resource that people approved after this one was submitted,
-/// also by a standing approval. It reads a leaf for each, so call it from [`Gate::read_aside`].
+/// also by a standing approval. It reads a leaf for each, so call it in a long read.
 ///
 /// # Errors
 /// See [`Equals::of`].

@@ -8,6 +8,7 @@ use types::levels::UNDO_LEVEL;
 use types::limits::EXPIRES_IN_MS_DEFAULT;
 use types::{IntentId, PayloadKind, Phase, Proposal};
 
+use crate::archive::fetch::{RECALL_TRIES_MAX, overtaken};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::candidate::SubmitRequest;
@@ -31,6 +32,22 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn roll_back(
+        &self,
+        caller: &Caller,
+        id: IntentId,
+        reason: Option<String>,
+        request_key: Option<RequestKey>,
+    ) -> Result<CommandReply, GateError> {
+        for _ in 0..RECALL_TRIES_MAX {
+            let answer = self.submit_rollback(caller, id, reason.clone(), request_key).await?;
+            if !self.recall_unknown(caller.namespace, Some(caller.key), &answer).await? {
+                return Ok(answer);
+            }
+        }
+        Err(overtaken())
+    }
+
+    async fn submit_rollback(
         &self,
         caller: &Caller,
         id: IntentId,

@@ -104,7 +104,8 @@ impl Gate {
         changed.as_mut().enable();
         let (page, _) =
             self.look(|state, _| Ok(query::feed(state, (namespace, agent), after, 1)?))?;
-        if page.changes.is_empty() && !page.has_more {
+        let is_archived = after.saturating_add(1) < self.sealed_leaves()?;
+        if page.changes.is_empty() && !page.has_more && !is_archived {
             changed.await;
         }
         Ok(())

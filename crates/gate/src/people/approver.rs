@@ -277,9 +277,9 @@ impl Gate {
     /// A linearizable read, since this node may not have applied an intent or its requester yet.
     pub(crate) async fn before_deciding<T>(
         &self,
-        read: impl FnOnce(&dyn Read) -> Result<T, GateError>,
+        read: impl Fn(&dyn Read) -> Result<T, GateError>,
     ) -> Result<T, GateError> {
-        let read = self.read(Freshness::default(), |state, _| read(state));
+        let read = self.read(Freshness::default(), move |state, _| read(state));
         match tokio::time::timeout(Duration::from_millis(READ_WAIT_MS_MAX), read).await {
             Ok(Ok((found, _))) => Ok(found),
             // Nothing was sent to the log yet, so the outcome is known: nothing happened.

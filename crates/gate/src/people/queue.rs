@@ -236,7 +236,7 @@ fn rejected_between(
     let (namespaces, terms) = (&[namespace], &[Term::kind("rejected")]);
     let (order, limit) = (Direction::Ascending, REJECTIONS_MAX);
     let search = LeafSearch { namespaces, terms, intent: None, from, to, order, limit };
-    let page = query::search(state, search)?;
+    let page = query::search(ledger::archived::live(state), search)?;
     if page.next.is_some() {
         return Ok(None);
     }

@@ -119,7 +119,10 @@ fn action(
     let intent = match known.zip(subject) {
         None => None,
         Some(((namespace, _), RequestSubject::Intent(id))) => {
-            query::head(state, namespace, id)?.map(|head| head.id)
+            // Recording must not depend on the bucket, so an id in an archived range is believed.
+            let is_known = query::head(state, namespace, id)?.is_some()
+                || ledger::archive::may_be_archived(state, namespace, id)?;
+            is_known.then_some(id)
         }
         Some(((namespace, _), RequestSubject::Order(id))) => {
             query::order(state, namespace, id)?.map(|order| order.intent)

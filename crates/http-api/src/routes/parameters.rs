@@ -186,6 +186,11 @@ fn filter(name: &str, operation: &str) -> Meaning {
             "The length of each interval, such as `15m`. The default is the fewest whole hours \
              that divide the period into at most 2,500 intervals.",
         ),
+        ("archived", _) => (
+            bool::schema(),
+            "Also searches the archive, one segment for each page, so a page can be empty although \
+             more follow. It needs the role reviewer, auditor or admin.",
+        ),
         ("titles", _) => (bool::schema(), "Adds the title of its intent to each entry."),
         ("unmatched", _) => (
             bool::schema(),

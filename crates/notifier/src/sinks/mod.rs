@@ -254,13 +254,7 @@ async fn attempt(
     (namespace, name): &Key,
     span: (u64, u64),
 ) -> Result<Option<(&'static str, u64)>, Failure> {
-    let (source, namespace, name) = (gate.clone(), *namespace, name.clone());
-    let share = gate.long_reads((namespace, None));
-    let made = share.run(move || {
-        let part = source.sink_part((namespace, &name), span)?;
-        Ok::<_, GateError>(part.map(Part::of))
-    });
-    let made = made.await.map_err(GateError::from).flatten();
+    let made = gate.sink_part(*namespace, name.clone(), span.0..span.1, Part::of).await;
     let unread = |error: GateError| Failure {
         kind: None,
         why: Undelivered {

@@ -97,7 +97,7 @@ async fn a_node_that_cannot_prove_its_tree_to_witnesses_leaves_service() {
     let read = replica.with_state(&mut |view, _| size = query::tree_size(view).expect("a size"));
     read.expect("view");
     assert_eq!(replica.state().damage().what(), None);
-    assert!(gate.consistency_proof(1, size).is_err());
+    assert!(gate.consistency_proof(1, size).await.is_err());
     let what = replica.state().damage().what().expect("it is kept in mind");
     assert!(what.starts_with("the audit tree is damaged"), "{what}");
     replica.shutdown().await;

@@ -83,12 +83,12 @@ impl Principal {
         }
         // A link gives no more access than its reviewer has now.
         let now = call.app.gate.now();
-        let (reader, _) = call.app.gate.read_at(point, |state, _| {
+        let read = call.app.gate.read_at(point, |state, _| {
             let reader =
                 |one| Reader::new(state, row.namespace, one, call.permission, Some(subject), now);
             Ok(query::agent(state, row.namespace, row.reviewer)?.map(reader))
-        })?;
-        let opened = reader.ok_or_else(unknown)??.opened.get();
+        });
+        let opened = read.await?.0.ok_or_else(unknown)??.opened.get();
         if let Some(what) = opened.map(Disclosed::Intent) {
             let disclosure = Disclosure { to: row.reviewer, key: row.credential, what };
             call.app.gate.record_disclosure(row.namespace, disclosure).await?;

@@ -2,6 +2,7 @@
 //!
 //! Long reads, whose cost grows with the data, run on the gate's pool for them. Formatting often
 //! costs more than reading, so an operation also builds its answer there.
+//! Every read but [`Authed::read_live`] sees the archive, and runs again after fetching from it.
 //! Invariant: each read checks the caller's key, status and permission in the view that it reads.
 
 use cluster_log::{Progress, ReadPoint};
@@ -21,13 +22,13 @@ use crate::response::problem::Problem;
 /// The outer error is about the caller or the state, and the inner one is the handler's own.
 type Checked<T> = Result<Result<T, Problem>, GateError>;
 /// Boxed, so that the code around it is compiled for each type of result, not for each handler.
-type LongRead<T> = Box<dyn FnOnce(&dyn Read, Progress) -> Checked<T> + Send>;
+type LongRead<T> = Box<dyn Fn(&dyn Read, Progress) -> Checked<T> + Send>;
 
 impl Call {
     /// As [`Call::read_openly`], as a long read. All such requests share the turns of one caller.
     pub(crate) async fn read_openly_aside<T: Send + 'static>(
         &self,
-        read: impl FnOnce(&dyn Read) -> Result<T, Problem> + Send + 'static,
+        read: impl Fn(&dyn Read) -> Result<T, Problem> + Send + 'static,
     ) -> Result<T, Problem> {
         let _place = enter_without_key(&self.app)?;
         let anybody = (NamespaceId::CLUSTER, None);
@@ -42,7 +43,7 @@ impl Call {
         read: LongRead<T>,
     ) -> Result<(T, ReadPoint), Problem> {
         let point = self.read_point(freshness).await?;
-        let found = self.app.gate.read_aside(reader, move |_, state, progress| {
+        let found = self.app.gate.read_archived(reader, move |state, progress| {
             let index = progress.index.max(point.index);
             Ok((read(state, progress)?, ReadPoint { index, term: point.term }))
         });
@@ -55,7 +56,7 @@ impl Authed {
     /// are those of that view.
     pub(crate) async fn read<T>(
         &self,
-        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
+        read: impl Fn(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
     ) -> Result<(T, ReadPoint), Problem> {
         self.read_at(self.freshness()?, read).await
     }
@@ -64,12 +65,13 @@ impl Authed {
     pub(crate) async fn read_at<T>(
         &self,
         freshness: Freshness,
-        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
+        read: impl Fn(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
     ) -> Result<(T, ReadPoint), Problem> {
         let point = self.read_point(freshness).await?;
-        let found =
-            self.app.gate.read_at(point, |state, progress| self.guard().run(state, progress, read));
-        let ((value, opened), point) = self.or_elsewhere(found.map_err(read_problem)).await?;
+        let guard = self.guard();
+        let found = self.app.gate.read_at(point, move |state, at| guard.run(state, at, &read));
+        let found = found.await.map_err(read_problem);
+        let ((value, opened), point) = self.or_elsewhere(found).await?;
         self.record(opened.map(Disclosed::Intent)).await?;
         Ok((value, point))
     }
@@ -129,13 +131,30 @@ impl Authed {
     pub(crate) async fn read_aside<T: Send + 'static>(
         &self,
         freshness: Freshness,
-        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem> + Send + 'static,
+        read: impl Fn(&dyn Read, &Reader, Progress) -> Result<T, Problem> + Send + 'static,
     ) -> Result<(T, ReadPoint), Problem> {
         let guard = self.guard();
         let read: LongRead<(T, Option<IntentId>)> =
-            Box::new(move |state, progress| guard.run(state, progress, read));
+            Box::new(move |state, progress| guard.run(state, progress, &read));
         let ((value, opened), point) =
             self.long_read(self.caller.reader(), freshness, read).await?;
+        self.record(opened.map(Disclosed::Intent)).await?;
+        Ok((value, point))
+    }
+
+    /// A long read that runs once, without the archive. Its answer must say what it leaves out.
+    pub(crate) async fn read_live<T: Send + 'static>(
+        &self,
+        freshness: Freshness,
+        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem> + Send + 'static,
+    ) -> Result<(T, ReadPoint), Problem> {
+        let (point, guard) = (self.read_point(freshness).await?, self.guard());
+        let found = self.app.gate.read_aside(self.caller.reader(), move |_, state, progress| {
+            let index = progress.index.max(point.index);
+            Ok((guard.run(state, progress, read)?, ReadPoint { index, ..point }))
+        });
+        let ((value, opened), point) =
+            self.or_elsewhere(found.await.map_err(Problem::from)).await?;
         self.record(opened.map(Disclosed::Intent)).await?;
         Ok((value, point))
     }
@@ -143,7 +162,7 @@ impl Authed {
     /// Answers with the result of [`Authed::read`].
     pub(crate) async fn answer<T: Serialize>(
         &self,
-        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
+        read: impl Fn(&dyn Read, &Reader, Progress) -> Result<T, Problem>,
     ) -> Answered<T> {
         self.read(read).await.map(|(body, point)| Answer::ok(&body).at(point))
     }
@@ -151,7 +170,7 @@ impl Authed {
     /// Answers with the result of a long read that has the requested freshness.
     pub(crate) async fn answer_aside<T: Serialize + 'static>(
         &self,
-        read: impl FnOnce(&dyn Read, &Reader, Progress) -> Result<T, Problem> + Send + 'static,
+        read: impl Fn(&dyn Read, &Reader, Progress) -> Result<T, Problem> + Send + 'static,
     ) -> Answered<T> {
         let found = self.read_aside(self.freshness()?, move |state, reader, progress| {
             Ok(Answer::ok(&read(state, reader, progress)?))

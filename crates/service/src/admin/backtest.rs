@@ -123,22 +123,27 @@ async fn replay(
 ) -> Result<api::Backtest, Problem> {
     let _turn = call.app.backtest_turn.lock().await;
     let here = Freshness::LOCAL;
-    let begin = call.read_aside(here, move |state, reader, _| {
+    let begin = call.read_live(here, move |state, reader, _| {
         Ok(Box::new(Backtest::begin(state, reader.namespace, Arc::new(set), period)?))
     });
     let (mut backtest, _) = begin.await?;
     while !backtest.is_done() {
         let (entries_done, total) = backtest.progress();
         *progress.lock() = api::BacktestProgress { entries_done, entries_total: Some(total) };
-        let step = call.read_aside(here, move |state, _, _| {
+        let step = call.read_live(here, move |state, _, _| {
+            if backtest.is_overtaken(state)? {
+                let message = "the start of the period has just been archived; run it again";
+                return Err(Problem::overloaded(message));
+            }
             backtest.step(state)?;
             if backtest.is_too_large() { Err(too_large()) } else { Ok(backtest) }
         });
         (backtest, _) = step.await?;
     }
+    let live_since = backtest.live_since().map(iso);
     // Freeing the counters takes time too.
     let (period, report) = call.app.gate.pool().large(move || backtest.finish()).await?;
-    Ok(view(&call.app, period, report))
+    Ok(api::Backtest { live_since, ..view(&call.app, period, report) })
 }
 
 fn too_large() -> Problem {
@@ -172,6 +177,7 @@ fn view(app: &App, period: Period, report: Report) -> api::Backtest {
         problems: Vec::new(),
         warnings: Vec::new(),
         unmatched: places(&unmatched),
+        live_since: None,
     }
 }
 

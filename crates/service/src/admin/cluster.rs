@@ -2,7 +2,8 @@
 
 use cluster_log::{HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use gate::Freshness;
-use ledger::query;
+use ledger::{Fault, Read, archive, query};
+use types::limits::PAGE_LOOKS_MAX;
 use types::{NodeId, Role};
 
 use crate::access::permission::{Permission, Scope};
@@ -10,6 +11,7 @@ use crate::admin::paused;
 use crate::operation::{Operation, get};
 use crate::request::call::{Authed, bounded};
 use crate::response::answer::{Answer, Answered};
+use crate::response::times::iso;
 
 const SHOW: Permission = Permission::role(
     |role| role.may_operate() || role == Role::Auditor,
@@ -47,7 +49,10 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
     warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
     let paused = call.app.gate.read(freshness, |state, _| Ok(paused::warnings(state, &status)?));
     warnings.extend(bounded(paused).await.iter().flat_map(|(all, _)| all).map(warning));
+    let archive = call.app.gate.read(freshness, |state, _| Ok(archive_status(state)?));
+    let archive = bounded(archive).await.ok().and_then(|(archive, _)| archive);
     Ok(Answer::ok(&api::Cluster {
+        archive,
         cluster_id: status.cluster_id.clone(),
         node_id: status.node.0,
         leader_id: status.leader.map(|NodeId(leader)| leader),
@@ -66,6 +71,16 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
         }),
     })
     .at(ReadPoint { index: status.applied, term: status.term }))
+}
+
+fn archive_status(state: &dyn Read) -> Result<Option<api::ArchiveStatus>, Fault> {
+    let archived = archive::state(state)?;
+    let Some(live_since) = archived.live_since else { return Ok(None) };
+    Ok(Some(api::ArchiveStatus {
+        live_since: iso(live_since),
+        sealed_leaves: archived.sealed_to,
+        stale_segments: archive::stale(state, PAGE_LOOKS_MAX)?.len(),
+    }))
 }
 
 fn seen<'s>(status: &'s Status, member: &'s Member) -> Option<&'s PeerStatus> {
@@ -161,7 +176,7 @@ fn newest(status: &Status) -> u64 {
 }
 
 fn certificate((name, expires_at): &(&str, types::LogTime)) -> api::Certificate {
-    api::Certificate { name: (*name).into(), expires_at: crate::response::times::iso(*expires_at) }
+    api::Certificate { name: (*name).into(), expires_at: iso(*expires_at) }
 }
 
 fn given_away(over: &HandOver) -> api::LeaderTransfer {

@@ -101,8 +101,8 @@ async fn list(call: Authed) -> Answered<api::QuotaList> {
     let elsewhere = elsewhere.map(str::to_owned);
     let app = call.app.clone();
     call.answer_aside(move |state, reader, progress| {
-        let namespace = match elsewhere {
-            Some(name) => namespace_named(reader, state, &name)?,
+        let namespace = match &elsewhere {
+            Some(name) => namespace_named(reader, state, name)?,
             None => reader.namespace,
         };
         let named = named.or((reader.role == Role::Agent).then_some(reader.id));
@@ -210,7 +210,7 @@ async fn top(call: Authed) -> Answered<api::TopAgents> {
     all.truncate(call.limit(PAGE_ROWS_DEFAULT)?);
     let named = call.read_at(gate::Freshness::LOCAL, |state, _, _| {
         let mut rows = Vec::new();
-        for (namespace, id, Sent { requests, bytes, refused }) in all {
+        for &(namespace, id, Sent { requests, bytes, refused }) in &all {
             let Some(agent) = query::agent(state, namespace, id)? else { continue };
             rows.push(api::TopAgent {
                 id: id.to_string(),

@@ -112,7 +112,7 @@ async fn show(good: GoodLink) -> Answered<api::LinkView> {
     // This node has applied the entry at which the link was opened.
     let (link, now) = (good.row, good.call.app.gate.now());
     let reader = (link.namespace, Some(link.reviewer));
-    let read = good.call.app.gate.read_aside(reader, move |_, state, progress| {
+    let read = good.call.app.gate.read_archived(reader, move |state, progress| {
         let view = LinkRows::read(state, &link, now.max(progress.time))?;
         Ok(view.map(|view| view.print()).transpose()?)
     });

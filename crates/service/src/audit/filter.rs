@@ -7,7 +7,7 @@ use std::collections::btree_map::Entry;
 use std::ops::Range;
 
 use ledger::query::{self, FoundLeaves, JoinedFields, LeafEntry, LeafSearch};
-use ledger::{Direction, Fault, Read, Term};
+use ledger::{Direction, Fault, Read, Term, archive};
 use types::limits::PAGE_LOOKS_MAX;
 use types::{IntentId, NamespaceId};
 
@@ -114,6 +114,28 @@ impl Filter {
         &self,
         state: &dyn Read,
         reader: &Reader,
+        leaves: Range<u64>,
+        order: Direction,
+        wanted: usize,
+    ) -> Result<Matches, Problem> {
+        let sealed_to = archive::state(state)?.sealed_to;
+        let spans_both = leaves.start < sealed_to && sealed_to < leaves.end;
+        if !spans_both || self.selection.is_none() || wanted == 0 {
+            return self.search_part(state, reader, leaves, order, wanted);
+        }
+        // Only the live part has an index of labels, so the page ends between the two parts.
+        let (part, last) = match order {
+            Direction::Ascending => (leaves.start..sealed_to, sealed_to - 1),
+            Direction::Descending => (sealed_to..leaves.end, sealed_to),
+        };
+        let found = self.search_part(state, reader, part, order, wanted)?;
+        Ok(Matches { next: found.next.or(Some(last)), ..found })
+    }
+
+    fn search_part(
+        &self,
+        state: &dyn Read,
+        reader: &Reader,
         Range { start: from, end: to }: Range<u64>,
         order: Direction,
         wanted: usize,
@@ -125,6 +147,7 @@ impl Filter {
         let matcher = self.selection.as_ref().map(|one| Matcher::new(state, reader, one));
         let matcher = matcher.transpose()?;
         let among = match &matcher {
+            Some(_) if from < archive::state(state)?.sealed_to => None,
             Some(one) if to.saturating_sub(from) > EXAMINED_MIN as u64 => one.indexed_matches()?,
             _ => None,
         };

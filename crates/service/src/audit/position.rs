@@ -97,7 +97,8 @@ fn restores(state: &dyn Read) -> Result<Vec<Leaf>, Problem> {
     };
     let mut leaves = Vec::new();
     loop {
-        let found = query::search(state, search)?;
+        // Leaves about no intent stay live.
+        let found = query::search(ledger::archived::live(state), search)?;
         leaves.extend(found.entries.into_iter().map(|entry| entry.leaf));
         let Some(last) = found.next else { return Ok(leaves) };
         search.from = last + 1;

@@ -3,7 +3,8 @@
 //! Promise: every view of an intent says whether it is redacted, when and by whom.
 
 use api::RequiredReason;
-use ledger::{Redacted, Reply};
+use gate::Freshness;
+use ledger::{Redacted, Reply, archive};
 use types::Role;
 
 use crate::access::permission::{Permission, Scope};
@@ -35,10 +36,15 @@ async fn redact(call: Authed, body: Json<RequiredReason>) -> Answered<api::Redac
     let answer = call.app.gate.redact(&call.caller, id, reason, request_key).await?;
     match answer.unwrapped().0 {
         Reply::Redacted(found) => {
+            let namespace = call.namespace();
+            let read = call.app.gate.read(Freshness::LOCAL, |state, _| {
+                Ok(archive::intent_segment(state, namespace, id)?.is_some())
+            });
+            let (may_be_in_archive, _) = read.await?;
             let view = api::Redacted {
                 intent_id: found.intent.to_string(),
                 redacted: redaction_view(&found.redaction),
-                still_in: still_in(found),
+                still_in: still_in(found, may_be_in_archive),
             };
             Ok(Answer::ok(&view).committed(&answer))
         }
@@ -50,7 +56,7 @@ async fn redact(call: Authed, body: Json<RequiredReason>) -> Answered<api::Redac
 }
 
 /// Where unreachable copies of the erased bytes remain, and until when.
-fn still_in(found: &Redacted) -> Vec<api::RemainingCopy> {
+fn still_in(found: &Redacted, may_be_in_archive: bool) -> Vec<api::RemainingCopy> {
     let (first, last) = (found.since.0, found.redaction.index.0);
     let log = format!("entries {first} to {last} of the replicated log, on each node");
     let erased = "the node has rewritten its files, within 24 hours if it is running";
@@ -64,6 +70,10 @@ fn still_in(found: &Redacted) -> Vec<api::RemainingCopy> {
             "it is deleted; after restoring one, redact again",
         ),
     ];
+    if may_be_in_archive {
+        let until = "the leader has rewritten the segment, and no node or backup has its old key";
+        places.push(place("archive", "an encrypted segment in the archive's bucket", until));
+    }
     if !found.copies.is_empty() {
         let ids: Vec<String> = found.copies.iter().map(ToString::to_string).collect();
         let what = "payloads of the intent's rollbacks, or of the intent that it rolls back";

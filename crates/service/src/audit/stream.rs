@@ -11,7 +11,7 @@ use cluster_log::{Consistency, Progress};
 use futures::stream;
 use gate::Freshness;
 use http::HeaderName;
-use ledger::{Direction, query};
+use ledger::{Direction, archive, query};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use types::LogIndex;
@@ -56,7 +56,13 @@ async fn stream(call: Authed) -> Answered<Events<api::AuditEntry>> {
     let progress = app.gate.log().progress();
     let start = call.read_aside(call.freshness()?, move |state, reader, applied| {
         position.check(state, applied)?;
-        Ok((Arc::new(filter.resolve(state, reader)?), query::tree_size(state)?))
+        let (filter, sealed_to) =
+            (filter.resolve(state, reader)?, archive::state(state)?.sealed_to);
+        if let Some(from) = from.filter(|from| *from < sealed_to) {
+            // Once it has begun, a stream cannot report that the archive is unavailable.
+            filter.search(state, reader, from..sealed_to, Direction::Ascending, page_rows())?;
+        }
+        Ok((Arc::new(filter), query::tree_size(state)?))
     });
     let ((filter, size), point) = start.await?;
     let from = from.unwrap_or(size);
@@ -88,6 +94,10 @@ pub(crate) fn resumed_after(call: &Authed) -> Result<Option<u64>, Problem> {
         }
         _ => call.query_number("after"),
     }
+}
+
+fn page_rows() -> usize {
+    usize::try_from(PAGE_ROWS_DEFAULT).unwrap_or(usize::MAX)
 }
 
 /// One stream.
@@ -126,7 +136,7 @@ impl Tail {
 
     /// New leaves that are applied here. They are committed, so they are final.
     async fn leaves(&mut self) -> Option<Vec<u8>> {
-        let limit = usize::try_from(PAGE_ROWS_DEFAULT).unwrap_or(usize::MAX);
+        let limit = page_rows();
         loop {
             let fresh = Freshness::LOCAL;
             let (filter, from) = (self.filter.clone(), self.from);

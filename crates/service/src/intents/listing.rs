@@ -33,7 +33,7 @@ static SUCCEEDED: [Phase; 2] = [Phase::Succeeded, Phase::Delivered];
 
 /// Query parameters of lists of intents.
 pub(crate) const LIST: &[&str] =
-    selection::query!["status", "phase", "limit", "before", "consistency", "min_index"];
+    selection::query!["status", "phase", "limit", "before", "archived", "consistency", "min_index"];
 
 pub(crate) fn operations() -> Vec<Operation> {
     vec![
@@ -86,11 +86,11 @@ async fn list(call: Authed) -> Answered<api::IntentList> {
 }
 
 pub(crate) async fn proposals(call: Authed) -> Answered<api::legacy::ProposalList> {
-    listed(&call, |api::IntentList { count, next, intents: mut proposals }| {
+    listed(&call, |api::IntentList { count, next, intents: mut proposals, live_since }| {
         for proposal in &mut proposals {
             proposal.summary.legacy.intent_id = None;
         }
-        api::legacy::ProposalList { count, next, proposals }
+        api::legacy::ProposalList { count, next, proposals, live_since }
     })
     .await
 }
@@ -108,9 +108,10 @@ async fn listed<T: Serialize + 'static>(
         selection.keep_phases(&[phase("phase", name)?]);
     }
     let before: Option<IntentId> = call.query_id("before")?;
-    let namespace = call.namespace();
+    let (namespace, archived) = (call.namespace(), call.query_flag("archived")?);
     call.answer_aside(move |state, reader, _| {
-        let (matcher, mut heads) = (Matcher::new(state, reader, &selection)?, Vec::new());
+        let (mut matcher, mut heads) = (Matcher::new(state, reader, &selection)?, Vec::new());
+        let live_since = matcher.cover_archive(reader, archived)?;
         let next = matcher.scan(before, limit, &mut |head| {
             heads.push(head);
             Ok(())
@@ -136,7 +137,7 @@ async fn listed<T: Serialize + 'static>(
             ));
         }
         let next = next.map(|next| next.to_string());
-        Ok(body(api::IntentList { count: rows.len(), next, intents: rows }))
+        Ok(body(api::IntentList { count: rows.len(), next, intents: rows, live_since }))
     })
     .await
 }

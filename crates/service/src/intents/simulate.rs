@@ -134,10 +134,10 @@ async fn simulate(
         let stakes = std::mem::take(&mut grounds.stakes);
         let read = call.read(|state, reader, _| {
             let (viewer, mut visible) = (reader.viewer(state)?, Vec::new());
-            for stake in stakes {
+            for stake in &stakes {
                 // The caller's own documents could name the budgets of any gate.
-                if is_in_force && viewer.sees_history(both.1.engine.set(), &stake)? {
-                    visible.push(stake);
+                if is_in_force && viewer.sees_history(both.1.engine.set(), stake)? {
+                    visible.push(stake.clone());
                 }
             }
             Ok(visible)

@@ -205,10 +205,10 @@ impl Call {
     /// share the in-flight limit of one key.
     pub(crate) async fn read_openly<T>(
         &self,
-        read: impl FnOnce(&dyn Read) -> Result<T, Problem>,
+        read: impl Fn(&dyn Read) -> Result<T, Problem>,
     ) -> Result<T, Problem> {
         let _place = enter_without_key(&self.app)?;
-        let found = self.app.gate.read(self.freshness()?, |state, _| Ok(read(state)));
+        let found = self.app.gate.read(self.freshness()?, move |state, _| Ok(read(state)));
         Ok(self.or_elsewhere(bounded(found).await).await?.0)
     }
 

@@ -287,6 +287,12 @@ impl From<GateError> for Problem {
             GateError::Log(
                 ProposeError::QueueFull | ProposeError::Slow | ProposeError::Stopping,
             ) => Self::unavailable(ErrorCode::Overloaded, error.to_string(), Effect::None),
+            GateError::Archive(_) => {
+                let message = "this request needs the archive, which this node cannot read; retry \
+                               later. The node's log has the cause under the request id";
+                Self::unavailable(ErrorCode::ArchiveUnavailable, message, Effect::None)
+                    .because(&error)
+            }
             GateError::ReadsBusy => Self::overloaded(error.to_string()),
             GateError::Log(ProposeError::OutOfService) => {
                 Self::unavailable(ErrorCode::OutOfService, error.to_string(), Effect::None)

@@ -3,7 +3,8 @@
 //! One table for all routes; routes whose clients expect exact sentences override it.
 
 use api::{FreezeRequest, LegalHoldRequest, field};
-use gate::ErrorCode;
+use cluster_log::ProposeError;
+use gate::{ErrorCode, GateError};
 use ledger::{PeopleRefusal, Refusal, Reply, RetentionRefusal};
 use policy::ProfileFault;
 
@@ -26,6 +27,7 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
     match refusal {
         Refusal::InvalidKey => Problem::unknown_key(),
         Refusal::Inactive { status } => Problem::inactive(status.name()),
+        Refusal::ArchiveOutdated => GateError::Log(ProposeError::Unknown).into(),
         Refusal::Role { .. } => Problem::forbidden(message),
         Refusal::UnknownIntent { .. } => Problem::not_found("Proposal not found", message),
         Refusal::UnknownAgent { .. } => Problem::not_found("Agent not found", message),

@@ -1,16 +1,18 @@
 //! Chooses the index that proposes the intents of a selection, newest first.
 //!
-//! Invariant: every intent that matches is proposed once. Where the index of labels has a gap, all
-//! intents in that gap are proposed.
+//! Invariant: every live intent that matches is proposed once. Where the index of labels has a gap,
+//! all intents in that gap are proposed.
 
 use std::ops::Range;
 
-use ledger::query::{self, IntentFilter};
+use ledger::archived::live;
+use ledger::query::{self, IntentFilter, IntentPage};
 use ledger::{Fault, Head, Label, Term};
 use policy::PolicySet;
 use policy::resources::ResourceDeclaration;
 use types::{AgentId, IntentId, LogTime, Phase};
 
+use crate::selection::archived;
 use crate::selection::filters::Selection;
 use crate::selection::meanings::{Source, SubjectFilter};
 
@@ -21,6 +23,8 @@ pub(super) enum Candidates<'s> {
     List(IntentFilter<'s>),
     /// The search terms of the audit log.
     Terms(TermSearch),
+    /// One page of live and archived intents, and the cursor of the next one.
+    Page(IntentPage),
 }
 
 pub(super) struct TermSearch {
@@ -68,11 +72,30 @@ impl<'s> Candidates<'s> {
         })
     }
 
+    /// Proposes archived intents too. No index covers them.
+    pub(super) fn with_archive(
+        source: &Source<'_>,
+        selection: &Selection,
+        before: Option<IntentId>,
+    ) -> Result<Self, Fault> {
+        let Some(id) = selection.text.as_ref().and_then(|text| text.intent) else {
+            return archived::page(source.state, source.namespace, before).map(Self::Page);
+        };
+        let head = query::head(source.state, source.namespace, id)?;
+        let heads = Vec::from_iter(head.filter(|_| before.is_none_or(|before| id < before)));
+        Ok(Self::Page(IntentPage { heads, next: None }))
+    }
+
+    /// The cursor for the intents that are left after its last step.
+    pub(super) fn rest(&self) -> Option<IntentId> {
+        if let Self::Page(page) = self { page.next } else { None }
+    }
+
     /// Whether it proposes little besides the matches.
     pub(super) fn is_narrow(&self) -> bool {
         match self {
             Self::Finished | Self::One(_) => true,
-            Self::List(_) => false,
+            Self::List(_) | Self::Page(_) => false,
             Self::Terms(search) => !search.labels.is_empty() && search.gaps.is_empty(),
         }
     }
@@ -83,9 +106,11 @@ impl<'s> Candidates<'s> {
         source: &Source<'_>,
         limit: usize,
     ) -> Result<Option<Vec<Head>>, Fault> {
-        let (state, namespace) = (source.state, source.namespace);
+        let (state, namespace) = (live(source.state), source.namespace);
         let (heads, is_last) = match self {
             Self::Finished => return Ok(None),
+            Self::Page(page) if page.heads.is_empty() => return Ok(None),
+            Self::Page(page) => (std::mem::take(&mut page.heads), false),
             Self::One(id) => (Vec::from_iter(query::head(state, namespace, *id)?), true),
             Self::List(filter) => {
                 let page = query::intents(state, namespace, IntentFilter { limit, ..*filter })?;
@@ -108,7 +133,7 @@ impl TermSearch {
         agent: Option<AgentId>,
         before: Option<IntentId>,
     ) -> Result<Self, Fault> {
-        let state = source.state;
+        let state = live(source.state);
         let leaf_at = |time: Option<LogTime>, default: u64| {
             time.map_or(Ok(default), |time| query::first_leaf_since(state, time))
         };
@@ -125,7 +150,7 @@ impl TermSearch {
     }
 
     fn add_labels(&mut self, source: &Source<'_>, selection: &Selection) -> Result<(), Fault> {
-        let (state, namespace) = (source.state, source.namespace);
+        let (state, namespace) = (live(source.state), source.namespace);
         let Some(index) = query::label_index(state, namespace)? else {
             if selection.run.is_some() {
                 self.leaves.end = self.leaves.start;
@@ -165,7 +190,7 @@ impl TermSearch {
         // A gap for all resources lifts the restriction to labels.
         let any_of: Option<Vec<Term>> =
             self.labels.iter().copied().map(Some).chain(entered).collect();
-        let (state, any_of) = (source.state, any_of.unwrap_or_default());
+        let (state, any_of) = (live(source.state), any_of.unwrap_or_default());
         let page =
             query::submits_with(state, source.namespace, &self.terms, &any_of, leaves, limit)?;
         self.leaves.end = page.end;
@@ -175,17 +200,17 @@ impl TermSearch {
 
 /// The end of the leaves of the intents before a cursor, which need not be an existing id.
 fn leaf_of_cursor(source: &Source<'_>, before: IntentId) -> Result<u64, Fault> {
-    if let Some(head) = query::head(source.state, source.namespace, before)? {
+    if let Some(head) = query::head(live(source.state), source.namespace, before)? {
         return Ok(head.first_leaf);
     }
     let older = IntentFilter { before: Some(before), limit: 1, ..IntentFilter::default() };
-    let older = query::intents(source.state, source.namespace, older)?.heads;
+    let older = query::intents(live(source.state), source.namespace, older)?.heads;
     Ok(older.first().map_or(0, |head| head.first_leaf + 1))
 }
 
 /// The intents that were indexed before their resource declared a subject as it does now.
 fn declaration_gaps(source: &Source<'_>, subject: &SubjectFilter) -> Result<Vec<Gap>, Fault> {
-    let (state, namespace, policy) = (source.state, source.namespace, &source.policy);
+    let (state, namespace, policy) = (live(source.state), source.namespace, &source.policy);
     let mut unchanged: Vec<_> = policy.declarations.iter().collect();
     unchanged.retain(|one| one.subjects.iter().any(|declared| subject.covers(&declared.name)));
     let mut gaps = Vec::new();

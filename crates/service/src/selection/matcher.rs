@@ -15,6 +15,8 @@ use types::{AgentId, IntentId, glob};
 
 use crate::access::reader::{Reader, Visibility};
 use crate::response::problem::Problem;
+use crate::response::times::iso;
+use crate::selection::archived::SEARCH_ARCHIVE;
 use crate::selection::candidates::Candidates;
 use crate::selection::filters::Selection;
 use crate::selection::meanings::{Source, StoredIntent};
@@ -35,10 +37,11 @@ pub(crate) struct Matcher<'s> {
     selection: &'s Selection,
     agent: Option<AgentId>,
     reach: TextReach,
+    scans_archive: bool,
 }
 
 impl Selection {
-    /// All matches, newest first. Fails with 400 instead of returning a part of them.
+    /// All live matches, newest first. Fails with 400 instead of returning a part of them.
     pub(crate) fn all(
         &self,
         state: &dyn Read,
@@ -85,7 +88,30 @@ impl<'s> Matcher<'s> {
             _ if reads_all => TextReach::Review,
             _ => TextReach::Request,
         };
-        Ok(Self { source, viewer: reader.viewer(state)?, selection, agent, reach })
+        Ok(Self {
+            source,
+            viewer: reader.viewer(state)?,
+            selection,
+            agent,
+            reach,
+            scans_archive: false,
+        })
+    }
+
+    /// Extends its scans to the archive if the caller has asked for that. Otherwise returns the
+    /// `live_since` with which the answer says what it leaves out.
+    pub(crate) fn cover_archive(
+        &mut self,
+        reader: &Reader,
+        is_asked: bool,
+    ) -> Result<Option<String>, Problem> {
+        let live_since = self.selection.live_since(self.source.state, reader.namespace)?;
+        if !is_asked {
+            return Ok(live_since.map(iso));
+        }
+        reader.require(&SEARCH_ARCHIVE)?;
+        self.scans_archive = live_since.is_some();
+        Ok(None)
     }
 
     /// Visits at most `limit` matches before a cursor. Returns the next cursor, unless it is done.
@@ -95,7 +121,11 @@ impl<'s> Matcher<'s> {
         limit: usize,
         visit: &mut dyn FnMut(Head) -> Result<(), Fault>,
     ) -> Result<Option<IntentId>, Fault> {
-        let mut candidates = Candidates::new(&self.source, self.selection, self.agent, before)?;
+        let mut candidates = if self.scans_archive {
+            Candidates::with_archive(&self.source, self.selection, before)?
+        } else {
+            Candidates::new(&self.source, self.selection, self.agent, before)?
+        };
         let checks_sight = self.selection.needs_content() && self.viewer.is_limited();
         let (mut cursor, mut looks, mut found) = (None, 0, 0);
         // Most lists have no filter, and their first step is the whole page.
@@ -121,10 +151,10 @@ impl<'s> Matcher<'s> {
                 }
             }
         }
-        Ok(None)
+        Ok(candidates.rest())
     }
 
-    /// All matches, if an index finds them quickly.
+    /// All live matches, if an index finds them quickly.
     pub(crate) fn indexed_matches(&self) -> Result<Option<Vec<Head>>, Fault> {
         if !Candidates::new(&self.source, self.selection, self.agent, None)?.is_narrow() {
             return Ok(None);

@@ -3,6 +3,7 @@
 //! Invariant: indexes only propose intents. [`Matcher::matches`] decides, so a filter means the
 //! same on every route.
 
+mod archived;
 mod candidates;
 mod filters;
 mod matcher;

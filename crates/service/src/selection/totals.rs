@@ -29,7 +29,14 @@ pub(crate) fn operations() -> Vec<Operation> {
     vec![
         get("getTotals", "/v1/totals", Permission::ANY_KEY, totals)
             .summary("Count intents and sum their amounts")
-            .query(selection::query!["group_by", "tz", "before", "consistency", "min_index"]),
+            .query(selection::query![
+                "group_by",
+                "tz",
+                "before",
+                "archived",
+                "consistency",
+                "min_index"
+            ]),
     ]
 }
 
@@ -57,8 +64,10 @@ async fn totals(call: Authed) -> Answered<api::Totals> {
     let zone = text(&call, "tz")?
         .map_or(Ok(TimeZone::UTC), TimeZone::get)
         .map_err(|_| Problem::field("tz", "expected an IANA name, such as Europe/Berlin"))?;
+    let archived = call.query_flag("archived")?;
     call.answer_aside(move |state, reader, _| {
-        let matcher = Matcher::new(state, reader, &selection)?;
+        let mut matcher = Matcher::new(state, reader, &selection)?;
+        let live_since = matcher.cover_archive(reader, archived)?;
         for key in &keys {
             if let Key::Subject(name) = key {
                 matcher.source.require_subject("group_by", Some(name))?;
@@ -79,7 +88,8 @@ async fn totals(call: Authed) -> Answered<api::Totals> {
             Ok(())
         })?;
         let next = next.map(|id| id.to_string());
-        Ok(api::Totals { group_by, groups: sums.into_groups(), restricted, next })
+        let (group_by, groups) = (group_by.clone(), sums.into_groups());
+        Ok(api::Totals { group_by, groups, restricted, next, live_since })
     })
     .await
 }

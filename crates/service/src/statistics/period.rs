@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use gate::Freshness;
 use ledger::query::{self, LeafScan};
-use ledger::{Fault, Read};
+use ledger::{Fault, Read, archive};
 use tokio::time::Instant;
 use types::limits::{
     PAGE_LOOKS_MAX, STATISTICS_ENTRIES_MAX, STATISTICS_INTERVALS_MAX, STATISTICS_MS_MAX,
@@ -23,6 +23,7 @@ use crate::operation::{Operation, get};
 use crate::request::call::{Authed, Call};
 use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
+use crate::response::times::iso;
 use crate::statistics::tally::{KINDS, Period, Tally};
 
 const HOUR_MS: u64 = 60 * 60 * 1_000;
@@ -41,6 +42,8 @@ pub(crate) fn operations() -> Vec<Operation> {
 struct Reading {
     namespace: NamespaceId,
     tally: Tally,
+    /// The requested start of the period.
+    since: LogTime,
     /// The leaves that are left.
     range: Range<u64>,
     /// How many more leaves may be read before the period is shortened.
@@ -49,39 +52,64 @@ struct Reading {
     oldest: Option<LogTime>,
     /// The start of the period, if it was shortened.
     cut_at: Option<LogTime>,
+    /// The start of the live period, if that has shortened it.
+    live_since: Option<LogTime>,
 }
 
 async fn statistics(call: Authed) -> Answered<api::Statistics> {
     let (namespace, now) = (call.namespace(), call.app.gate.now());
     let (period, entries_left) = (period(&call, now)?, entries_max(&call)?);
-    let begun = call.read_aside(call.freshness()?, move |state, _, progress| {
+    let begun = call.read_live(call.freshness()?, move |state, _, progress| {
         let version = query::policy_head(state, namespace)?.map_or(0, |head| head.version);
         let period = Period { until: now.max(progress.time), ..period };
         let range = query::first_leaf_since(state, period.since)?..query::tree_size(state)?;
         let tally = Tally::new(namespace, period, version);
-        Ok(Reading { namespace, tally, range, entries_left, oldest: None, cut_at: None })
+        let mut reading = Reading {
+            namespace,
+            tally,
+            since: period.since,
+            range,
+            entries_left,
+            oldest: None,
+            cut_at: None,
+            live_since: None,
+        };
+        reading.skip_archived(state)?;
+        Ok(reading)
     });
     let (mut reading, point) = begun.await?;
-    // Leaves never change, so any later view has the same ones.
+    // Leaves never change, so any later view has the same ones, unless they are archived.
     let later = Freshness::including(point.index);
     let deadline = Instant::now() + Duration::from_millis(STATISTICS_MS_MAX);
     while !reading.range.is_empty() {
         if Instant::now() >= deadline {
             reading.entries_left = 0;
         }
-        let slice = call.read_aside(later, move |state, reader, _| {
+        let slice = call.read_live(later, move |state, reader, _| {
             Ok(reading.with_next_slice(state, &reader.viewer(state)?)?)
         });
         reading = slice.await?.0;
     }
-    let answer = call.read_aside(later, move |state, _, _| {
-        Ok(Answer::ok(&reading.tally.finish(state, reading.cut_at)?))
+    let answer = call.read_live(later, move |state, _, _| {
+        let figures = reading.tally.finish(state, reading.cut_at)?;
+        Ok(Answer::ok(&api::Statistics { live_since: reading.live_since.map(iso), ..figures }))
     });
     Ok(answer.await?.0.at(point))
 }
 
 impl Reading {
+    /// Shortens the period to the live one, which can also shrink between slices.
+    fn skip_archived(&mut self, state: &dyn Read) -> Result<(), Fault> {
+        let since = self.cut_at.unwrap_or(self.since);
+        if let Some(start) = archive::state(state)?.live_since.filter(|start| since < *start) {
+            self.range.start = query::first_leaf_since(state, start)?.min(self.range.end);
+            (self.cut_at, self.live_since) = (Some(start), Some(start));
+        }
+        Ok(())
+    }
+
     fn with_next_slice(mut self, state: &dyn Read, viewer: &Visibility<'_>) -> Result<Self, Fault> {
+        self.skip_archived(state)?;
         if let (0, Some(oldest)) = (self.entries_left, self.oldest) {
             // A period begins at a time, so the other leaves of that millisecond are still read.
             let start = query::first_leaf_since(state, oldest)?;

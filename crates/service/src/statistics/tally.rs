@@ -177,6 +177,7 @@ impl Tally {
             rules,
             rules_total,
             shadow: self.shadow,
+            live_since: None,
         })
     }
 

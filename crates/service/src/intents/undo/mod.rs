@@ -25,6 +25,7 @@ use crate::request::request_key::request_key;
 use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
+use crate::response::times::iso;
 use crate::selection::Selection;
 use crate::selection::unchecked::Unchecked;
 
@@ -54,15 +55,23 @@ struct Selected {
     draft: Draft,
     count: u64,
     unchecked: Unchecked,
+    live_since: Option<String>,
 }
 
 impl Selected {
     /// The digest leaves out unchecked intents, so that unrelated writes do not outdate the plan.
     async fn plan(self, call: &Authed) -> Result<PlannedUndo, Problem> {
-        let Self { draft, count, unchecked } = self;
+        let Self { draft, count, unchecked, live_since } = self;
         let mut planned = call.app.gate.plan_undo(&call.caller, draft).await?;
         planned.plan.selected = count;
-        planned.plan.warning = unchecked.has_others.then(|| NOT_CHECKED.into());
+        let archived = live_since.map(|since| {
+            format!(
+                "Archived writes, from before {since}, are not included; find them with \
+                 `qgate intent list --archived`, and roll them back one by one."
+            )
+        });
+        let warnings = [unchecked.has_others.then(|| NOT_CHECKED.to_owned()), archived];
+        planned.plan.warning = warnings.into_iter().flatten().reduce(|one, two| one + " " + &two);
         planned.plan.omitted.extend(unchecked.near.into_iter().map(|(id, reason)| Omitted {
             intent: id.to_string(),
             resource: String::new(),
@@ -99,8 +108,9 @@ async fn plan(call: Authed, body: Json<api::UndoPlanRequest>) -> Answered<api::U
         }
         try_join_all(recording).await?;
     }
+    let live_since = selected.live_since.clone();
     let planned = selected.plan(&call).await?;
-    show_plan(&call, planned, limit).await
+    show_plan(&call, planned, live_since, limit).await
 }
 
 async fn start(call: Authed, body: Json<api::UndoRequest>) -> Answered<api::Undo> {
@@ -138,7 +148,7 @@ async fn stored_plan(call: Authed) -> Answered<api::UndoPlan> {
         })
     });
     let (planned, point) = reading.await?;
-    Ok(show_plan(&call, planned, limit).await?.at(point))
+    Ok(show_plan(&call, planned, None, limit).await?.at(point))
 }
 
 async fn select(call: &Authed, sent: &api::Selection) -> Result<Selected, Problem> {
@@ -151,13 +161,19 @@ async fn select(call: &Authed, sent: &api::Selection) -> Result<Selected, Proble
         Ok(Selected {
             draft: Draft::read(state, reader.namespace, reader, now.max(progress.time), &selected)?,
             count: selected.len() as u64,
+            live_since: selection.live_since(state, reader.namespace)?.map(iso),
             unchecked: selection.unchecked(state, reader, &selected)?,
         })
     });
     Ok(reading.await?.0)
 }
 
-async fn show_plan(call: &Authed, planned: PlannedUndo, limit: usize) -> Answered<api::UndoPlan> {
+async fn show_plan(
+    call: &Authed,
+    planned: PlannedUndo,
+    live_since: Option<String>,
+    limit: usize,
+) -> Answered<api::UndoPlan> {
     let deadline = tokio::time::Instant::now() + READ_FOR;
     let mut items = Items::left_out_by(&planned.plan);
     for step in &planned.plan.steps {
@@ -187,6 +203,7 @@ async fn show_plan(call: &Authed, planned: PlannedUndo, limit: usize) -> Answere
             starter_may_approve: !planned.rule.excludes_revisers,
             selected: planned.plan.selected,
             warning: planned.plan.warning.clone(),
+            live_since,
             total: items.total(),
             counts: items.counts(),
             items: items.into_sorted().take(limit).collect(),
