@@ -36,6 +36,8 @@ export class TotalsTable {
     /** @type {string | null | undefined} It is undefined before the first page, and null after the last. */
     #next;
     #restricted = 0;
+    /** @type {string | undefined} */
+    #liveSince;
     #rowsShown = ROWS_SHOWN;
     #counting = Promise.resolve();
     #body = el("div");
@@ -75,6 +77,7 @@ export class TotalsTable {
                 addGroups(this.#groups, found.groups);
                 this.#restricted += found.restricted;
                 this.#next = found.next;
+                this.#liveSince = found.live_since;
                 this.#draw();
             }
         } catch (error) {
@@ -105,6 +108,8 @@ export class TotalsTable {
             isMixed && el("p", { class: "fine" }, "The amounts include intents that have not succeeded."),
             this.#restricted > 0 && el("p", { class: "fine" },
                 `${counted(this.#restricted, "restricted intent is", "restricted intents are")} not counted.`),
+            this.#liveSince && el("p", { class: "fine" },
+                `Archived intents, from before ${localTime(this.#liveSince)}, are not counted.`),
             groups.length > shown.length && el("p", { class: "actions" }, button("Show more groups", more),
                 el("span", { class: "quiet" }, `${count(shown.length)} of ${count(groups.length)}`)));
     }

@@ -6,7 +6,7 @@ import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { button, el, fill, problem, prose, refill, table } from "../dom.js";
 import { keepFocus } from "../messages.js";
-import { count, mark, when } from "../words.js";
+import { count, localTime, mark, when } from "../words.js";
 import { titleOf } from "./request.js";
 
 const PAGE = 50;
@@ -72,20 +72,21 @@ export class List {
         const isSearch = oldest || this.resource !== "";
         const pagesMax = isPart ? 1 : PAGES_MAX * this.depth + Math.floor(most / PAGE_MAX);
         const fits = (row) => matches(row.resource, this.resource) && this.keeps(row);
-        let rows = [], before = null, pages = 0;
+        let rows = [], before = null, pages = 0, liveSince;
         do {
             const limit = isPart ? PART_OF : Math.min(PAGE_MAX, isSearch ? PAGE_MAX : most - rows.length);
             const query = { ...this.filter, before, limit };
             const page = await ask("GET", ["v1", "intents"], { query, signal: this.signal });
             rows = rows.concat(page.intents.filter(fits));
             before = page.next;
+            liveSince = page.live_since;
             pages += 1;
             // A page may be short under a filter, and still have a next one.
         } while (before !== null && pages < pagesMax && (oldest || rows.length < most));
         if (oldest) rows.reverse();
         const isCut = !isPart && before !== null && (oldest || rows.length < most);
         const isMore = !isPart && (rows.length > most || before !== null && !oldest && !isCut);
-        return { rows: rows.slice(0, most), isMore, isCut };
+        return { rows: rows.slice(0, most), isMore, isCut, liveSince };
     }
 
     draw() {
@@ -106,6 +107,8 @@ export class List {
                 button("Search further", () => this.searchFurther(), { id: `further-${id}` })),
             rows.length === 0 ? el("p", { class: "none" }, none)
                 : table(title ?? "Intents", ["Intent", ...columns], rows.map(cells)),
+            this.liveSince && !isPart && el("p", { class: "fine" },
+                `Archived intents, from before ${localTime(this.liveSince)}, are not listed. The audit log has them.`),
             isMore && el("p", { class: "actions" }, button("Show more", () => this.more(), { id: `more-${id}` })));
     }
 

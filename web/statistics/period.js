@@ -57,9 +57,10 @@ export function readStatistics({ start, per }, signal) {
 }
 
 /** The notice for statistics that cover only a part of their period. */
-export function coverage({ complete, covered_since: since }) {
+export function coverage({ complete, covered_since: since, live_since: liveSince }) {
     return !complete && notice("warn", el("strong", null, "These figures cover a shorter period. "),
-        "The audit log is too long to read at once, so they count only the requests since ",
+        since === liveSince ? "Older requests are archived" : "The audit log is too long to read at once",
+        ", so they count only the requests since ",
         `${localTime(since)}.`);
 }
 

@@ -4,7 +4,7 @@ use clap::{ArgGroup, Args};
 use client::Client;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::names;
-use qgate_terminal::output::harmless;
+use qgate_terminal::output::{Output, harmless};
 
 use crate::audit::period::{Period, PeriodArgs};
 use crate::completion::Suggested;
@@ -54,6 +54,14 @@ pub(crate) struct OutcomeArg {
     /// Only intents that are now in one of these phases, e.g. succeeded,in_doubt
     #[arg(long, value_name = "PHASES", value_parser = Suggested::phases())]
     pub(crate) outcome: Option<String>,
+}
+
+/// The option of the commands that cover only live intents by default.
+#[derive(Debug, Args)]
+pub(crate) struct ArchivedArg {
+    /// Include archived intents. This reads the whole archive, so it can take long
+    #[arg(long)]
+    pub(crate) archived: bool,
 }
 
 impl SelectionArgs {
@@ -118,6 +126,15 @@ impl MatchArgs {
             search: self.search.clone(),
             approver: self.approver.clone(),
         })
+    }
+}
+
+/// Says that an answer leaves out archived intents, if it does.
+pub(crate) fn note_archived(output: Output, live_since: Option<&str>) {
+    if let Some(since) = live_since {
+        output.remark(&harmless(&format!(
+            "note: archived intents, from before {since}, are left out; --archived includes them"
+        )));
     }
 }
 

@@ -35,6 +35,14 @@ const CLUSTER: &[Column<api::Cluster>] = &[
         let age = row.backup.as_ref()?.age_seconds;
         Some(age.map_or_else(|| "no complete backup known".into(), |age| format!("{age} s")))
     }),
+    ("archive", |row| {
+        let api::ArchiveStatus { live_since, sealed_leaves, stale_segments } =
+            row.archive.as_ref()?;
+        cell(&format!(
+            "{sealed_leaves} audit entries before {live_since}, \
+             segments to rewrite: {stale_segments}"
+        ))
+    }),
 ];
 
 const NODES: &[Column<api::Node>] = &[

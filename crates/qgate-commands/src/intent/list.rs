@@ -11,7 +11,7 @@ use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
 
 use crate::completion::Suggested;
-use crate::selection::{SelectionArgs, as_option, as_options};
+use crate::selection::{ArchivedArg, SelectionArgs, as_option, as_options, note_archived};
 
 const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("intent", |row| cell(&row.data.summary.id)),
@@ -42,6 +42,8 @@ const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
 pub(crate) struct ListArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    scope: ArchivedArg,
     /// Show only intents with this status or in this phase, e.g. held
     #[arg(long, value_parser = Suggested::statuses())]
     status: Option<String>,
@@ -67,7 +69,7 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
     let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
     // A page may be short, or empty, where the filter leaves few rows: continue until there are as
     // many as were asked for, or no more.
-    let next = loop {
+    let (next, live_since) = loop {
         let left = wanted.saturating_sub(rows.len() as u64);
         let request = filters
             .clone()
@@ -75,28 +77,34 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
                 request.query(name, value)
             })
             .selection(&selection)
+            .query_if("archived", args.scope.archived.then_some("true"))
             .query("limit", left.to_string())
             .query_if("before", before.as_deref());
         let mut answer = client.fetch::<api::IntentList>(request).await.map_err(explain_filter)?;
         rows.extend(answer.take_rows());
         let next = answer.data.next;
         if next.is_none() || next == before || rows.len() as u64 >= wanted {
-            break next;
+            break (next, answer.data.live_since);
         }
         before = next;
     };
-    let body = json!({
+    let mut body = json!({
         field!(api::IntentList, intents).name(): rows,
         field!(api::IntentList, count).name(): rows.len(),
         field!(api::IntentList, next).name(): next,
     });
+    if let Some(since) = &live_since {
+        body[field!(api::IntentList, live_since).name()] = json!(since);
+    }
     output.rows(&body, &rows, &[LIST, if output.is_wide() { WIDE } else { &[] }].concat());
+    note_archived(output, live_since.as_deref());
     if rows.is_empty() && selection.record.is_some() {
         output.remark("--record reads JSON fields such as `id`; --search finds an id anywhere");
     }
     if let Some(next) = next {
         let filters: String = filters.map(|(name, value)| as_option(name, value)).collect();
-        let filters = filters + &as_options(&selection);
+        let scope = if args.scope.archived { " --archived" } else { "" };
+        let filters = filters + &as_options(&selection) + scope;
         output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
     }
     Ok(Exit::Done)

@@ -26,25 +26,30 @@ pub(super) fn refuse_idempotency_key(global: &Global) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Passes every row of a list of intents to a function, newest first.
-pub(super) async fn for_each(
+/// Collects what `keep` makes of the rows of a list of intents, archived ones too, newest first.
+pub(super) async fn collect<T>(
     client: &Client,
     list: Request,
-    mut take: impl FnMut(api::ListedIntent),
-) -> Result<(), Failure> {
+    keep: impl Fn(api::ListedIntent) -> Option<T>,
+) -> Result<Vec<T>, Failure> {
     let list = list.query("limit", PAGE_ROWS_MAX.to_string());
-    let (mut count, mut before) = (0, None::<String>);
+    let (mut kept, mut before, mut archived) = (Vec::new(), None::<String>, None::<&str>);
     loop {
-        let request = list.clone().query_if("before", before.as_deref());
+        let request =
+            list.clone().query_if("archived", archived).query_if("before", before.as_deref());
         let page: api::IntentList = client.fetch(request).await.map_err(explain_filter)?.data;
-        count += page.intents.len();
-        if count > MATCHES_MAX {
+        // Older gates refuse the parameter, so it is sent only once a page says that it is needed.
+        if page.live_since.is_some() && archived.is_none() {
+            (kept, before, archived) = (Vec::new(), None, Some("true"));
+            continue;
+        }
+        kept.extend(page.intents.into_iter().filter_map(&keep));
+        if kept.len() > MATCHES_MAX {
             let what = format!("more than {MATCHES_MAX} intents match; nothing was changed");
             return Err(Failure::usage(what).next("divide them with --since and --until"));
         }
-        page.intents.into_iter().for_each(&mut take);
         if page.next.is_none() || page.next == before {
-            return Ok(());
+            return Ok(kept);
         }
         before = page.next;
     }

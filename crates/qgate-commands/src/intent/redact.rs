@@ -51,7 +51,8 @@ const STILL_IN: &[Column<api::RemainingCopy>] = &[
 
 /// Permanently erase a finished intent's payload and related data, such as its metadata, reviewers'
 /// reasons and the target's responses. The intent's entries stay in the audit log. Give an intent's
-/// id, or filters such as `--search`. In a terminal, this asks for confirmation.
+/// id, or filters such as `--search`, which also search the archive. In a terminal, this asks for
+/// confirmation.
 #[derive(Debug, Args)]
 #[command(
     group = MatchArgs::instead_of_intent().arg("outcome"),
@@ -109,6 +110,9 @@ struct Report {
     refused: Vec<Refused>,
     /// Rollbacks and their originals that still have values of the redacted intents.
     copies: BTreeSet<String>,
+    /// Whether segments of the archive have to be rewritten.
+    #[serde(skip)]
+    touches_archive: bool,
 }
 
 pub(crate) async fn redact(global: &Global, args: RedactArgs) -> Outcome {
@@ -163,14 +167,13 @@ async fn redact_selection(global: &Global, args: &RedactArgs) -> Outcome {
 
 impl Report {
     async fn find(client: &Client, selection: &api::Selection) -> Result<Self, Failure> {
-        let mut matched = Vec::new();
-        many::for_each(client, Request::get(&["v1", "intents"]).selection(selection), |row| {
+        let list = Request::get(&["v1", "intents"]).selection(selection);
+        let matched = many::collect(client, list, |row| {
             let api::IntentSummary { id, phase, created_at, redacted, .. } = row.summary;
             let (agent, title) = (row.agent_name, row.description.title);
             // Text can be added after a redaction, for example by a late report.
-            if redacted.is_none() || selection.search.is_some() {
-                matched.push(Match { id, phase, agent, created_at, title });
-            }
+            let has_text = redacted.is_none() || selection.search.is_some();
+            has_text.then_some(Match { id, phase, agent, created_at, title })
         })
         .await?;
         let mut selection = Digest::of_joined(matched.iter().map(|one| &one.id)).to_string();
@@ -217,6 +220,8 @@ impl Report {
             for (id, answer) in part.iter().cloned().zip(answers) {
                 match answer {
                     Ok(answer) => {
+                        self.touches_archive |=
+                            answer.data.still_in.iter().any(|copy| copy.place == "archive");
                         let places = answer.data.still_in.into_iter();
                         copies.extend(places.filter_map(|place| place.intents).flatten());
                         self.redacted.insert(id);
@@ -257,6 +262,10 @@ impl Report {
         }
         if !self.redacted.is_empty() {
             output.say("Running nodes rewrite their files within 24 hours. Backups keep the data.");
+        }
+        if self.touches_archive {
+            output
+                .say("The leader rewrites the archive; `qgate cluster status` shows what is left.");
         }
         for id in &self.copies {
             output.say(&format!("a rollback left a copy in {}; redact that too", harmless(id)));

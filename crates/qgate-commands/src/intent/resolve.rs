@@ -138,11 +138,11 @@ async fn find(client: &Client, args: &ResolveArgs) -> Result<Matches, Failure> {
     let selection = args.matching.resolve(client, None, args.period.resolve()?).await?;
     let list = Request::get(&["v1", "intents"]).query("phase", "in_doubt").selection(&selection);
     let mut matches = Matches::default();
-    many::for_each(client, list, |row| {
-        matches.ids.push(row.summary.id);
-        *matches.by_resource.entry(row.summary.resource).or_default() += 1;
-    })
-    .await?;
+    let rows = many::collect(client, list, |row| Some((row.summary.id, row.summary.resource)));
+    for (id, resource) in rows.await? {
+        matches.ids.push(id);
+        *matches.by_resource.entry(resource).or_default() += 1;
+    }
     Ok(matches)
 }
 

@@ -14,7 +14,7 @@ use qgate_terminal::output::{Output, harmless, json};
 use qgate_terminal::sheet::{Cell, Sheet};
 use service::Sums;
 
-use crate::selection::SelectionArgs;
+use crate::selection::{ArchivedArg, SelectionArgs, note_archived};
 
 /// The columns after those of the keys.
 const COLUMNS: [&str; 6] = ["intents", "sum", "currency", "unknown_amounts", "first", "last"];
@@ -32,6 +32,8 @@ pub(crate) struct TotalsArgs {
     by: Vec<String>,
     #[command(flatten)]
     selection: SelectionArgs,
+    #[command(flatten)]
+    scope: ArchivedArg,
 }
 
 pub(super) async fn run(global: &Global, args: TotalsArgs) -> Outcome {
@@ -39,6 +41,7 @@ pub(super) async fn run(global: &Global, args: TotalsArgs) -> Outcome {
     let selection = args.selection.resolve(&client).await?;
     let request = Request::get(&["v1", "totals"])
         .selection(&selection)
+        .query_if("archived", args.scope.archived.then_some("true"))
         .query("group_by", args.by.join(","))
         .query_if("tz", zone.iana_name());
     let (mut sums, mut totals) = (Sums::default(), api::Totals::default());
@@ -47,6 +50,7 @@ pub(super) async fn run(global: &Global, args: TotalsArgs) -> Outcome {
         let page: api::Totals = client.fetch(request).await?.data;
         page.groups.into_iter().for_each(|group| sums.add(group));
         totals.restricted += page.restricted;
+        totals.live_since = page.live_since;
         (totals.group_by, totals.next) = (page.group_by, page.next);
         if totals.next.is_none() {
             break;
@@ -105,6 +109,7 @@ fn rows(group_by: &[String], group: &api::TotalsGroup) -> Option<Vec<Vec<Cell>>>
 }
 
 fn warn(output: Output, totals: &api::Totals, has_outcome: bool) {
+    note_archived(output, totals.live_since.as_deref());
     let unknown: u64 = totals.groups.iter().map(|group| group.unknown_amounts).sum();
     if unknown > 0 {
         output.remark(&format!("warning: erased or unreadable amounts are left out: {unknown}"));

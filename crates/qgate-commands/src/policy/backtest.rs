@@ -79,6 +79,12 @@ pub(super) async fn ask(
             _ => {}
         }
     };
+    if let Some(since) = &result.data.live_since {
+        output.remark(&harmless(&format!(
+            "note: the history before {since} is archived; it is not judged, and budgets and \
+             limits do not count it"
+        )));
+    }
     if result.data.on_leader {
         output.remark("note: this ran on the leader; to spare it, name a follower in --endpoint");
     }

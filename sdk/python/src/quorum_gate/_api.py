@@ -183,7 +183,10 @@ class Api:
     async def intents(
         self, /, *, phase: str | None = None, **filters: str
     ) -> AsyncGenerator[Intent, None]:
-        """The readable intents, newest first, by filters of `GET /v1/intents` such as `run`."""
+        """The readable intents, newest first, by filters of `GET /v1/intents` such as `run`.
+
+        Archived intents are left out unless you pass `archived="true"`.
+        """
 
         def read(response: Response) -> tuple[list[Intent], Any]:
             body = response.json()

@@ -160,11 +160,14 @@ export class Client {
     return this.#readIntent(id, { signal });
   }
 
-  /** The intents that this API key may read, newest first. */
+  /** The intents that this API key may read, newest first. Archived ones need `archived`. */
   async *intents({
     signal,
     ...filters
-  }: IntentFilters & { phase?: Phase } & Abortable = {}): AsyncGenerator<Intent, void> {
+  }: IntentFilters & { phase?: Phase; archived?: boolean } & Abortable = {}): AsyncGenerator<
+    Intent,
+    void
+  > {
     let before: Query[string];
     do {
       const query = { ...filters, before, limit: 1000 };
