@@ -7,6 +7,7 @@ mod support;
 mod access;
 mod admin;
 mod approvals;
+mod archived;
 mod audit;
 mod execution;
 mod intents;

@@ -8,7 +8,7 @@ const HOLD_ALL: &str =
     "gates: [{name: all, resource: '*', policies: [{require_approval: always}]}]";
 
 /// The ids of all pages, and how many pages there were.
-pub(super) async fn find(api: &TestApi, key: &str, query: &str) -> (Vec<String>, usize) {
+pub(crate) async fn find(api: &TestApi, key: &str, query: &str) -> (Vec<String>, usize) {
     let (mut ids, mut before) = (Vec::new(), String::new());
     for pages in 1.. {
         let page = api.get(&format!("/v1/intents?{query}&before={before}"), key).await.is(200);
