@@ -7,6 +7,7 @@
 
 mod backup;
 mod changes;
+mod compaction;
 mod damage;
 mod erasure;
 mod generation;

@@ -15,6 +15,7 @@ use tokio::time::{Instant, sleep};
 use crate::raft::codec;
 use crate::raft::types::Payload;
 use crate::shared::Core;
+use crate::snapshots::compaction::compact_if_due;
 
 /// The polling interval.
 const INTERVAL: Duration = Duration::from_millis(500);
@@ -22,16 +23,26 @@ const INTERVAL: Duration = Duration::from_millis(500);
 /// The delay after an erasure has failed.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 
+/// A node rests for this many times as long as a compaction took.
+const COMPACTION_REST_FACTOR: u32 = 4;
+
 /// How many log entries are examined in one step. A node that stops waits for the step to end.
 const ENTRIES_PER_STEP: u64 = 64;
 
 /// Runs until it is aborted, or the state cannot be rewritten, which stops the node.
 pub(crate) async fn run(core: Arc<Core>) {
+    let mut next_compaction = Instant::now();
     loop {
         sleep(INTERVAL).await;
         if let Err(error) = rewrite(&core).await {
             tracing::error!(%error, "cannot encrypt the state with its new key, stopping");
             return core.fail(error.to_string());
+        }
+        // Compactions run in this task, so that none overlaps an erasure.
+        if Instant::now() >= next_compaction && core.is_in_service() {
+            let (began, reserve) = (Instant::now(), core.disk.reserve());
+            let pause = blocking(&core.state, move |state| compact_if_due(state, reserve)).await;
+            next_compaction = Instant::now() + pause.max(began.elapsed() * COMPACTION_REST_FACTOR);
         }
         let Some(unerased) = core.state.unerased() else { continue };
         if !unerased.is_urgent && age(&core, unerased) < core.config.erasure_delay {

@@ -4,8 +4,6 @@
 //! Promise: the debt is recorded in the same write as the redaction, travels with snapshots, and is
 //! cleared only after the files are gone.
 
-use std::sync::atomic::Ordering;
-
 use failpoints::crash_point;
 use ledger::table::{self, Meta};
 use ledger::{Chores, Read as _, Writes};
@@ -13,8 +11,6 @@ use minicbor::{Decode, Encode};
 use types::LogTime;
 use types::codec::{decode, encode};
 
-use crate::disk;
-use crate::engine;
 use crate::error::StoreError;
 use crate::files;
 
@@ -175,17 +171,7 @@ impl StateStore {
             written.erasure.later = None;
             (self.generation(), written.applied.as_ref().map(|applied| applied.index))
         };
-        // Snapshots keep the old files until the end.
-        let space = disk::space(&self.data_dir)?;
-        let needed =
-            disk::used(&generation.number.dir(&self.data_dir))?.saturating_add(reserve_bytes);
-        if space.free_bytes < needed {
-            return Err(StoreError::NoRoomToRewrite { needed, free: space.free_bytes });
-        }
-        self.flush()?;
-        let families = generation::family_names().collect::<Vec<_>>();
-        let continues = || !self.is_closing.load(Ordering::Relaxed);
-        engine::rewrite_tables(generation.db(), &families, continues)?;
+        self.rewrite_tables(&generation, reserve_bytes)?;
         crash_point("erasure.tables");
         Ok(applied)
     }

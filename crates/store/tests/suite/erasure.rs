@@ -58,6 +58,19 @@ fn redacted_data_leaves_tables_and_snapshots() {
 }
 
 #[test]
+fn compaction_frees_archived_rows_and_is_remembered() {
+    let dir = tempfile::tempdir().unwrap();
+    let store = with_two_rows(dir.path());
+    store.checkpoint().unwrap();
+    store.write(&Writes::from([(key(1, Table::Payloads, 1), None)]), &applied(2)).unwrap();
+    store.compact(7, 0).unwrap();
+    assert!(!is_in_files(dir.path(), ERASED) && is_in_files(dir.path(), KEPT));
+    drop(store);
+    let store = StateStore::open(dir.path(), &MASTER).unwrap();
+    assert_eq!(store.archived_at_compaction().unwrap(), 7);
+}
+
+#[test]
 fn an_erasure_waits_for_a_read_that_still_sees_the_data() {
     let dir = tempfile::tempdir().unwrap();
     let store = with_two_rows(dir.path());
