@@ -374,6 +374,12 @@ pub trait Log: Send + Sync + 'static {
         Box::pin(std::future::ready(Err(ChangeError::Refused(why.into()))))
     }
 
+    /// No restore from the continuous backup can give a state from before this entry. It is 0 while
+    /// this node cannot tell, and `None` if the cluster has no such backup.
+    fn oldest_backup(&self) -> Option<LogIndex> {
+        None
+    }
+
     /// A fatal fault: this node gives up leadership and exits with this reason.
     fn give_up(&self, why: String) {
         tracing::error!(why, "fatal fault, but this log has no node to stop");

@@ -120,6 +120,12 @@ impl Log for Replica {
         Box::pin(members::check_removal(&self.core, node))
     }
 
+    fn oldest_backup(&self) -> Option<LogIndex> {
+        // Uploads of other nodes reveal a backup that this node's configuration lacks.
+        let exists = self.core.config.backup.is_some() || self.core.backup.uploaded() > 0;
+        exists.then(|| LogIndex(self.core.backup.oldest_base.load(Ordering::Relaxed)))
+    }
+
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {
         Box::pin(back_up::back_up(&self.core))
     }

@@ -327,6 +327,13 @@ table! {
     BACKUP_AGE_SECONDS: Gauge in Seconds, "gate_backup_age_seconds" [];
     /// Is 1 on the leader if its last attempt to take a base backup or to expire old ones failed.
     BACKUP_MAINTENANCE_FAILING: Gauge in Count, "gate_backup_maintenance_failing" [];
+    /// Is 1 if the node cannot read the archive, or if it leads and cannot maintain it.
+    ARCHIVE_FAILING: Gauge in Count, "gate_archive_failing" [];
+    /// Reports how many intents have moved to the archive.
+    ARCHIVED_INTENTS: Gauge in Count, "gate_archived_intents" [];
+    /// Counts the archive's operations: `seal`, `move`, `rewrite`, `recall`, `export`, `delete` and
+    /// `fetch`.
+    ARCHIVE_OPERATIONS: Counter in Count, "gate_archive_operations_total" ["operation"];
     /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];
     /// Reports the total size of RocksDB's data files (SST files).

@@ -8,6 +8,7 @@ mod access;
 mod admin;
 mod approvals;
 mod archived;
+mod archiver;
 mod audit;
 mod execution;
 mod intents;

@@ -46,6 +46,8 @@ pub(crate) struct MemoryLog {
     pub(crate) voters: Mutex<u64>,
     /// Whether the other nodes report their status.
     pub(crate) peers_answer: AtomicBool,
+    /// The oldest state of the continuous backup, if there is one.
+    pub(crate) oldest_backup: Mutex<Option<LogIndex>>,
     /// A node that was removed.
     pub(crate) left: Mutex<Option<NodeId>>,
     /// The results of the next changes.
@@ -75,6 +77,7 @@ impl MemoryLog {
             changes: Mutex::default(),
             voters: Mutex::new(2),
             peers_answer: AtomicBool::new(false),
+            oldest_backup: Mutex::default(),
             left: Mutex::new(None),
             change_answer: Mutex::new(Ok(0)),
             kept: Mutex::default(),
@@ -229,6 +232,10 @@ impl Log for MemoryLog {
 
     fn wall_time(&self) -> Option<LogTime> {
         self.wall.lock().or(self.leader_time())
+    }
+
+    fn oldest_backup(&self) -> Option<LogIndex> {
+        *self.oldest_backup.lock()
     }
 
     fn has_room(&self) -> bool {

@@ -4,6 +4,7 @@
 //! If a number is taken, the object that has it counts, whoever wrote it.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use failpoints::Bug;
@@ -125,6 +126,8 @@ impl Chain {
             // Without a majority, another leader may have answered requests that this node lacks.
             let is_complete = has_majority && self.usable_base(catalog).is_some();
             core.backup.advance(catalog.last_index, is_complete.then_some(began));
+            let oldest = catalog.bases.iter().map(|base| base.index).min();
+            core.backup.oldest_base.store(oldest.unwrap_or(0), Ordering::Relaxed);
             *self.confirmed.lock() = Some(catalog.clone());
         }
         Ok(())

@@ -8,6 +8,8 @@ use types::LogTime;
 pub(crate) struct BackupState {
     uploaded: AtomicU64,
     complete_at_ms: AtomicU64,
+    /// The last entry of the oldest base, as of this node's last upload, or 0.
+    pub(crate) oldest_base: AtomicU64,
     /// This node leads, and its last base backup or expiry has failed.
     pub(crate) is_maintenance_failing: AtomicBool,
     /// Held while a base backup keeps the files of a snapshot.

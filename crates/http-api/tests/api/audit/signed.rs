@@ -26,7 +26,7 @@ pub(crate) async fn sign(api: &TestApi) -> Checkpoint {
     head
 }
 
-async fn command(api: &TestApi, command: Command) {
+pub(crate) async fn command(api: &TestApi, command: Command) {
     let envelope = Envelope {
         request: cluster_keys::random(),
         credential: None,

@@ -8,7 +8,7 @@ use std::path::Path;
 use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Status};
 use replica::{BackupError, BucketSource, CheckedBackup, Config, Replica, check_backup};
-use types::LogTime;
+use types::{LogIndex, LogTime};
 
 use self::site::{
     AT_ONCE, NEVER, Site, Uploads, backed_up, files, is_complete_after, start, stop, until,
@@ -81,6 +81,22 @@ async fn running_cluster_notices_an_emptied_bucket() {
     let last = propose(&replica, create_namespace(5)).await;
     backed_up(&replica).await;
     assert_eq!(site.restore(4, None).await.unwrap().last_index, last.index);
+    stop(replica).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn archive_learns_the_oldest_base_and_nothing_before_there_is_one() {
+    let site = Site::new();
+    site.uploads.send_replace(Uploads::FailForBases);
+    let replica = start(site.config(1)).await;
+    let first = propose(&replica, bootstrap()).await;
+    until("the log is uploaded", || !site.objects("/head/").is_empty()).await;
+    assert_eq!(replica.oldest_backup(), Some(LogIndex(0)));
+    site.uploads.send_replace(Uploads::Work);
+    backed_up(&replica).await;
+    let later = propose(&replica, create_namespace(2)).await;
+    backed_up(&replica).await;
+    assert!((first.index..later.index).contains(&replica.oldest_backup().unwrap()));
     stop(replica).await;
 }
 
