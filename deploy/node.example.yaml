@@ -25,6 +25,9 @@ backup_dir: /var/lib/quorum-gate/backups
 # Continuous backup to S3 or a shared directory (docs/guides/operate/backup.md).
 # backup: {bucket: {url: "file:///mnt/backups/gate"}}
 
+# Moves finished intents to S3 or a shared directory after 90 days (docs/guides/operate/archive.md).
+# archive: {bucket: {url: "file:///mnt/archive/gate"}}
+
 # Decrypts the stored data and the backups; the same file on all nodes. Never store it in data_dir,
 # and never lose it.
 data_key_file: /etc/quorum-gate/data.key

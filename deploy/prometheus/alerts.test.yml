@@ -34,6 +34,7 @@ tests:
       - {series: 'gate_backup_age_seconds{cluster="c", instance="a"}', values: 2x200}
       - {series: 'gate_backup_age_seconds{cluster="c", instance="b"}', values: 900x200}
       - {series: 'gate_backup_maintenance_failing{cluster="c", instance="a"}', values: 0x200}
+      - {series: 'gate_archive_failing{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_checksum_failures_total{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_process_open_fds{cluster="c", instance="a"}', values: 80x200}
       - {series: 'gate_process_max_fds{cluster="c", instance="a"}', values: 65536x200}
@@ -486,6 +487,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateBackupMaintenanceFails"}', value: 1}
+
+  - name: GateArchiveFails
+    interval: 15s
+    input_series:
+      - {series: 'gate_archive_failing{cluster="c", instance="a"}', values: 1x130}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 31m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateArchiveFails"}', value: 1}
 
   - name: GateFilesRunOut  # No limit is 0, which is no alert.
     interval: 15s

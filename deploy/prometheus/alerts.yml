@@ -217,6 +217,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot take a base backup or expire old ones"
           description: "Old data stays in the bucket, and restores get slower. See the node's log."
+      - alert: GateArchiveFails
+        expr: gate_archive_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot read or maintain the archive"
+          description: "Reads of old intents may fail, and the disks fill up. See the node's log."
       - alert: GateFilesRunOut
         expr: gate_process_open_fds / (gate_process_max_fds > 0) > 0.8
         for: 10m

@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::stream::BoxStream;
 
 pub use s3::{AccessKey, Credentials, S3Access};
-pub use store::{is_valid_url, open};
+pub use store::{directory_url, is_valid_url, open, urls_overlap};
 
 /// A request has failed. If it was a write, it may still take effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

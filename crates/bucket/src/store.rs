@@ -42,6 +42,20 @@ pub fn is_valid_url(url: &str) -> bool {
     parse(url).is_some()
 }
 
+/// The URL of a directory, if its path is absolute.
+#[must_use]
+pub fn directory_url(path: &std::path::Path) -> Option<String> {
+    Url::from_file_path(path).ok().map(String::from)
+}
+
+/// Whether the objects of one URL are among those of the other.
+#[must_use]
+pub fn urls_overlap(one: &str, other: &str) -> bool {
+    parse(one).zip(parse(other)).is_some_and(|((name, path), (other_name, other_path))| {
+        name == other_name && (path.prefix_matches(&other_path) || other_path.prefix_matches(&path))
+    })
+}
+
 /// The name of the S3 bucket, if it is one, and the prefix or the directory.
 fn parse(url: &str) -> Option<(Option<String>, Path)> {
     let parsed = Url::parse(url).ok()?;

@@ -11,10 +11,11 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::output::{Column, Output, cell, harmless, note};
 use qgate_terminal::recovery::CheckBackupArgs;
 use qgate_terminal::runtime::block_on;
-use replica::{BackupError, BucketSource, ListedBackup, ReadProgress};
+use replica::{ArchiveObjects, BackupError, BucketSource, ListedBackup, ReadProgress};
 use serde_json::{Value, json};
 use types::LogTime;
 
+use crate::archive_check;
 use crate::config::Config;
 use crate::config::backup::invalid_bucket;
 use crate::keys::data_key;
@@ -35,6 +36,7 @@ const CHECKED: &[Column<Value>] = &[
     ("state hash", |row| cell(&row["state_hash"])),
     ("audit leaves", |row| cell(&row["tree_size"])),
     ("audit root", |row| cell(&row["tree_root"])),
+    ("archive objects read", |row| cell(&row["archive_objects"])),
 ];
 
 /// Runs `qgate cluster check-backup`.
@@ -61,6 +63,12 @@ async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
     let began = log_time(Timestamp::now());
     let checked = replica::check_backup(&source, &data_key, &dir).await;
     let checked = checked.map_err(|error| failed(&error))?;
+    let archive_objects = if args.skip_archive {
+        0
+    } else {
+        let objects = ArchiveObjects::open(&dir, &data_key).map_err(|error| failed(&error))?;
+        archive_check::verify_all(&config, objects, output).await?
+    };
     let age_seconds = began.since_ms(checked.newest) / 1_000;
     let body = json!({
         "folder": checked.folder,
@@ -73,6 +81,7 @@ async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
         "state_hash": checked.state_hash.to_string(),
         "tree_size": checked.tree_size,
         "tree_root": checked.tree_root.to_string(),
+        "archive_objects": archive_objects,
     });
     output.fields(&body, &body, CHECKED);
     if age_seconds > STALE_AFTER_SECONDS {

@@ -2,6 +2,7 @@
 //! data.
 #![forbid(unsafe_code)]
 
+mod archive_check;
 mod bucket_backup;
 pub mod config;
 mod inspect;

@@ -111,6 +111,15 @@ pub(crate) fn backup_settings(
     config.backup.as_ref().map(|backup| backup.settings(egress, &config.base)).transpose()
 }
 
+/// The settings of the archive, if it is on.
+pub(crate) fn archive_settings(
+    config: &Config,
+    egress: &Egress,
+) -> Result<Option<archive::Settings>, Failure> {
+    let Some(section) = &config.archive else { return Ok(None) };
+    section.settings(config.backup.as_ref(), egress, &config.base).map(Some)
+}
+
 /// A token is signed with the data key of its cluster, so a wrong key is detected.
 fn join_plan(join: &Join, data_key: &DataKey) -> Result<JoinPlan, Failure> {
     let token = files::read_word(&join.token_file, TOKEN_BYTES_MAX)

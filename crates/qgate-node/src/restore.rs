@@ -16,6 +16,7 @@ use replica::{
 use serde_json::{Value, json};
 use types::levels::PRECAUTION_LEVEL;
 
+use crate::archive_check;
 use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
 use crate::config::Config;
 use crate::keys::data_key;
@@ -56,8 +57,8 @@ pub fn force_new(output: Output, args: ForceNewArgs) -> Outcome {
 fn from_files(output: Output, from: &Source, args: BeginArgs) -> Outcome {
     let node = NewNode::prepare(args)?;
     let restored = restore_cluster(&node.settings, from, &node.words);
-    node.report(output, &restored.map_err(|error| failed(&error))?);
-    Ok(Exit::Done)
+    let restored = restored.map_err(|error| failed(&error))?;
+    on_own_runtime(|| node.finish(output, &restored))
 }
 
 async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
@@ -69,8 +70,7 @@ async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
         report: &report,
     };
     let restored = restore_from_bucket(&node.settings, &source, &node.words).await;
-    node.report(output, &restored.map_err(|error| failed(&error))?);
-    Ok(Exit::Done)
+    node.finish(output, &restored.map_err(|error| failed(&error))?).await
 }
 
 /// The first node of the new cluster.
@@ -95,6 +95,14 @@ impl NewNode {
             .map_err(|error| Failure::refused(error.to_string()))?;
         let words = RestoreReason { by: args.by, reason: args.reason };
         Ok(Self { config_file: args.config, config, settings, words })
+    }
+
+    async fn finish(&self, output: Output, restored: &Restored) -> Outcome {
+        self.report(output, restored);
+        if let Some(object) = &restored.archive_sample {
+            archive_check::warn_unless_present(&self.config, object).await;
+        }
+        Ok(Exit::Done)
     }
 
     fn report(&self, output: Output, restored: &Restored) {

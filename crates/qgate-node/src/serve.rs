@@ -40,7 +40,9 @@ use crate::listeners;
 use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::metrics_listener::MetricsListener;
 use crate::open_files;
-use crate::replication::{backup_settings, check_identity, identity, replica_config};
+use crate::replication::{
+    archive_settings, backup_settings, check_identity, identity, replica_config,
+};
 #[cfg(target_os = "linux")]
 use crate::service_manager;
 
@@ -119,6 +121,7 @@ async fn run(args: ServeArgs) -> Outcome {
         let outward = outward(&config)?;
         sign_in::issuers(&config, &outward)?;
         backup_settings(&config, &outward)?;
+        archive_settings(&config, &outward)?;
         for (name, listener) in config.listeners() {
             if let Some(warning) = listener.certificate(name)?.and_then(|tls| tls.warning()) {
                 note(&format!("warning: {warning}"));
@@ -220,6 +223,7 @@ impl Node {
         let outward = outward(config)?;
         let issuers = sign_in::issuers(config, &outward)?;
         let backup = backup_settings(config, &outward)?;
+        let archiving = archive_settings(config, &outward)?;
         let has_data = check_data(config)?;
         let may_make_key = !has_data && config.cluster.join.is_none();
         let data_key = data_key::load(&config.data_key_file, may_make_key)?;
@@ -248,6 +252,10 @@ impl Node {
             witnesses: outward.witness_keys(),
         };
         let gate = Gate::new(replica.clone(), id, settings);
+        tasks.push(match archiving {
+            Some(settings) => tokio::spawn(archive::Archiver::new(gate.clone(), settings).run()),
+            None => tokio::spawn(archive::watch_unconfigured(gate.clone())),
+        });
         let (client, secrets) = outward.client();
         tasks.push(tokio::spawn(lookups::install(&gate, Lookups::new(client, secrets))));
         let stopping = watch::Sender::new(false);

@@ -67,6 +67,9 @@ pub struct CheckBackupArgs {
     /// ./scratch
     #[arg(long, value_name = "DIR")]
     pub scratch: Option<PathBuf>,
+    /// Do not read the objects of the archive, which can be far larger than the backup
+    #[arg(long)]
+    pub skip_archive: bool,
 }
 
 /// Create a new cluster from one surviving node, after a majority of nodes is permanently lost.

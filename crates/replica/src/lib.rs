@@ -29,6 +29,7 @@ mod shared;
 mod snapshots;
 mod status;
 
+pub use backup::archive_objects::ArchiveObjects;
 pub use backup::error::{BackupError, ListedBackup};
 pub use backup::read::{BucketSource, CheckedBackup, ReadProgress, check_backup};
 pub use backup::settings::BackupSettings;

@@ -15,6 +15,11 @@ backup:
     instance_credentials: false
   retention_seconds: 600
   base_interval_seconds: 86400
+archive:
+  bucket: {url: "file:///mnt/archive/gate"}
+  after_seconds: 7776000
+  readable: true
+  keep_replaced_seconds: 2592000
 executor_drain_seconds: 60
 erasure_delay_seconds: 3600
 disk_reserve_bytes: 1000000

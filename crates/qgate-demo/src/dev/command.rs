@@ -13,6 +13,7 @@ use client::{Client, Endpoint, Error, Request, Settings};
 use policy_compiler::{Compiled, beyond_level};
 use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_node::BIND_WITHIN;
+use qgate_node::config::archiving::Archive;
 use qgate_node::config::secret_sources;
 use qgate_node::config::secret_sources::Secret;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
@@ -82,6 +83,9 @@ pub struct DevArgs {
     /// e.g. secrets.yaml
     #[arg(long, value_name = "FILE")]
     secrets: Option<PathBuf>,
+    /// Move finished intents to a readable archive in `DIR/archive` at this age, e.g. 60
+    #[arg(long, value_name = "SECONDS", value_parser = clap::value_parser!(u64).range(1..))]
+    archive_after: Option<u64>,
 }
 
 /// A name and where its value comes from.
@@ -123,7 +127,11 @@ async fn run(args: DevArgs) -> Outcome {
     }
     dir.withdraw()?;
     let tls = args.tls.then(|| certify_listeners(dir.path())).transpose()?;
-    let set = DevSet { open_registration, secrets, tls };
+    // What an earlier start has archived must stay readable.
+    let archive_dir = dir.path().join("archive");
+    let archive = Archive::in_directory(&archive_dir, args.archive_after)
+        .filter(|_| args.archive_after.is_some() || archive_dir.is_dir());
+    let set = DevSet { open_registration, secrets, tls, archive };
 
     note_development_build();
     let mut nodes = Nodes::default();

@@ -9,6 +9,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use client::{Endpoint, Settings, TlsFiles};
+use qgate_node::config::archiving::Archive;
 use qgate_node::config::egress::Outbound;
 use qgate_node::config::secret_sources::Secret;
 use qgate_node::config::sink_files::Sinks;
@@ -179,6 +180,7 @@ pub(crate) struct DevSet {
     pub(crate) secrets: BTreeMap<String, Secret>,
     /// The certificate of the HTTP and gRPC listeners, and its CA.
     pub(crate) tls: Option<PeerTls>,
+    pub(crate) archive: Option<Archive>,
 }
 
 impl DevSet {
@@ -248,6 +250,7 @@ impl Ports {
             disk_ballast_bytes: Some(0),
             backup_dir: Some(backup_dir),
             backup: None,
+            archive: set.archive.clone(),
             base: PathBuf::new(),
             admin_key_file: initialise.then(|| PathBuf::from("admin.key")),
         }
@@ -442,7 +445,8 @@ mod tests {
         let secret = |text| Secret::parse(text, &hosts).unwrap();
         let secrets = [("a.b", "env:TOKEN"), ("c", "file:/run/\"token")];
         let secrets = secrets.map(|(name, text)| (name.to_owned(), secret(text))).into();
-        let set = DevSet { open_registration: true, secrets, tls: None };
+        let archive = Archive::in_directory(&dir.path().join("a #1"), Some(5));
+        let set = DevSet { open_registration: true, secrets, tls: None, archive };
         let file = |name: &str| dir.path().join(name);
         let tls = PeerTls { ca: file("ca"), certificate: file("c"), key: file("k\"") };
         let ask = [(1, "127.0.0.1:4002".to_owned()), (3, "h:1".to_owned())].into();

@@ -27,7 +27,7 @@ pub struct Backup {
     /// How many seconds back a restore can go. The cluster deletes what no such restore needs.
     #[serde(default = "retention_seconds")]
     #[schemars(range(min = 1))]
-    retention_seconds: u64,
+    pub(crate) retention_seconds: u64,
     /// The number of seconds between two base backups. It must be at least a thousandth of
     /// `retention_seconds`.
     #[serde(default = "base_interval_seconds")]

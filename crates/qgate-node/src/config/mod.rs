@@ -6,6 +6,7 @@
 //! Invariant: a configuration that was loaded is safe to serve: no plain text beyond this machine
 //! unless it says so, no open registration beyond this machine at all.
 
+pub mod archiving;
 pub mod backup;
 pub(crate) mod disk_limits;
 pub mod egress;
@@ -65,6 +66,9 @@ pub struct Config {
     /// Continuous backup to object storage, which is off by default. It must be the same on all
     /// nodes.
     pub backup: Option<backup::Backup>,
+    /// The archive of old intents and audit entries in object storage, which is off by default. It
+    /// must be the same on all nodes, and must stay once anything has been archived.
+    pub archive: Option<archiving::Archive>,
     /// How many seconds a node that is shutting down waits for running calls to targets to finish.
     #[serde(default = "executor_drain_seconds")]
     #[schemars(range(max = EXECUTOR_DRAIN_MS_MAX / 1_000))]

@@ -15,6 +15,7 @@ use crate::config::egress::Egress;
 /// An S3-compatible bucket, or a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, schemars::JsonSchema)]
 #[serde(deny_unknown_fields)]
+#[schemars(title = "Bucket")]
 pub(crate) struct BucketSettings {
     /// Either `s3://BUCKET/PREFIX`, or `file:///DIRECTORY` for a directory that all nodes share.
     #[schemars(extend("pattern" = "^(s3://[^/]|file:///.)"))]
@@ -46,6 +47,16 @@ pub(crate) struct BucketSettings {
 const DEFAULT_REGION: &str = "us-east-1";
 
 impl BucketSettings {
+    /// A directory, whose path must be absolute.
+    pub(crate) fn directory(path: &Path) -> Option<Self> {
+        Some(Self { url: bucket::directory_url(path)?, ..Self::default() })
+    }
+
+    /// Whether one of the two places contains the other.
+    pub(crate) fn overlaps(&self, other: &Self) -> bool {
+        self.endpoint == other.endpoint && bucket::urls_overlap(&self.url, &other.url)
+    }
+
     /// Opens the bucket without making a request. Files are relative to `base`.
     pub(crate) fn open(&self, egress: &Egress, base: &Path) -> Result<Arc<dyn Bucket>, String> {
         bucket::open(&self.url, || {

@@ -86,6 +86,9 @@ impl Config {
         if let Some(dir) = &self.backup_dir {
             text.push_str(&format!("backup_dir: {}\n", quoted(dir)));
         }
+        if let Some(archive) = &self.archive {
+            text.push_str(&archive.to_yaml());
+        }
         text
     }
 }

@@ -1,6 +1,7 @@
 //! Continuous backup to a bucket, and the way back. Decision 35 explains the design.
 
 pub(crate) mod age;
+pub(crate) mod archive_objects;
 mod base;
 mod chain;
 pub(crate) mod error;

@@ -94,6 +94,7 @@ pub async fn check_backup(
         backup = newer;
     }
     let state = source.build(&backup, scratch).await?;
+    state.flush()?;
     let (index, state_hash) = state.state_hash()?;
     let tree = state.with_view(|view, _| query::tree(view))?;
     let (tree_size, tree_root) = tree.map_err(BackupError::other)?;

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use cluster_keys::seal::UnsealError;
+use ledger::archive::{self, ObjectRef};
 use ledger::{
     BatchHeader, Command, CopyOf, Effect, Envelope, Fault, NewNode, Read, Reply, RestoreCluster,
     query,
@@ -85,6 +86,8 @@ pub struct Restored {
     pub tree_size: u64,
     /// Allowed intents that are in doubt now.
     pub in_doubt: u64,
+    /// The newest audit segment of its archive, if it has one.
+    pub archive_sample: Option<ObjectRef>,
 }
 
 /// Why a cluster was not restored.
@@ -286,6 +289,7 @@ fn begun(
         feature_level: old.feature_level,
         tree_size: old.tree_size,
         in_doubt,
+        archive_sample: old.archive_sample,
     })
 }
 
@@ -297,6 +301,7 @@ struct SourceCluster {
     knows_node: bool,
     /// The configured data key is its own, or nothing sealed shows otherwise.
     opens: bool,
+    archive_sample: Option<ObjectRef>,
 }
 
 impl SourceCluster {
@@ -309,7 +314,10 @@ impl SourceCluster {
         let opens = sealed
             .is_none_or(|sealed| config.data_key.unseal("", &sealed) != Err(UnsealError::OtherKey));
         let feature_level = query::feature_level(view)?;
-        Ok(Some(Self { cluster_id: cluster.id, tree_size, feature_level, knows_node, opens }))
+        let last_sealed = archive::state(view)?.sealed_to.saturating_sub(1);
+        let archive_sample = archive::audit_segment(view, last_sealed)?.map(|last| last.object);
+        let cluster_id = cluster.id;
+        Ok(Some(Self { cluster_id, tree_size, feature_level, knows_node, opens, archive_sample }))
     }
 }
 
