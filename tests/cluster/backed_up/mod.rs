@@ -1,10 +1,11 @@
 //! Three nodes back up to an S3 server, and are lost under load together with their disks.
 
+mod archived;
 mod seaweed;
 
 use std::cell::RefCell;
 use std::fs;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Output;
 use std::time::{Duration, Instant};
 
@@ -24,6 +25,7 @@ use crate::support::stored::holds;
 use crate::support::{fixture, qgate, shown};
 
 const PAYLOAD_TEXT: &str = "Ada's new address";
+const RESTORE: &[&str] = &["restore", "--from", URL, "--by", "Ada", "--reason", "a fire"];
 
 /// A write that the old cluster allowed.
 struct Allowed {
@@ -62,6 +64,27 @@ async fn backed_up(cluster: &Cluster, node: u64) -> Instant {
     .await
 }
 
+/// Deletes the nodes' disks, and returns the addresses and the configuration file of node 4.
+fn replace_killed_nodes(
+    cluster: &mut Cluster,
+    port: u16,
+    settings: &str,
+) -> ([String; 2], PathBuf) {
+    for node in cluster.ids() {
+        cluster.gone(node);
+        cluster.forget(node);
+        fs::remove_dir_all(cluster.home.join(format!("dev/node-{node}"))).unwrap();
+    }
+    let [http, metrics] = [port, port + 3].map(|port| format!("127.0.0.1:{port}"));
+    let config = cluster.home.join("node-4.yaml");
+    let text = format!(
+        "node: {{id: 4}}\ndata_dir: new\ndata_key_file: dev/data.key\ndisk_ballast_bytes: 0\n\
+         http: {{listen: \"{http}\"}}\nmetrics: {{listen: \"{metrics}\"}}\n{settings}"
+    );
+    fs::write(&config, text).unwrap();
+    ([format!("http://{http}"), metrics], config)
+}
+
 fn run(config: &Path, words: &[&str]) -> Output {
     qgate().arg("cluster").args(words).arg("--config").arg(config).output().unwrap()
 }
@@ -71,18 +94,19 @@ fn assert_says(output: &Output, code: i32, text: &str) {
 }
 
 /// Checks that no object shows a payload, and that damage to the newest segment is noticed.
-async fn inspect_objects(bucket: &dyn Bucket, config: &Path, restore: &[&str]) {
+async fn inspect_objects(bucket: &dyn Bucket, config: &Path) {
     let names: Vec<String> = bucket.list("").try_collect().await.unwrap();
     for name in &names {
         assert!(!holds(&bucket.get(name).await.unwrap().unwrap(), PAYLOAD_TEXT), "{name}");
     }
     let head = names.iter().filter(|name| name.contains("/head/")).max().unwrap();
     let newest = head.replace("/head/", "/log/");
+    let shown = newest.trim_start_matches("backup/");
     let intact = bucket.get(&newest).await.unwrap().unwrap();
     bucket.delete(vec![newest.clone()]).await.unwrap();
-    assert_says(&run(config, restore), 1, &format!("{newest} is missing"));
+    assert_says(&run(config, RESTORE), 1, &format!("{shown} is missing"));
     bucket.create(&newest, intact.slice(..intact.len() - 1)).await.unwrap();
-    assert_says(&run(config, &["check-backup"]), 1, &format!("{newest} was changed"));
+    assert_says(&run(config, &["check-backup"]), 1, &format!("{shown} was changed"));
     bucket.delete(vec![newest.clone()]).await.unwrap();
     bucket.create(&newest, intact).await.unwrap();
 }
@@ -117,26 +141,12 @@ async fn cluster_lost_under_load_is_restored_and_no_retry_writes_twice() {
         times = disaster => times,
         _ = join_all(callers) => unreachable!("the callers never end"),
     };
-    for node in cluster.ids() {
-        cluster.gone(node);
-        cluster.forget(node);
-        fs::remove_dir_all(home.path().join(format!("dev/node-{node}"))).unwrap();
-    }
-
-    let [http, metrics] = [port, port + 3].map(|port| format!("127.0.0.1:{port}"));
-    let config = home.path().join("node-4.yaml");
-    let text = format!(
-        "node: {{id: 4}}\ndata_dir: new\ndata_key_file: dev/data.key\ndisk_ballast_bytes: 0\n\
-         http: {{listen: \"{http}\"}}\nmetrics: {{listen: \"{metrics}\"}}\n{}",
-        server.settings()
-    );
-    fs::write(&config, text).unwrap();
-    let restore = ["restore", "--from", URL, "--by", "Ada", "--reason", "the site burnt down"];
-    inspect_objects(server.bucket.as_ref(), &config, &restore).await;
-    let too_early = [&restore[..], &["--at", "2001-01-01T00:00:00Z"]].concat();
+    let (addresses, config) = replace_killed_nodes(&mut cluster, port, &server.settings());
+    inspect_objects(server.bucket.as_ref(), &config).await;
+    let too_early = [RESTORE, &["--at", "2001-01-01T00:00:00Z"]].concat();
     assert_says(&run(&config, &too_early), 1, "the earliest possible time");
-    assert_says(&run(&config, &restore), 0, "replaying the log");
-    cluster.add(4, [format!("http://{http}"), metrics], config.clone());
+    assert_says(&run(&config, RESTORE), 0, "replaying the log");
+    cluster.add(4, addresses, config.clone());
     cluster.ready(4).await;
 
     let (admin, agent) = (cluster.client("/admin_key", 0), cluster.client("/agent_key", 0));

@@ -7,16 +7,18 @@ use std::sync::Arc;
 
 use bucket::{AccessKey, Bucket, Credentials, S3Access};
 use outbound::{AddressRule, Client, Roots, SecretSource};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::{Process, log_file};
 
-pub(super) const URL: &str = "s3://backups/gate";
+const ROOT: &str = "s3://acme/gate";
+pub(super) const URL: &str = "s3://acme/gate/backup";
+const ARCHIVE_URL: &str = "s3://acme/gate/archive";
 
 pub(super) struct Seaweed {
-    /// The objects below [`URL`].
+    /// The objects below `backup/` and `archive/`.
     pub(super) bucket: Arc<dyn Bucket>,
     endpoint: String,
     dir: PathBuf,
@@ -60,7 +62,7 @@ impl Seaweed {
             client: Client::new(AddressRule::new(&["127.0.0.1/32"]).unwrap(), Roots::none()),
         };
         let server =
-            Self { bucket: bucket::open(URL, || Ok(access)).unwrap(), endpoint, dir, process };
+            Self { bucket: bucket::open(ROOT, || Ok(access)).unwrap(), endpoint, dir, process };
         // An admin's first upload creates the bucket.
         let create = || server.bucket.create("ready", "yes".into());
         eventually("SeaweedFS accepts uploads", || async { create().await.ok() }).await;
@@ -70,13 +72,22 @@ impl Seaweed {
 
     /// The line of a node's configuration.
     pub(super) fn settings(&self) -> String {
-        let bucket = json!({
-            "url": URL,
+        format!("backup: {}\n", json!({ "bucket": self.location(URL) }))
+    }
+
+    /// The line that archives whatever is older than two seconds.
+    pub(super) fn archive_settings(&self) -> String {
+        let bucket = self.location(ARCHIVE_URL);
+        format!("archive: {}\n", json!({ "bucket": bucket, "after_seconds": 2, "readable": true }))
+    }
+
+    fn location(&self, url: &str) -> Value {
+        json!({
+            "url": url,
             "endpoint": self.endpoint,
             "access_key_id": { "file": self.dir.join("id") },
             "secret_access_key": { "file": self.dir.join("secret") },
-        });
-        format!("backup: {}\n", json!({ "bucket": bucket }))
+        })
     }
 }
 
