@@ -176,6 +176,10 @@ bench-questions: $(BUILD_GATE) ## time an auditor's questions on 100,000 intents
 bench-backtest: $(BUILD_GATE) ## time a backtest of 1,000,000 intents; BENCH='--intents 100000' changes a run
 	@$(STAGE) bench-backtest python3 benches/backtest.py --gate $(GATE) $(BENCH)
 
+.PHONY: bench-archive
+bench-archive: $(BUILD_GATE) ## measure what the archive saves and costs; BENCH='--only size --live 10000' changes a run
+	@$(STAGE) bench-archive python3 benches/archive.py --gate $(GATE) $(BENCH)
+
 .PHONY: bench-fleet
 bench-fleet: $(BUILD_GATE) ## compare 1,000 quiet agents alone and next to loud ones; BENCH='--rounds 1' changes a run
 	@$(STAGE) bench-fleet cargo bench --workspace $(CARGO_FLAGS) --bench fleet -- \
