@@ -123,8 +123,10 @@ nav:
           - guides/operate/operations.md
           - guides/operate/encryption.md
           - guides/operate/traces.md
+          - guides/operate/capacity.md
           - guides/operate/load-testing.md
           - guides/operate/backup.md
+          - guides/operate/archive.md
           - guides/operate/recovery.md
           - guides/operate/channels.md
           - guides/operate/sign-in.md
@@ -138,6 +140,7 @@ nav:
           - guides/audit/refusals.md
           - guides/audit/outsiders.md
           - guides/audit/sinks.md
+          - guides/audit/analytics.md
           - guides/audit/retention.md
   - Reference:
       - reference/cli.md
