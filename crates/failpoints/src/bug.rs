@@ -87,11 +87,15 @@ pub enum Bug {
     RevisionKeepsVotes,
     /// A segment of the backup whose name is taken counts as uploaded, whatever it contains.
     UploadAssumedStored,
+    /// An object of the archive counts as stored although its upload has failed.
+    ArchiveSkipsReadBack,
+    /// Intents move to the archive although they have changed since their upload.
+    ArchiveIgnoresDigest,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 41] = [
+    pub const ALL: [Self; 43] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -133,6 +137,8 @@ impl Bug {
         Self::JoinMissesClaimed,
         Self::RevisionKeepsVotes,
         Self::UploadAssumedStored,
+        Self::ArchiveSkipsReadBack,
+        Self::ArchiveIgnoresDigest,
     ];
 
     /// Its name on the command line.
@@ -179,6 +185,8 @@ impl Bug {
             Self::JoinMissesClaimed => "join-misses-claimed",
             Self::RevisionKeepsVotes => "revision-keeps-votes",
             Self::UploadAssumedStored => "upload-assumed-stored",
+            Self::ArchiveSkipsReadBack => "archive-skips-read-back",
+            Self::ArchiveIgnoresDigest => "archive-ignores-digest",
             Self::ForkSigned => "fork-signed",
         }
     }

@@ -11,6 +11,7 @@ use crate::admin::namespaces;
 use crate::admin::policies;
 use crate::admin::restore;
 use crate::admin::settings;
+use crate::archive;
 use crate::audit::checkpoint;
 use crate::audit::sinks;
 use crate::audit::witness;
@@ -67,7 +68,7 @@ pub(crate) fn decide(
         return Ok(Transition::reply(Reply::Refused(refusal)));
     }
     match run(ledger, stamp, envelope) {
-        Ok(transition) => Ok(transition),
+        Ok(mut done) => archive::mark_accepted(ledger, envelope, &mut done).map(|()| done),
         Err(Stop::Refused(refusal)) => Ok(Transition::reply(Reply::Refused(refusal))),
         Err(Stop::Fault(fault)) => Err(fault),
     }
@@ -152,6 +153,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::ChangeAccess(command) => access::change(ledger, stamp, envelope, command),
         Command::ChangeTokens(command) => tokens::change(ledger, stamp, command),
         Command::ReportSecrets(command) => waits::report(ledger, command),
+        Command::Archive(command) => Ok(archive::run(ledger, stamp, command)?),
         Command::RaiseFeatureLevel(level) => {
             bootstrap::raise_feature_level(ledger, stamp, envelope, *level)
         }

@@ -10,6 +10,7 @@ extern crate alloc;
 
 mod access;
 mod admin;
+pub mod archive;
 mod audit;
 mod command;
 mod credential;

@@ -487,4 +487,8 @@ pub enum Refusal {
     #[n(72)]
     #[error("{0}")]
     RuleBlocks(#[n(0)] crate::rules::refusal::RuleRefusal),
+    /// The archive has changed since the command was prepared.
+    #[n(80)]
+    #[error("the archive changed while the request was waiting; send it again")]
+    ArchiveOutdated,
 }

@@ -9,6 +9,7 @@ use tlog::Edge;
 use types::codec::{decode, encode};
 use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 
+use crate::archive::catalog::may_be_archived;
 use crate::command::cluster::ChangeCluster;
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
@@ -213,6 +214,10 @@ impl<R: Read> Session<R> {
         }
         let first = match row.answer {
             StoredAnswer::Submitted(intent) => {
+                // Only a command that was resent after its key had expired can outlast the pin.
+                if may_be_archived(ledger, envelope.namespace, intent)? {
+                    return Ok(None);
+                }
                 let first = state::submitted(ledger, envelope.namespace, intent)?;
                 if matches!(&envelope.command, Command::Submit(again) if again.intent == intent) {
                     return Ok(Some(first));
@@ -245,6 +250,9 @@ impl<R: Read> Session<R> {
             self.recorder.schedule.add(kept_until, cluster, kind, &envelope.request);
         }
         let Some(key) = envelope.request_key.filter(|_| is_final(reply)) else { return Ok(()) };
+        if let Reply::Joined(open) = reply {
+            self.recorder.bind_request_key(envelope.namespace, open.id)?;
+        }
         let answer = match reply {
             Reply::Submitted(head, _) => StoredAnswer::Submitted(head.id),
             other => StoredAnswer::Reply(encode(other)),

@@ -98,3 +98,5 @@ pub const FORMER_NAMES_LEVEL: u32 = 16;
 pub const SQL_EFFECTS_LEVEL: u32 = 16;
 /// Policies declare resources, and the schemas of look-ups.
 pub const DECLARATIONS_LEVEL: u32 = 16;
+/// Finished intents and their audit entries can move to the archive.
+pub const ARCHIVE_LEVEL: u32 = 16;

@@ -13,6 +13,7 @@ use types::codec::{decode, encode};
 use types::{Digest, NamespaceId, NodeId, Stamp};
 
 use crate::admin::cluster;
+use crate::archive::catalog;
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafTree};
 use crate::command::audit::{EndorseKey, KeepCheckpoint};
@@ -60,7 +61,8 @@ pub(crate) fn keep(
     let node = stamp.proposer;
     let key = key_of(ledger, node)?.filter(|key| key.since < command.size);
     let key = key.ok_or(Refusal::UnknownSigner { node })?;
-    if checkpoint(ledger)?.is_some_and(|before| before.size >= command.size) {
+    let newest = checkpoint(ledger)?.map_or(0, |before| before.size);
+    if command.size <= newest.max(catalog::state(ledger)?.sealed_to) {
         return Ok(Transition::reply(Reply::Done));
     }
     let cluster = state::cluster(ledger)?.ok_or_else(|| missing("the cluster's row"))?;

@@ -11,7 +11,8 @@ use alloc::vec::Vec;
 
 use types::{AgentId, Digest, NamespaceId, Phase, RuleSource};
 
-use crate::query::state::phase_byte;
+use crate::query::state::{go_on, phase_byte};
+use crate::read::{Direction, Fault, Read};
 use crate::rows::labels::LabelIndex;
 use crate::rows::{Content, Head};
 use crate::table;
@@ -122,13 +123,23 @@ impl NamedTerms {
         self.term(Facet::Kind, kind)
     }
 
+    /// The same as [`Term::resource`].
+    pub(crate) fn resource(&mut self, name: &str) -> Term {
+        self.term(Facet::Resource, name)
+    }
+
+    /// The same as [`Term::gate`].
+    pub(crate) fn gate(&mut self, name: &str) -> Term {
+        self.term(Facet::Gate, name)
+    }
+
     /// The terms of every leaf about an intent.
     pub(crate) fn of_intent(&mut self, head: &Head, content: &Content) -> Vec<Term> {
-        let resource = self.term(Facet::Resource, &content.proposal.destination);
+        let resource = self.resource(&content.proposal.destination);
         let mut terms = alloc::vec![Term::agent(head.agent), resource];
         for reason in &content.decision.reasons {
             if let RuleSource::Gate(name) | RuleSource::Policy(name) = &reason.source {
-                let term = self.term(Facet::Gate, name);
+                let term = self.gate(name);
                 if !terms.contains(&term) {
                     terms.push(term);
                 }
@@ -174,6 +185,28 @@ impl Postings {
                 put(table::leaf_term(namespace, &term, *last), row);
             }
         }
+    }
+}
+
+/// The terms of all gates and named policies that have live leaves, at one seek for each.
+pub(crate) fn gate_terms(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+) -> Result<Vec<Term>, Fault> {
+    let mut from = table::prefix(namespace, table::Table::LeafTerms);
+    from.push(Facet::Gate as u8);
+    let (mut terms, mut to) = (Vec::new(), table::end_of(&from));
+    loop {
+        let mut value = None;
+        // The oldest rows of a term are deleted first, and a disk has to skip those one by one.
+        ledger.scan(&from, &to, Direction::Descending, &mut |key, _| {
+            value = key.get(from.len()..).and_then(<[u8]>::first_chunk::<VALUE_BYTES>).copied();
+            go_on(false)
+        })?;
+        let Some(value) = value else { return Ok(terms) };
+        let term = Term(Facet::Gate, u128::from_be_bytes(value));
+        to = table::leaf_terms(namespace, &term);
+        terms.push(term);
     }
 }
 

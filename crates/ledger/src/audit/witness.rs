@@ -10,6 +10,7 @@ use alloc::boxed::Box;
 use types::codec::decode;
 use types::limits::{COSIGNED_BEHIND_MS_MAX, WITNESSES_MAX};
 
+use crate::archive::catalog;
 use crate::audit::checkpoint::{audit_keys, checkpoint, done, root_of};
 use crate::event::audit::TreeEvent;
 use crate::query::state;
@@ -27,7 +28,9 @@ use crate::transition::{Stop, Transition};
 pub(crate) fn keep(ledger: &impl Read, command: &CosignedRow) -> Result<Transition, Stop> {
     let CosignedRow { head, witnesses } = command;
     let before = cosigned(ledger)?;
-    if before.as_ref().is_some_and(|before| before.head.size > head.size) {
+    // The leaves that a sealed head needs may be archived.
+    let is_sealed = (1..=catalog::state(ledger)?.sealed_to).contains(&head.size);
+    if is_sealed || before.as_ref().is_some_and(|before| before.head.size > head.size) {
         return Ok(Transition::reply(Reply::Done));
     }
     let cluster = state::cluster(ledger)?.ok_or_else(|| missing("the cluster's row"))?;

@@ -200,6 +200,9 @@ pub enum Command {
     /// The leader submits the next step of an undo, or ends it.
     #[n(111)]
     AdvanceUndo(#[n(0)] Box<crate::undo::forms::AdvanceUndo>),
+    /// A node moves rows to the archive or back, or updates its catalog.
+    #[n(120)]
+    Archive(#[n(0)] Box<crate::archive::forms::ArchiveCommand>),
     /// The executor opens or closes a circuit breaker.
     #[n(34)]
     SwitchBreaker(#[n(0)] Box<SwitchBreaker>),

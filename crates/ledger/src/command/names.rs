@@ -70,6 +70,7 @@ fn are_short(command: &Command) -> bool {
         // Their handlers have narrower limits.
         Command::ChangeGroup(_) | Command::ChangeDelegation(_) | Command::SignIn(_) => true,
         Command::Tick
+        | Command::Archive(_)
         | Command::DecideMany(_)
         | Command::DecideInSlack(_)
         | Command::ChangeStanding(_)

@@ -134,6 +134,7 @@ commands! {
     ChangeAccess       "change_access"        Client  Continues  Always
     ChangeTokens       "change_tokens"        Client  Continues  Always
     ReportSecrets      "report_secrets"       Leader  Continues  Never
+    Archive            "archive"              Client  Continues  Never
 }
 
 impl Command {

@@ -6,6 +6,7 @@ use alloc::string::String;
 
 use types::{AgentId, IntentId, LegalHoldId, LogTime, Salt};
 
+use crate::archive::forms::ArchiveEvent;
 use crate::rows::retention::{Ends, LegalHold};
 
 /// Events about the stored data of intents that have ended.
@@ -52,6 +53,8 @@ pub enum RetentionEvent {
         /// Who asked for it, and why.
         by: Box<Justification>,
     },
+    /// Rows have moved to the archive or back, or its catalog has changed. No leaf.
+    Archive(Box<ArchiveEvent>),
 }
 
 /// A person's request, with the reason.

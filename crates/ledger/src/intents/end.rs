@@ -8,6 +8,7 @@ use alloc::string::String;
 
 use types::{IntentId, NamespaceId, Phase, Role, Stamp};
 
+use crate::archive::catalog::may_be_archived;
 use crate::command::guard::ReplayGuard;
 use crate::command::{Cancel, Envelope, Reject};
 use crate::credential::{principal, principal_who};
@@ -88,6 +89,10 @@ pub(crate) fn cancel(
     let id = command.intent;
     let head = state::head(ledger, envelope.namespace, id)?;
     let withdraws = command.withdraws == Some(true);
+    // Only a recall can show whose intent it is.
+    if withdraws && may_be_archived(ledger, envelope.namespace, id)? {
+        return Err(Refusal::UnknownIntent { id }.into());
+    }
     let own = withdraws && head.as_ref().is_some_and(|head| head.agent == person.id);
     if !own && !person.role.may_decide() {
         let needed =

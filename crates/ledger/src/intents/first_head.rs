@@ -57,6 +57,7 @@ pub(super) fn first_head(
         rejected_through: None,
         booked_at: None,
         counts_in_shadow: None,
+        binds_ms: None,
         undo: None,
         repeat_binding: None,
     }

@@ -51,14 +51,15 @@ pub(crate) fn check(ledger: &impl Read, namespace: NamespaceId, head: &Head) -> 
 }
 
 /// The states of the guarded call that an open intent rolls back, if it does. They cannot be erased
-/// before the rollback has ended.
+/// or archived before the rollback has ended.
 pub(crate) fn restored_by(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     proposal: &Proposal,
 ) -> Result<Option<KeptStates>, Fault> {
     let Some(call) = proposal.undoes else { return Ok(None) };
-    kept_states(ledger, namespace, &state::expect_head(ledger, namespace, call)?)
+    state::head(ledger, namespace, call)?
+        .map_or(Ok(None), |call| kept_states(ledger, namespace, &call))
 }
 
 /// Adds advice to the reasons that block a guarded rollback. A rule that was added to stop a wrong
@@ -118,7 +119,8 @@ pub(crate) fn running(
 ) -> Result<Option<IntentId>, Fault> {
     let key = turn_key(&state::shared_content(ledger, namespace, head)?.proposal);
     let Some(last) = turn::running(ledger, namespace, &key)? else { return Ok(None) };
-    Ok((state::expect_head(ledger, namespace, last)?.phase == Phase::Claimed).then_some(last))
+    let head = state::head(ledger, namespace, last)?;
+    Ok(head.is_some_and(|head| head.phase == Phase::Claimed).then_some(last))
 }
 
 impl<R: Read> Recorder<R> {

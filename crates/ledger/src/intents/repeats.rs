@@ -40,9 +40,11 @@ pub(crate) fn unless_repeated(
     };
     let Context { ledger, namespace, stamp } = *context;
     let digest = binding(&join_key(agent.id, &command.proposal), &repeats);
-    if let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? {
-        let row: IdempotencyKeyRow = decode(&bytes, "idempotency key")?;
-        let first = state::expect_head(ledger, namespace, row.first)?;
+    // If the intent of a binding is archived, its window has passed.
+    if let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))?
+        && let row = decode::<IdempotencyKeyRow>(&bytes, "idempotency key")?
+        && let Some(first) = state::head(ledger, namespace, row.first)?
+    {
         let ends_at = kept_until(&first, row.window_ms.unwrap_or_default(), stamp.time);
         if first.phase.is_terminal() && stamp.time < ends_at {
             let duplicate = Duplicate {

@@ -44,7 +44,8 @@ pub(crate) fn needed_until(
     if state::feature_level(ledger)? < GUARDED_CALLS_LEVEL {
         return Ok(LogTime::default());
     }
-    let head = state::expect_head(ledger, namespace, intent)?;
+    // An intent is archived only after its keys have expired.
+    let Some(head) = state::head(ledger, namespace, intent)? else { return Ok(LogTime::default()) };
     let earliest_end = if head.phase.is_terminal() { head.changed_at } else { now };
     Ok(earliest_end.plus_ms(REQUEST_KEY_KEPT_MS))
 }

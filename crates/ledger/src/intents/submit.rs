@@ -19,6 +19,7 @@ use types::{
 
 use crate::admin::settings;
 use crate::admin::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
+use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
@@ -252,6 +253,10 @@ pub(crate) fn resent(
     command: &Submit,
 ) -> Result<Option<Reply>, Stop> {
     match state::head(ledger, namespace, command.intent)? {
+        // It may have been accepted before, and another id would then submit it twice.
+        None if may_be_archived(ledger, namespace, command.intent)? => {
+            Err(Refusal::ArchiveOutdated.into())
+        }
         None => Ok(None),
         Some(head) if head.request_digest == command.request_digest => {
             Ok(Some(state::submitted(ledger, namespace, command.intent)?))

@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
 use types::levels::GUARDED_CALLS_LEVEL;
+use types::limits::REQUEST_KEY_KEPT_MS;
 use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -77,11 +78,26 @@ impl<R: Read> Recorder<R> {
                 self.ledger.put_encoded(key, &IdempotencyKeyRow { window_ms: Some(0), ..row });
             }
         }
+        head.bind_for(window_ms);
         self.ledger.put(table::intent(namespace, intent), encode(&head));
         let bound_until = stamp.time.plus_ms(window_ms);
         let row = IdempotencyKeyRow { first: intent, bound_until, window_ms: Some(window_ms) };
         self.ledger.put_encoded(table::idempotency_key(namespace, digest), &row);
         self.schedule.add(bound_until, namespace, DueKind::IdempotencyKey, &digest.0);
+        Ok(())
+    }
+
+    /// Keeps an intent live for the `Idempotency-Key` of a submit that has joined it.
+    pub(crate) fn bind_request_key(
+        &mut self,
+        namespace: NamespaceId,
+        intent: IntentId,
+    ) -> Result<(), Fault> {
+        let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        if head.binds_ms.is_some_and(|longest| longest < REQUEST_KEY_KEPT_MS) {
+            head.bind_for(REQUEST_KEY_KEPT_MS);
+            self.ledger.put_encoded(table::intent(namespace, intent), &head);
+        }
         Ok(())
     }
 
@@ -163,6 +179,7 @@ impl<R: Read> Recorder<R> {
         let proposal = encode(&content.proposal);
         self.put_content(namespace, &head, (content, &proposal), (payload.as_deref(), &opened));
         for (fingerprint, window_ms) in &opened {
+            head.bind_for(*window_ms);
             let row =
                 WindowRow { first: id, window_ms: *window_ms, since: stamp.time, ends_at: None };
             self.put_window(stamp.time, namespace, fingerprint, &row);

@@ -59,6 +59,7 @@ impl<R: Read> Recorder<R> {
         // They are signed in the name of the old cluster.
         self.ledger.delete(table::meta(Meta::Checkpoint));
         self.ledger.delete(table::cosigned());
+        self.restart_export()?;
         self.remove_nodes(stamp)?;
         self.put_new_node(stamp, node)?;
         let unknown_until = Some(stamp.time);

@@ -42,7 +42,9 @@ impl<R: Read> Recorder<R> {
                 self.redacted(stamp, namespace, *intent, by.as_deref())
             }
             RetentionEvent::WordsErased { intent, from } => {
-                let head = state::expect_head(&self.ledger, namespace, *intent)?;
+                let Some(head) = state::head(&self.ledger, namespace, *intent)? else {
+                    return Ok(());
+                };
                 match self.content(namespace, &head)?.redacted {
                     Some(redaction) => {
                         let from = (*intent, *from);
@@ -63,6 +65,7 @@ impl<R: Read> Recorder<R> {
                 self.hold_placed(stamp, namespace, hold, *salt)
             }
             RetentionEvent::HoldLifted { hold, by } => self.hold_lifted(stamp, namespace, hold, by),
+            RetentionEvent::Archive(event) => self.record_archive(stamp.time, event),
         }
     }
 

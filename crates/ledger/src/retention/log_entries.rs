@@ -7,6 +7,7 @@
 use types::IntentId;
 
 use crate::access::forms::ChangeAccess;
+use crate::archive;
 use crate::command::codec::decode_batch;
 use crate::command::{Command, Envelope};
 use crate::query::{links, outward, state};
@@ -61,6 +62,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
             let mut intents = command.intents.iter();
             return intents.try_fold(true, |all, one| Ok(all && is_intact(one.intent)?));
         }
+        Command::Archive(command) => return archive::can_stay_in_log(ledger, command),
         // A sink's error can quote the entries that it was sent.
         Command::ReportSink(report) => return Ok(report.fault.is_none()),
         // The name in a refused sign-in can be redacted too.

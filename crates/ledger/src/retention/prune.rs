@@ -27,7 +27,7 @@ use crate::rows::retention::{Ends, LegalHold, PruningRow};
 use crate::table;
 use crate::transition::Transition;
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Scans a namespace, unless another pass has replaced this one, or policy keeps payloads
 /// permanently by now. Returns about how many rows it touches.
@@ -54,6 +54,9 @@ pub(crate) fn look(
     let Ends { mut from, to } = again.unwrap_or(Ends { from: next_leaf, to: u64::MAX });
     let ends = ends_since(ledger, namespace, from)?;
     let count = ends.len();
+    // The last leaves of a range may have been archived, and then no pass would reach its end.
+    let sees_all = count < PRUNED_AT_ONCE_MAX || ends.last().is_some_and(|leaf| *leaf >= to);
+    let last_live = ends.iter().rfind(|leaf| **leaf < to).copied();
     // What ends from now on is kept for as long.
     let mut next_look = if count >= PRUNED_AT_ONCE_MAX { now } else { now.plus_ms(kept_ms) };
     let (mut erased, mut chunks) = (0_usize, 0_u32);
@@ -88,7 +91,9 @@ pub(crate) fn look(
     }
     let (next_leaf, again) = match again {
         None => (from, None),
-        Some(_) if from < to => (next_leaf, Some(Ends { from, to })),
+        Some(_) if from < to && (!sees_all || Some(from) <= last_live) => {
+            (next_leaf, Some(Ends { from, to }))
+        }
         Some(_) => {
             // The next pass is for intents that ended later, and determines when that is due.
             next_look = now;
@@ -137,7 +142,8 @@ fn prunable(
 ) -> Result<(Vec<IntentId>, Vec<LegalHoldId>), Fault> {
     let (mut found, mut kept_by, mut next) = (Vec::new(), Vec::new(), Some(ended));
     while let Some(id) = next.take() {
-        let head = state::expect_head(ledger, namespace, id)?;
+        // The write of a rollback may be archived, and is erased after its own recall.
+        let Some(head) = state::head(ledger, namespace, id)? else { break };
         let content = state::content(ledger, namespace, id, head.revision)?;
         if id == ended {
             next = content.proposal.undoes;

@@ -143,9 +143,10 @@ fn copies(
         if found.contains(&id) {
             continue;
         }
-        let other = state::expect_head(ledger, namespace, id)?;
-        if !state::is_redacted(ledger, namespace, &other)? {
-            found.push(id);
+        match state::head(ledger, namespace, id)? {
+            Some(other) if state::is_redacted(ledger, namespace, &other)? => {}
+            // An archived intent may still have its payload.
+            _ => found.push(id),
         }
     }
     Ok(found)

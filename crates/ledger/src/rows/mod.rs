@@ -29,7 +29,7 @@ use types::{
 
 use crate::identities::{Vote, is_zero};
 use crate::people::rows::{Identity, SuspendedBy};
-pub use crate::rows::approval::{ApprovalState, Decided};
+pub use crate::rows::approval::{ApprovalState, ApprovalWaits, Decided};
 pub use crate::rows::key::KeyRow;
 use crate::rows::labels::Labels;
 use crate::rows::link::{Factor, LinkMark};
@@ -231,6 +231,9 @@ pub struct Head {
     /// Present while it has a share in the counters of gates in shadow mode.
     #[n(32)]
     pub counts_in_shadow: Option<bool>,
+    /// The longest lifetime of a key or window that names it; from feature level 16 on.
+    #[n(33)]
+    pub binds_ms: Option<u64>,
     /// Its part in an undo; from feature level 16 on.
     #[n(40)]
     pub undo: Option<UndoPart>,
@@ -466,25 +469,6 @@ pub(crate) struct AgentSubmit {
     pub(crate) intent: IntentId,
     #[n(1)]
     pub(crate) at: LogTime,
-}
-
-/// How long held intents waited until people allowed them, from the submit to the last approval.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
-pub struct ApprovalWaits {
-    /// How many; an intent that was held again and allowed again counts again.
-    #[n(0)]
-    pub count: u64,
-    /// In milliseconds of log time.
-    #[n(1)]
-    pub sum_ms: u64,
-}
-
-impl ApprovalWaits {
-    /// In whole milliseconds; `None` before the first.
-    #[must_use]
-    pub fn average_ms(self) -> Option<u64> {
-        self.sum_ms.checked_div(self.count)
-    }
 }
 
 /// One policy document as written.

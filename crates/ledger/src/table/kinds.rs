@@ -195,6 +195,16 @@ pub enum Table {
     ShadowVerdicts = 120,
     /// The shares of open intents in the counters of those gates, by intent.
     ShadowShares = 121,
+    /// Cluster: the archive's audit segments, by their last leaf.
+    AuditSegments = 160,
+    /// The archive's intent segments, by their last id.
+    IntentSegments = 161,
+    /// Cluster: the audit segments that name the orders of a minute.
+    OrderSegments = 162,
+    /// Cluster: replaced objects of the archive, by the log entry that replaced them.
+    RetiredObjects = 163,
+    /// Cluster: the intent segments that have copies of recalled intents.
+    StaleSegments = 164,
 }
 
 /// Rows of [`Table::Meta`].
@@ -223,4 +233,6 @@ pub enum Meta {
     Checkpoint = 11,
     /// Log time until which retention waits after a jump.
     RetentionPause = 12,
+    /// How far archiving has come.
+    Archive = 13,
 }

@@ -5,6 +5,7 @@
 use types::{IntentId, NamespaceId, Outcome, Phase, Stamp};
 
 use crate::admin::settings;
+use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
@@ -35,7 +36,8 @@ pub(crate) fn advance(
     let undo = state::head(ledger, namespace, id)?.filter(Head::is_undo);
     let undo = undo.ok_or(Refusal::UnknownIntent { id })?;
     let mut row = undo_row(ledger, namespace, id)?;
-    let last = row.last.map(|step| state::expect_head(ledger, namespace, step)).transpose()?;
+    // The steps of an undo that has ended may be archived.
+    let last = row.last.map_or(Ok(None), |step| state::head(ledger, namespace, step))?;
     let with = |mut done: Transition, event: UndoEvent| {
         done.events.push(Event::Open(OpenEvent::Undo(id, event)));
         done.effects.push(Effect::PhaseChanged(id));
@@ -112,7 +114,9 @@ fn submit_step(
     is_run_by_gate: bool,
 ) -> Result<Transition, Stop> {
     let Context { ledger, namespace, stamp } = *context;
-    if state::head(ledger, namespace, command.intent)?.is_some() {
+    if state::head(ledger, namespace, command.intent)?.is_some()
+        || may_be_archived(ledger, namespace, command.intent)?
+    {
         return Ok(Transition::reply(Reply::IdTaken));
     }
     for id in writes.iter().copied().chain([command.proposal.undoes.unwrap_or(undo.id)]) {

@@ -94,15 +94,16 @@ pub(crate) fn start(
     Ok(done)
 }
 
-/// Whether another undo or a rollback has taken one of the writes since they were read.
+/// Whether another undo, a rollback or the archive has taken a write since it was read.
 fn is_overtaken(
     ledger: &impl Read,
     namespace: NamespaceId,
     command: &StartUndo,
 ) -> Result<bool, Fault> {
     for write in &command.writes {
-        let rollback = state::head(ledger, namespace, *write)?.and_then(|head| head.undone_by);
-        let rollback = rollback.map(|id| state::expect_head(ledger, namespace, id)).transpose()?;
+        let Some(head) = state::head(ledger, namespace, *write)? else { return Ok(true) };
+        let rollback =
+            head.undone_by.map(|id| state::expect_head(ledger, namespace, id)).transpose()?;
         if rollback.is_some_and(|head| head.first_leaf >= command.leaves_seen)
             || reserving_undo(ledger, namespace, *write)?.is_some()
         {

@@ -4,6 +4,7 @@
 mod support;
 
 mod admin;
+mod archive;
 mod audit;
 mod execution;
 mod formats;

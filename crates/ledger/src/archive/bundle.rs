@@ -1,0 +1,154 @@
+//! Reading a bundle, which is a small ledger with one intent.
+
+use alloc::borrow::Cow;
+use alloc::collections::BTreeSet;
+use alloc::vec::Vec;
+
+use twox_hash::XxHash3_128;
+use types::codec::decode;
+use types::{Digest, ExecutionId, IntentId, LogTime, NamespaceId, Phase};
+
+use crate::admin::unknown_time::payloads_stay_until;
+use crate::archive::forms::Bundle;
+use crate::audit::LeafBody;
+use crate::audit::leaf::Leaf;
+use crate::intents::judge::policy_in_force;
+use crate::query::state;
+use crate::read::{Direction, Fault, Read, Visit};
+use crate::retention::legal_hold;
+use crate::retention::pause::retention_paused_until;
+use crate::retention::prune::DAY_MS;
+use crate::rows::{Content, Head};
+use crate::table::{self, Table};
+
+/// The decoded parts of a bundle.
+pub(super) struct Intent {
+    pub(super) head: Head,
+    pub(super) content: Content,
+    /// Oldest first.
+    pub(super) trail: Vec<Leaf>,
+    /// Its rollbacks, and the undos whose plans have it.
+    pub(super) undone_by: Vec<IntentId>,
+}
+
+/// A digest that shows whether bundles have changed since the leader read them. Every node hashes
+/// every moved byte, and the leader is trusted, so the hash is fast and not cryptographic.
+#[must_use]
+pub fn digest(bundles: &[Bundle]) -> Digest {
+    let mut hasher = XxHash3_128::new();
+    for (key, value) in bundles.iter().flat_map(|bundle| &bundle.rows) {
+        for part in [key.as_slice(), value.as_slice()] {
+            hasher.write(&(part.len() as u64).to_le_bytes());
+            hasher.write(part);
+        }
+    }
+    Digest::of(&hasher.finish_128().to_be_bytes())
+}
+
+/// When retention erases an intent that is live then. `None` if it is redacted, if a legal hold
+/// covers it, or if the policy keeps payloads permanently.
+///
+/// # Errors
+/// [`Fault`] if the state or the bundle cannot be read.
+pub fn prune_at(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    bundle: &Bundle,
+) -> Result<Option<LogTime>, Fault> {
+    let Some(days) = policy_in_force(ledger, namespace)?.set.retain_payload_days else {
+        return Ok(None);
+    };
+    let intent = Intent::decode(namespace, bundle)?;
+    let Some(end) = intent.unredacted_end() else { return Ok(None) };
+    let holds = legal_hold::in_force(ledger, namespace)?;
+    if legal_hold::covering(&holds, &intent.head, &intent.content).is_some() {
+        return Ok(None);
+    }
+    let due = end.time.plus_ms(u64::from(days).saturating_mul(DAY_MS));
+    Ok(Some(due).max(payloads_stay_until(&ledger)?).max(retention_paused_until(ledger)?))
+}
+
+impl Bundle {
+    /// The size of its keys and values.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        self.rows.iter().map(|(key, value)| key.len() + value.len()).sum()
+    }
+
+    /// The sequence numbers of its leaves, in ascending order.
+    pub fn leaves(&self) -> impl Iterator<Item = u64> + '_ {
+        self.rows_in(Table::Leaves).filter_map(|(key, _)| table::last_u64(key))
+    }
+
+    /// When its intent ended, unless that is redacted.
+    ///
+    /// # Errors
+    /// [`Fault`] if the bundle cannot be read.
+    pub fn unredacted_since(&self, namespace: NamespaceId) -> Result<Option<LogTime>, Fault> {
+        Ok(Intent::decode(namespace, self)?.unredacted_end().map(|leaf| leaf.time))
+    }
+
+    pub(super) fn slices(&self) -> impl DoubleEndedIterator<Item = (&[u8], &[u8])> {
+        self.rows.iter().map(|(key, value)| (key.as_slice(), value.as_slice()))
+    }
+
+    pub(super) fn rows_in(&self, kind: Table) -> impl Iterator<Item = (&[u8], &[u8])> {
+        self.slices().filter(move |(key, _)| key.get(4) == Some(&(kind as u8)))
+    }
+}
+
+impl Read for Bundle {
+    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
+        Ok(self.get_borrowed(key)?.map(Cow::into_owned))
+    }
+
+    fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
+        let found = self.rows.binary_search_by(|(other, _)| other.as_slice().cmp(key));
+        Ok(found.ok().map(|at| Cow::Borrowed(self.rows[at].1.as_slice())))
+    }
+
+    fn scan(
+        &self,
+        from: &[u8],
+        to: &[u8],
+        direction: Direction,
+        visit: &mut Visit<'_>,
+    ) -> Result<(), Fault> {
+        let mut rows = self.slices().filter(|(key, _)| from <= *key && *key < to);
+        _ = match direction {
+            Direction::Ascending => rows.try_for_each(|(key, value)| visit(key, value)),
+            Direction::Descending => rows.rev().try_for_each(|(key, value)| visit(key, value)),
+        };
+        Ok(())
+    }
+}
+
+impl Intent {
+    pub(super) fn decode(namespace: NamespaceId, bundle: &Bundle) -> Result<Self, Fault> {
+        let head = state::expect_head(bundle, namespace, bundle.intent)?;
+        let content = state::content(bundle, namespace, head.id, head.revision)?;
+        let leaves = bundle.rows_in(Table::Leaves).map(|(_, leaf)| decode(leaf, "audit leaf"));
+        let trail = leaves.collect::<Result<Vec<Leaf>, _>>()?;
+        let rollbacks = trail.iter().filter_map(|leaf| match leaf.body {
+            LeafBody::RollbackBegan(rollback) => Some(rollback),
+            _ => None,
+        });
+        let undos = bundle.rows_in(Table::UndosOfWrites).filter_map(|row| table::last_u64(row.0));
+        let undone_by = rollbacks.chain(undos.map(IntentId)).collect();
+        Ok(Self { head, content, trail, undone_by })
+    }
+
+    pub(super) fn orders(&self) -> BTreeSet<ExecutionId> {
+        let issued = self.trail.iter().filter_map(|leaf| match leaf.body {
+            LeafBody::OrderIssued { execution, .. } => Some(execution),
+            _ => None,
+        });
+        issued.collect()
+    }
+
+    /// The leaf from which retention counts, unless there is nothing left to erase.
+    pub(super) fn unredacted_end(&self) -> Option<&Leaf> {
+        let end = self.trail.iter().find(|leaf| leaf.body.phase().is_some_and(Phase::is_terminal));
+        end.filter(|_| self.content.redacted.is_none())
+    }
+}

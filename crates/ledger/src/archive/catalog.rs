@@ -1,0 +1,227 @@
+//! The catalog: which object of the bucket has a leaf, an intent or an order.
+//!
+//! Segments do not overlap and are stored under their last number, so one seek finds each.
+
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use minicbor::Decode;
+use types::codec::decode;
+use types::{ExecutionId, IntentId, LogIndex, LogTime, NamespaceId};
+
+use crate::archive::forms::{ArchiveState, AuditSegment, IntentSegment};
+use crate::archive::scans::scan_numbers;
+use crate::decoded;
+use crate::query::outward::keys;
+use crate::query::state::go_on;
+use crate::read::{Direction, Fault, Read, missing};
+use crate::table::{self, Meta, Table, inline};
+
+/// Without these bits, an id counts periods of about a minute.
+const SLOT_BITS: u32 = 39;
+
+/// How far archiving has come.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read; so for every function here.
+pub fn state(ledger: &(impl Read + ?Sized)) -> Result<ArchiveState, Fault> {
+    let row = decoded::row::<ArchiveState>(ledger, &inline::meta(Meta::Archive), "archive state")?;
+    Ok(row.map_or_else(ArchiveState::default, |row| *row))
+}
+
+/// The audit segment that has a leaf.
+///
+/// # Errors
+/// See [`state`].
+pub fn audit_segment(
+    ledger: &(impl Read + ?Sized),
+    leaf: u64,
+) -> Result<Option<AuditSegment>, Fault> {
+    Ok(audit_segments(ledger, leaf, 1)?.pop())
+}
+
+/// The audit segments from the one that has a leaf on.
+///
+/// # Errors
+/// See [`state`].
+pub fn audit_segments(
+    ledger: &(impl Read + ?Sized),
+    from_leaf: u64,
+    limit: usize,
+) -> Result<Vec<AuditSegment>, Fault> {
+    rows_from(&ledger, NamespaceId::CLUSTER, Table::AuditSegments, from_leaf, limit)
+}
+
+/// The intent segment whose range has an id.
+///
+/// # Errors
+/// See [`state`].
+pub fn intent_segment(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    id: IntentId,
+) -> Result<Option<IntentSegment>, Fault> {
+    Ok(intent_segments(ledger, namespace, id, 1)?.pop().filter(|segment| segment.first <= id))
+}
+
+/// The intent segments that end at an id or later.
+///
+/// # Errors
+/// See [`state`].
+pub fn intent_segments(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    from: IntentId,
+    limit: usize,
+) -> Result<Vec<IntentSegment>, Fault> {
+    rows_from(&ledger, namespace, Table::IntentSegments, from.0, limit)
+}
+
+/// The last intent segment that begins before an id.
+///
+/// # Errors
+/// See [`state`].
+pub fn intent_segment_before(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    before: IntentId,
+) -> Result<Option<IntentSegment>, Fault> {
+    let around = intent_segment(ledger, namespace, before)?;
+    if let Some(segment) = around.filter(|segment| segment.first < before) {
+        return Ok(Some(segment));
+    }
+    let [from, to] = [0, before.0].map(|id| table::with_u64(namespace, Table::IntentSegments, id));
+    let mut found = None;
+    ledger.scan(&from, &to, Direction::Descending, &mut |_, row| {
+        found = Some(decode::<IntentSegment>(row, "intent segment"));
+        go_on(false)
+    })?;
+    Ok(found.transpose()?)
+}
+
+/// The intent segment with the highest ids.
+///
+/// # Errors
+/// See [`state`].
+pub fn last_intent_segment(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+) -> Result<Option<IntentSegment>, Fault> {
+    intent_segment_before(ledger, namespace, IntentId(u64::MAX))
+}
+
+/// Whether only the bucket can tell if there is an intent with this id.
+///
+/// # Errors
+/// See [`state`].
+pub fn may_be_archived(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    id: IntentId,
+) -> Result<bool, Fault> {
+    // Every submit asks, and the first condition answers it from a cached row.
+    Ok(Some(id) <= state(ledger)?.highest_id
+        && !is_live(&ledger, namespace, id)?
+        && intent_segment(ledger, namespace, id)?.is_some_and(|segment| segment.object.is_some()))
+}
+
+/// The number under which the catalog lists the audit segments that may name an order.
+#[must_use]
+pub fn order_slot(id: ExecutionId) -> u64 {
+    id.0 >> SLOT_BITS
+}
+
+/// The audit segments that may name an order, oldest first.
+///
+/// # Errors
+/// See [`state`].
+pub fn order_segments(
+    ledger: &(impl Read + ?Sized),
+    id: ExecutionId,
+) -> Result<Vec<AuditSegment>, Fault> {
+    let list = table::with_u64(NamespaceId::CLUSTER, Table::OrderSegments, order_slot(id));
+    let listed = keys(ledger, &list, &table::end_of(&list), usize::MAX)?;
+    let leaves = listed.iter().filter_map(|key| table::last_u64(key));
+    leaves.map(|leaf| audit_segment(ledger, leaf)?.ok_or_else(|| missing("a segment"))).collect()
+}
+
+/// Intent segments that must be rewritten, because some of their intents were recalled.
+///
+/// # Errors
+/// See [`state`].
+pub fn stale(ledger: &(impl Read + ?Sized), limit: usize) -> Result<Vec<IntentSegment>, Fault> {
+    let list = table::prefix(NamespaceId::CLUSTER, Table::StaleSegments);
+    let listed = keys(ledger, &list, &table::end_of(&list), limit)?;
+    let mut segments = Vec::new();
+    for (namespace, last) in listed.iter().filter_map(|key| table::last_in_namespace(key)) {
+        let segment = intent_segment(ledger, namespace, IntentId(last))?;
+        segments.push(segment.ok_or_else(|| missing("a segment"))?);
+    }
+    Ok(segments)
+}
+
+/// The names of replaced objects, each with the index and time of the entry that replaced it.
+///
+/// # Errors
+/// See [`state`].
+pub fn retired(
+    ledger: &(impl Read + ?Sized),
+    after: LogIndex,
+    limit: usize,
+) -> Result<Vec<(LogIndex, LogTime, String)>, Fault> {
+    let from = after.0.saturating_add(1);
+    rows_from(&ledger, NamespaceId::CLUSTER, Table::RetiredObjects, from, limit)
+}
+
+pub(super) fn is_live(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    id: IntentId,
+) -> Result<bool, Fault> {
+    Ok(ledger.get_borrowed(&inline::intent(namespace, id))?.is_some())
+}
+
+pub(super) fn retired_key(index: LogIndex) -> Vec<u8> {
+    table::with_u64(NamespaceId::CLUSTER, Table::RetiredObjects, index.0)
+}
+
+impl AuditSegment {
+    pub(super) fn key(&self) -> Vec<u8> {
+        table::with_u64(NamespaceId::CLUSTER, Table::AuditSegments, self.end.saturating_sub(1))
+    }
+
+    pub(super) fn key_in_slot(&self, slot: u64) -> Vec<u8> {
+        let mut key = table::with_u64(NamespaceId::CLUSTER, Table::OrderSegments, slot);
+        key.extend(self.end.saturating_sub(1).to_be_bytes());
+        key
+    }
+}
+
+impl IntentSegment {
+    pub(super) fn key(&self) -> Vec<u8> {
+        table::with_u64(self.namespace, Table::IntentSegments, self.last.0)
+    }
+
+    pub(super) fn stale_key(&self) -> Vec<u8> {
+        let mut key = table::prefix(NamespaceId::CLUSTER, Table::StaleSegments);
+        key.extend(self.namespace.0.to_be_bytes());
+        key.extend(self.last.0.to_be_bytes());
+        key
+    }
+}
+
+fn rows_from<T: for<'b> Decode<'b, ()>>(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    kind: Table,
+    from: u64,
+    limit: usize,
+) -> Result<Vec<T>, Fault> {
+    let mut rows = Vec::new();
+    scan_numbers(ledger, namespace, kind, &(from..=u64::MAX), |_, _, row| {
+        rows.push(decode(row, "a row of the archive's catalog")?);
+        Ok(rows.len() < limit)
+    })?;
+    rows.truncate(limit);
+    Ok(rows)
+}
