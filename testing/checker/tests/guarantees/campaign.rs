@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use ledger::MapState;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::coverage::{Meetings, Pairs};
@@ -10,7 +11,7 @@ use crate::generate::{self, Dice, Steps};
 use crate::model::{Model, Violation};
 use crate::scenario::{History, Name, Phase, Policy, Step};
 use crate::shrink::shrink;
-use crate::system::{Snapshot, System};
+use crate::system::{Entry, Snapshot, System};
 
 /// Consecutive seeds share a policy, which is compiled once.
 const SEEDS_PER_POLICY: u64 = LENGTHS.len() as u64;
@@ -28,6 +29,13 @@ pub(crate) struct Campaign {
     pub(crate) pairs: Pairs,
     pub(crate) kinds: BTreeSet<&'static str>,
     pub(crate) page_states: BTreeSet<String>,
+}
+
+/// The log of a history, with the rows before and after it.
+pub(crate) struct Recording {
+    pub(crate) before: MapState,
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) after: MapState,
 }
 
 /// One history in progress.
@@ -78,6 +86,29 @@ impl Campaign {
         }
     }
 
+    /// Records a long history with pauses, in which keys, windows and links expire. Its last steps
+    /// redact every other intent.
+    pub(crate) fn record(&mut self, seed: u64) -> Recording {
+        const DAY: u64 = 24 * 60 * 60;
+        let (policy, main) = generate::policy(&mut Dice::new(!(seed / 2)), self.level);
+        let (mut generator, mut run) = (Steps::new(Dice::new(seed), main), self.start(&policy));
+        let before = run.system.rows();
+        let pause = [60, DAY, 8 * DAY, 30 * DAY, 90 * DAY][usize::try_from(seed % 5).unwrap()];
+        for number in 0..45 {
+            let step = if number == 25 { Step::Wait(pause) } else { generator.next(&run.model) };
+            // The model knows no expiry that takes days, and cannot guide the generator after one.
+            if self.step(&mut run, &step).is_err() {
+                break;
+            }
+        }
+        let redactions = run.model.intents.keys().step_by(2).map(|name| Step::Redact(*name));
+        let wait = || [Step::Wait(91 * DAY)];
+        for step in wait().into_iter().chain(redactions).chain(wait()) {
+            self.runtime.block_on(run.system.perform(&step));
+        }
+        Recording { before, after: run.system.rows(), entries: run.system.into_entries() }
+    }
+
     /// The phases in which a history leaves its intents.
     pub(crate) fn check(&mut self, history: &History) -> Result<Vec<Phase>, Violation> {
         let mut run = self.start(&history.policy);
@@ -124,7 +155,7 @@ impl Campaign {
 }
 
 /// Prints the seed if the gate panics.
-struct NameOnPanic(u64);
+pub(crate) struct NameOnPanic(pub(crate) u64);
 
 impl Drop for NameOnPanic {
     fn drop(&mut self) {

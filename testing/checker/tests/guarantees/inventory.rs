@@ -53,6 +53,8 @@ inventory! {
         ApplyChannels RegisterWebhook ReportDelivery ApplySinks ReportSink;
     excluded "it protects the record of past decisions":
         EndorseKey KeepCheckpoint KeepCosigned PlaceLegalHold LiftLegalHold;
+    excluded "it must change no reply, which `archive.rs` checks by adding it to histories":
+        Archive;
     excluded "a history stays in one namespace":
         CreateNamespace CreateTemporaryNamespace RemoveNamespace;
     excluded "it changes the cluster, which the tests of faults, upgrades and recovery cover":

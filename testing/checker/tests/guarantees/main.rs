@@ -8,6 +8,7 @@
 //! `docs/development/guarantees.md` explains how to run and extend the checker.
 #![cfg(test)]
 
+mod archive;
 mod campaign;
 mod coverage;
 mod generate;

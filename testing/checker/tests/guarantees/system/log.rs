@@ -8,8 +8,10 @@ use cluster_log::{
     ReadPoint, Status,
 };
 use futures::future::{BoxFuture, ready};
-use ledger::{BatchHeader, Effect, Fault, MapState, Read, Session, decode_batch, encode_batch};
-use parking_lot::RwLock;
+use ledger::{
+    BatchHeader, Effect, Fault, MapState, Read, Reply, Session, decode_batch, encode_batch,
+};
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{LogIndex, LogTime, NodeId};
 
@@ -20,8 +22,16 @@ const TERM: u64 = 1;
 
 pub(super) struct MemoryLog {
     pub(super) state: RwLock<State>,
+    pub(super) entries: Mutex<Vec<Entry>>,
     effects: broadcast::Sender<Arc<Vec<Effect>>>,
     progress: watch::Sender<Progress>,
+}
+
+/// A log entry with one command, and the reply to it.
+pub(crate) struct Entry {
+    pub(crate) index: LogIndex,
+    pub(crate) batch: Vec<u8>,
+    pub(crate) reply: Reply,
 }
 
 #[derive(Clone, Default)]
@@ -37,7 +47,7 @@ pub(super) struct State {
 impl MemoryLog {
     pub(super) fn new(state: State) -> Self {
         let (effects, progress) = (broadcast::channel(16).0, watch::channel(state.applied).0);
-        Self { state: RwLock::new(state), effects, progress }
+        Self { state: RwLock::new(state), entries: Mutex::default(), effects, progress }
     }
 
     fn apply(&self, command: &[u8]) -> Result<Committed, Fault> {
@@ -60,6 +70,7 @@ impl MemoryLog {
         self.progress.send_replace(state.applied);
         // There may be no receiver.
         _ = self.effects.send(Arc::new(effects));
+        self.entries.lock().push(Entry { index, batch, reply: reply.clone() });
         Ok(Committed { index, term: TERM, reply })
     }
 }

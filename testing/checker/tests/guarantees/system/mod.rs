@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use gate::{Caller, CommandReply, GateError, LookupReader};
-use ledger::Reply;
+use ledger::{MapState, Reply};
 use parking_lot::Mutex;
 use types::{
     DelegationId, Destination, Digest, FreezeId, IntentId, LogIndex, LogTime, LookupRequest,
@@ -28,6 +28,7 @@ use types::{
 };
 
 use crate::scenario::*;
+pub(crate) use log::Entry;
 use log::MemoryLog;
 pub(crate) use setup::Snapshot;
 
@@ -127,6 +128,15 @@ impl System {
     /// The kinds of commands and rules that the ledger has received.
     pub(crate) fn kinds(&self) -> BTreeSet<&'static str> {
         self.log.state.read().kinds.clone()
+    }
+
+    pub(crate) fn rows(&self) -> MapState {
+        self.log.state.read().rows.clone()
+    }
+
+    /// The log entries since the start of the history.
+    pub(crate) fn into_entries(self) -> Vec<Entry> {
+        std::mem::take(&mut *self.log.entries.lock())
     }
 
     fn at_bank(&mut self, change: impl FnOnce(&mut Bank)) -> Option<()> {
