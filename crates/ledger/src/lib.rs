@@ -11,6 +11,7 @@ extern crate alloc;
 mod access;
 mod admin;
 pub mod archive;
+pub mod archived;
 mod audit;
 mod command;
 mod credential;

@@ -11,12 +11,12 @@ use alloc::string::{String, ToString};
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 use core::fmt;
-use core::ops::{Bound, ControlFlow};
+use core::ops::{Bound, ControlFlow, Range};
 
 use minicbor::{Decode, Encode};
 use policy::PolicySet;
 use types::codec::{CodecError, decode, encode_into};
-use types::{Channel, Destination, NamespaceId};
+use types::{Channel, Destination, IntentId, NamespaceId};
 
 use crate::decoded::DecodedRows;
 use crate::table;
@@ -80,6 +80,11 @@ pub trait Read {
         None
     }
 
+    /// The archive. Only a [`crate::archived::View`] has it.
+    fn archived(&self) -> Option<&dyn Archived> {
+        None
+    }
+
     /// Visits the rows with `from <= key < to`.
     ///
     /// # Errors
@@ -127,6 +132,36 @@ pub trait Read {
     }
 }
 
+/// What queries need from the archive besides its rows. A method fails with a [`Fault`] if state
+/// cannot be read, or if it needs an object that was not fetched.
+pub trait Archived {
+    /// The state without the archive.
+    fn live(&self) -> &dyn Read;
+
+    /// The leaves before this one are in audit segments.
+    fn sealed_to(&self) -> Result<u64, Fault>;
+
+    /// The range of the audit segment around a sealed leaf, and those of its leaves that have a
+    /// term. The term is given as the prefix of its keys.
+    fn leaves_with_term(&self, term: &[u8], near: u64) -> Result<(Range<u64>, Vec<u64>), Fault>;
+
+    /// Asks for the intents of these leaves at once. Returns how many of the leaves fit in one
+    /// page, which is at least the first.
+    fn require_intents(&self, leaves: &[u64]) -> Result<usize, Fault>;
+
+    /// The archived intents of the segment around an id, in ascending order.
+    fn intents_near(&self, namespace: NamespaceId, id: IntentId) -> Result<Vec<IntentId>, Fault>;
+
+    /// A node of the audit tree, if it came with an intent that was read.
+    fn proof_node(&self, level: u8, index: u64) -> Option<tlog::Hash>;
+}
+
+/// The same state without the archive.
+#[must_use]
+pub fn live(ledger: &dyn Read) -> &dyn Read {
+    ledger.archived().map_or(ledger, |archived| archived.live())
+}
+
 /// Decodes a set that a head row names.
 fn set_of<T: for<'b> Decode<'b, ()>>(
     bytes: Option<Vec<u8>>,
@@ -147,6 +182,10 @@ impl<R: Read + ?Sized> Read for &R {
 
     fn decoded_rows(&self) -> Option<&DecodedRows> {
         (**self).decoded_rows()
+    }
+
+    fn archived(&self) -> Option<&dyn Archived> {
+        (**self).archived()
     }
 
     fn scan(

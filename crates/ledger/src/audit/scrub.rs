@@ -2,21 +2,26 @@
 //! nodes above them and with the signed head.
 //!
 //! Pure: the caller sets the pace. Invariant: a pass succeeds only if every leaf and every stored
-//! node below its head is what it was when that was signed.
+//! node below its head is what it was when that was signed. For sealed leaves, only the nodes above
+//! them are checked, so that a pass needs no bucket.
 
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use tlog::{Edge, Hash, NodeId, Nodes as _, Tiled};
+use tlog::{Edge, Hash, NodeId, Nodes as _, TILE_LEVELS, Tiled};
 
+use crate::archive;
 use crate::audit::checkpoint::checkpoint;
 use crate::query::state;
 use crate::query::state::go_on;
-use crate::query::tree::{Stored, TreeFault};
+use crate::query::tree::{Stored, TreeFault, tree_hashes};
 use crate::read::{Direction, Read, missing};
 use crate::rows::audit::CheckpointRow;
 use crate::table;
+
+/// Nodes above sealed leaves that are checked at a time.
+const TILES_AT_A_TIME: u64 = 256;
 
 /// A pass over the audit tree, as far as it has come.
 #[derive(Debug, Clone)]
@@ -44,7 +49,10 @@ impl Scrub {
         if !signer.has_signed(&note) {
             return Err(damaged("the signature of its newest head is invalid"));
         }
-        let after = if read_before < head.size { read_before } else { 0 };
+        let mut after = if read_before < head.size { read_before } else { 0 };
+        if after < archive::state(ledger)?.sealed_to {
+            after -= after % archive::SEAL_ALIGNMENT;
+        }
         let edge = Edge::at(after, &Tiled(Stored(ledger)))?;
         Ok(Some(Self { edge, head }))
     }
@@ -65,6 +73,16 @@ impl Scrub {
         ledger: &(impl Read + ?Sized),
         bytes_max: usize,
     ) -> Result<bool, TreeFault> {
+        let sealed_to = archive::state(ledger)?.sealed_to;
+        if self.leaves() < sealed_to {
+            let from = self.leaves() >> TILE_LEVELS;
+            let count = ((sealed_to >> TILE_LEVELS) - from).min(TILES_AT_A_TIME);
+            tree_hashes(ledger, TILE_LEVELS, from, count)?;
+            // Sealing may have overtaken the head of this pass too.
+            let next = Self::begin(ledger, (from + count) << TILE_LEVELS)?;
+            *self = next.ok_or_else(|| missing("the signed head"))?;
+            return Ok(false);
+        }
         let Self { edge, head } = self;
         let (from, to) = (table::leaf(edge.size()), table::leaf(head.size));
         let (mut bytes, mut completed) = (0, Vec::<(NodeId, Hash)>::new());

@@ -11,6 +11,7 @@ use tlog::{Edge, Hash};
 use types::codec::{decode, encode};
 use types::{LogTime, NamespaceId, Sink, Stamp};
 
+use crate::archive::catalog;
 use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail};
 use crate::command::Envelope;
@@ -24,7 +25,7 @@ use crate::query::state;
 use crate::query::state::go_on;
 use crate::query::tree;
 use crate::query::tree::TreeFault;
-use crate::read::{Direction, Fault, Read, missing};
+use crate::read::{Direction, Fault, Read, live, missing};
 use crate::record::Recorder;
 use crate::reply::Reply;
 use crate::rows::audit::SinkRow;
@@ -103,7 +104,8 @@ pub fn sink_rows(
     broken.map_or(Ok(rows), Err)
 }
 
-/// How many leaves a sink has not received, and since when the oldest of them waits.
+/// How many leaves a sink has not received, and since when the oldest of them waits. If that one
+/// is archived, the time is the end of its segment.
 ///
 /// # Errors
 /// See [`sink_row`].
@@ -115,7 +117,11 @@ pub fn sink_lag(
     if leaves == 0 {
         return Ok((0, None));
     }
-    Ok((leaves, audit::leaf(ledger, row.next)?.map(|(leaf, _)| leaf.time)))
+    let since = match audit::leaf(live(&ledger), row.next)? {
+        Some((leaf, _)) => Some(leaf.time),
+        None => catalog::audit_segment(ledger, row.next)?.map(|segment| segment.last_time),
+    };
+    Ok((leaves, since))
 }
 
 /// The sinks of a version, which never changes.
@@ -142,7 +148,7 @@ pub fn stretch(
     (from, to): (u64, u64),
     bytes_max: usize,
 ) -> Result<(Edge, Vec<StreamedLeaf>), TreeFault> {
-    let end = tree::end_within(ledger, (from, to), bytes_max)?;
+    let end = tree::end_with_intents(ledger, from..to, bytes_max)?;
     let (before, found) = tree::tree_leaves(ledger, from, end)?;
     let leaf = |(sequence, bytes): (u64, Vec<u8>)| -> Result<StreamedLeaf, Fault> {
         let (hash, leaf) = (tlog::leaf_hash(&bytes), decode::<Leaf>(&bytes, "audit leaf")?);

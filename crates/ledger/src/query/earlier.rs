@@ -13,7 +13,8 @@ use crate::audit::leaf::Leaf;
 use crate::audit::terms::Term;
 use crate::people::events::LeafPeople;
 use crate::query::leaves::{LeafSearch, search_any};
-use crate::read::{Direction, Fault, Read};
+use crate::query::state::head;
+use crate::read::{Direction, Fault, Read, live};
 
 /// The number of earlier leaves that are read at a time.
 const LEAVES_AT_A_TIME: usize = 32;
@@ -104,8 +105,16 @@ impl EarlierSearch {
         let mut found = EarlierLeaves::new();
         for (series, mut pending) in self.0 {
             let mut before = pending.values().flatten().copied().max();
-            let kinds: Vec<Term> = series.kinds.iter().map(|kind| Term::kind(kind)).collect();
+            let mut kinds: Vec<Term> = series.kinds.iter().map(|kind| Term::kind(kind)).collect();
             let terms = Vec::from_iter(series.actor.map(Term::actor));
+            // Leaves about no intent stay live. An archived intent has its trail, but no terms.
+            let mut source = live(&ledger);
+            if let Some(id) = series.intent
+                && head(source, series.namespace, id)?.is_none()
+            {
+                source = &ledger;
+                kinds.clear();
+            }
             while let Some(to) = before.filter(|_| !pending.is_empty()) {
                 let search = LeafSearch {
                     namespaces: &[series.namespace],
@@ -116,7 +125,7 @@ impl EarlierSearch {
                     order: Direction::Descending,
                     limit: LEAVES_AT_A_TIME,
                 };
-                let page = search_any(ledger, search, &kinds)?;
+                let page = search_any(source, search, &kinds)?;
                 page.entries.iter().for_each(|entry| offer(&entry.leaf, &mut pending, &mut found));
                 before = page.next;
             }

@@ -8,8 +8,9 @@ use alloc::vec::Vec;
 use types::{AgentId, IntentId, LogIndex, LogTime, NamespaceId, Phase};
 
 use crate::audit::terms::Term;
+use crate::query::leaf_times::first_segment_since;
 use crate::query::leaves::{LeafSearch, search};
-use crate::query::state::tree_size;
+use crate::query::state::{self, tree_size};
 use crate::read::{Direction, Fault, Read};
 
 /// An intent entered a phase.
@@ -51,11 +52,19 @@ pub fn feed(
     limit: usize,
 ) -> Result<FeedPage, Fault> {
     let size = tree_size(ledger)?;
+    let mut from = after.saturating_add(1);
+    if let Some(archived) = ledger.archived()
+        && from < archived.sealed_to()?
+        && let Some(row) = state::agent(ledger, namespace, agent)?
+    {
+        // A new agent should not have to page through years from before it existed.
+        from = from.max(first_segment_since(&ledger, row.created_at)?);
+    }
     let leaves = LeafSearch {
         namespaces: &[namespace],
         terms: &[Term::agent(agent)],
         intent: None,
-        from: after.saturating_add(1),
+        from,
         to: size,
         order: Direction::Ascending,
         limit,

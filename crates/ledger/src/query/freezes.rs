@@ -12,7 +12,7 @@ use crate::query::intents;
 use crate::query::intents::IntentFilter;
 use crate::query::outward;
 use crate::query::state;
-use crate::read::{Direction, Fault, Read};
+use crate::read::{Direction, Fault, Read, live};
 use crate::rows::Head;
 use crate::rows::freeze::{FreezeRow, Running};
 use crate::table;
@@ -137,6 +137,7 @@ pub fn running_under(
     limit: usize,
     looks: usize,
 ) -> Result<(Vec<Running>, bool), Fault> {
+    let ledger = live(&ledger);
     let mut found = Vec::new();
     // Those are known by their ids, however many intents came since.
     for one in &row.running {

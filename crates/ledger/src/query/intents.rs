@@ -1,4 +1,4 @@
-//! Lists of intents.
+//! Lists of live intents.
 //!
 //! Invariant: one page reads a bounded number of rows, however few match its filter; where it
 //! stopped is its cursor.
@@ -9,8 +9,9 @@ use types::codec::decode;
 use types::limits::PAGE_LOOKS_MAX;
 use types::{AgentId, IntentId, NamespaceId, Phase};
 
+use crate::query::bisect::bisect;
 use crate::query::state::{go_on, head, phase_byte, row};
-use crate::read::{Direction, Fault, Read, missing};
+use crate::read::{Direction, Fault, Read, live, missing};
 use crate::rows::{AgentSubmit, Head};
 use crate::table;
 use crate::table::Table;
@@ -47,6 +48,7 @@ pub fn intents(
     namespace: NamespaceId,
     filter: IntentFilter<'_>,
 ) -> Result<IntentPage, Fault> {
+    let ledger = live(&ledger);
     if filter.limit == 0 {
         return Ok(IntentPage::default());
     }
@@ -162,17 +164,16 @@ fn first_not_older(
     if let Some(own) = head(ledger, namespace, id)?.filter(|head| head.agent == agent) {
         return Ok(own.number);
     }
-    let (mut low, mut high) = (0, submits(ledger, namespace, agent)?);
-    while low < high {
-        let middle = low.midpoint(high);
-        let found = agent_submit(ledger, namespace, agent, middle)?;
-        if found.ok_or_else(|| missing("a submit"))?.intent < id {
-            low = middle.saturating_add(1);
-        } else {
-            high = middle;
-        }
-    }
-    Ok(low)
+    // Archived intents leave gaps in the numbers.
+    bisect(0..submits(ledger, namespace, agent)?, |number| {
+        let [from, to] = [number, u64::MAX].map(|at| table::intent_by_agent(namespace, agent, at));
+        let mut next = None;
+        ledger.scan(&from, &to, Direction::Ascending, &mut |_, row| {
+            next = Some(decode::<AgentSubmit>(row, "submit"));
+            go_on(false)
+        })?;
+        Ok(next.transpose()?.is_some_and(|submit| submit.intent < id))
+    })
 }
 
 /// What scans found so far.

@@ -12,13 +12,14 @@ use core::ops::Range;
 
 use types::codec::decode;
 use types::limits::{PAGE_BYTES_MAX, PAGE_LOOKS_MAX};
-use types::{IntentId, LogTime, NamespaceId};
+use types::{IntentId, NamespaceId};
 
 use crate::audit::leaf::Leaf;
 use crate::audit::terms::{Term, leaves_of};
+use crate::query::archived_terms::ArchivedTerms;
 use crate::query::audit::{LeafEntry, with_detail};
 use crate::query::state::{go_on, head, tree_size};
-use crate::read::{Direction, Fault, Read, missing};
+use crate::read::{Direction, Fault, Read, live, missing};
 use crate::rows::Head;
 use crate::table;
 use crate::table::Table;
@@ -89,7 +90,7 @@ pub fn search_among(
     if search.from >= to || limit == 0 {
         return Ok(FoundLeaves::default());
     }
-    let search = LeafSearch { to, ..search };
+    let mut search = LeafSearch { to, ..search };
     let is_plain = search.terms.is_empty() && search.intent.is_none() && any_of.is_empty();
     let (mut found, mut stopped_at) = if is_plain && among.is_none() {
         in_order(ledger, search)?
@@ -100,6 +101,11 @@ pub fn search_among(
             found.extend(more);
             // What one list did not reach must not be skipped by the other.
             stopped_at = nearer(order, stopped_at, stopped);
+            match (stopped_at, order) {
+                (Some(at), Direction::Ascending) => search.to = at.saturating_add(1),
+                (Some(at), Direction::Descending) => search.from = at,
+                (None, _) => {}
+            }
         }
         sort(order, &mut found);
         (found, stopped_at)
@@ -107,8 +113,12 @@ pub fn search_among(
     if let Some(at) = stopped_at {
         found.retain(|leaf| !is_behind(order, *leaf, at));
     }
-    if found.len() > limit {
-        found.truncate(limit);
+    let mut shown = limit.min(found.len());
+    if let Some(archived) = ledger.archived() {
+        shown = archived.require_intents(&found[..shown])?;
+    }
+    if found.len() > shown {
+        found.truncate(shown);
         stopped_at = found.last().copied();
     }
     let (mut page, mut bytes) = (FoundLeaves { entries: Vec::new(), next: stopped_at }, 0_usize);
@@ -138,7 +148,7 @@ pub fn intents_changed(
 ) -> Result<Option<BTreeSet<IntentId>>, Fault> {
     let (from, to) = (table::leaf(leaves.start), table::leaf(leaves.end));
     let (mut changed, mut next, mut broken) = (BTreeSet::new(), leaves.start, None);
-    ledger.scan(&from, &to, Direction::Ascending, &mut |_, value| {
+    live(&ledger).scan(&from, &to, Direction::Ascending, &mut |_, value| {
         match decode::<Leaf>(value, "audit leaf") {
             Ok(leaf) => changed.extend(leaf.intent.filter(|_| leaf.namespace == namespace)),
             Err(error) => broken = Some(error),
@@ -165,25 +175,7 @@ pub fn leaves_in(ledger: &(impl Read + ?Sized), range: Range<u64>) -> Result<Vec
     Ok(found.into_iter().collect::<Result<_, _>>()?)
 }
 
-/// The first leaf that is not older than a time, or the size of the tree: leaves are in the order
-/// of time.
-///
-/// # Errors
-/// See [`search`].
-pub fn first_leaf_since(ledger: &(impl Read + ?Sized), time: LogTime) -> Result<u64, Fault> {
-    let (mut low, mut high) = (0, tree_size(ledger)?);
-    while low < high {
-        let middle = low.midpoint(high);
-        if leaf_at(ledger, middle)?.0.time < time {
-            low = middle.saturating_add(1);
-        } else {
-            high = middle;
-        }
-    }
-    Ok(low)
-}
-
-pub(super) fn leaf_at(
+pub(crate) fn leaf_at(
     ledger: &(impl Read + ?Sized),
     sequence: u64,
 ) -> Result<(Leaf, Vec<u8>), Fault> {
@@ -259,25 +251,37 @@ pub(super) fn in_lists(
     let LeafSearch { from, to, order, limit, .. } = search;
     let terms = search.terms.iter().map(|term| Source::Term(namespace, *term));
     let intent = search.intent.map(|intent| Source::Trail(namespace, intent));
+    // Trails come first, so that only the audit segments of their leaves are read.
     let mut unions: Vec<Vec<List>> =
-        terms.chain(intent).map(|source| alloc::vec![List::new(source)]).collect();
+        intent.into_iter().chain(terms).map(|source| alloc::vec![List::new(source)]).collect();
     if !any_of.is_empty() {
         unions.push(any_of.iter().map(|term| List::new(Source::Term(namespace, *term))).collect());
     }
     if let Some(heads) = among {
-        unions.push(alloc::vec![List::from_trails(ledger, namespace, heads, search)?]);
+        unions.insert(0, alloc::vec![List::from_trails(ledger, namespace, heads, search)?]);
     }
     let mut at = match order {
         Direction::Ascending => from,
         Direction::Descending => to.saturating_sub(1),
     };
     let (mut found, mut looks) = (Vec::new(), 0_usize);
+    let archived = ledger.archived().map(|archive| ArchivedTerms::new(archive, namespace, order));
+    let mut archived = archived.transpose()?;
     'next: loop {
+        if archived.as_ref().is_some_and(|archived| archived.is_exhausted(at)) {
+            return Ok((found, before(order, at, (from, to))));
+        }
         for union in &mut unions {
             looks += 1;
             let mut nearest = None;
             for list in union {
-                nearest = nearer(order, nearest, list.next(ledger, order, at, (from, to))?);
+                let next = match (&mut archived, list.source) {
+                    (Some(archived), Source::Term(_, term)) => {
+                        archived.next(term, at, || list.next(ledger, order, at, (from, to)))?
+                    }
+                    _ => list.next(ledger, order, at, (from, to))?,
+                };
+                nearest = nearer(order, nearest, next.filter(|leaf| (from..to).contains(leaf)));
             }
             match nearest {
                 None => return Ok((found, None)),

@@ -1,12 +1,15 @@
 //! Queries on the ledger: pure functions over one consistent view.
 
+mod archived_terms;
 pub(crate) mod audit;
+mod bisect;
 mod earlier;
 pub(crate) mod feed;
 pub(crate) mod freezes;
 pub(crate) mod holdups;
 pub(crate) mod intents;
 pub(crate) mod joins;
+pub(crate) mod leaf_times;
 pub(crate) mod leaves;
 pub(crate) mod links;
 pub(crate) mod outward;
@@ -46,9 +49,9 @@ pub use crate::query::freezes::{
 pub use crate::query::holdups::{Holdup, has_freezes, holdup};
 pub use crate::query::intents::{IntentFilter, IntentPage, held, intents, newest_of};
 pub use crate::query::joins::{JoinedFields, JoinedIntent, join};
+pub use crate::query::leaf_times::first_leaf_since;
 pub use crate::query::leaves::{
-    FoundLeaves, LeafSearch, first_leaf_since, intents_changed, leaves_in, search, search_among,
-    search_any,
+    FoundLeaves, LeafSearch, intents_changed, leaves_in, search, search_among, search_any,
 };
 pub use crate::query::links::{link, link_objection, link_of};
 pub use crate::query::outward::{

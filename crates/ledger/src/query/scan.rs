@@ -1,4 +1,4 @@
-//! Reads the audit leaves of one namespace in bulk, newest first, without their texts.
+//! Reads the live audit leaves of one namespace in bulk, newest first, without their texts.
 //!
 //! Invariant: one call reads a bounded number of leaves and says where the next one continues, so
 //! that each leaf of the requested kinds is visited exactly once.
@@ -14,7 +14,7 @@ use crate::audit::leaf::Leaf;
 use crate::audit::terms::Term;
 use crate::query::leaves::{LeafSearch, search_any};
 use crate::query::state::go_on;
-use crate::read::{Direction, Fault, Read};
+use crate::read::{Direction, Fault, Read, live};
 use crate::table;
 
 /// After this many unwanted leaves in a row, the index finds the next wanted one sooner.
@@ -51,6 +51,7 @@ pub fn scan_leaves(
     scan: &LeafScan<'_>,
     visit: &mut dyn FnMut(Leaf) -> Result<ControlFlow<()>, Fault>,
 ) -> Result<Scanned, Fault> {
+    let ledger = live(&ledger);
     let search = LeafSearch {
         namespaces: &[scan.namespace],
         terms: &[],

@@ -1,4 +1,4 @@
-//! Finds intents by the search terms of their first audit leaves, newest first.
+//! Finds live intents by the search terms of their first audit leaves, newest first.
 
 use alloc::vec::Vec;
 use core::ops::Range;
@@ -9,7 +9,7 @@ use crate::audit::terms::Term;
 use crate::decoded;
 use crate::query::leaves::{LeafSearch, in_lists, leaf_at};
 use crate::query::state::head;
-use crate::read::{Direction, Fault, Read, missing};
+use crate::read::{Direction, Fault, Read, live, missing};
 use crate::rows::Head;
 use crate::rows::labels::LabelIndex;
 use crate::table::Table;
@@ -49,6 +49,7 @@ pub fn submits_with(
     Range { start: from, end: to }: Range<u64>,
     limit: usize,
 ) -> Result<SubmitPage, Fault> {
+    let ledger = live(&ledger);
     let mut page = SubmitPage { heads: Vec::new(), end: from };
     if from >= to {
         return Ok(page);

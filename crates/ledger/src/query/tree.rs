@@ -7,11 +7,14 @@
 use alloc::format;
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use tlog::{Edge, Hash, Nodes, ProofError, ProvenLeaf, Tiled};
 use types::Digest;
 
+use crate::archive::catalog;
 use crate::audit::checkpoint::checkpoint;
+use crate::query::archived_terms::AUDIT_SEGMENTS_MAX;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::table;
@@ -120,7 +123,7 @@ pub fn tree_leaves(
 }
 
 /// The end of a range of leaves of at most so many bytes, from one on and before another: after the
-/// first at the earliest.
+/// first at the earliest. It spans only a few audit segments.
 ///
 /// # Errors
 /// See [`root_at`].
@@ -129,6 +132,8 @@ pub fn end_within(
     (from, to): (u64, u64),
     bytes_max: usize,
 ) -> Result<u64, TreeFault> {
+    let segments = catalog::audit_segments(ledger, from, AUDIT_SEGMENTS_MAX + 1)?;
+    let to = segments.get(AUDIT_SEGMENTS_MAX).map_or(to, |beyond| to.min(beyond.from));
     let (mut end, mut bytes) = (from, 0_usize);
     while end < to {
         bytes = bytes.saturating_add(leaf_bytes(ledger, end)?.len());
@@ -140,9 +145,23 @@ pub fn end_within(
     Ok(end)
 }
 
+/// The same as [`end_within`], for a reader that also needs the intents of the leaves.
+pub(crate) fn end_with_intents(
+    ledger: &(impl Read + ?Sized),
+    Range { start, end }: Range<u64>,
+    bytes_max: usize,
+) -> Result<u64, TreeFault> {
+    let end = end_within(ledger, (start, end), bytes_max)?;
+    let Some(archived) = ledger.archived() else { return Ok(end) };
+    Ok(start + archived.require_intents(&Vec::from_iter(start..end))? as u64)
+}
+
 /// The bytes of a leaf, as they are stored.
 fn leaf_bytes(ledger: &(impl Read + ?Sized), sequence: u64) -> Result<Vec<u8>, TreeFault> {
     let bytes = ledger.get(&table::leaf(sequence))?;
+    if bytes.is_none() && sequence < catalog::state(ledger)?.sealed_to {
+        return Err(Fault(format!("leaf {sequence} is in the archive")).into());
+    }
     bytes.ok_or_else(|| TreeFault::Damaged(format!("leaf {sequence} is missing")))
 }
 
@@ -163,9 +182,23 @@ impl<L: Read + ?Sized> Nodes for Stored<'_, L> {
     }
 }
 
+/// All levels of the tree. A node that came with an archived intent saves reading its leaves.
+struct AllLevels<'l, L: ?Sized>(&'l L);
+
+impl<L: Read + ?Sized> Nodes for AllLevels<'_, L> {
+    type Error = TreeFault;
+
+    fn node(&self, level: u8, index: u64) -> Result<Hash, TreeFault> {
+        match self.0.archived().and_then(|archived| archived.proof_node(level, index)) {
+            Some(hash) => Ok(hash),
+            None => Tiled(Stored(self.0)).node(level, index),
+        }
+    }
+}
+
 /// The head that parts of the tree are verified against.
 struct Head<'l, L: ?Sized> {
-    tree: Tiled<Stored<'l, L>>,
+    tree: AllLevels<'l, L>,
     size: u64,
     root: Hash,
 }
@@ -181,7 +214,7 @@ impl<'l, L: Read + ?Sized> Head<'l, L> {
         if size > newest {
             return Err(Fault(format!("the audit tree has {newest} leaves, not {size}")).into());
         }
-        Ok(Self { tree: Tiled(Stored(ledger)), size: newest, root: root.0 })
+        Ok(Self { tree: AllLevels(ledger), size: newest, root: root.0 })
     }
 
     fn root_at(&self, size: u64) -> Result<Hash, TreeFault> {

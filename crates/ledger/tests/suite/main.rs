@@ -5,6 +5,7 @@ mod support;
 
 mod admin;
 mod archive;
+mod archived;
 mod audit;
 mod execution;
 mod formats;

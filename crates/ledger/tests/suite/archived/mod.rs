@@ -1,0 +1,6 @@
+//! Reading the archive.
+
+mod answers;
+mod golden;
+mod objects;
+mod scene;
