@@ -9,6 +9,7 @@ pub mod disclosure;
 mod leaves;
 mod members;
 mod people;
+pub mod readable;
 pub mod times;
 pub mod votes;
 

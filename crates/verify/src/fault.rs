@@ -5,7 +5,10 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
+use flate2::bufread::MultiGzDecoder;
 use types::text;
+
+const GZIP_MAGIC: [u8; 2] = [0x1f, 0x8b];
 
 /// Bytes of one line: a leaf is far shorter.
 const LINE_BYTES_MAX: u64 = 64 * 1024 * 1024;
@@ -55,13 +58,17 @@ impl fmt::Display for Fault {
     }
 }
 
-/// Opens a file to be read line by line, after its byte-order mark if it has one.
+/// Opens a plain or gzip file to be read line by line, after its byte-order mark if it has one.
 ///
 /// Copying, mailing or editing these files may add a byte-order mark, Windows line endings and
 /// blank lines at the start or the end. These are ignored.
-pub(crate) fn open(path: &Path) -> Result<BufReader<File>, Fault> {
+pub(crate) fn open(path: &Path) -> Result<Box<dyn BufRead>, Fault> {
     let named = |what: &dyn fmt::Display| Fault::unreadable(format!("{}: {what}", path.display()));
-    let mut file = File::open(path).map(BufReader::new).map_err(|error| named(&error))?;
+    let file = File::open(path).map_err(|error| named(&error))?;
+    let mut file: Box<dyn BufRead> = Box::new(BufReader::new(file));
+    if file.fill_buf().map_err(|error| named(&error))?.starts_with(&GZIP_MAGIC) {
+        file = Box::new(BufReader::new(MultiGzDecoder::new(file)));
+    }
     let start = file.fill_buf().map_err(|error| named(&error))?;
     if text::is_wide(start) {
         return Err(named(&"saved as UTF-16; save it as UTF-8"));

@@ -1,9 +1,11 @@
-//! Verifies receipts and exports of the audit log, and the streams of sinks, offline: signatures,
+//! Verifies receipts and exports of the audit log, archives and streams, offline: signatures,
 //! consistency with the trusted head, every leaf, and that the leaves follow the rules.
 //!
 //! Promise: what passes was signed by the nodes whose keys were given. Only files are read.
 #![forbid(unsafe_code)]
 
+mod archive;
+mod archive_files;
 mod disclosed;
 mod export;
 mod fault;
@@ -39,7 +41,7 @@ pub const CONSISTENCY_PREFIX: &str = "consistency ";
 #[derive(Debug, Clone, Args)]
 pub struct Files {
     /// File to verify, written by `qgate intent receipt`, `qgate audit export` or a sink,
-    /// e.g. audit.txt
+    /// or a directory with the readable files of an archive, e.g. audit.txt
     pub file: PathBuf,
     /// File with the nodes' public keys, from `qgate audit keys --out`, e.g. keys.txt. Keep your
     /// own copy, because anyone who can change this file can forge signatures
@@ -65,8 +67,8 @@ pub struct VerifyOptions {
     /// Read the file as the output of an audit log sink, instead of as a receipt or an export
     #[arg(long, conflicts_with_all = ["witnesses", "explain", "document", "since", "until"])]
     stream: bool,
-    /// Additional files from the same sink, in any order, for use with --stream, e.g. node-2.ndjson
-    #[arg(value_name = "FILE", requires = "stream")]
+    /// Additional files from the same sink or archive, in any order, e.g. node-2.ndjson
+    #[arg(value_name = "FILE")]
     more: Vec<PathBuf>,
 }
 
@@ -79,10 +81,10 @@ struct Questions {
     /// Check that this file is the payload that a receipt discloses, e.g. refund.json
     #[arg(long, value_name = "FILE")]
     document: Option<PathBuf>,
-    /// Check that an export has every entry from this time or date on, e.g. 2026-11-01
+    /// Check that an export or archive has every entry from this time or date on, e.g. 2026-11-01
     #[arg(long, value_name = "TIME", value_parser = read_time)]
     since: Option<LogTime>,
-    /// Check that an export has every entry before this time or date, e.g. 2026-12-01
+    /// Check that an export or archive has every entry before this time or date, e.g. 2026-12-01
     #[arg(long, value_name = "TIME", value_parser = read_time)]
     until: Option<LogTime>,
 }
@@ -110,10 +112,7 @@ impl VerifyOptions {
     /// # Errors
     /// The first fault.
     pub fn check(&self) -> Result<Findings, Fault> {
-        match self.stream {
-            true => examine_stream(&self.files, &self.more),
-            false => examine(&self.files, &self.questions),
-        }
+        examine(&self.files, &self.more, &self.questions, self.stream)
     }
 }
 
@@ -123,7 +122,7 @@ impl VerifyOptions {
 /// # Errors
 /// The first fault.
 pub fn check(files: &Files) -> Result<String, Fault> {
-    examine(files, &Questions::default()).map(|findings| findings.summary)
+    examine(files, &[], &Questions::default(), false).map(|findings| findings.summary)
 }
 
 /// Verifies the stream of a sink as [`check`] does: the file, and more files of the same log, in
@@ -132,10 +131,46 @@ pub fn check(files: &Files) -> Result<String, Fault> {
 /// # Errors
 /// The first fault.
 pub fn check_stream(files: &Files, more: &[PathBuf]) -> Result<String, Fault> {
-    examine_stream(files, more).map(|findings| findings.summary)
+    examine(files, more, &Questions::default(), true).map(|findings| findings.summary)
 }
 
-fn examine(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
+fn examine(
+    files: &Files,
+    more: &[PathBuf],
+    questions: &Questions,
+    is_stream: bool,
+) -> Result<Findings, Fault> {
+    if archive_files::is_archive(&files.file) {
+        examine_archive(files, more, questions)
+    } else if is_stream {
+        examine_stream(files, more)
+    } else if more.is_empty() {
+        examine_file(files, questions)
+    } else {
+        Err(Fault::unreadable("check one receipt or export at a time; for a sink, add --stream"))
+    }
+}
+
+fn examine_archive(
+    files: &Files,
+    more: &[PathBuf],
+    questions: &Questions,
+) -> Result<Findings, Fault> {
+    let Files { file, keys, witnesses, trusted } = files;
+    if questions.explain || questions.document.is_some() || witnesses.is_some() {
+        let what = "--explain, --document and --witnesses do not apply to an archive";
+        return Err(Fault::unreadable(what));
+    }
+    let keys = Keys::read(keys, None)?;
+    let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;
+    let coverage = Coverage::new(questions.since, questions.until)?;
+    let paths = [file].into_iter().chain(more).cloned().collect();
+    let (mut findings, note) = archive::check(paths, &keys, trusted.as_ref(), coverage)?;
+    findings.warnings.extend(trusted.map(|old| old.replace(&note)).transpose()?.flatten());
+    Ok(findings)
+}
+
+fn examine_file(files: &Files, questions: &Questions) -> Result<Findings, Fault> {
     let Files { file, keys, witnesses, trusted } = files;
     let keys = Keys::read(keys, witnesses.as_deref())?;
     let trusted = trusted.as_deref().map(|path| Trusted::read(path, &keys)).transpose()?;

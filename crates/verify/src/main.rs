@@ -13,7 +13,7 @@ use clap::Parser;
 /// The exit code for invalid files and arguments.
 const UNREADABLE: u8 = 5;
 
-/// Verify a receipt, an audit log export or the output of a sink, without contacting the gate.
+/// Verify a receipt, an audit log export, an archive or the output of a sink, offline.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -23,12 +23,13 @@ const UNREADABLE: u8 = 5;
     qgate-verify audit.txt --keys keys.txt --trusted checkpoint.txt\n  \
     qgate-verify audit.txt --keys keys.txt --since 2026-11-01 --until 2026-12-01\n  \
     qgate-verify receipt.txt --keys keys.txt --explain --document refund.json\n  \
+    qgate-verify archive/readable --keys keys.txt --until 2026-12-01\n  \
     qgate-verify --stream audit.ndjson --keys keys.txt\n\n\
     Exit codes:\n  \
     0  The file is valid.\n  \
     1  No trusted key signed the file, or witness signatures are missing.\n  \
     2  The audit log forked or was rolled back.\n  \
-    3  An entry or a disclosed value was changed, or an entry is missing.\n  \
+    3  An entry or a disclosed value was changed, or an entry is missing or repeated.\n  \
     4  The recorded events violate the gate's rules.\n  \
     5  The file or the command line is invalid."
 )]

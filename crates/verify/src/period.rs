@@ -34,6 +34,10 @@ impl Coverage {
         self.since.is_some() || self.until.is_some()
     }
 
+    pub(crate) fn has_start(&self) -> bool {
+        self.since.is_some()
+    }
+
     /// Takes the next line of the export: the time of its leaf, or `None` if it is only a hash.
     pub(crate) fn take(&mut self, time: Option<LogTime>) {
         let Some(time) = time else {
@@ -87,6 +91,21 @@ impl Coverage {
         let found =
             format!("no gaps from {since} to {until}: {leaves} leaves, and {hashes} hashes");
         Ok((found, Some(warning)))
+    }
+
+    /// The same for the files of an archive, which hide no leaves.
+    pub(crate) fn conclude_archive(&self, from: u64) -> Result<String, Fault> {
+        self.conclude(from, true).map(|(found, _)| found).map_err(|_| {
+            let [first, last] = [self.first, self.last].map(Option::unwrap_or_default);
+            let side = if from > 0 && !self.is_before(first) { "earlier" } else { "later" };
+            let what = format!(
+                "the files cover {} to {}, so they do not prove that the period is complete: add \
+                 {side} files",
+                iso(first),
+                iso(last)
+            );
+            Fault::Leaf(None, what)
+        })
     }
 
     fn is_before(&self, time: LogTime) -> bool {

@@ -6,8 +6,7 @@
 //! not checked here, unlike those of an export.
 
 use std::collections::VecDeque;
-use std::fs::File;
-use std::io::BufReader;
+use std::io::BufRead;
 use std::path::{Path, PathBuf};
 
 use tlog::{Checkpoint, Edge, Hash, Note};
@@ -46,7 +45,7 @@ pub(crate) fn check<'p>(
 /// A file, and its next line.
 struct Source {
     name: String,
-    file: BufReader<File>,
+    file: Box<dyn BufRead>,
     line: Option<Line>,
 }
 
