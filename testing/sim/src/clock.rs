@@ -143,7 +143,7 @@ impl TimeSource for NodeClock {
         };
         let jumped_us: i64 = state.jumps.values().filter(is_seen).map(|jump| jump.by_us).sum();
         let elapsed = turmoil::sim_elapsed().unwrap_or_default();
-        let wall_us = EPOCH_US + shown(elapsed) + state.ahead_us[&node];
+        let wall_us = EPOCH_US + shown(elapsed) + state.ahead_us.get(&node).unwrap_or(&0);
         Reading {
             wall_us: wall_us.saturating_add_signed(jumped_us),
             mono_us: shown(self.began.elapsed()),

@@ -27,6 +27,7 @@ use store::log::SyncDelay;
 use tokio::sync::watch;
 use types::{LogTime, NodeId};
 
+use crate::archiving::Archive;
 use crate::backup::Backup;
 use crate::clock::{Clocks, Drift};
 use crate::moves::Moves;
@@ -34,6 +35,8 @@ use crate::outage::Outage;
 
 /// The ids of the nodes.
 pub(crate) const NODES: RangeInclusive<u64> = 1..=3;
+/// The node that is restored from the backup once the others are lost.
+pub(crate) const RESTORED_NODE: u64 = 4;
 pub(crate) const PEER_PORT: u16 = 4002;
 pub(crate) const HTTP_PORT: u16 = 4000;
 /// The host that the executor calls.
@@ -78,6 +81,7 @@ pub(crate) struct Cluster {
     pub(crate) moves: Moves,
     pub(crate) outage: Outage,
     pub(crate) backup: Option<Backup>,
+    pub(crate) archive: Option<Archive>,
 }
 
 /// All API keys.
@@ -88,6 +92,14 @@ pub(crate) struct Keys {
     pub(crate) worker: String,
     /// Id and key of each.
     pub(crate) people: Vec<(String, String)>,
+}
+
+/// How a run has ended.
+pub(crate) struct Report {
+    pub(crate) outcome: Result<(), String>,
+    pub(crate) counts: String,
+    /// An error if too little happened.
+    pub(crate) coverage: Result<(), String>,
 }
 
 /// Counters of requests and faults.
@@ -256,6 +268,7 @@ impl Cluster {
             moves,
             outage: Outage::default(),
             backup: None,
+            archive: None,
         }
     }
 
@@ -373,10 +386,15 @@ impl Cluster {
         // Few, so that a node that was down needs a snapshot.
         config.snapshot_entries = 200;
         config.log_kept_entries = 50;
+        if self.archive.is_some() {
+            // These runs have far fewer entries.
+            (config.snapshot_entries, config.log_kept_entries) = (40, 5);
+            config.erasure_delay = Duration::from_secs(8);
+        }
         // The machine's real disk is not a part of the run.
         config.disk.reserve_bytes = Some(0);
         config.disk.stop_bytes = Some(0);
-        if id > 1 {
+        if id > 1 && id != RESTORED_NODE {
             let cluster_id = self.known().await;
             let token = join_token::sign(&self.data_key, &cluster_id, LogTime(u64::MAX));
             let ask = NODES.map(|node| (node, at(node))).collect();

@@ -15,7 +15,7 @@ use crate::http::{Question, SimResponse};
 const FIRST_SEED: u64 = 4_000;
 
 /// What the operator does in a run.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Operator {
     /// The cluster begins at the last feature level without encryption, and is upgraded.
     pub(crate) upgrades: bool,

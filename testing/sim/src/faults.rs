@@ -3,6 +3,7 @@
 //! Invariant: once the faults are over everything heals, so that whatever the cluster cannot do
 //! then is its own fault.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use rand::RngExt as _;
@@ -14,8 +15,8 @@ use crate::cluster::{Cluster, NODES, data_dir};
 use crate::damage;
 use crate::workload::CLIENTS;
 
-/// No faults before this: the cluster is being created.
-const QUIET: Duration = Duration::from_secs(5);
+/// In a run with an archive, a fault waits up to this long for an upload that it can interrupt.
+const AWAITS_UPLOAD: Duration = Duration::from_millis(700);
 
 /// How far a clock jumps: further than a dedup window of the workload is long.
 const JUMP: Duration = Duration::from_secs(50 * 3_600);
@@ -74,16 +75,25 @@ struct Fault {
     until: Duration,
 }
 
-/// Steps through the run and applies the faults of the seed, for this long, and at most this many.
+/// When faults happen.
+pub(crate) struct Schedule {
+    /// The cluster is created before this period, and heals after it.
+    pub(crate) period: Range<Duration>,
+    /// The time from the start of one fault to that of the next.
+    pub(crate) interval_ms: Range<u64>,
+    pub(crate) length_ms: Range<u64>,
+}
+
+/// Steps through the run and applies the faults of the seed, at most this many.
 pub(crate) fn drive(
     sim: &mut Sim<'_>,
     cluster: &Cluster,
     plan: &mut StdRng,
-    lasts: Duration,
+    schedule: &Schedule,
     most: u64,
 ) -> Result<(), String> {
     let mut under_way: Vec<Fault> = Vec::new();
-    let mut next = QUIET;
+    let (mut next, lasts) = (schedule.period.start, schedule.period.end);
     let mut flips_at = damage::when(cluster, plan, lasts);
     loop {
         match sim.step() {
@@ -105,15 +115,17 @@ pub(crate) fn drive(
         }
         if is_over {
             cluster.end_faults();
-        } else if next <= now {
-            next = now + Duration::from_millis(plan.random_range(300..5_000));
-            let until = now + Duration::from_millis(plan.random_range(50..6_000));
+        } else if next <= now && (now >= next + AWAITS_UPLOAD || is_good_moment(cluster, plan, now))
+        {
+            next = now + Duration::from_millis(plan.random_range(schedule.interval_ms.clone()));
+            let until = now + Duration::from_millis(plan.random_range(schedule.length_ms.clone()));
             let kind = match flips_at.take_if(|at| *at <= now) {
                 Some(_) => Kind::BitFlipped,
                 None => KINDS[plan.random_range(0..KINDS.len())],
             };
-            let nodes = match kind {
-                Kind::Blackout => NODES.collect(),
+            let nodes = match (kind, &cluster.archive) {
+                (Kind::Blackout, _) => NODES.collect(),
+                (_, Some(archive)) if plan.random_bool(0.75) => vec![archive.leader()],
                 _ => vec![plan.random_range(NODES)],
             };
             let is_hit = |node| under_way.iter().any(|fault| fault.nodes.contains(node));
@@ -137,8 +149,14 @@ pub(crate) fn drive(
     }
 }
 
+/// Spreads faults over an upload to the archive, its read-back and the command that records it.
+fn is_good_moment(cluster: &Cluster, plan: &mut StdRng, now: Duration) -> bool {
+    let Some(archive) = &cluster.archive else { return true };
+    archive.is_uploading(now) && plan.random_bool(0.02)
+}
+
 /// The simulator's own text for a run that does not end is unclear.
-fn told(error: &str) -> String {
+pub(crate) fn told(error: &str) -> String {
     if error.contains("without completing") {
         return format!("the cluster did not recover: {error}");
     }
@@ -149,6 +167,10 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
     cluster.count(|counts| counts.faults += 1);
     for node in fault.nodes.iter().copied() {
         tracing::info!(node, kind = ?fault.kind, "a fault begins");
+        if let Some(archive) = cluster.archive.as_ref().filter(|_| fault.kind != Kind::ClockJumped)
+        {
+            archive.count_fault(node, sim.elapsed());
+        }
         match fault.kind {
             Kind::Killed => {
                 sim.crash(name(node));
@@ -245,7 +267,7 @@ fn start(sim: &mut Sim<'_>, cluster: &Cluster, node: u64) {
     sim.bounce(name(node));
 }
 
-fn name(node: u64) -> String {
+pub(crate) fn name(node: u64) -> String {
     format!("n{node}")
 }
 

@@ -1,5 +1,6 @@
 //! HTTP requests of clients over simulated sockets.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -53,8 +54,18 @@ impl Question<'_> {
         headers: &[(&str, &str)],
         numbers: &mut StdRng,
     ) -> SimResponse {
+        self.answer_from(NODES, headers, numbers).await
+    }
+
+    /// The same from one of these nodes.
+    pub(crate) async fn answer_from(
+        &self,
+        nodes: RangeInclusive<u64>,
+        headers: &[(&str, &str)],
+        numbers: &mut StdRng,
+    ) -> SimResponse {
         loop {
-            let node = numbers.random_range(NODES);
+            let node = numbers.random_range(nodes.clone());
             match send_with(node, self, headers).await {
                 // 500 means that something broke.
                 Ok(answer) if answer.status != 429 && answer.status <= 500 => return answer,
@@ -98,10 +109,14 @@ async fn send_with(
         for (name, value) in headers {
             request = request.header(*name, *value);
         }
-        // A string is a document.
+        // A string is a document, and an array has the lines of a batch.
         let (bytes, kind) = match body {
             Value::Null => (Vec::new(), None),
             Value::String(text) => (text.clone().into_bytes(), Some("application/yaml")),
+            Value::Array(lines) => {
+                let lines: Vec<String> = lines.iter().map(Value::to_string).collect();
+                (lines.join("\n").into_bytes(), Some("application/x-ndjson"))
+            }
             json => (json.to_string().into_bytes(), Some("application/json")),
         };
         if let Some(kind) = kind {
@@ -114,7 +129,12 @@ async fn send_with(
         let term = term.and_then(|term| term.to_str().ok()?.parse().ok());
         let bytes = response.into_body().collect().await?.to_bytes();
         running.abort();
-        let body = serde_json::from_slice(&bytes).unwrap_or(Value::Null);
+        let body = if body.is_array() {
+            let lines = serde_json::Deserializer::from_slice(&bytes).into_iter::<Value>();
+            Value::Array(lines.map_while(Result::ok).collect())
+        } else {
+            serde_json::from_slice(&bytes).unwrap_or(Value::Null)
+        };
         Ok::<_, Box<dyn std::error::Error + Send + Sync>>(SimResponse { status, term, body })
     };
     match tokio::time::timeout(WAIT, exchange).await {

@@ -28,12 +28,17 @@ const SETTLES_WITHIN: Duration = Duration::from_secs(20);
 /// Targets have completed their delayed calls by then.
 const AFTERWARDS: Duration = faulty_target::HANGS.saturating_add(Duration::from_secs(1));
 
-/// Creates principals, gates and destinations.
-pub(crate) async fn prepare(cluster: &Cluster) -> Keys {
-    cluster.known().await;
-    let admin = cluster.admin_key.reveal();
+/// The gates of the ordinary workload.
+pub(crate) fn ordinary_gates(cluster: &Cluster) -> String {
     let mut gates = gates(WINDOW_SECONDS);
     gates.extend(cluster.has_budgets.then(refund_gate));
+    gates
+}
+
+/// Creates principals, gates and destinations.
+pub(crate) async fn prepare(cluster: &Cluster, gates: &str) -> Keys {
+    cluster.known().await;
+    let admin = cluster.admin_key.reveal();
     let policies = json!({ "policies": { "gates": gates } });
     done(|| http::send(1, "PUT", "/v1/policies", admin, Some("policies"), &policies)).await;
     for (name, document) in destinations(&format!("http://{TARGET}")) {
@@ -172,7 +177,7 @@ async fn look(cluster: &Cluster, admin: &str, kinds: &Kinds) -> Option<(bool, Se
 }
 
 /// Every leaf in a node's list.
-fn leaves(entries: &[Value]) -> Vec<(u64, Vec<u8>)> {
+pub(crate) fn leaves(entries: &[Value]) -> Vec<(u64, Vec<u8>)> {
     let leaf = |row: &Value| {
         let bytes = BASE64_STANDARD.decode(row["leaf"].as_str().unwrap_or_default());
         (row["sequence"].as_u64().unwrap_or_default(), bytes.unwrap_or_default())
@@ -192,10 +197,17 @@ async fn list(node: u64, admin: &str) -> Option<Vec<Listed>> {
 }
 
 /// All pages of a node's list, each row unchanged, if it answers.
-async fn rows(node: u64, admin: &str, list: &str, name: &str, cursor: &str) -> Option<Vec<Value>> {
+pub(crate) async fn rows(
+    node: u64,
+    admin: &str,
+    list: &str,
+    name: &str,
+    cursor: &str,
+) -> Option<Vec<Value>> {
     let (mut all, mut from) = (Vec::new(), String::new());
+    let separator = if list.contains('?') { '&' } else { '?' };
     loop {
-        let path = format!("{list}?limit=1000&consistency=stale{from}");
+        let path = format!("{list}{separator}limit=1000&consistency=stale{from}");
         let page = http::send(node, "GET", &path, admin, None, &Value::Null).await.ok()?;
         if page.status != 200 {
             return None;

@@ -5,13 +5,16 @@
 //! node reads comes from the seed or from simulated time.
 #![forbid(unsafe_code)]
 
+mod archiving;
 mod backup;
+mod canary;
 mod changes;
 mod clock;
 mod cluster;
 mod damage;
 mod encryption;
 mod faults;
+mod faulty_bucket;
 mod freezing;
 mod guarded;
 mod http;
@@ -24,6 +27,7 @@ mod notes;
 mod outage;
 mod refunds;
 mod shorten;
+mod storage;
 mod trace;
 mod workload;
 
@@ -39,8 +43,9 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 
 use crate::clock::Drift;
-use crate::cluster::{Cluster, NODES};
+use crate::cluster::{Cluster, NODES, Report};
 use crate::encryption::Operator;
+use crate::faults::Schedule;
 use crate::moves::Moves;
 use crate::trace::Trace;
 
@@ -50,10 +55,10 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 /// Runs a cluster of three nodes under faults, all of it from one seed.
 #[derive(Debug, Parser)]
 struct Args {
-    /// Seed of the run, e.g. 7
+    /// Seed of the run, e.g. 7. Seeds from 2000000000 on test the backup and the archive
     #[arg(long, required_unless_present = "list_bugs", default_value_t = 0)]
     seed: u64,
-    /// Simulated minutes, e.g. 1
+    /// Simulated minutes, e.g. 1. Runs with an archive have a fixed length
     #[arg(long, default_value_t = 1)]
     minutes: u64,
     /// Print every event
@@ -105,32 +110,17 @@ fn main() -> ExitCode {
         .ephemeral_ports(10_000..=65_535)
         .enable_random_order()
         .build();
-    let (drift, is_to_be_damaged) = (Drift::of(args.seed), damage::befalls(args.seed));
-    let has_budgets = refunds::are_in_run(args.seed);
-    let moves = Moves::of(args.seed, is_to_be_damaged);
-    let mut cluster = Cluster::new(&mut plan, drift, is_to_be_damaged, has_budgets, moves);
-    cluster.backup = backup::Backup::for_seed(args.seed);
-    let cluster = Rc::new(cluster);
-    let operator = Operator::of(args.seed);
-    for id in NODES {
-        let cluster = cluster.clone();
-        sim.host(format!("n{id}"), move || node::run(id, cluster.clone(), operator));
-    }
-    let has_guarded_calls = guarded::are_in_run(args.seed);
-    workload::start(&mut sim, &cluster, args.seed);
-    let lasts = Duration::from_secs(args.minutes * 60);
     let most = args.faults.unwrap_or(u64::MAX);
-    let outcome = faults::drive(&mut sim, &cluster, &mut plan, lasts, most);
+    let Report { outcome, counts, coverage } = if args.seed >= storage::FIRST_SEED {
+        storage::run(&mut sim, &mut plan, args.seed, most)
+    } else {
+        run_ordinary(&mut sim, &mut plan, &args, most)
+    };
     let hash = trace.hash();
-    cluster.count(|counts| counts.installs = NODES.map(cluster::installs).sum());
-    let counts = cluster.counts();
     line(&format!("{} events, {counts}", trace.count()));
     // A run with fewer faults only looks for a violation.
-    let proves = || match args.faults {
-        None => counts.must_prove_something(has_budgets, has_guarded_calls),
-        Some(_) => Ok(()),
-    };
-    match outcome.and_then(|()| proves()) {
+    let coverage = if args.faults.is_none() { coverage } else { Ok(()) };
+    match outcome.and(coverage) {
         Ok(()) => {
             line(&format!("seed {} trace {hash} ok", args.seed));
             ExitCode::SUCCESS
@@ -140,6 +130,27 @@ fn main() -> ExitCode {
             ExitCode::FAILURE
         }
     }
+}
+
+fn run_ordinary(sim: &mut turmoil::Sim<'_>, plan: &mut StdRng, args: &Args, most: u64) -> Report {
+    let (drift, is_to_be_damaged) = (Drift::of(args.seed), damage::befalls(args.seed));
+    let has_budgets = refunds::are_in_run(args.seed);
+    let moves = Moves::of(args.seed, is_to_be_damaged);
+    let mut cluster = Cluster::new(plan, drift, is_to_be_damaged, has_budgets, moves);
+    cluster.backup = backup::Backup::for_seed(args.seed);
+    let cluster = Rc::new(cluster);
+    node::start_all(sim, &cluster, Operator::of(args.seed));
+    workload::start(sim, &cluster, args.seed);
+    let schedule = Schedule {
+        period: Duration::from_secs(5)..Duration::from_secs(args.minutes * 60),
+        interval_ms: 300..5_000,
+        length_ms: 50..6_000,
+    };
+    let outcome = faults::drive(sim, &cluster, plan, &schedule, most);
+    cluster.count(|counts| counts.installs = NODES.map(cluster::installs).sum());
+    let counts = cluster.counts();
+    let coverage = counts.must_prove_something(has_budgets, guarded::are_in_run(args.seed));
+    Report { outcome, counts: counts.to_string(), coverage }
 }
 
 fn bug(name: &str) -> Result<Bug, String> {

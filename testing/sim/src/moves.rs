@@ -13,6 +13,7 @@ const FIRST_SEED: u64 = 2_000;
 /// The node cycles through this many ports, so it also returns to addresses that it had before.
 const PORTS: u16 = 3;
 
+#[derive(Default)]
 pub(crate) struct Moves {
     node: Option<u64>,
     offset: Cell<u16>,

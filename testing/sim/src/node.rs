@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive::Archiver;
 use executor::{Context, RetryPolicy};
 use gate::{DocumentChecks, Gate, Settings};
 use http_api::HttpConfig;
@@ -14,8 +15,15 @@ use tokio::sync::watch;
 use types::NodeId;
 use types::levels::ENCRYPTION_LEVEL;
 
-use crate::cluster::{Cluster, HTTP_PORT};
+use crate::cluster::{Cluster, HTTP_PORT, NODES, RESTORED_NODE};
 use crate::encryption::Operator;
+
+pub(crate) fn start_all(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, operator: Operator) {
+    for id in NODES {
+        let cluster = cluster.clone();
+        sim.host(format!("n{id}"), move || run(id, cluster.clone(), operator));
+    }
+}
 
 /// Runs until the process is killed or the node cannot continue.
 pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> turmoil::Result {
@@ -40,6 +48,12 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
     tokio::spawn(cluster.clocks.clone().check(id, gate.clone()));
     if id == 1 {
         bootstrap(&cluster, &replica, &gate, operator).await?;
+    }
+    if let Some(archive) = &cluster.archive {
+        // A restored cluster would only export the same entries again.
+        let settings = archive.settings(id != RESTORED_NODE);
+        tokio::spawn(Archiver::new(gate.clone(), settings).run());
+        tokio::spawn(archive.clone().observe(id, replica.clone(), gate.clone()));
     }
     // It is stopped when the node ends.
     let (_running, stopping) = watch::channel(false);

@@ -36,6 +36,11 @@ const READ_EVERY: Duration = Duration::from_millis(50);
 /// Starts all clients, and the target. All clients are on one host: the network between them is not
 /// a part of the run.
 pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, seed: u64) {
+    start_target(sim, cluster);
+    sim.client(CLIENTS, run_clients(cluster.clone(), seed));
+}
+
+pub(crate) fn start_target(sim: &mut turmoil::Sim<'_>, cluster: &Cluster) {
     let target = cluster.target.clone();
     sim.host(TARGET, move || {
         let target = target.clone();
@@ -45,12 +50,11 @@ pub(crate) fn start(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, seed: u64
             Ok(())
         }
     });
-    sim.client(CLIENTS, run_clients(cluster.clone(), seed));
 }
 
 /// Prepares the cluster, runs all clients to their end, and checks the result.
 async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
-    let keys = judge::prepare(&cluster).await;
+    let keys = judge::prepare(&cluster, &judge::ordinary_gates(&cluster)).await;
     let mut asking = Vec::new();
     let mut numbers = cluster.numbers();
     let rest = READ_EVERY * numbers.random_range(1..=4);
@@ -133,7 +137,8 @@ async fn watch_backup(cluster: Rc<Cluster>) {
         let restored = backup.restore(&cluster.data_key).await;
         cluster.count(|counts| counts.restores += u64::from(restored.is_some()));
     }
-    cluster.count(|counts| counts.bucket_faults = backup.end_faults());
+    backup.bucket.end_faults();
+    cluster.count(|counts| counts.bucket_faults = backup.bucket.faults().all);
 }
 
 /// Submits one call of a lead after the other.
