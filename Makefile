@@ -224,7 +224,7 @@ simulator: tools-build ## build the simulator, and run its own tests
 planted-bugs: simulator ## check that simulated clusters reveal each planted bug
 	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(BUILT)/qgate-sim
 
-simulate: simulator ## run simulated clusters for three minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
+simulate: simulator ## run simulated clusters for four minutes, from new seeds that are printed; SECONDS_OF_SEEDS=3600 FIRST_SEED=1 changes a run
 	@$(STAGE) simulate scripts/simulate $(BUILT)/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
 
 .PHONY: moments measured
