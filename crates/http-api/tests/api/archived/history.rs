@@ -9,7 +9,7 @@ use ledger::{DiffCounts, RowsRead, TargetRow, TargetRows, query};
 use serde_json::{Value, json};
 use types::NamespaceId;
 
-use super::storage::MemoryBucket;
+use crate::archiver::site::MemoryBucket;
 use crate::audit::signed::sign;
 use crate::intents::batch::{ndjson, send};
 use crate::support::{TestApi, TestResponse};
@@ -174,7 +174,7 @@ impl Archiving {
         let epoch = gate.take_over().await.unwrap();
         let reading = gate.next_reading(epoch, namespace, id.parse().unwrap()).unwrap().unwrap();
         let before = Some(r#"{"name":"Lovelace"}"#.into());
-        let rows = vec![TargetRow { id: "1".into(), before, whole: None }];
+        let rows = vec![TargetRow { id: "1".into(), before, whole: None, literals: None }];
         let rows = TargetRows { rows, ..TargetRows::default() };
         let (_, digest) = gate.keep_rows(namespace, reading, 0, &rows).await.unwrap();
         let counts = DiffCounts { records: 1, ..DiffCounts::default() };

@@ -3,4 +3,3 @@
 mod commands;
 mod history;
 mod reads;
-mod storage;

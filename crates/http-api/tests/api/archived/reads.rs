@@ -234,8 +234,8 @@ async fn receipt_with_entries_in_seven_segments_takes_at_most_six_requests() {
     let before = gate.api.get(&path, &gate.api.agent).await.is(200);
 
     gate.archive().await;
-    gate.bucket.requests.store(0, Ordering::SeqCst);
+    gate.bucket.downloads.store(0, Ordering::SeqCst);
     assert_eq!(gate.api.get(&path, &gate.api.agent).await.body, before.body);
-    let requests = gate.bucket.requests.load(Ordering::SeqCst);
+    let requests = gate.bucket.downloads.load(Ordering::SeqCst);
     assert!((1..=6).contains(&requests), "{requests}");
 }

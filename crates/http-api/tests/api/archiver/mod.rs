@@ -1,6 +1,6 @@
 //! What the archiver uploads, recalls and deletes, also with a faulty or a shared bucket.
 
-mod site;
+pub(crate) mod site;
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;

@@ -22,14 +22,16 @@ use crate::support::{BASIC, TestApi, TestResponse, basic};
 pub(super) const HOUR_MS: u64 = 60 * 60 * 1_000;
 
 #[derive(Default)]
-pub(super) struct MemoryBucket {
+pub(crate) struct MemoryBucket {
+    /// Downloads fail.
+    pub(crate) is_down: AtomicBool,
     pub(super) objects: Mutex<BTreeMap<String, Bytes>>,
     /// Uploads succeed, but lose their first byte.
     pub(super) truncates: AtomicBool,
     /// Uploads wait for this lock.
     pub(super) uploading: tokio::sync::Mutex<()>,
     pub(super) upload_began: tokio::sync::Notify,
-    pub(super) downloads: AtomicUsize,
+    pub(crate) downloads: AtomicUsize,
 }
 
 /// Intents move after a minute, and replaced objects are kept for an hour.
@@ -134,6 +136,9 @@ impl Bucket for MemoryBucket {
 
     async fn get(&self, name: &str) -> Result<Option<Bytes>, BucketError> {
         self.downloads.fetch_add(1, Ordering::SeqCst);
+        if self.is_down.load(Ordering::SeqCst) {
+            return Err(BucketError("connection refused".into()));
+        }
         Ok(self.objects.lock().get(name).cloned())
     }
 
