@@ -98,6 +98,17 @@ def test_queries_and_reports_are_unchanged(archived: Archived) -> None:
     assert answers(archived.gate) == archived.answers_before
 
 
+def test_an_erasure_finds_the_intents_that_a_list_leaves_out(archived: Archived) -> None:
+    def ids(member: str, *command: str) -> set[str]:
+        done = qgate(archived.gate, "intent", *command, "--outcome", "expired", "--json")
+        return {row["id"] for row in json.loads(done.stdout)[member] if not row.get("redacted")}
+
+    every = ids("intents", "list", "--limit", "1000", "--archived")
+    assert ids("intents", "list", "--limit", "1000") < every
+    assert ids("matched", "redact", "--dry-run") == every
+    assert b"--archived includes them" in qgate(archived.gate, "intent", "totals").stderr
+
+
 def test_the_duckdb_recipe_gives_the_counts_of_the_gate(archived: Archived, copied: Path) -> None:
     counts = {row[:3]: row[3] for row in duckdb.sql(recipe("sql")).fetchall()}
     assert counts == decisions(archived.answers_before["entries"])
