@@ -20,7 +20,7 @@ use crate::selection::archived::SEARCH_ARCHIVE;
 use crate::selection::candidates::Candidates;
 use crate::selection::filters::Selection;
 use crate::selection::meanings::{Source, StoredIntent};
-use crate::selection::values::{check_approver, principal};
+use crate::selection::values::principal;
 
 /// Bytes of payloads and texts after which a scan stops.
 const SCAN_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -79,9 +79,6 @@ impl<'s> Matcher<'s> {
         }
         if let Some(subject) = &selection.subject {
             source.require_subject("subject", subject.name.as_deref())?;
-        }
-        if let Some(approver) = &selection.approver {
-            check_approver(state, reader, approver)?;
         }
         let reach = match reader.role {
             role if role.may_administer() => TextReach::All,

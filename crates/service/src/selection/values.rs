@@ -3,8 +3,7 @@
 //! Invariant: a name that no principal has, or that several have, is an error. It never selects
 //! nothing, or the intents of the wrong agent.
 
-use ledger::{AgentRow, Fault, Read, query};
-use payloads::text::person_name;
+use ledger::{Read, query};
 use types::limits::PAGE_ROWS_MAX;
 use types::{AgentId, LogTime, Phase};
 
@@ -32,7 +31,16 @@ pub(crate) fn principal(
         let other = || Problem::field(field, format!("this is not your name, and {not_an_id}"));
         return (reader.name == name).then_some(reader.id).ok_or_else(other);
     }
-    let ids = principals(state, reader, |row| row.name == name)?;
+    let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
+    let (mut ids, mut after) = (Vec::new(), None);
+    loop {
+        let page = query::agents(state, reader.namespace, after, limit)?;
+        ids.extend(page.iter().filter(|row| row.name == name).map(|row| row.id));
+        after = page.last().map(|row| row.id);
+        if page.len() < limit {
+            break;
+        }
+    }
     let message = match ids[..] {
         [id] => return Ok(id),
         [] => format!("no agent or person has this name, and it is {not_an_id}"),
@@ -42,20 +50,6 @@ pub(crate) fn principal(
         }
     };
     Err(Problem::field(field, message))
-}
-
-/// Refuses an approver's id or name that nobody has or had. Agents may not learn who exists.
-pub(super) fn check_approver(state: &dyn Read, reader: &Reader, name: &str) -> Result<(), Problem> {
-    let fits = |row: &AgentRow| {
-        let former = row.identity.as_ref().and_then(|identity| identity.former.as_ref());
-        let mut names = former.into_iter().flat_map(|former| &former.names).chain([&row.name]);
-        row.id.to_string() == name || names.any(|known| person_name(known) == name)
-    };
-    if reader.role.may_read_all() && principals(state, reader, fits)?.is_empty() {
-        let message = "no person has this name or id; `qgate agent list` shows them";
-        return Err(Problem::field("approver", message));
-    }
-    Ok(())
 }
 
 pub(crate) fn phase(field: &str, name: &str) -> Result<Phase, Problem> {
@@ -81,21 +75,4 @@ pub(crate) fn unknown(field: &str, found: &str, valid: &[&str]) -> Problem {
         None => format!("there is no `{shown}`; there are {}", valid.join(", ")),
     };
     Problem::field(field, message)
-}
-
-fn principals(
-    state: &dyn Read,
-    reader: &Reader,
-    fits: impl Fn(&AgentRow) -> bool,
-) -> Result<Vec<AgentId>, Fault> {
-    let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
-    let (mut ids, mut after) = (Vec::new(), None);
-    loop {
-        let page = query::agents(state, reader.namespace, after, limit)?;
-        ids.extend(page.iter().filter(|row| fits(row)).map(|row| row.id));
-        after = page.last().map(|row| row.id);
-        if page.len() < limit {
-            return Ok(ids);
-        }
-    }
 }

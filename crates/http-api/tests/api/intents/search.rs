@@ -74,11 +74,9 @@ async fn intents_are_found_by_text_resource_time_and_approver() {
     for text in ["billing", &ids[0]] {
         assert!(find(&api, &stranger, &format!("search={text}")).await.0.is_empty(), "{text}");
     }
-    for (query, field) in [
-        ("approver=sma", "approver"),
-        ("since=monday", "since"),
-        ("since=2026-02-02&until=2026-02-01", "until"),
-    ] {
+    for (query, field) in
+        [("since=monday", "since"), ("since=2026-02-02&until=2026-02-01", "until")]
+    {
         let refused = api.get(&format!("/v1/intents?{query}"), &api.auditor).await.is(400);
         assert_eq!(refused.text("field"), field);
     }
