@@ -115,14 +115,6 @@ impl Upstream {
         Ok((head, body.into()))
     }
 
-    /// Closes an idle connection now, so that the next write need not do so before its report.
-    pub(crate) fn make_room(&self) {
-        let mut idle = self.idle.lock();
-        if idle.len() >= IDLE_CONNECTIONS_MAX {
-            idle.remove(0);
-        }
-    }
-
     /// Sends a request, and once more if an expired access token could be renewed.
     async fn send(
         self: &Arc<Self>,

@@ -223,7 +223,6 @@ impl Call {
         let mut report = pin!(order.report_again(&outcome));
         let is_reported = timeout(REPORT_WAIT, &mut report).await.is_ok();
         let _ = self.reply.send(answer.map_err(|refusal| refusal.about(&order.intent)));
-        self.upstream.make_room();
         if !is_reported {
             report.await;
         }
