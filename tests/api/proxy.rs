@@ -250,6 +250,12 @@ async fn two_proxies_tell_retries_from_new_writes() {
         assert_eq!(setup.proxies[0].post("200", 4, key).await.code, "200", "{key}");
     }
     assert_eq!(setup.bodies()[15..], ["amount=4"; 2]);
+
+    // The second write connects early. Unlike a read, it is not sent again after this status.
+    for status in ["200", "408"] {
+        assert_eq!(setup.proxies[0].post(status, 5, "").await.code, status);
+    }
+    assert_eq!(setup.bodies()[17..], ["amount=5"; 2]);
 }
 
 #[tokio::test]
