@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use cluster_log::ProposeError;
 use ledger::{ChangeAccess, Command, Disclosed, Disclosure, query};
+use tokio::time::timeout;
 use types::NamespaceId;
 use types::limits::READ_WAIT_MS_MAX;
 
@@ -32,17 +33,16 @@ impl Gate {
         let is_required = matches!(disclosure.what, Disclosed::Intent(_));
         if is_required || self.log.status().leader.is_some() {
             let command = Command::ChangeAccess(Box::new(ChangeAccess::Disclosed(disclosure)));
-            let recording = Box::pin(async {
-                // Only a live intent gets the entry in its trail. The log gets it in any case.
-                if let Some(id) = disclosure.what.intent()
-                    && let Err(error) = self.recall(namespace, &[id]).await
-                {
-                    tracing::warn!(%id, %error, "a disclosure is missing from its intent's trail");
-                }
-                self.without_key(namespace, command).await
-            });
             let limit = Duration::from_millis(READ_WAIT_MS_MAX);
-            if let Ok(Ok(_)) = tokio::time::timeout(limit, recording).await {
+            // Only a live intent gets the entry in its trail. The log gets it in any case.
+            if let Some(id) = disclosure.what.intent() {
+                let recalled = timeout(limit, Box::pin(self.recall(namespace, &[id]))).await;
+                if !matches!(recalled, Ok(Ok(()))) {
+                    tracing::warn!(%id, ?recalled, "the intent's trail will lack a disclosure");
+                }
+            }
+            let recording = Box::pin(self.without_key(namespace, command));
+            if let Ok(Ok(_)) = timeout(limit, recording).await {
                 return Ok(());
             }
         }

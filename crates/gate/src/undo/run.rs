@@ -140,7 +140,8 @@ impl Gate {
     ) -> Result<Advance, GateError> {
         let ((undo, number, waits_for, last), _) = self.look(|state, _| {
             let row = query::undo_row(state, namespace, id)?;
-            let last = row.last.map(|step| head(state, namespace, step)).transpose()?;
+            // A step that has ended may be archived.
+            let last = row.last.map_or(Ok(None), |step| query::head(state, namespace, step))?;
             Ok((
                 head(state, namespace, id)?,
                 row.next,
