@@ -54,6 +54,11 @@ impl Folder {
     }
 }
 
+/// Whether a segment with this hash can have this name.
+pub(crate) fn is_named_after(name: &str, hash: &Digest) -> bool {
+    name.ends_with(&short(hash))
+}
+
 fn short(hash: &Digest) -> String {
     types::hex(&hash.0[..16])
 }

@@ -6,6 +6,7 @@
 #![forbid(unsafe_code)]
 
 mod archiver;
+mod check;
 mod deletion;
 mod error;
 mod export;
@@ -22,7 +23,8 @@ mod settings;
 mod source;
 
 pub use archiver::{Archiver, watch_unconfigured};
+pub use check::{find_damaged, find_missing};
 pub use error::ArchiveError;
-pub use object::{load, verify};
+pub use object::load;
 pub use settings::Settings;
 pub use source::source;

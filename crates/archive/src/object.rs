@@ -6,7 +6,6 @@
 
 use bucket::Bucket;
 use bytes::Bytes;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 use ledger::archive::ObjectRef;
 use ledger::archived::Object;
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
@@ -17,8 +16,6 @@ use crate::error::{ArchiveError, blocking};
 
 const FORMAT: u8 = 1;
 
-const VERIFIED_AT_ONCE: usize = 8;
-
 /// Downloads, verifies and decodes an object.
 ///
 /// # Errors
@@ -27,17 +24,6 @@ pub async fn load(bucket: &dyn Bucket, object: &ObjectRef) -> Result<Object, Arc
     let (stored, key) = (download(bucket, object).await?, object.key);
     let opened = blocking(move || open(&key, &stored)).await?;
     opened.ok_or_else(|| ArchiveError::UnknownFormat(object.name.clone()))
-}
-
-/// Downloads objects and compares their hashes.
-///
-/// # Errors
-/// If the bucket fails, or for the first object that is missing or changed.
-pub async fn verify(bucket: &dyn Bucket, objects: &[ObjectRef]) -> Result<(), ArchiveError> {
-    let downloads = stream::iter(objects).map(|object| download(bucket, object));
-    let mut downloads = downloads.buffered(VERIFIED_AT_ONCE);
-    while downloads.try_next().await?.is_some() {}
-    Ok(())
 }
 
 /// The stored bytes, which have the recorded hash.

@@ -67,7 +67,9 @@ async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
         0
     } else {
         let objects = ArchiveObjects::open(&dir, &data_key).map_err(|error| failed(&error))?;
-        archive_check::verify_all(&config, objects, output).await?
+        let names = objects.names_since(checked.oldest_index).map_err(|error| failed(&error))?;
+        archive_check::verify_all(&config, &names, output).await?;
+        names.len()
     };
     let age_seconds = began.since_ms(checked.newest) / 1_000;
     let body = json!({

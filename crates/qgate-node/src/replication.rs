@@ -120,6 +120,14 @@ pub(crate) fn archive_settings(
     section.settings(config.backup.as_ref(), egress, &config.base).map(Some)
 }
 
+/// A warning if the loss of the nodes would make the archive unreadable.
+pub(crate) fn archive_warning(config: &Config) -> Option<&'static str> {
+    (config.archive.is_some() && config.backup.is_none()).then_some(
+        "`archive` is configured without `backup`; the archive's keys are in the cluster's state, \
+         so set up continuous backup, or the archive is lost with the nodes",
+    )
+}
+
 /// A token is signed with the data key of its cluster, so a wrong key is detected.
 fn join_plan(join: &Join, data_key: &DataKey) -> Result<JoinPlan, Failure> {
     let token = files::read_word(&join.token_file, TOKEN_BYTES_MAX)

@@ -99,9 +99,7 @@ impl NewNode {
 
     async fn finish(&self, output: Output, restored: &Restored) -> Outcome {
         self.report(output, restored);
-        if let Some(object) = &restored.archive_sample {
-            archive_check::warn_unless_present(&self.config, object).await;
-        }
+        archive_check::warn_unless_present(&self.config, &restored.archive_objects).await;
         Ok(Exit::Done)
     }
 
@@ -122,6 +120,10 @@ impl NewNode {
             "start it with `qgate serve --config {}`; it executes nothing until somebody has \
              checked what is in doubt and ended the freeze (`qgate freeze --list`)",
             self.config_file.display()
+        ));
+        note(&format!(
+            "data that was redacted after {} is back; repeat those erasures",
+            time_text(restored.last_time)
         ));
         let level = restored.feature_level;
         if level < PRECAUTION_LEVEL {

@@ -41,7 +41,7 @@ use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::metrics_listener::MetricsListener;
 use crate::open_files;
 use crate::replication::{
-    archive_settings, backup_settings, check_identity, identity, replica_config,
+    archive_settings, archive_warning, backup_settings, check_identity, identity, replica_config,
 };
 #[cfg(target_os = "linux")]
 use crate::service_manager;
@@ -122,6 +122,9 @@ async fn run(args: ServeArgs) -> Outcome {
         sign_in::issuers(&config, &outward)?;
         backup_settings(&config, &outward)?;
         archive_settings(&config, &outward)?;
+        if let Some(warning) = archive_warning(&config) {
+            note(&format!("warning: {warning}"));
+        }
         for (name, listener) in config.listeners() {
             if let Some(warning) = listener.certificate(name)?.and_then(|tls| tls.warning()) {
                 note(&format!("warning: {warning}"));
@@ -224,6 +227,9 @@ impl Node {
         let issuers = sign_in::issuers(config, &outward)?;
         let backup = backup_settings(config, &outward)?;
         let archiving = archive_settings(config, &outward)?;
+        if let Some(warning) = archive_warning(config) {
+            tracing::warn!(target: LOG_TARGET, "{warning}");
+        }
         let has_data = check_data(config)?;
         let may_make_key = !has_data && config.cluster.join.is_none();
         let data_key = data_key::load(&config.data_key_file, may_make_key)?;

@@ -74,12 +74,33 @@ async fn archive_survives_redaction_failover_and_restore() {
     backed_up(&cluster, cluster.leader().await).await;
     cluster.ids().into_iter().for_each(|node| cluster.signal(node, Signal::KILL));
     let (addresses, config) = replace_killed_nodes(&mut cluster, port, &buckets);
-    assert_says(&run(&config, RESTORE), 0, "replaying the log");
+    restore_without_intent_segments(server.bucket.as_ref(), &config).await;
     cluster.add(4, addresses.clone(), config.clone());
     check(&cluster, 4).await;
     verify_receipt(&cluster, &addresses[0], &kept);
     cluster.stop(&[4]);
     inspect_objects(server.bucket.as_ref(), &config).await;
+}
+
+/// The check names the replaced segments too, and the restore only those of its own state.
+async fn restore_without_intent_segments(bucket: &dyn Bucket, config: &Path) {
+    assert_says(&run(config, &["check-backup"]), 0, "checking the archive's objects");
+    let names: Vec<String> = bucket.list("").try_collect().await.unwrap();
+    let mut removed = Vec::new();
+    for name in names.into_iter().filter(|name| name.contains("/intents/")) {
+        removed.push((name.clone(), bucket.get(&name).await.unwrap().unwrap()));
+        bucket.delete(vec![name]).await.unwrap();
+    }
+    let (checked, restored) = (run(config, &["check-backup"]), run(config, RESTORE));
+    assert_says(&checked, 1, "is missing");
+    for text in ["replaying the log", "repeat those erasures", "lacks these objects"] {
+        assert_says(&restored, 0, text);
+    }
+    let named = |text: &[u8]| String::from_utf8_lossy(text).matches("/intents/").count();
+    assert!(named(&checked.stderr) > named(&restored.stderr), "{checked:?} {restored:?}");
+    for (name, content) in removed {
+        bucket.create(&name, content).await.unwrap();
+    }
 }
 
 /// Submits intents, and returns the id of the first. The client would add idempotency keys, which

@@ -1,4 +1,4 @@
-//! Lists the objects of the archive that a checked backup refers to. There can be millions.
+//! Lists the objects of the archive that a backup refers to. There can be millions.
 
 use std::path::Path;
 
@@ -6,7 +6,7 @@ use cluster_keys::seal::DataKey;
 use ledger::archive::{self, ObjectRef};
 use ledger::{Fault, Read, query};
 use store::state::StateStore;
-use types::{IntentId, NamespaceId};
+use types::{IntentId, LogIndex, NamespaceId};
 
 use crate::backup::error::BackupError;
 use crate::config::master_key;
@@ -27,10 +27,27 @@ impl ArchiveObjects {
     /// # Errors
     /// If that state cannot be read.
     pub fn open(scratch: &Path, data_key: &DataKey) -> Result<Self, BackupError> {
-        let state = StateStore::open(scratch, &master_key(data_key))?;
+        Self::new(StateStore::open(scratch, &master_key(data_key))?)
+    }
+
+    pub(crate) fn new(state: StateStore) -> Result<Self, BackupError> {
         let rows = read(&state, |view| query::namespaces(view))?;
         let namespaces = rows.iter().map(|row| (row.id, IntentId(0))).collect();
         Ok(Self { state, next_leaf: 0, namespaces })
+    }
+
+    /// The names of the objects that any state from the entry `oldest` on refers to. Replaced
+    /// objects come first, because a running cluster deletes them when its backups expire.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn names_since(mut self, oldest: LogIndex) -> Result<Vec<String>, BackupError> {
+        let replaced = read(&self.state, |view| archive::retired(view, oldest, usize::MAX))?;
+        let mut names: Vec<String> = replaced.into_iter().map(|(_, _, name)| name).collect();
+        while let Some(page) = self.next_page()? {
+            names.extend(page.into_iter().map(|object| object.name));
+        }
+        Ok(names)
     }
 
     /// The next objects, which may be none, or `None` at the end.

@@ -58,6 +58,8 @@ pub struct CheckedBackup {
     pub folder: String,
     /// The time of its oldest base backup.
     pub oldest: LogTime,
+    /// The last entry of that base backup.
+    pub oldest_index: LogIndex,
     /// From this time on, the log has no gap.
     pub unbroken_since: LogTime,
     /// The time of its last upload.
@@ -103,6 +105,7 @@ pub async fn check_backup(
     Ok(CheckedBackup {
         folder: backup.folder.name(),
         oldest: bases.first().map_or(time, |base| base.time),
+        oldest_index: LogIndex(bases.first().map_or(0, |base| base.index)),
         unbroken_since: unbroken.map_or(time, |base| base.time),
         newest: time,
         bases: bases.len(),

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use cluster_keys::seal::UnsealError;
-use ledger::archive::{self, ObjectRef};
 use ledger::{
     BatchHeader, Command, CopyOf, Effect, Envelope, Fault, NewNode, Read, Reply, RestoreCluster,
     query,
@@ -24,6 +23,7 @@ use types::codec::encode;
 use types::levels::FIRST_FEATURE_LEVEL;
 use types::{LogIndex, LogTime, NamespaceId, NodeId, Salt};
 
+use crate::backup::archive_objects::ArchiveObjects;
 use crate::backup::error::BackupError;
 use crate::backup::read::BucketSource;
 use crate::config::Config;
@@ -86,8 +86,8 @@ pub struct Restored {
     pub tree_size: u64,
     /// Allowed intents that are in doubt now.
     pub in_doubt: u64,
-    /// The newest audit segment of its archive, if it has one.
-    pub archive_sample: Option<ObjectRef>,
+    /// The names of the objects that it needs in the archive.
+    pub archive_objects: Vec<String>,
 }
 
 /// Why a cluster was not restored.
@@ -278,7 +278,7 @@ fn begun(
     let (last, in_doubt) = (writer.applied.log_id.ok_or(RestoreError::NoCluster)?, writer.in_doubt);
     // Nodes that join get this snapshot, and nothing from before it.
     state.checkpoint()?;
-    drop(state);
+    let archive_objects = ArchiveObjects::new(state)?.names_since(last_index)?;
     own(config, &identity, last)?;
     Ok(Restored {
         cluster_id: identity.cluster_id,
@@ -289,7 +289,7 @@ fn begun(
         feature_level: old.feature_level,
         tree_size: old.tree_size,
         in_doubt,
-        archive_sample: old.archive_sample,
+        archive_objects,
     })
 }
 
@@ -301,7 +301,6 @@ struct SourceCluster {
     knows_node: bool,
     /// The configured data key is its own, or nothing sealed shows otherwise.
     opens: bool,
-    archive_sample: Option<ObjectRef>,
 }
 
 impl SourceCluster {
@@ -314,10 +313,8 @@ impl SourceCluster {
         let opens = sealed
             .is_none_or(|sealed| config.data_key.unseal("", &sealed) != Err(UnsealError::OtherKey));
         let feature_level = query::feature_level(view)?;
-        let last_sealed = archive::state(view)?.sealed_to.saturating_sub(1);
-        let archive_sample = archive::audit_segment(view, last_sealed)?.map(|last| last.object);
         let cluster_id = cluster.id;
-        Ok(Some(Self { cluster_id, tree_size, feature_level, knows_node, opens, archive_sample }))
+        Ok(Some(Self { cluster_id, tree_size, feature_level, knows_node, opens }))
     }
 }
 
