@@ -23,6 +23,7 @@ pub struct NewFile {
     path: PathBuf,
     next: PathBuf,
     file: BufWriter<File>,
+    is_renamed: bool,
 }
 
 impl NewFile {
@@ -43,7 +44,7 @@ impl NewFile {
         let mode = if readable == Readable::Owner { 0o600 } else { 0o644 };
         let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&next);
         let file = BufWriter::new(file.map_err(|error| named(path, &error))?);
-        Ok(Self { path: path.to_owned(), next, file })
+        Ok(Self { path: path.to_owned(), next, file, is_renamed: false })
     }
 
     /// Writes more of it.
@@ -52,15 +53,25 @@ impl NewFile {
     }
 
     /// Renames it into place.
-    pub fn finish(self) -> io::Result<()> {
-        let Self { path, next, file } = self;
-        let finish = || {
-            file.into_inner()?.sync_all()?;
-            fs::rename(&next, &path)?;
-            let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty());
-            File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
-        };
-        finish().map_err(|error| named(&path, &error))
+    pub fn finish(mut self) -> io::Result<()> {
+        self.rename().map_err(|error| named(&self.path, &error))
+    }
+
+    fn rename(&mut self) -> io::Result<()> {
+        self.file.flush()?;
+        self.file.get_ref().sync_all()?;
+        fs::rename(&self.next, &self.path)?;
+        self.is_renamed = true;
+        let directory = self.path.parent().filter(|parent| !parent.as_os_str().is_empty());
+        File::open(directory.unwrap_or(Path::new(".")))?.sync_all()
+    }
+}
+
+impl Drop for NewFile {
+    fn drop(&mut self) {
+        if !self.is_renamed {
+            _ = fs::remove_file(&self.next);
+        }
     }
 }
 
@@ -149,6 +160,13 @@ mod tests {
     use std::os::unix::fs::PermissionsExt;
 
     use super::*;
+
+    #[test]
+    fn unfinished_file_leaves_nothing_behind() {
+        let dir = tempfile::tempdir().unwrap();
+        NewFile::create(&dir.path().join("export"), Readable::All).unwrap().write(b"a").unwrap();
+        assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 0);
+    }
 
     #[test]
     fn a_key_file_is_for_its_owner_even_over_a_left_over() {
