@@ -180,6 +180,7 @@ impl Archiver {
                 || source.has_found_damage()
                 || !self.failing_jobs.lock().is_empty();
             meters.failing.set(u8::from(is_failing));
+            gate.set_archive_failing(is_failing);
             if let Ok(state) = look(gate, |state| archive::state(state)) {
                 meters.intents.set(telemetry::number(state.moved));
             }

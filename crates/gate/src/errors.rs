@@ -25,6 +25,12 @@ pub enum GateError {
     /// The request needs archived rows, which are unavailable for this reason.
     #[error("cannot read the archive: {0}")]
     Archive(String),
+    /// The cluster has an archive, but this node has no settings for it.
+    #[error(
+        "this node cannot read the cluster's archive; add the section `archive` to its \
+         configuration and restart it"
+    )]
+    ArchiveUnconfigured,
     /// No header, or another scheme than `Bearer`.
     #[error("send the header `Authorization: Bearer <API key>`")]
     NoKey,

@@ -136,7 +136,7 @@ impl fmt::Display for Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        let what = error.to_string();
+        let mut what = error.to_string();
         let (exit, next) = match &error {
             Error::Unreachable(tried)
                 if !tried.is_empty() && tried.iter().all(|one| one.what.starts_with("TLS ")) =>
@@ -150,6 +150,13 @@ impl From<Error> for Failure {
                 Exit::Unreachable,
                 Some("start a node (`qgate dev`), or name one that runs with --endpoint".into()),
             ),
+            // If an earlier attempt has an unknown outcome, this is not a refusal.
+            Error::NoQuorum(refusal)
+                if refusal.is("archive_unavailable") && refusal.open_key.is_none() =>
+            {
+                what = refusal.to_string();
+                (Exit::Refused, Some(next_without_archive(refusal)))
+            }
             Error::NoQuorum(refusal) => (Exit::NoQuorum, Some(next_without_quorum(refusal))),
             Error::Refused(refusal) => (Exit::Refused, next_after(refusal)),
             Error::NotAGate { .. } => (
@@ -186,6 +193,15 @@ fn next_without_quorum(refusal: &Refusal) -> String {
         return RUN_AGAIN.into();
     }
     "see which nodes are unreachable with `qgate cluster status`, then run the command again".into()
+}
+
+fn next_without_archive(refusal: &Refusal) -> String {
+    let id = refusal.request_id.as_ref().map(|id| format!("; the request id is {id}"));
+    format!(
+        "ask an operator to check the archive on {}{}",
+        refusal.endpoint,
+        id.unwrap_or_default()
+    )
 }
 
 fn next_after(refusal: &Refusal) -> Option<String> {
@@ -255,6 +271,16 @@ mod tests {
             body,
             open_key: None,
         })
+    }
+
+    #[test]
+    fn unavailable_archive_is_a_refusal_with_a_request_id() {
+        let mut refusal = refusal(503, "archive_unavailable", json!({}));
+        refusal.request_id = Some("req-7".into());
+        let failure = Failure::from(Error::NoQuorum(refusal));
+        assert_eq!(failure.exit, Exit::Refused);
+        assert_eq!(failure.what, "why (503 archive_unavailable)");
+        assert!(failure.next.unwrap().ends_with("http://a:1; the request id is req-7"));
     }
 
     #[test]

@@ -332,7 +332,7 @@ table! {
     /// Reports how many intents have moved to the archive.
     ARCHIVED_INTENTS: Gauge in Count, "gate_archived_intents" [];
     /// Counts the archive's operations: `seal`, `move`, `rewrite`, `recall`, `export`, `delete` and
-    /// `fetch`.
+    /// `fetch`. `recall` counts only the recalls for retention, not those for requests.
     ARCHIVE_OPERATIONS: Counter in Count, "gate_archive_operations_total" ["operation"];
     /// Reports RocksDB's estimate of the number of keys in the database.
     ROCKSDB_KEYS: Gauge in Count, "gate_rocksdb_keys" ["database"];

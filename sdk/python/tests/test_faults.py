@@ -76,6 +76,13 @@ def test_nonsense_means_no_write(serve, name):
     assert_no_write(serve(lambda _: NONSENSE[name]).url)
 
 
+def test_an_unavailable_archive_is_not_blamed_on_the_endpoint(serve):
+    answer = http_answer(503, {"error": "archive_unavailable"}, "Retry-After: 9\r\n")
+    gate = qg.Gate(serve(lambda _: answer).url, "key", timeout=2)
+    with pytest.raises(qg.Unavailable, match="cannot read its archive"):
+        gate.intent("int_0000000000000001")
+
+
 @pytest.mark.parametrize(
     "change",
     [{"intent_id": "int_1"}, {"resource": "x"}, {"run_by": None}, {"execution_token": "a\r\nb"}],

@@ -242,6 +242,15 @@ export class Unavailable extends GateError {
   };
 }
 
+/** A node answered, but cannot read the archived history that the request needs. */
+export class ArchiveUnavailable extends Unavailable {
+  protected static override readonly wording: Wording = {
+    ...super.wording,
+    what: "The gate cannot read its archive",
+    next: "Ask an operator to check the node's log and its `archive` configuration.",
+  };
+}
+
 /** The gate refused a request. */
 export class Refused extends GateError {
   protected static override readonly wording: Wording = {

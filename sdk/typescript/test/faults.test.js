@@ -37,6 +37,16 @@ for (const [name, answer] of Object.entries(NONSENSE)) {
   test(`${name} means no write`, async (t) => assertNoWrite((await serve(t, () => answer)).url));
 }
 
+test("an unavailable archive is not blamed on the endpoint", async (t) => {
+  const headers = { "retry-after": "9" };
+  const answer = { status: 503, body: { error: "archive_unavailable" }, headers };
+  const { url } = await serve(t, () => answer);
+  const gate = dev.client("agent", { endpoint: url, timeoutMs: 2000 });
+  const error = await gate.intent("int_0000000000000001").catch((reason) => reason);
+  assert.ok(error instanceof Unavailable);
+  assert.match(error.message, /cannot read its archive/);
+});
+
 test("a silent gate fails all queued calls, which share a few connections", async (t) => {
   const { url, requests } = await serve(t, silence);
   const gate = dev.client("agent", { endpoint: url, timeoutMs: 500 });

@@ -2,6 +2,7 @@
 //!
 //! Invariant: an object that is unavailable fails the read. It never looks like absent rows.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -33,6 +34,7 @@ pub trait ArchiveSource: Send + Sync {
 /// The archive of one node.
 pub(crate) struct Archive {
     pub(crate) source: OnceLock<Arc<dyn ArchiveSource>>,
+    pub(crate) is_failing: AtomicBool,
     turns: Arc<Semaphore>,
 }
 
@@ -46,7 +48,11 @@ pub(crate) struct Fetches {
 
 impl Default for Archive {
     fn default() -> Self {
-        Self { source: OnceLock::new(), turns: Arc::new(Semaphore::new(READS_MAX)) }
+        Self {
+            source: OnceLock::new(),
+            is_failing: AtomicBool::new(false),
+            turns: Arc::new(Semaphore::new(READS_MAX)),
+        }
     }
 }
 
@@ -58,7 +64,7 @@ impl Archive {
         mut missed: Vec<ObjectRef>,
     ) -> Result<(), GateError> {
         let failed = |why: &str| GateError::Archive(why.into());
-        let source = self.source.get().ok_or_else(|| failed("this node has no `archive` set"))?;
+        let source = self.source.get().ok_or(GateError::ArchiveUnconfigured)?;
         missed.retain(|object| !fetches.objects.contains_key(&object.hash));
         if missed.is_empty() {
             return Err(failed("an object does not have the expected content"));

@@ -4,8 +4,10 @@
 //! brings the intent back through the log, and sends the command again.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use cluster_keys::random;
+use cluster_log::Warning;
 use ledger::archive::{self, ArchiveCommand};
 use ledger::archived::Object;
 use ledger::{Command, Envelope, Fault, Read, Refusal, Reply, encode_command, query};
@@ -21,6 +23,27 @@ impl Gate {
     /// Sets where this node reads the archive. Only the first call has an effect.
     pub fn set_archive(&self, source: Arc<dyn ArchiveSource>) {
         _ = self.archive.source.set(source);
+    }
+
+    /// Records whether this node fails to read or maintain the archive.
+    pub fn set_archive_failing(&self, is_failing: bool) {
+        self.archive.is_failing.store(is_failing, Ordering::Relaxed);
+    }
+
+    /// What is wrong with the archive on this node, if anything.
+    #[must_use]
+    pub fn archive_warning(&self) -> Option<Warning> {
+        let is_unconfigured = self.archive.source.get().is_none()
+            && self.sealed_leaves().is_ok_and(|leaves| leaves > 0);
+        let (code, message) = if is_unconfigured {
+            ("archive_unconfigured", GateError::ArchiveUnconfigured.to_string())
+        } else if self.archive.is_failing.load(Ordering::Relaxed) {
+            let message = "this node cannot read or maintain the archive; its log has the cause";
+            ("archive_failing", message.to_owned())
+        } else {
+            return None;
+        };
+        Some(Warning { code, is_only_advice: false, node: Some(self.log().status().node), message })
     }
 
     /// Sends a command of the archive. Returns false if it was outdated, and so had no effect.

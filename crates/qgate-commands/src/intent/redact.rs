@@ -249,8 +249,9 @@ impl Report {
         if count > shown_max {
             output.say(&format!("... {} more, which --dry-run lists", count - shown_max));
         }
-        output.say(&format!("\n{count} to redact, selection {}", self.selection));
+        output.say(&format!("\n{count} found, selection {}", self.selection));
         output.say("Any rollbacks and undos of them have the same values, and are redacted too.");
+        output.say("Intents that have not ended or are under a legal hold will not be redacted.");
     }
 
     fn show_result(&self, output: Output) {

@@ -31,10 +31,20 @@ pub(super) fn print(result: &api::Backtest, zone: &TimeZone) {
     result.changes.iter().for_each(|change| print_change(change, zone));
     if !result.unmatched.is_empty() {
         line("");
-        line("These parts of the policies matched nothing, so check them for mistakes:");
+        line(unmatched_heading(&result.since, result.live_since.as_deref()));
     }
     for note in &result.unmatched {
         line(&harmless(&format!("  {}:{}: {}", note.file, note.line, note.message)));
+    }
+}
+
+/// `live_since` is also present if only the counters reach back into the archive. Times of the API
+/// sort as text.
+fn unmatched_heading(since: &str, live_since: Option<&str>) -> &'static str {
+    if live_since.is_some_and(|start| since <= start) {
+        "These parts of the policies matched no recent intent, but may match archived ones:"
+    } else {
+        "These parts of the policies matched nothing, so check them for mistakes:"
     }
 }
 
@@ -93,5 +103,18 @@ fn local(time: &str, zone: &TimeZone) -> String {
     match time.parse::<Timestamp>() {
         Ok(time) => time.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M").to_string(),
         Err(_) => harmless(time),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn period_cut_by_the_archive_suggests_no_mistake() {
+        let (earlier, since) = ("2027-01-01T00:00:00.000Z", "2027-01-02T00:00:00.000Z");
+        for (live_since, suggests) in [(None, true), (Some(earlier), true), (Some(since), false)] {
+            assert_eq!(unmatched_heading(since, live_since).contains("mistakes"), suggests);
+        }
     }
 }

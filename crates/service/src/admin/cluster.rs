@@ -49,6 +49,7 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
     warnings.extend(upgrade_waits(&all, feature_level).iter().map(warning));
     let paused = call.app.gate.read(freshness, |state, _| Ok(paused::warnings(state, &status)?));
     warnings.extend(bounded(paused).await.iter().flat_map(|(all, _)| all).map(warning));
+    warnings.extend(call.app.gate.archive_warning().iter().map(warning));
     let archive = call.app.gate.read(freshness, |state, _| Ok(archive_status(state)?));
     let archive = bounded(archive).await.ok().and_then(|(archive, _)| archive);
     Ok(Answer::ok(&api::Cluster {

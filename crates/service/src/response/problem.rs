@@ -288,9 +288,13 @@ impl From<GateError> for Problem {
                 ProposeError::QueueFull | ProposeError::Slow | ProposeError::Stopping,
             ) => Self::unavailable(ErrorCode::Overloaded, error.to_string(), Effect::None),
             GateError::Archive(_) => {
-                let message = "this request needs the archive, which this node cannot read; retry \
-                               later. The node's log has the cause under the request id";
+                let message = "this request needs the archive, which this node cannot read; its \
+                               log has the cause under the request id";
                 Self::unavailable(ErrorCode::ArchiveUnavailable, message, Effect::None)
+                    .because(&error)
+            }
+            GateError::ArchiveUnconfigured => {
+                Self::unavailable(ErrorCode::ArchiveUnavailable, error.to_string(), Effect::None)
                     .because(&error)
             }
             GateError::ReadsBusy => Self::overloaded(error.to_string()),

@@ -22,7 +22,7 @@ from . import _io
 from ._calls import tracing
 from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed, Proxy
 from ._settings import Settings, default_context
-from .errors import KeyReused, Misconfigured, Refused, Unavailable, Unencodable
+from .errors import KeyReused, Misconfigured, Refused, Unavailable, Unencodable, _ArchiveUnavailable
 
 T = TypeVar("T")
 
@@ -243,6 +243,8 @@ class Transport:
             await asyncio.sleep(min(pause, deadline - time.monotonic()))
             patience, backoff = patience * 2, min(backoff * 2, _BACKOFF_SECONDS_MAX)
         found = "; ".join(f"{url}: {failure}" for url, failure in failures.items())
+        if "status 503 archive_unavailable" in found:
+            raise _ArchiveUnavailable(found)
         raise Unavailable(found or "no answer in time, also to earlier requests")
 
     def _proxy_note(self, endpoint: Endpoint, error: Exception) -> str:

@@ -208,6 +208,13 @@ class Unavailable(GateError):
         return ""
 
 
+class _ArchiveUnavailable(Unavailable):
+    """A node answered, but cannot read the archived history that the request needs."""
+
+    _what = "The gate cannot read its archive"
+    _next = "Ask an operator to check the node's log and its `archive` configuration."
+
+
 class Refused(GateError):
     """The gate refused a request.
 

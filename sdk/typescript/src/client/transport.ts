@@ -4,7 +4,7 @@
 
 import { createHash, randomBytes } from "node:crypto";
 import type { IncomingMessage } from "node:http";
-import { Misconfigured, Refused, Unavailable, Unencodable } from "../errors.js";
+import { ArchiveUnavailable, Misconfigured, Refused, Unavailable, Unencodable } from "../errors.js";
 import { activeTraceparent } from "../tracing.js";
 import { type Abortable, abortable, onAbort, sleep } from "../waiting.js";
 import { type Body, firstText, isTemporary, Malformed, readObject, refusal } from "./answers.js";
@@ -149,6 +149,7 @@ export class Transport {
     const { method, signal, waitMs = 0, isBackground = false } = request;
     const { target, headers, body } = await this.#prepare(request);
     const left = () => started + this.timeoutMs + waitMs - performance.now();
+    let lacksArchive = false;
     const failures = new Map<string, string>();
     for (let round = 0; left() > 0; round++) {
       let pauseMs = Math.min(50 * 2 ** round, BACKOFF_MS_MAX) * (0.5 + Math.random() / 2);
@@ -173,6 +174,7 @@ export class Transport {
             throw error;
           }
           signal?.throwIfAborted();
+          lacksArchive ||= error instanceof Busy && error.message.endsWith(" archive_unavailable");
           if (error instanceof Busy) pauseMs = Math.max(pauseMs, error.retryAfterMs);
           const { message, code } = error as NodeJS.ErrnoException;
           failures.set(endpoint, firstText(message, code));
@@ -185,7 +187,8 @@ export class Transport {
       await sleep(Math.min(pauseMs, Math.ceil(left())), signal, isBackground);
     }
     const found = [...failures].map(([endpoint, failure]) => `${endpoint}: ${failure}`);
-    throw new Unavailable(found.join("; ") || "no answer in time, also to earlier requests");
+    const detail = found.join("; ") || "no answer in time, also to earlier requests";
+    throw lacksArchive ? new ArchiveUnavailable(detail) : new Unavailable(detail);
   }
 
   async #prepare(request: Request) {

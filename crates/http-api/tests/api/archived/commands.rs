@@ -51,7 +51,14 @@ async fn erasure_finds_and_redacts_archived_text_unless_a_hold_protects_it() {
 async fn commands_recall_an_intent_only_for_callers_with_access() {
     let (mut gate, history) = archived_history().await;
     let (_, stranger) = gate.api.register("other-bot", "agent").await;
-    gate.act(&history.paid, "rollback", &stranger).await.is(403);
+    let verbs = "approval-link approve cancel cancel-approval execute preview redact reject \
+                 resolve revise rollback";
+    for verb in verbs.split(' ') {
+        let body = if verb == "execute" { json!({}) } else { json!({ "reason": "asked" }) };
+        gate.post(&history.paid, verb, &stranger, body.clone()).await.is(403);
+        gate.post(&history.restricted, verb, &gate.api.reviewer, body).await.is(403);
+        assert!(!gate.is_live(&history.paid) && !gate.is_live(&history.restricted), "{verb}");
+    }
     gate.report(&history.order, &stranger).await.is(404);
     gate.report(&history.order, &history.foreign_admin).await.is(404);
     assert!(!gate.is_live(&history.paid));

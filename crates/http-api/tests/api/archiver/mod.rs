@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::SeqCst;
 
 use archive::ArchiveError;
+use futures::FutureExt as _;
 use ledger::{Command, CopyOf, NewNode, RestoreCluster};
 use serde_json::json;
 use types::{LogIndex, NodeId, Salt};
 
 use self::site::Site;
 use crate::audit::signed::command;
-use crate::support::{BASIC, basic};
+use crate::support::{BASIC, TestApi, basic};
 
 #[tokio::test]
 async fn damaged_upload_is_discarded_and_one_with_a_lost_answer_is_kept() {
@@ -148,4 +149,38 @@ async fn retention_waits_for_a_legal_hold_and_passes_over_a_lost_segment() {
         assert!(site.read(id).await.is(200).body["redacted"].is_object());
     }
     assert_eq!(site.bucket.count(&lost), 0);
+}
+
+#[tokio::test]
+async fn check_finds_every_damaged_segment_by_its_name() {
+    let (mut site, ids) = Site::new().await;
+    site.archiver.catch_up().await.unwrap();
+    let (changed, lost) = (site.redact(&ids[0]).await, site.object_of(&ids[40]));
+    let names = [changed.clone(), site.object_of(&ids[1]), lost.clone()];
+    site.bucket.objects.lock().insert(changed.clone(), "other".into());
+    site.bucket.objects.lock().remove(&lost);
+    let damaged = archive::find_damaged(site.bucket.as_ref(), &names).await.unwrap();
+    assert_eq!(damaged, [format!("{changed} has been changed"), format!("{lost} is missing")]);
+    assert_eq!(archive::find_missing(site.bucket.as_ref(), &names).await.unwrap(), [lost]);
+}
+
+#[tokio::test]
+async fn status_warns_of_an_unconfigured_or_failing_archive() {
+    let warnings = async |api: &TestApi| {
+        api.get("/v1/cluster", &api.admin).await.is(200).body["warnings"].to_string()
+    };
+    let (mut site, ids) = Site::new().await;
+    assert!(!warnings(&site.unconfigured_copy().await).await.contains("archive"));
+    site.archiver.catch_up().await.unwrap();
+    assert!(!warnings(&site.api).await.contains("archive"));
+
+    let other = site.unconfigured_copy().await;
+    assert!(warnings(&other).await.contains("archive_unconfigured"));
+    let refused = other.get(&format!("/v1/intents/{}", ids[0]), &other.admin).await.is(503);
+    assert!(refused.text("message").contains("add the section `archive`"));
+
+    site.bucket.is_down.store(true, SeqCst);
+    // The archiver checks the bucket and reports before it first sleeps.
+    assert!(site.archiver.run().now_or_never().is_none());
+    assert!(warnings(&site.api).await.contains("archive_failing"));
 }

@@ -51,13 +51,17 @@ impl Site {
 
     /// A cluster on a copy of this one's disks.
     pub(super) async fn copy(&self, bucket: Arc<MemoryBucket>) -> Self {
+        Self::with(self.unconfigured_copy().await, bucket)
+    }
+
+    pub(super) async fn unconfigured_copy(&self) -> TestApi {
         let (admin, agent) = (self.api.admin.clone(), self.api.agent.clone());
         let api = TestApi { admin, agent, ..TestApi::open().await };
         api.log.advance_ms(self.api.log.leader_ms().saturating_sub(api.log.leader_ms()));
         let state = self.api.log.state.lock().clone();
         *api.log.state.lock() = state;
         api.tick().await;
-        Self::with(api, bucket)
+        api
     }
 
     /// Submits blocked intents until one more audit segment can be sealed, and lets them age.
