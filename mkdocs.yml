@@ -151,6 +151,7 @@ nav:
       - errors/README.md
       - reference/payloads.md
       - reference/backtests.md
+      - reference/lookups.md
       - reference/limits.md
       - reference/metrics.md
       - reference/glossary.md
