@@ -148,6 +148,9 @@ nav:
       - reference/python.md
       - reference/configuration.md
       - reference/proxy.md
+      - reference/typescript.md
+      - reference/mcp.md
+      - reference/destinations.md
       - errors/README.md
       - reference/payloads.md
       - reference/backtests.md
