@@ -19,9 +19,8 @@ use crate::support::until;
 
 const REQUESTS: usize = 25;
 /// The log is encrypted, so the write of a submit is recognised by its size. Each payload is longer
-/// than any other write of that time, and than the payload before it, but too short to be packed.
+/// than any other write of that time, but too short to be packed.
 const PADDING_BYTES: usize = 2_000;
-const PADDING_STEP: usize = 40;
 /// The system calls that are traced.
 const CALLS: &str = "trace=write,writev,pwrite64,pwritev,fdatasync,fsync,sendto,sendmsg";
 
@@ -113,7 +112,8 @@ fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
     let mut calling = calls.iter().filter(|call| call.is_call());
     let long: Vec<_> = writes.iter().filter(|call| call.length() > PADDING_BYTES).collect();
     let submits = &long[long.len().checked_sub(markers.len()).expect("a write for each submit")..];
-    assert!(submits.is_sorted_by(|one, next| one.length() < next.length()), "not the submits");
+    let turns = submits.iter().zip(calling.clone()).flat_map(|(one, call)| [one.begin, call.begin]);
+    assert!(turns.is_sorted(), "the long writes and the calls do not alternate");
     for (marker, submit) in markers.iter().zip(submits) {
         let answers = answers.iter().filter(|call| call.begin > submit.begin);
         let answer = answers.min_by_key(|call| call.begin);
@@ -153,7 +153,7 @@ async fn no_answer_and_no_call_comes_before_its_sync() {
     let mut markers = Vec::new();
     for number in 0..REQUESTS {
         let marker = format!("sync-marker-{number}-of-{REQUESTS}");
-        let note = ".".repeat(PADDING_BYTES + number * PADDING_STEP);
+        let note = ".".repeat(PADDING_BYTES);
         let id = node.submit("phone.calls", json!({ "lead_id": marker, "note": note })).await;
         target.next().await.answer(200, "").await;
         node.in_phase(&id, "succeeded").await;
