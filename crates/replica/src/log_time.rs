@@ -117,13 +117,14 @@ impl Core {
         self.time.clock.lock().compare(walls_us, voters.len(), now, applied);
         let Some(time_us) = self.log_time_us(now) else { return };
 
-        // The margin keeps two nodes near the limit from passing leadership back and forth.
-        let is_right = |wall_us: u64| wall_us.abs_diff(time_us) <= CLOCK_OFF_US / 2;
+        let off_us = now.wall_us.abs_diff(time_us);
+        // The margin keeps two nodes with similar clocks from passing leadership back and forth.
+        let is_nearer = |wall_us: u64| wall_us.abs_diff(time_us) <= off_us / 2;
         let is_better = |node: &u64| {
             self.look.current(*node).is_some_and(|seen| seen.may_lead)
-                && self.wall_us_of(*node, now).is_some_and(is_right)
+                && self.wall_us_of(*node, now).is_some_and(is_nearer)
         };
-        let is_fit = now.wall_us.abs_diff(time_us) <= CLOCK_OFF_US || !voters.iter().any(is_better);
+        let is_fit = off_us <= CLOCK_OFF_US || !voters.iter().any(is_better);
         if self.time.is_fit_to_lead.swap(is_fit, Ordering::Relaxed) && !is_fit {
             let ahead_ms = difference(now.wall_us, time_us) / 1_000;
             tracing::warn!(ahead_ms, "this node's clock is off, so it prefers not to lead");

@@ -38,10 +38,11 @@ async fn cluster_with(clock: &Arc<Shifted>) -> Cluster {
     cluster
 }
 
-async fn start_ahead(cluster: &mut Cluster, node: u64, days: i64) {
+async fn start_ahead(cluster: &mut Cluster, node: u64, days: i64) -> Arc<Shifted> {
     let listener = TcpListener::bind(&cluster.places[&node].peer).await.expect("its port");
     let clock = Arc::new(Shifted(days.into()));
-    cluster.again_with(node, Some(listener), |config| config.time = clock).await;
+    cluster.again_with(node, Some(listener), |config| config.time = clock.clone()).await;
+    clock
 }
 
 /// Commits an entry, and checks by how many days its time and each node's estimate are ahead.
@@ -97,11 +98,16 @@ async fn two_voters_elect_a_leader_although_the_longer_log_has_the_wrong_clock()
     cluster.stop(1).await;
     cluster.stop(2).await;
 
-    start_ahead(&mut cluster, 2, 365).await;
+    let second = start_ahead(&mut cluster, 2, 365).await;
     assert!(!cluster.running[&2].knows_time(), "one clock of three decides nothing");
-    start_ahead(&mut cluster, 3, 1).await;
+    let third = start_ahead(&mut cluster, 3, 1).await;
     // Only node 2 can be elected. It hands over once node 3 has caught up.
     cluster.until(3, |status| status.leader == Some(status.node)).await;
     assert_days_ahead(&cluster, 20, 1).await;
     cluster.until(3, |status| warns(status, "clock_off")).await;
+
+    // If both clocks are off, the one that is much nearer to log time leads.
+    second.0.store(0, Ordering::SeqCst);
+    third.0.store(365, Ordering::SeqCst);
+    cluster.until(2, |status| status.leader == Some(status.node)).await;
 }
