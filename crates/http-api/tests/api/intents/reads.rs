@@ -175,7 +175,7 @@ async fn bad_queries_are_refused_by_name() {
     let got = api.get("/v1/intents?colour=red", &api.reviewer).await.is(400);
     let message = "colour: no such query parameter; there are agent, resource, run, subject, \
                    record, outcome, search, approver, since, until, status, phase, limit, before, \
-                   consistency, min_index";
+                   archived, consistency, min_index";
     assert_eq!(got.text("message"), message);
     api.get("/readyz?from=probe", "").await.is(200);
 }
