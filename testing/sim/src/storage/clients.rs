@@ -31,6 +31,9 @@ const BLOCKING_GATE: &str =
 const FIRST_BATCH_LINES: u64 = 240;
 const BATCH_LINES: u64 = 16;
 
+/// Nothing is signed while there is no leader, so the retries must outlast the faults.
+const RECEIPT_RETRIES: usize = 120;
+
 /// Each turn begins one action. Every other turn also sends a batch.
 const TURN: Duration = Duration::from_millis(250);
 
@@ -187,7 +190,15 @@ impl Clients {
 
     /// Keeps the receipt, which is compared with the audit log at the end.
     pub(super) async fn fetch_receipt(&self, id: IntentId) {
-        let answer = self.ask("GET", &format!("/v1/intents/{id}/receipt"), &Value::Null).await;
+        let path = format!("/v1/intents/{id}/receipt");
+        let mut answer = self.ask("GET", &path, &Value::Null).await;
+        for _ in 0..RECEIPT_RETRIES {
+            if answer.body["error"] != "not_signed_yet" {
+                break;
+            }
+            sleep(TURN).await;
+            answer = self.ask("GET", &path, &Value::Null).await;
+        }
         let receipt = answer.body["receipt"].as_str().and_then(|text| text.parse().ok());
         let receipt = receipt.unwrap_or_else(|| panic!("the receipt of {id} is {answer:?}"));
         self.receipts.borrow_mut().push((id, receipt));
