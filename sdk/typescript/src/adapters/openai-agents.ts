@@ -83,14 +83,14 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
   if (typeof conversation !== "function") readConversation(conversation, undefined);
   const guarded = new GuardedTool(gate, name, parameters, options);
   // `needsApproval` gets a copy of the arguments, so it finds the input by their digest.
-  const inputsByDigest = new Recent<WeakRef<object>>();
+  // The framework may drop the original before then, so a weak reference would not do.
+  const inputsByDigest = new Recent<unknown>();
   const watched = watchParsing(parameters, (sent, args) => {
     if (!isPlainObject(args)) return;
     inputs.set(args, sent);
-    inputsByDigest.set(digestOf(args), new WeakRef(args));
+    inputsByDigest.set(digestOf(args), sent);
   });
-  const inputOf = (args: object) =>
-    inputs.get(args) ?? inputs.get(inputsByDigest.get(digestOf(args))?.deref() ?? args);
+  const inputOf = (args: object) => inputs.get(args) ?? inputsByDigest.get(digestOf(args));
   const invocation = (
     args: unknown,
     run: RunContext | undefined,
