@@ -57,10 +57,28 @@ $(filter-out test-browser,$(SUITES)): tools-agents
 $(SUITES): test-%: build
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) $* scripts/$@
 
+# The three groups run side by side, because the first only computes and the others mostly wait.
+RELEASE_CHECKS := release-models release-clusters release-clients
+# $(call checks,TARGETS) makes them one at a time, and starts each line of output with the group.
+checks = $(MAKE) --no-print-directory --jobs=1 $(1) 2>&1 | sed --unbuffered 's/^/$(@:release-%=%): /'; \
+	exit $${PIPESTATUS[0]}
+
+.PHONY: $(RELEASE_CHECKS)
 test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
-	@$(MAKE) --no-print-directory PROFILE=release test-packages planted-bugs simulate fuzz guarantees
-	@$(MAKE) --no-print-directory PROFILE=release moments faults planted-faults
-	@$(MAKE) --no-print-directory test-old-upgrades test-released-sdks test-frameworks test-proxy-clients
+	@scripts/install-tools test test-packages faults proxy-clients
+	@$(MAKE) --no-print-directory --keep-going --jobs $(RELEASE_CHECKS)
+	@# This runs for a fixed time, so it gets the whole machine.
+	@$(MAKE) --no-print-directory PROFILE=release simulate
+	@echo 'all release checks passed'
+
+release-models:
+	@nice -n 19 $(call checks,PROFILE=release planted-bugs guarantees fuzz)
+
+release-clusters:
+	@$(call checks,PROFILE=release test-packages moments faults planted-faults)
+
+release-clients:
+	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients)
 
 .PHONY: test-released-sdks test-frameworks test-proxy-clients
 test-proxy-clients: tools-proxy-clients build ## test the HTTP proxy with all eight clients
@@ -255,7 +273,7 @@ planted-faults: tools-build tools-faults ## give real nodes each planted bug, an
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
 fuzz: export FUZZ_ITERATIONS ?= 1000000
-fuzz: tools-build ## mutate inputs for some minutes, from a new seed that is printed
+fuzz: tools-build ## mutate a million inputs for each parser, from a new seed that is printed
 	@$(STAGE) fuzz cargo test $(BUILD) --test fuzz --no-fail-fast -- --nocapture
 
 .PHONY: guarantees
