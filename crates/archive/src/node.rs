@@ -71,9 +71,7 @@ pub(crate) fn look<T>(
     gate: &Gate,
     read: impl Fn(&dyn Read) -> Result<T, Fault>,
 ) -> Result<T, GateError> {
-    let mut found = None;
-    gate.log().with_state(&mut |state, _| found = Some(read(state)))?;
-    Ok(found.expect("a log that succeeds has called the closure")?)
+    Ok(gate.look(|state, _| Ok(read(state)?))?.0)
 }
 
 pub(crate) fn newest_seal(state: &dyn Read) -> Result<Option<AuditSegment>, Fault> {

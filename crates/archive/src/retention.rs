@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use gate::Gate;
 use ledger::archive::{self, IntentSegment};
 use ledger::archived::{self, View};
-use ledger::{Fault, Read, query};
+use ledger::{DAY_MS, Fault, Read, query};
 use types::ids::unix_ms_of;
 use types::{IntentId, LegalHoldId, LogTime, NamespaceId};
 
@@ -15,7 +15,6 @@ use crate::leader::Leader;
 use crate::moves::namespaces;
 use crate::node::look;
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 const SEGMENTS_AT_ONCE: usize = 1_000;
 
 /// Recalls leave this much of each disk free, or a tenth of a small one. A shortened period can

@@ -10,14 +10,12 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ledger::archived::{self, Submission};
 use ledger::query::{self, JoinedFields, LeafEntry};
-use ledger::{Fault, Read};
+use ledger::{DAY_MS, Fault, Read};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::LogTime;
 
 use crate::times::iso;
-
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// One readable file.
 #[derive(Debug, Clone)]

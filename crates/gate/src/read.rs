@@ -150,7 +150,10 @@ impl Gate {
     }
 
     /// Reads only the live state that this node has applied.
-    pub(crate) fn look<T>(
+    ///
+    /// # Errors
+    /// The error of `read`, or why the state cannot be read.
+    pub fn look<T>(
         &self,
         read: impl FnOnce(&dyn Read, Progress) -> Result<T, GateError>,
     ) -> Result<(T, Progress), GateError> {

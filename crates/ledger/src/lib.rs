@@ -128,6 +128,7 @@ pub use query::tree::TreeFault;
 pub use quota::forms::{DailyUse, Exhausted, QuotaEvent, QuotaRow, SetQuota};
 pub use read::{Direction, Fault, MapState, Overlay, Read, Visit};
 pub use reply::{Counted, Duplicate, Effect, OpenIntent, Refusal, Reply};
+pub use retention::prune::DAY_MS;
 pub use retries::forms::{LookupRetry, RetryEvent, RetryLookups};
 pub use rows::SourceFile;
 pub use rows::audit::SinkRow;

@@ -10,6 +10,7 @@ use types::{Digest, ExecutionId, IntentId, LogTime, NamespaceId, Phase};
 
 use crate::admin::unknown_time::payloads_stay_until;
 use crate::archive::forms::Bundle;
+use crate::archive::sorted_rows::{between, find, visit_all};
 use crate::audit::LeafBody;
 use crate::audit::leaf::Leaf;
 use crate::intents::judge::policy_in_force;
@@ -88,7 +89,7 @@ impl Bundle {
         Ok(Intent::decode(namespace, self)?.unredacted_end().map(|leaf| leaf.time))
     }
 
-    pub(super) fn slices(&self) -> impl DoubleEndedIterator<Item = (&[u8], &[u8])> {
+    pub(super) fn slices(&self) -> impl Iterator<Item = (&[u8], &[u8])> {
         self.rows.iter().map(|(key, value)| (key.as_slice(), value.as_slice()))
     }
 
@@ -103,8 +104,7 @@ impl Read for Bundle {
     }
 
     fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
-        let found = self.rows.binary_search_by(|(other, _)| other.as_slice().cmp(key));
-        Ok(found.ok().map(|at| Cow::Borrowed(self.rows[at].1.as_slice())))
+        Ok(find(&self.rows, key).map(Cow::Borrowed))
     }
 
     fn scan(
@@ -114,11 +114,7 @@ impl Read for Bundle {
         direction: Direction,
         visit: &mut Visit<'_>,
     ) -> Result<(), Fault> {
-        let mut rows = self.slices().filter(|(key, _)| from <= *key && *key < to);
-        _ = match direction {
-            Direction::Ascending => rows.try_for_each(|(key, value)| visit(key, value)),
-            Direction::Descending => rows.rev().try_for_each(|(key, value)| visit(key, value)),
-        };
+        _ = visit_all(between(&self.rows, from, to), direction, visit);
         Ok(())
     }
 }

@@ -18,6 +18,7 @@ mod indexes;
 mod pins;
 mod recall;
 mod scans;
+pub(crate) mod sorted_rows;
 pub(crate) mod tables;
 
 pub(crate) use bindings::mark_accepted;

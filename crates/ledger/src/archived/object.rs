@@ -5,19 +5,15 @@
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
-use core::ops::ControlFlow;
 
-use minicbor::bytes::ByteVec;
 use minicbor::{Decode, Encode};
 use types::{Digest, ExecutionId, IntentId, NamespaceId};
 
+use crate::archive::sorted_rows::Row;
 use crate::archive::{Bundle, Rows};
-use crate::read::{Direction, Visit};
 
 /// Objects by the hash of their stored bytes.
 pub type Fetched = BTreeMap<Digest, Arc<Object>>;
-
-pub(super) type Row = (ByteVec, ByteVec);
 
 /// The level, index and hash of a node of the audit tree.
 pub(super) type ProofNode = (u8, u64, Digest);
@@ -93,28 +89,5 @@ impl Object {
         let Self::Intents { nodes, .. } = self else { return None };
         let at = nodes.binary_search_by_key(&(level, index), |node| (node.0, node.1)).ok()?;
         Some(nodes[at].2)
-    }
-}
-
-pub(super) fn find<'r>(rows: &'r [Row], key: &[u8]) -> Option<&'r [u8]> {
-    let at = rows.binary_search_by(|(stored, _)| stored.as_slice().cmp(key)).ok()?;
-    Some(rows[at].1.as_slice())
-}
-
-/// The rows with `from <= key < to`.
-pub(super) fn between<'r>(rows: &'r [Row], from: &[u8], to: &[u8]) -> &'r [Row] {
-    let rows = &rows[rows.partition_point(|(key, _)| key.as_slice() < from)..];
-    &rows[..rows.partition_point(|(key, _)| key.as_slice() < to)]
-}
-
-pub(super) fn visit_all(
-    rows: &[Row],
-    direction: Direction,
-    visit: &mut Visit<'_>,
-) -> ControlFlow<()> {
-    let visit_row = |(key, value): &Row| visit(key.as_slice(), value.as_slice());
-    match direction {
-        Direction::Ascending => rows.iter().try_for_each(visit_row),
-        Direction::Descending => rows.iter().rev().try_for_each(visit_row),
     }
 }

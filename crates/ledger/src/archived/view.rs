@@ -16,8 +16,9 @@ use policy::PolicySet;
 use tlog::Hash;
 use types::{Channel, Destination, Digest, ExecutionId, IntentId, NamespaceId};
 
+use crate::archive::sorted_rows::{Row, between, find, visit_all};
 use crate::archive::{self, Bundle, IntentSegment, ObjectRef, Owner};
-use crate::archived::object::{Fetched, Object, Row, between, find, visit_all};
+use crate::archived::object::{Fetched, Object};
 use crate::audit::terms::leaves_of;
 use crate::query::leaves::leaf_at;
 use crate::read::{Archived, Direction, Fault, Read, Visit, missing};

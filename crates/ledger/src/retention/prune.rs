@@ -27,7 +27,8 @@ use crate::rows::retention::{Ends, LegalHold, PruningRow};
 use crate::table;
 use crate::transition::Transition;
 
-pub(crate) const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+/// One day of log time, in milliseconds.
+pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// Scans a namespace, unless another pass has replaced this one, or policy keeps payloads
 /// permanently by now. Returns about how many rows it touches.
