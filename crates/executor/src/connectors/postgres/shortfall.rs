@@ -2,7 +2,7 @@
 //!
 //! Invariant: a difference is excused only if the table is seen to cause it on every update.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use tokio_postgres::types::Type;
 use types::Operation;
@@ -11,7 +11,7 @@ use super::changes::row_sources;
 use super::pieces::Piece;
 use super::session::{Session, SessionContext};
 use super::sql::{Isolation, opening};
-use super::stored::{ReadBack, Stored};
+use super::stored::{ReadBack, Row, Stored};
 use super::table::Table;
 use crate::connectors::records::{Differences, Fault, Record};
 
@@ -52,13 +52,13 @@ impl ReadBack<'_> {
     }
 
     /// Finds [`Shortfall::ignored`]: all differences that neither `left` nor `stored` reports.
-    pub(super) async fn ignored(
+    pub(super) fn ignored(
         &self,
         records: &[(usize, &Record)],
+        differing: &HashMap<usize, Row>,
         left: &Differences,
         stored: &Stored,
-    ) -> Result<Differences, Fault> {
-        let rows = self.differing(records).await?;
+    ) -> Differences {
         let left_rows: HashSet<&str> = left.all().map(|one| &*one.id).collect();
         let left: HashSet<(&str, &str)> = left.all().map(|one| (&*one.id, &*one.field)).collect();
         let reported: HashSet<&str> =
@@ -66,18 +66,18 @@ impl ReadBack<'_> {
         let mut ignored = Differences::default();
         for (at, record) in records {
             let id = record.id.as_str();
-            let fields: Vec<&String> = match (record.operation, rows.get(at)) {
+            let fields: Vec<&String> = match (record.operation, differing.get(at)) {
                 (Operation::Insert | Operation::Delete, _) if left_rows.contains(id) => continue,
                 (Operation::Insert, None) | (Operation::Delete, Some(_)) => vec![&self.target.key],
                 (_, None) => record.set.0.keys().collect(),
                 (_, Some(_)) if reported.contains(id) => continue,
-                (_, Some(differing)) => differing.keys().collect(),
+                (_, Some(row)) => row.keys().collect(),
             };
             for field in fields.into_iter().filter(|field| !left.contains(&(id, field.as_str()))) {
                 ignored.add(id, field);
             }
         }
-        Ok(ignored)
+        ignored
     }
 }
 

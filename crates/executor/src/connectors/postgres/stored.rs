@@ -42,10 +42,11 @@ pub(super) struct ReadBack<'a> {
 }
 
 impl ReadBack<'_> {
-    /// Compares records with their rows, apart from what was `left` to others.
+    /// Reports the [`Self::differing`] values of records, apart from what was `left` to others.
     pub(super) async fn stored(
         &self,
         records: &[(usize, &Record)],
+        differing: &HashMap<usize, Row>,
         left: &Differences,
     ) -> Result<Stored, Fault> {
         let left: HashSet<(&str, &str)> = left.all().map(|one| (&*one.id, &*one.field)).collect();
@@ -54,10 +55,9 @@ impl ReadBack<'_> {
             record.operation != Operation::Delete
                 && !left.contains(&(record.id.as_str(), self.target.key.as_str()))
         });
-        let mut differing = self.differing(&written).await?;
         let (mut stored, mut bytes) = (Stored::default(), 0);
         for (at, record) in &written {
-            let mut fields = differing.remove(at).unwrap_or_default();
+            let mut fields = differing.get(at).cloned().unwrap_or_default();
             fields.retain(|field, _| !left.contains(&(record.id.as_str(), field.as_str())));
             stored.kept_as.extend(self.entry(&record.id, &fields, &mut bytes));
         }
@@ -108,7 +108,8 @@ impl ReadBack<'_> {
         let found: HashSet<String> = found.into_iter().collect();
         let mut untouched = records.to_vec();
         untouched.retain(|(_, record)| found.contains(&record.id));
-        let mut stored = self.stored(&untouched, &Differences::default()).await?;
+        let differing = self.differing(&untouched).await?;
+        let mut stored = self.stored(&untouched, &differing, &Differences::default()).await?;
         if untouched.len() < records.len() && self.target.allows(Operation::Insert) {
             self.expect_nulls(&mut stored).await?;
         }

@@ -70,10 +70,13 @@ pub(super) async fn write(
     let mut accepted: Vec<Placed<'_>> = records.iter().enumerate().collect();
     accepted.retain(|(at, _)| !written.refused.contains_key(at));
     written.left = rows.still_left(&accepted, &writer.left).await?;
-    written.stored = rows.stored(&accepted, &written.left).await?;
+    // Only a rollback checks that its deleted rows are gone.
+    accepted.retain(|(_, record)| is_rollback || record.operation != Operation::Delete);
+    let found = rows.differing(&accepted).await?;
+    written.stored = rows.stored(&accepted, &found, &written.left).await?;
     written.stored.literals = literals;
     if is_rollback {
-        written.shortfall.ignored = rows.ignored(&accepted, &written.left, &written.stored).await?;
+        written.shortfall.ignored = rows.ignored(&accepted, &found, &written.left, &written.stored);
     }
     rows.add_reactions(&updated, unset, &mut written.stored).await?;
     Ok(written)

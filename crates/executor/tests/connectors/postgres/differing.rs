@@ -3,9 +3,10 @@
 use executor::connectors::Rows as _;
 use executor::connectors::postgres::{Differing, Reading};
 use executor::connectors::records::{Difference, Differences, Fault, Record, Refused};
+use executor::{Expected, Outcome};
 use serde_json::{Value, json};
 
-use super::support::{Scene, read, refused};
+use super::support::{Scene, payload, read, refused};
 
 /// Records that expect the current values.
 async fn expecting(scene: &Scene, all: &Value) -> Vec<Record> {
@@ -115,4 +116,29 @@ async fn no_column_may_change_where_no_drift_is_allowed() {
     scene.admin.batch_execute("UPDATE contacts SET score = 2 WHERE id = 2").await.unwrap();
     scene.admin.batch_execute("UPDATE contacts SET industry = 'x' WHERE id = 1").await.unwrap();
     write().await.expect("what the gate may not write may change");
+}
+
+#[tokio::test]
+async fn a_rollback_reports_what_a_deferred_trigger_does_to_its_rows() {
+    let mut scene = Scene::of(3).await;
+    scene.target.also_changes = vec!["*".into()];
+    let trigger = "
+        CREATE FUNCTION react() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+        SET search_path FROM CURRENT AS $$ BEGIN
+            UPDATE contacts SET phone = 'other' WHERE id = 1;
+            DELETE FROM contacts WHERE id = 2;
+            RETURN NULL;
+        END $$;
+        CREATE CONSTRAINT TRIGGER react AFTER UPDATE ON contacts INITIALLY DEFERRED
+        FOR EACH ROW WHEN (NEW.id = 3) EXECUTE FUNCTION react()";
+    scene.admin.batch_execute(trigger).await.unwrap();
+    let record = |id| {
+        let before = json!({"phone": format!("555-{id}")});
+        json!({"id": id, "set": {"phone": "old"}, "before": before})
+    };
+    let all: Value = (1..=3).map(record).collect();
+    let outcome = scene.attempt((1, 7), payload(&all), &Expected::OwnWords).await;
+    let Outcome::Succeeded { answer, .. } = outcome else { panic!("{outcome:?}") };
+    assert_eq!(answer["kept_as"], json!([{"id": "1", "fields": {"phone": "other"}}]));
+    assert_eq!(answer["ignored"]["fields"], json!([{"id": "2", "field": "phone"}]));
 }
