@@ -325,3 +325,13 @@ async fn retry_after_is_retried_once_or_pauses_the_destination() {
     shop.lookups.close_idle(Duration::ZERO);
     assert_fails(&shop.exchange(plain(), &[]).await.0, "Retry-After");
 }
+
+/// Releases accept this, although they refuse a plain `{{ id }}` in a header.
+#[tokio::test]
+async fn a_header_may_have_a_slice_of_the_id() {
+    let yaml = "kind: http\nurl: BASE/orders/{{ id }}\nheaders: {X-Shard: '{{ id[:2] }}'}\n";
+    let (shop, ok) = (Shop::new().await, answer(200, "{}"));
+    let (result, (_, sent)) = tokio::join!(shop.read(yaml, Record, &["eu7"]), shop.accept(&ok));
+    assert_eq!(result, "{}");
+    assert!(sent.contains("x-shard: eu\r\n"), "{sent}");
+}
