@@ -187,6 +187,7 @@ fn a_plan_compares_with_the_current_row() {
 #[test]
 #[rustfmt::skip]
 fn only_a_complete_report_shows_a_record_as_restored() {
+    let ignored = json!({ "written": [[1, 1]], "ignored": left()["left"] });
     let cases = [
         (Phase::Succeeded, json!({}),                                           "restored"),
         (Phase::Succeeded, left(),                                              "changed"),
@@ -196,6 +197,7 @@ fn only_a_complete_report_shows_a_record_as_restored() {
         (Phase::Succeeded, json!({ "written_before": true, "compared": true }), "restored"),
         (Phase::Failed,    json!({ "answer": { "written": [[1, 1]] } }),        "restored"),
         (Phase::Failed,    json!({ "answer": { "written": [[2, 2]] } }),        "failed"),
+        (Phase::Failed,    json!({ "answer": ignored }),                        "failed"),
         (Phase::InDoubt,   json!({}),                                           "in_doubt"),
     ];
     for (phase, result, expected) in cases {

@@ -85,7 +85,7 @@ impl Writing<'_> {
                     let is_whole = made.ignored.is_empty();
                     let is_written = is_whole || is_sure && made.ignored.len() < set.0.len();
                     if is_written {
-                        tally.made(&record.id, &made);
+                        tally.made(record, &made);
                     }
                     if is_written && !is_whole {
                         tally.because(|| ignored(record, &made.ignored));

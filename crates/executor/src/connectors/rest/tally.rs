@@ -67,7 +67,8 @@ pub(super) struct Tally {
     why: Option<String>,
     /// A request was sent that may have changed something.
     is_touched: bool,
-    /// Fields that the target ignored in records of which it wrote others.
+    /// Fields that the target ignored in records of which it wrote others, and the converted
+    /// fields of a rollback for which `own` has no room.
     ignored: Differences,
     /// Values that the target converted, by record, as many as are kept.
     own: Vec<Value>,
@@ -158,14 +159,28 @@ impl Tally {
     }
 
     /// What the target converted in a record that it has written.
-    pub(super) fn made(&mut self, id: &str, made: &WriteDeviation) {
+    pub(super) fn made(&mut self, record: &Record, made: &WriteDeviation) {
+        let id = record.id.as_str();
         for field in &made.ignored {
             self.ignored.add(id, field);
         }
-        if !made.own.0.is_empty() {
-            let entry = json!({ "id": id, "fields": made.own.values() });
-            self.own_bytes += entry.to_string().len();
-            self.own.extend((self.own_bytes <= limits::KEPT_AS_BYTES_MAX).then_some(entry));
+        if made.own.0.is_empty() {
+            return;
+        }
+        let entry = json!({ "id": id, "fields": made.own.values() });
+        self.own_bytes += entry.to_string().len();
+        if self.own_bytes <= limits::KEPT_AS_BYTES_MAX {
+            self.own.push(entry);
+        } else if record.is_rollback {
+            // A field that the report does not mention would count as restored.
+            made.own.0.keys().for_each(|field| self.ignored.add(id, field));
+            self.because(|| {
+                format!(
+                    "the target converted more values than the gate can report, starting with {}; \
+                     check the fields under `ignored` by hand",
+                    shown(id)
+                )
+            });
         }
     }
 

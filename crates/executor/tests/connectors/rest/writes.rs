@@ -2,6 +2,7 @@
 
 use executor::Expected;
 use serde_json::{Value, json};
+use types::limits::KEPT_AS_BYTES_MAX;
 
 use super::crm::Fault;
 use super::support::{Scene, new_phones, told};
@@ -144,6 +145,31 @@ async fn what_a_target_made_of_a_value_is_known_to_the_next_claim() {
     let (word, why, parts) = told(scene.call(2, &all, &looked).await);
     assert_eq!(word, "succeeded", "{why}");
     assert_eq!(parts["kept_as"], json!([{ "id": "c1", "fields": { "phone": "new" } }]));
+}
+
+#[tokio::test]
+async fn conversions_beyond_the_report_limit_fail_only_a_rollback() {
+    let phone = "X".repeat(KEPT_AS_BYTES_MAX / 3);
+    let record = |n| {
+        let before = json!({ "phone": format!("555-{n}") });
+        json!({ "id": format!("c{n}"), "set": { "phone": phone }, "before": before })
+    };
+    let all: Value = (1..=3).map(record).collect();
+
+    let scene = Scene::of(3).await;
+    scene.crm.state().keeps_lower_case = true;
+    let (word, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
+    assert_eq!(word, "succeeded", "{why}");
+
+    let scene = Scene::of(3).await;
+    scene.crm.state().keeps_lower_case = true;
+    let outcome = scene.call(1, &all, &Expected::OwnWords).await;
+    let executor::Outcome::Failed { why, answer: Some(answer), .. } = outcome else {
+        panic!("the rollback ended as {}", told(outcome).0)
+    };
+    assert!(why.contains("than the gate can report, starting with c3"), "{why}");
+    assert_eq!(answer["written"], json!([[1, 3]]));
+    assert_eq!(answer["ignored"]["fields"], json!([{ "id": "c3", "field": "phone" }]));
 }
 
 #[tokio::test]
