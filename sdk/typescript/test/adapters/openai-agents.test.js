@@ -3,6 +3,9 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { Agent, run, RunState, setTracingDisabled, tool, Usage } from "@openai/agents";
 import {
   guardedTool,
@@ -111,6 +114,28 @@ test("a generated default survives a resume with Zod or another Standard Schema"
     state.approve(state.getInterruptions()[0]);
     assert.equal((await run(resumed, state)).finalOutput, payload.id);
   }
+});
+
+test("a generated default survives a garbage collection before the call is held", async () => {
+  setFlagsFromString("--expose-gc");
+  const { gate, intents } = await newAgent(dev);
+  const definition = {
+    parameters: schema.extend({ id: z.string().default(() => randomUUID()) }),
+    async needsApproval() {
+      // A weak reference keeps its target until the current job ends.
+      await setImmediate();
+      runInNewContext("gc()");
+      return false;
+    },
+    execute: ({ id }) => id,
+  };
+  const agent = () => agentWith(gate, { resource: "hold.notes" }, definition);
+  const paused = await run(agent(), "Write.");
+  const { payload } = await dev.reviewer.approve((await intents())[0].id);
+  const resumed = agent();
+  const state = await RunState.fromString(resumed, paused.state.toString());
+  state.approve(state.getInterruptions()[0]);
+  assert.equal((await run(resumed, state)).finalOutput, payload.id);
 });
 
 test("a conversation function that returns undefined stops the run", async () => {
