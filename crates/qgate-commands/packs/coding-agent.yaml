@@ -397,12 +397,20 @@ gates:
                 && (c.text + " " + c.input).matches(r"(?i)\.(drop\w*|deleteMany|remove)\(|\bflush(all|db)\b")
               || c.program == "pg_restore" && ("--clean" in c.flags || "-c" in c.flags))
 
+      # These are two rules, so that a standing approval for one does not cover the other.
       - require_approval_when:
-          message: This rewrites or deletes history on the remote.
+          message: This deletes branches or tags on the remote.
           if: |-
             shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
-              c.flags.exists(f, f in ["-f", "--force", "-d", "--delete", "--mirror", "--prune"])
-              || c.operands.exists(o, o.matches(r"^[+:]"))
+              c.flags.exists(f, f in ["-d", "--delete", "--mirror", "--prune"])
+              || c.operands.exists(o, o.matches(r"^\+?:"))))
+
+      - require_approval_when:
+          message: This rewrites history on the remote.
+          if: |-
+            shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
+              c.flags.exists(f, f in ["-f", "--force", "--mirror"])
+              || c.operands.exists(o, o.startsWith("+"))
               || "--force-with-lease" in c.flags
                 && (size(c.operands) < 3
                   || c.operands.exists(o, o.matches(r"(^|[:/])(HEAD|main|master|trunk|develop|prod|production|release.*)$")))))
