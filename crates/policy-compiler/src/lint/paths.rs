@@ -51,7 +51,7 @@ pub(super) fn check(
         session.suggest(place, message, Some(rest));
         return Shape::any();
     }
-    if !matches!(reach, Reach::ThroughLists | Reach::RecordsThroughLists) || !path.contains('.') {
+    if reach != Reach::ThroughLists || !path.contains('.') {
         let (is_optional, is_checked) = (true, !start.field_names().is_empty());
         let read = FieldRead { path: vec![ANYWHERE.into(), path.into()], is_optional, is_checked };
         context.fields.insert(FieldUse { place, read });

@@ -342,7 +342,7 @@ impl<'s> Checker<'_, 's> {
 
     fn field_check(&mut self, check: &FieldCheck) {
         let FieldCheck { path, required, min, max, max_length, pattern, .. } = check;
-        let found = self.path(path, Reach::Records);
+        let found = self.path(path, Reach::RecordsThroughLists);
         if !required && max_length.is_none() && [min, max, pattern].iter().all(|it| it.is_none()) {
             self.warn(format!("nothing is checked of `{path}`; add a limit or `required: true`"));
         }

@@ -110,7 +110,7 @@ fn below<'v>(
 ) -> bool {
     match value {
         Value::Object(members) => {
-            let has_own = own(value, members, search.dot_path, found);
+            let has_own = own(members, search, found);
             inside(members, name, search, has_own, found)
         }
         Value::Array(items) => {
@@ -124,13 +124,18 @@ fn below<'v>(
 
 /// Finds an object's own values, empty ones too; true if there is one that is not empty.
 fn own<'v>(
-    object: &'v Value,
     members: &'v Map<String, Value>,
-    dot_path: &str,
+    search: Search<'_>,
     found: &mut Vec<FieldValue<'v>>,
 ) -> bool {
+    let dot_path = search.dot_path;
+    let (nested, items_have) = match nested(members, dot_path) {
+        Some((list, Some(dot_path))) => {
+            (None, below(list, None, Search { dot_path, ..search }, found))
+        }
+        reached => (reached.map(|(value, _)| value), false),
+    };
     let start = found.len();
-    let nested = dot_path.contains('.').then(|| nested(object, dot_path)).flatten();
     // Also `Amount`, where the rule says `amount`.
     let named = members.iter().filter(|(name, _)| is_field(dot_path, name));
     let changed = change(members).filter(|(field, ..)| is_field(dot_path, field));
@@ -138,15 +143,28 @@ fn own<'v>(
     let is_column = nested.is_none() && shapes::columns(members).is_some();
     let values = values.chain(changed.map(|(_, value, _)| value));
     found.extend(values.map(|value| FieldValue { value, is_column, siblings: Some(members) }));
-    found[start..].iter().any(|own| !path::is_missing(plain(own.value)))
+    items_have || found[start..].iter().any(|own| !path::is_missing(plain(own.value)))
 }
 
-/// The value at a dot path, whatever the letter case of its names.
-fn nested<'v>(object: &'v Value, dot_path: &str) -> Option<&'v Value> {
-    dot_path.split('.').try_fold(object, |value, name| match value {
-        Value::Object(members) => member_of(members, name),
-        _ => path::lookup(value, name),
-    })
+/// Follows a path of several names, whatever their letter case. If it meets a list for which it has
+/// no index, returns that list and the rest of the path, which applies to every item.
+fn nested<'v, 'p>(
+    members: &'v Map<String, Value>,
+    dot_path: &'p str,
+) -> Option<(&'v Value, Option<&'p str>)> {
+    let (first, mut rest) = dot_path.split_once('.')?;
+    let mut value = member_of(members, first)?;
+    loop {
+        let split = rest.split_once('.');
+        let name = split.map_or(rest, |(name, _)| name);
+        value = match value {
+            Value::Object(members) => member_of(members, name)?,
+            Value::Array(_) if name.parse::<usize>().is_err() => return Some((value, Some(rest))),
+            _ => path::lookup(value, name)?,
+        };
+        let Some((_, after)) = split else { return Some((value, None)) };
+        rest = after;
+    }
 }
 
 fn inside<'v>(

@@ -137,6 +137,26 @@ fn a_path_selects_items_and_their_fields() {
 }
 
 #[test]
+fn a_dot_path_continues_into_every_item_of_a_list() {
+    let cases = [
+        ("items.qty", r#"{"items":[{"qty":1},{"qty":5}]}"#, Allow),
+        ("items.qty", r#"{"items":[{"qty":1},{"qty":6}]}"#, Block),
+        ("items.qty", r#"{"args":{"Items":[[{"QTY":6}]]}}"#, Block),
+        ("items.qty", r#"{"items":[{"qty":1},{"id":2}],"stock":[{"qty":6}]}"#, Allow),
+        ("items.0.qty", r#"{"items":[{"qty":1},{"qty":6}]}"#, Allow),
+        ("a.b.c.d", r#"{"a":{"b":[{"c":{"d":1}},{"c":[{"d":6}]}]}}"#, Block),
+        ("a.*.b.c", r#"{"a":[{"b":[{"c":6}]}]}"#, Block),
+        ("items.qty, required: true", r#"{"items":[{"qty":1},{"qty":5}]}"#, Allow),
+        ("items.qty, required: true", r#"{"items":[{"qty":1},{"id":2}]}"#, Block),
+    ];
+    for (check, payload, outcome) in cases {
+        let engine = gate(&format!("field_checks: [{{path: {check}, max: 5}}]"));
+        let judgement = Ask::under(&engine).json(payload).judged(&engine);
+        assert_eq!(judgement.outcome, outcome, "{check} {payload}");
+    }
+}
+
+#[test]
 #[rustfmt::skip]
 fn a_list_has_a_length_and_so_have_its_items() {
     let lengths = gate("field_checks: [{path: to, max_length: 2}, \

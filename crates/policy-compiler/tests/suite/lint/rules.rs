@@ -9,7 +9,8 @@ const HOLD: &str = "require_approval: always";
 fn every_key_that_names_a_field_is_checked() {
     let cases = [
         ("field_checks: [{path: total, max: 5}]", "no field `total`"),
-        ("field_checks: [{path: lines.price, max: 5}]", "items of a list"),
+        ("field_checks: [{path: lines.price, max: 5}]", ""),
+        ("require_approval: always\n  key_fields: [lines.price]", "items of a list"),
         ("field_checks: [{path: 'lines[*].prise', max: 5}]", "mean `price`"),
         ("field_checks: [{path: 'lines[*].price', max: 5}, {path: Price, min: 0}]", ""),
         ("field_checks: [{path: discount, max: 20}]", "check its unit"),
