@@ -77,7 +77,7 @@ impl<'a> Reading<'a> {
     pub(crate) fn with_database(payload: Cow<'a, Value>, database: Option<&Database>) -> Self {
         let (mut value, mut texts) = (payload, Texts::default());
         let survey = Survey::of(&value);
-        if survey.opens {
+        if survey.opens || database.is_some() {
             texts.database = database.cloned();
             texts.open_payload(&mut value);
         }

@@ -74,7 +74,7 @@ impl Texts {
         };
         self.budget = budget;
         if let Cow::Borrowed(sent) = *payload {
-            if survey::stays_as_sent(sent, None, &self.budget) {
+            if self.database.is_none() && survey::stays_as_sent(sent, None, &self.budget) {
                 return;
             }
             *payload = Cow::Owned(size.copy(sent));
@@ -137,7 +137,8 @@ impl Texts {
     fn open_text(&mut self, value: &mut Value, path: &Path<'_>, level: usize) {
         let Value::String(text) = value else { return };
         let is_list = !survey::is_word(text) && path.names_records();
-        if !is_list && !survey::may_hold_data(text) {
+        let is_sql = self.database.is_some() && !self.is_stored && statement::is_sql(text, path);
+        if !is_sql && !is_list && !survey::may_hold_data(text) {
             return;
         }
         if level == 0 {
@@ -147,18 +148,12 @@ impl Texts {
             return self.note_unread(path, TOO_LARGE);
         }
         let meaning = match &self.database {
+            Some(database) if is_sql => of_sql(text.trim_matches(is_blank), database),
             _ if survey::is_identifier(text) => Meaning::Text,
-            Some(database) if !self.is_stored && statement::is_sql(text, path) => {
-                match database.opened(text.trim_matches(is_blank)) {
-                    Some(calls) => Meaning::Calls(calls),
-                    // Counting must not take a write that conditions can parse for plain text.
-                    None if database.changes_rows(text) => Meaning::Unread(Gap::STATEMENT),
-                    None => meaning_of(text, is_list),
-                }
-            }
             _ => meaning_of(text, is_list),
         };
-        self.has_calls |= matches!(meaning, Meaning::Calls(_));
+        let is_call = matches!(meaning, Meaning::Calls(_));
+        self.has_calls |= is_call;
         let (opened, is_lossy) = match meaning {
             Meaning::Text => return,
             Meaning::Calls(_) if self.is_stored => return,
@@ -179,7 +174,10 @@ impl Texts {
         if let Value::String(text) = core::mem::replace(value, opened) {
             self.opened.push(Opened { place: path.to_kept(), text, is_lossy });
         }
+        // Within a statement, a name such as `query` is only that of a column.
+        let database = self.database.take_if(|_| is_call);
         self.open(value, path, level + 1);
+        self.database = self.database.take().or(database);
     }
 
     /// Without a budget for its place, the whole payload counts as unread.
@@ -197,6 +195,15 @@ impl Texts {
     fn take_path(&mut self, path: &Path<'_>) -> bool {
         let (steps, bytes) = path.size();
         self.budget.take(1 + steps / 2, bytes)
+    }
+}
+
+/// A text that a declared database will run is never taken for prose.
+fn of_sql(body: &str, database: &sql::Database) -> Meaning {
+    match database.opened(body).map(Meaning::Calls).or_else(|| of_json(body)) {
+        Some(meaning) => meaning,
+        None if body.is_empty() || database.only_reads(body) => Meaning::Text,
+        None => Meaning::Unread(Gap::STATEMENT),
     }
 }
 

@@ -146,3 +146,25 @@ gates:
         }
     }
 }
+
+#[test]
+fn sql_for_a_declared_database_is_never_counted_as_prose() {
+    let policy = "
+resources: {r: {dialect: postgres}}
+gates: [{name: g, resource: '*', policies: [require_approval_over: 50]}]";
+    let engine = engine(&[("g.yaml", policy)]);
+    let cases = [
+        ("r", json!({ "query": "VACUUM" }), Hold),
+        ("r", json!({ "statements": ["SELECT 1", "REINDEX users"] }), Hold),
+        ("r", json!({ "arguments": r#"{"query": "checkpoint"}"# }), Hold),
+        ("r", json!({ "query": "COMMIT" }), Allow),
+        ("r", json!({ "query": "SELECT 1", "database": "vacuum" }), Allow),
+        ("r", json!({ "query": "UPDATE searches SET query = 'vacuum' WHERE id = 5" }), Allow),
+        ("r", json!({ "query": "DELETE FROM notes WHERE id = 5 AND stmt = 'vacuum'" }), Allow),
+        ("shop.search", json!({ "query": "VACUUM" }), Allow),
+    ];
+    for (resource, payload, outcome) in cases {
+        let found = Ask::to(resource).json(&payload.to_string()).judged(&engine);
+        assert_eq!(found.outcome, outcome, "{payload}: {:?}", found.reasons);
+    }
+}

@@ -107,10 +107,10 @@ impl Database {
         parse(text, self, tokens_left).map(|(statements, _)| statements)
     }
 
-    /// Whether a text is valid SQL that inserts, updates or deletes rows.
-    pub(crate) fn changes_rows(&self, text: &str) -> bool {
-        let statements = self.statements(text, &mut { SQL_TOKENS_MAX }).unwrap_or_default();
-        statements.iter().any(|one| matches!(one.verb, "insert" | "replace" | "update" | "delete"))
+    /// Whether a text is valid SQL whose statements are all harmless reads.
+    pub(crate) fn only_reads(&self, text: &str) -> bool {
+        let statements = self.statements(text, &mut { SQL_TOKENS_MAX });
+        statements.is_ok_and(|all| all.iter().all(|one| one.is_read))
     }
 }
 
