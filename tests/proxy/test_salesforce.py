@@ -33,6 +33,14 @@ def run_script(proxy: Proxy) -> Program:
     return proxy.run(sys.executable, str(EXAMPLE / "update_scores.py"), **env)
 
 
+def update_with_key(proxy: Proxy) -> str:
+    """Sets the score of the last contact, and returns the answer with its headers."""
+    url = "https://salesforce.test/services/data/v59.0/sobjects/Contact/003000000000846AAA"
+    headers = ["-H", "Content-Type: application/json", "-H", "Idempotency-Key: score-846"]
+    body = '{"Lead_Score__c": 71}'
+    return proxy.run("curl", "-si", "-X", "PATCH", *headers, "-d", body, url).output().lower()
+
+
 def scores(mock: MockSalesforce) -> Counter[int | None]:
     return Counter(contact["Lead_Score__c"] for contact in mock.contacts.values())
 
@@ -82,6 +90,10 @@ def test_update_has_a_preview_and_can_be_undone(
     # The approved update runs, and that of the next contact is held.
     assert run_script(proxy).expect_refusal() != intent
     assert scores(salesforce) == {70: 846, None: 1}
+
+    first, repeat = update_with_key(proxy), update_with_key(proxy)
+    assert "204 no content" in first and "qgate-replayed" not in first
+    assert "204 no content" in repeat and "qgate-replayed: true" in repeat
 
     # Under this pack, whoever starts an undo cannot approve it.
     options = ["--run", proxy.client_env["QGATE_RUN"], "--yes", "--no-approve", "--no-wait"]

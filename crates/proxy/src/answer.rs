@@ -119,8 +119,7 @@ impl StoredAnswer {
     /// Returns `None` for another key: that request must not take this write for its own.
     pub(crate) fn replay(self, key_digest: &str) -> Option<Response> {
         let body = if self.is_base64 { STANDARD.decode(self.body).ok()? } else { self.body.into() };
-        let mut response = self.head.apply_to(whole(body.into()));
-        response.headers_mut().insert("qgate-replayed", HeaderValue::from_static("true"));
+        let response = replayed(self.head.apply_to(whole(body.into())));
         (self.key_digest == key_digest).then_some(response)
     }
 }
@@ -128,6 +127,18 @@ impl StoredAnswer {
 /// An answer with status 200 and this body.
 pub(crate) fn whole(body: Bytes) -> Response {
     Response::new(Full::new(body).map_err(|never| match never {}).boxed_unsync())
+}
+
+/// The answer for a write that a destination has made.
+pub(crate) fn no_content() -> Response {
+    let mut response = whole(Bytes::new());
+    *response.status_mut() = StatusCode::NO_CONTENT;
+    response
+}
+
+pub(crate) fn replayed(mut response: Response) -> Response {
+    response.headers_mut().insert("qgate-replayed", HeaderValue::from_static("true"));
+    response
 }
 
 pub(crate) fn with_intent(mut response: Response, intent: &str) -> Response {

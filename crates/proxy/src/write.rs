@@ -10,15 +10,13 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
-use bytes::Bytes;
 use calls::json::raw;
 use calls::{Claim, Intent, Order, Outcome, Phase, Submission};
-use hyper::StatusCode;
 use serde::Deserialize as _;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::answer::{Refusal, Response, StoredAnswer, whole, with_intent};
+use crate::answer::{Refusal, Response, StoredAnswer, no_content, replayed, whole, with_intent};
 use crate::clients::Caller;
 use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX, TURN_WAIT};
 use crate::plan::Write;
@@ -137,10 +135,7 @@ impl Call {
                         Ok(None)
                     };
                 }
-                Phase::Duplicate => {
-                    let replayed = Box::pin(self.replay(&intent.id)).await;
-                    return replayed.map(Some).ok_or_else(|| self.stopped(&intent));
-                }
+                Phase::Duplicate => return Box::pin(self.repeat(&intent)).await.map(Some),
                 _ => break,
             };
             let changed = tokio::select! {
@@ -176,9 +171,7 @@ impl Call {
             let message = intent.described() + &cause.unwrap_or_default();
             return Err(Refusal::new("failed", message).about(&intent.id));
         }
-        let mut response = with_intent(whole(Bytes::new()), &intent.id);
-        *response.status_mut() = StatusCode::NO_CONTENT;
-        Ok(Next::Answer(Box::new(response)))
+        Ok(Next::Answer(Box::new(with_intent(no_content(), &intent.id))))
     }
 
     fn stopped(&self, intent: &Intent) -> Refusal {
@@ -201,13 +194,25 @@ impl Call {
         Refusal::new(code, message).about(&intent.id)
     }
 
+    /// Answers a request that the gate has refused as a duplicate.
+    async fn repeat(&self, duplicate: &Intent) -> Result<Next, Refusal> {
+        let first = self.caller.agent.gate.read(&duplicate.id, Duration::ZERO).await;
+        let Ok(Some(first)) = first else { return Err(self.stopped(duplicate)) };
+        let response = self.replay(duplicate, &first).await;
+        let response = response.ok_or_else(|| self.stopped(duplicate))?;
+        Ok(Next::Answer(Box::new(with_intent(response, &first.id))))
+    }
+
     /// The answer that the first request with this idempotency key got.
-    async fn replay(&self, id: &str) -> Option<Next> {
+    async fn replay(&self, duplicate: &Intent, first: &Intent) -> Option<Response> {
         let (gate, key_digest) = (&self.caller.agent.gate, self.write.key_digest.as_ref()?);
-        let first = gate.read(id, Duration::ZERO).await.ok()??;
-        let result = gate.result(&first).await.ok()?;
-        let response = StoredAnswer::deserialize(&result["answer"]).ok()?.replay(key_digest)?;
-        Some(Next::Answer(Box::new(with_intent(response, id))))
+        let result = gate.result(first).await.ok()?;
+        if let Ok(stored) = StoredAnswer::deserialize(&result["answer"]) {
+            return stored.replay(key_digest);
+        }
+        // A repeat window matches only the same key, whereas a rule of the policy matches any.
+        let is_own_success = duplicate.is_in_repeat_window && first.phase == Phase::Succeeded;
+        (is_own_success && gate.is_run_by_gate(first).await.ok()?).then(|| replayed(no_content()))
     }
 
     async fn carry_out(self, order: Box<Order>, connecting: Connecting) {
