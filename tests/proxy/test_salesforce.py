@@ -104,3 +104,6 @@ def test_update_has_a_preview_and_can_be_undone(
     gate.ask(f"/v1/intents/{undo_id}/approve", {"digest": digest})
     gate.reaches(undo_id, "succeeded")
     assert scores(salesforce) == {70: 847}
+
+    assert "qgate-code: undone" in update_with_key(proxy)
+    assert scores(salesforce) == {70: 847}

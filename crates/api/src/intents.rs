@@ -275,6 +275,11 @@ pub struct Intent {
     /// The id of the intent that rolls this one back.
     #[schema(required)]
     pub rolled_back_by: Option<String>,
+    /// The id of a rollback that has undone some or all of this write, or may have. Unlike
+    /// `rolled_back_by`, it ignores rollbacks that have not started, and counts partial failures.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undone_by: Option<String>,
     /// What this intent has restored, if it is a rollback of records that has succeeded or failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

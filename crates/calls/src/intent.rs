@@ -38,6 +38,8 @@ pub enum Phase {
     Expired,
     /// Not a phase at the gate: the call was refused, and the intent is the earlier one.
     Duplicate,
+    /// Not a phase at the gate: it succeeded, but a rollback has undone it, or may have.
+    Undone,
 }
 
 static PHASES: [(Phase, api::Phase); 10] = [
@@ -62,7 +64,8 @@ impl Phase {
     /// Its name in the HTTP interface.
     pub fn name(self) -> &'static str {
         let at_gate = PHASES.iter().find(|(phase, _)| *phase == self);
-        at_gate.map_or("duplicate", |(_, phase)| phase.as_str())
+        let own = if self == Self::Undone { "undone" } else { "duplicate" };
+        at_gate.map_or(own, |(_, phase)| phase.as_str())
     }
 
     /// Whether it moves on without anybody resolving it.
@@ -188,6 +191,8 @@ impl Intent {
         intent: api::Intent,
         origin: Value,
     ) -> Self {
+        let is_undone = phase == Phase::Succeeded && intent.undone_by.is_some();
+        let phase = if is_undone { Phase::Undone } else { phase };
         let summary = intent.summary;
         let rules = rules(&intent.reasons, summary.block_reason.as_deref());
         Self {
@@ -233,6 +238,10 @@ impl Intent {
             }
             Phase::Claimed => format!("The call is being carried out as {id}."),
             Phase::Succeeded => format!("The call was carried out as {id}."),
+            Phase::Undone => format!(
+                "The call {id} was carried out, but a rollback has since undone some or all of \
+                 it, or may have. It was not carried out again. Do not repeat it; tell the user."
+            ),
             Phase::Failed if self.changed_nothing => {
                 format!("The call {id} failed and changed nothing. It may be repeated.")
             }

@@ -198,6 +198,9 @@ impl Call {
     async fn repeat(&self, duplicate: &Intent) -> Result<Next, Refusal> {
         let first = self.caller.agent.gate.read(&duplicate.id, Duration::ZERO).await;
         let Ok(Some(first)) = first else { return Err(self.stopped(duplicate)) };
+        if first.phase == Phase::Undone {
+            return Err(self.stopped(&first));
+        }
         let response = self.replay(duplicate, &first).await;
         let response = response.ok_or_else(|| self.stopped(duplicate))?;
         Ok(Next::Answer(Box::new(with_intent(response, &first.id))))

@@ -152,6 +152,17 @@ export class Cancelled extends Rejected {
   };
 }
 
+/** This very call succeeded earlier, but a rollback has undone it, or may have. */
+export class Undone extends Rejected {
+  protected static override readonly wording: Wording = {
+    ...super.wording,
+    name: "Undone",
+    what: "Rolled back after it was carried out",
+    next: "It was not written again. If it is still wanted, check the target and use a new key.",
+    nextForModel: "It was not written again. Do not repeat this call; tell the user.",
+  };
+}
+
 /** The intent was not decided, or not started, in time. */
 export class Expired extends GateError {
   protected static override readonly wording: Wording = {

@@ -30,6 +30,7 @@ export {
   Refused,
   Rejected,
   Unavailable,
+  Undone,
   Unencodable,
 } from "./errors.js";
 export { Gate, type GateOptions } from "./gate.js";

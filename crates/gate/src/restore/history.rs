@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::{Head, LeafBody, Read, query};
 use serde_json::{Map, Value};
 use templates::members::MembersRead;
-use types::{Connector, IntentId, LogIndex, NamespaceId, Phase, PostgresTarget, RestTarget};
+use types::{
+    Connector, Effect, IntentId, LogIndex, NamespaceId, Phase, PostgresTarget, RestTarget,
+};
 
 use super::account::Report;
 use super::aliases::Aliases;
@@ -151,6 +153,32 @@ impl Trail {
             }
         }
     }
+}
+
+/// The newest rollback that may have changed an intent's write, and was not rolled back itself.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn undone_by(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, GateError> {
+    if head.undone_by.is_none() {
+        return Ok(None);
+    }
+    for id in Trail::read(state, namespace, head)?.rollbacks.into_iter().rev() {
+        let Some(rollback) = query::head(state, namespace, id)? else { continue };
+        let may_have_written = match rollback.phase {
+            Phase::Claimed | Phase::InDoubt | Phase::Succeeded => true,
+            Phase::Failed => rollback.effect != Some(Effect::None),
+            _ => false,
+        };
+        if may_have_written && succeeded_rollback(state, namespace, &rollback)?.is_none() {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
 }
 
 /// The newest rollback of an intent, if it has succeeded and was not rolled back itself.

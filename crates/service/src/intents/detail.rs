@@ -46,6 +46,8 @@ pub(crate) struct Rows {
     pub(crate) preview: Option<api::Preview>,
     /// The rollback of this intent.
     pub(crate) rolled_back_by: Option<IntentId>,
+    /// The rollback that may have changed its write.
+    pub(crate) undone_by: Option<IntentId>,
     /// Its outcome, if it is a rollback that has run.
     pub(crate) rollback: Option<RollbackOutcome>,
     /// The agent's equal intents.
@@ -124,6 +126,7 @@ impl Rows {
             carried_out_by: carried_out_by.clone(),
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
+            undone_by: self.undone_by.map(|id| id.to_string()),
             rollback_result: self
                 .rollback
                 .as_ref()

@@ -148,7 +148,6 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let carried_out_by = serving.map(|found| carried_out_by(&found));
         let preview = query::preview(state, namespace, head.id)?;
         let preview = preview.map(|row| diff::summary(Some(&row)));
-        let rolled_back_by = query::rolled_back_by(state, namespace, &head)?;
         let has_run = matches!(head.phase, Phase::Succeeded | Phase::Failed);
         let rollback = (has_run && content.proposal.undoes.is_some())
             .then(|| gate::restore::RollbackOutcome::read(state, namespace, &head));
@@ -179,6 +178,8 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
                 &content,
             )?,
             judged_by: gate::judging_policies(state, namespace, &content)?,
+            rolled_back_by: query::rolled_back_by(state, namespace, &head)?,
+            undone_by: gate::restore::undone_by(state, namespace, &head)?,
             head,
             content,
             payload,
@@ -187,7 +188,6 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             trail,
             evidence,
             preview,
-            rolled_back_by,
             rollback: rollback.transpose()?,
             equal,
             void_votes,

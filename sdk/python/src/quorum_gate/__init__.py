@@ -30,6 +30,7 @@ from .errors import (
     Refused,
     Rejected,
     Unavailable,
+    Undone,
     Unencodable,
 )
 from .guard import Guard, guard_of
@@ -69,6 +70,7 @@ __all__ = [
     "Transaction",
     "Unavailable",
     "Undo",
+    "Undone",
     "Unencodable",
     "call_context",
     "call_options",

@@ -25,7 +25,17 @@ from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._runs import in_run
 from .call import Call, Cancellation
-from .errors import AlreadyDone, Cancelled, GateError, Held, InDoubt, NotDone, Refused, Unavailable
+from .errors import (
+    AlreadyDone,
+    Cancelled,
+    GateError,
+    Held,
+    InDoubt,
+    NotDone,
+    Refused,
+    Unavailable,
+    Undone,
+)
 from .models import Intent, Order, Simulation
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
@@ -241,6 +251,8 @@ class Attempt:
         with _as_doubt(intent):
             if await ownership.belongs_to_another(api, self._call, intent, self._has_joined):
                 raise _SubmitAgain
+        if error is None and (rollback := intent.raw.get("undone_by")):
+            raise intent.explain(Undone, f"{rollback} has undone some or all of it, or may have")
         try:
             order_id = intent.raw.get("execution_id")
             order = await api.execution(order_id) if order_id else {}

@@ -135,6 +135,14 @@ class Cancelled(Rejected):
     _what = "Cancelled"
 
 
+class Undone(Rejected):
+    """This very call succeeded earlier, but a rollback has undone it, or may have."""
+
+    _what = "Rolled back after it was carried out"
+    _next = "It was not written again. If it is still wanted, check the target and use a new key."
+    _next_for_model = "It was not written again. Do not repeat this call; tell the user."
+
+
 class Expired(GateError):
     """The intent was not decided, or not started, in time."""
 

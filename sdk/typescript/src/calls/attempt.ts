@@ -15,6 +15,7 @@ import {
   oneLine,
   Refused,
   Unavailable,
+  Undone,
 } from "../errors.js";
 import { isPlainObject } from "../json.js";
 import { inRun } from "../runs.js";
@@ -188,6 +189,10 @@ export class Attempt {
     }
     const error = intent.error();
     if (error && intent.phase !== "failed" && intent.phase !== "in_doubt") throw error;
+    const rollback = intent.raw.undone_by;
+    if (!error && rollback) {
+      throw intent.explain(Undone, `${rollback} has undone some or all of it, or may have`);
+    }
     const order = await this.#order(intent).catch((cause: unknown) => {
       if (!(cause instanceof Unavailable)) throw cause;
       throw error ?? intent.explain(AlreadyDone, "its result cannot be read now", { cause });

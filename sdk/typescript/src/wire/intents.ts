@@ -232,6 +232,7 @@ interface components {
             traceparent?: string;
             trigger: string | null;
             undoes: string | null;
+            undone_by?: string;
             view: components["schemas"]["PayloadView"];
             void_votes: components["schemas"]["Vote"][];
             votes: components["schemas"]["Vote"][];
