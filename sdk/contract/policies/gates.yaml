@@ -10,3 +10,8 @@ gates:
       - require_approval_when: payload.absent > 1
       - require_approval_when: { if: payload.amount > 0, message: Ask first. }
   - { name: capped, resource: "capped.*", policies: [block_when: payload.amount > 100] }
+  - name: unchecked
+    resource: "unchecked.*"
+    policies:
+      - block_when: { if: payload.absent > 1, message: First rule. }
+      - block_when: { if: payload.absent > 2, message: Second rule. }

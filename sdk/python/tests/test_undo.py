@@ -82,6 +82,24 @@ def test_a_rule_against_the_call_says_how_to_exempt_its_rollback(real: DevGate) 
     assert real.reviewer.request("POST", path, {})["phase"] == "allowed"
 
 
+def test_a_blocked_undo_names_the_look_up_that_failed(real: DevGate) -> None:
+    notes = Notes(real.agent)
+    notes.write("a", "wrong")
+    policy = f"""
+        lookups: {{note: {{destination: absent-api, path: "/notes/{{payload.name}}"}}}}
+        gates:
+          - {{name: locks, resource: {notes.resource}, policies: [block_when: lookup.note.locked]}}
+    """
+    real.admin.request("PUT", "/v1/policies/locks.yaml", yaml=policy)
+    body = {"selection": {"resource": notes.resource}}
+    plan = real.reviewer.request("POST", "/v1/undos/plan", body)
+    undo = real.reviewer.request("POST", "/v1/undos", body | {"digest": plan["digest"]})
+    real.reviewer.approve(undo["intent_id"], digest=undo["approval_digest"])
+    real.reviewer.wait(undo["intent_id"], until="done", timeout=DEADLINE)
+    (item,) = real.reviewer.request("GET", f"/v1/undos/{undo['intent_id']}")["rest"]
+    assert item["state"] == "blocked" and "`note`" in item["reason"]
+
+
 def test_the_earlier_state_is_searched_and_erased(real: DevGate) -> None:
     notes = Notes(real.agent)
     notes.texts["a"] = text = f"private{uuid.uuid4().hex}"

@@ -18,6 +18,14 @@ export function classOf(error: unknown): string {
   return /^[\w$]{1,100}$/.test(name) ? name : "Error";
 }
 
+/** The rule of a reason for which nobody can approve an intent. */
+export const BLOCK_UNCHECKED = "block_unchecked";
+
+const NEXT_IF_UNCHECKED =
+  "Nothing was written. If the arguments are the cause, make a new call with corrected ones. " +
+  "Otherwise, report it, and repeat the call once the rule or its look-up works. Do not work " +
+  "around the rule.";
+
 export interface ErrorDetails extends ErrorOptions {
   intentId?: string;
   url?: string;
@@ -42,6 +50,9 @@ export class GateError extends Error {
     detailCharsMax: DETAIL_CHARS_MAX,
   };
 
+  /** How the wording differs if a blocking rule cannot be checked. */
+  protected static readonly ifUnchecked: Partial<Wording> = {};
+
   /** The cause, as the gate, a reviewer or the function gave it. */
   readonly detail: string;
   /** The rules that applied. */
@@ -52,7 +63,8 @@ export class GateError extends Error {
   readonly #wording: Wording;
 
   constructor(detail = "", details: ErrorDetails = {}) {
-    const { wording } = new.target;
+    const isUnchecked = details.reasons?.some(({ rule }) => rule === BLOCK_UNCHECKED);
+    const wording = { ...new.target.wording, ...(isUnchecked ? new.target.ifUnchecked : {}) };
     super(messageOf(wording, detail, details), details);
     this.#wording = wording;
     this.name = wording.name;
@@ -96,6 +108,12 @@ export class Held extends GateError {
       "user, and continue with other work. Once you learn that it is approved but not yet " +
       "carried out, make the same call again with the same arguments: that carries it out.",
     detailCharsMax: MESSAGES_CHARS_MAX,
+  };
+
+  protected static override readonly ifUnchecked: Partial<Wording> = {
+    what: "Held because a rule cannot be checked",
+    next: NEXT_IF_UNCHECKED,
+    nextForModel: NEXT_IF_UNCHECKED,
   };
 }
 

@@ -9,6 +9,8 @@ from typing import Any, ClassVar
 _DETAIL_CHARS_MAX = 1_000
 # For the messages of many rules, each of which is within the limit above.
 MESSAGES_CHARS_MAX = 32_000
+# The rule of a reason for which nobody can approve an intent.
+BLOCK_UNCHECKED = "block_unchecked"
 
 
 def one_line(text: str, chars_max: int = _DETAIL_CHARS_MAX) -> str:
@@ -39,10 +41,10 @@ class GateError(Exception):
         reasons: the rules that applied.
     """
 
-    _what: ClassVar[str] = "The call failed"
+    _what: str = "The call failed"
     _detail_chars_max: ClassVar[int] = _DETAIL_CHARS_MAX
-    _next: ClassVar[str] = ""
-    _next_for_model: ClassVar[str] = "Nothing was written. Do not repeat this call; tell the user."
+    _next: str = ""
+    _next_for_model: str = "Nothing was written. Do not repeat this call; tell the user."
 
     def __init__(
         self,
@@ -93,6 +95,23 @@ class Held(GateError):
         "user, and continue with other work. Once you learn that it is approved but not yet "
         "carried out, make the same call again with the same arguments: that carries it out."
     )
+
+    def __init__(
+        self,
+        detail: str = "",
+        *,
+        intent_id: str | None = None,
+        url: str | None = None,
+        reasons: Sequence[Reason] = (),
+    ) -> None:
+        super().__init__(detail, intent_id=intent_id, url=url, reasons=reasons)
+        if any(reason.rule == BLOCK_UNCHECKED for reason in self.reasons):
+            self._what = "Held because a rule cannot be checked"
+            self._next = self._next_for_model = (
+                "Nothing was written. If the arguments are the cause, make a new call with "
+                "corrected ones. Otherwise, report it, and repeat the call once the rule or its "
+                "look-up works. Do not work around the rule."
+            )
 
 
 class Blocked(GateError):

@@ -59,7 +59,7 @@ class Intent:
             return None
         detail = ""
         if self.awaits_approval:
-            detail = _messages(reason for reason in self.reasons if reason.outcome == "hold")
+            detail = _why_held(self.reasons)
             detail += _earlier_rejection(self.raw.get("rejected_before"))
         elif self.phase in ("held", "blocked"):
             kind, detail = errors.Blocked, _why_blocked(self.reasons)
@@ -198,6 +198,13 @@ def _messages(reasons: Iterable[Reason]) -> str:
             joined += " " if joined.endswith((".", "!", "?")) else "; "
         joined += errors.one_line(message)
     return joined
+
+
+def _why_held(reasons: tuple[Reason, ...]) -> str:
+    """Says only once that nobody can approve, however many rules cannot be checked."""
+    holds = [r for r in reasons if r.outcome == "hold" and r.rule != errors.BLOCK_UNCHECKED]
+    unchecked = [reason for reason in reasons if reason.rule == errors.BLOCK_UNCHECKED]
+    return _messages(holds + unchecked[:1])
 
 
 def _why_blocked(reasons: tuple[Reason, ...]) -> str:

@@ -158,7 +158,9 @@ function readReasons(body: Body): wire.Reason[] {
 }
 
 function whyHeld({ reasons, raw: { rejected_before: before } }: Intent): string {
-  const holds = messages(reasons.filter(({ outcome }) => outcome === "hold"));
+  // It says only once that nobody can approve, however many rules cannot be checked.
+  const repeated = reasons.filter(({ rule }) => rule === errors.BLOCK_UNCHECKED).slice(1);
+  const holds = messages(reasons.filter((r) => r.outcome === "hold" && !repeated.includes(r)));
   if (!before) return holds;
   // A caller that was not waiting learns only here what a reviewer said of an equal call.
   const verb = before.changes_requested ? "requested changes to" : "rejected";

@@ -5,8 +5,9 @@ use gate::GateError;
 use gate::restore::rollback_results;
 use gate::undo::{Plan, Step, Work, awaited};
 use ledger::{Head, Read, query};
+use policy::judge::BLOCK_UNCHECKED;
 use serde_json::Value;
-use types::{LogTime, NamespaceId, Phase};
+use types::{LogTime, NamespaceId, Phase, Reason};
 
 use super::items::Items;
 use super::tallies::{StepTallies, Tally};
@@ -123,7 +124,7 @@ fn add_submitted(
         _ if query::is_under_way(state, namespace, &head)? => (UndoState::Pending, None),
         Phase::Blocked => {
             let reasons = query::content(state, namespace, id, head.revision)?.decision.reasons;
-            let first = reasons.into_iter().next().map(|reason| reason.message);
+            let first = why_blocked(&reasons);
             (UndoState::Blocked, head.decided.and_then(|decided| decided.reason).or(first))
         }
         Phase::Cancelled | Phase::Expired => (UndoState::Deferred, Some(NOT_RUN.into())),
@@ -147,6 +148,15 @@ fn add_submitted(
     };
     items.add_step(step, &item_state, reason.as_deref(), Some(id));
     Ok(())
+}
+
+/// The first reason of a blocked step or, if a rule could not be checked, the cause of that.
+fn why_blocked(reasons: &[Reason]) -> Option<String> {
+    let first = reasons.first()?;
+    let unchecked =
+        reasons.iter().find(|one| one.rule == BLOCK_UNCHECKED && one.message == first.message);
+    let cause = unchecked.and_then(|rule| reasons.iter().find(|one| one.place == rule.place));
+    Some(cause.unwrap_or(first).message.clone())
 }
 
 /// Completes "waiting for", unless the awaited intent is a step that is simply running.
