@@ -155,6 +155,19 @@ fn calls_are_restored_one_at_a_time() {
     assert_eq!(phases(&[Rule::HoldOrgWide], &steps)[2..], [Phase::Succeeded, Phase::Claimed]);
 }
 
+#[test]
+fn a_withdrawn_step_without_a_destination_still_counts_for_hold_after() {
+    let rule = Rule::HoldAfter(Order { resource: Resource::Payout, blocks: false });
+    let advance = |step| Step::AdvanceUndo { undo: 2, step };
+    for withdrawal in [Pull(3), advance(4)] {
+        let mut steps = paid_out(1);
+        steps.extend([Step::UndoCall { undo: 2, call: 1 }, approve(2), Step::Wait(60), advance(3)]);
+        steps.extend([Step::End(2, Ending::Withdraw { agent: 2 }), withdrawal]);
+        steps.push(RollBack { original: 1, rollback: 5 });
+        assert_eq!(phases(&[rule], &steps)[2..], [Phase::Cancelled, Phase::Held]);
+    }
+}
+
 fn paid_out(name: Name) -> Vec<Step> {
     vec![
         submit(name, Resource::Payout, Fields::PLAIN),

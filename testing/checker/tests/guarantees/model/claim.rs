@@ -23,7 +23,10 @@ impl Model {
         {
             NoNeedlessHold.forbids(view.phase == Phase::Held, "a step was held")?;
             self.step_may_end(intent, undo)?;
-            self.intent(view.name).end_without_effect(view.phase, now);
+            match view.phase {
+                Phase::Cancelled => self.intent(view.name).end_unclaimed(view.phase, now),
+                _ => self.intent(view.name).end_without_effect(view.phase, now),
+            }
             return Ok(());
         }
         match order {
