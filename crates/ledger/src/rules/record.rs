@@ -459,7 +459,7 @@ impl<R: Read> Recorder<R> {
 /// Whether an intent that enters this phase is known to have changed nothing.
 fn had_no_effect(head: &Head, phase: Phase) -> bool {
     match phase {
-        Phase::Held | Phase::Rejected => true,
+        Phase::Held | Phase::Rejected | Phase::Blocked => true,
         Phase::Failed => head.effect == Some(Effect::None),
         Phase::Expired | Phase::Cancelled => head.runs_by.is_some(),
         _ => false,

@@ -168,6 +168,17 @@ fn a_withdrawn_step_without_a_destination_still_counts_for_hold_after() {
     }
 }
 
+#[test]
+fn a_step_that_is_blocked_at_its_claim_does_not_count_for_hold_after() {
+    let rule = Rule::HoldAfter(Order { resource: Resource::Payout, blocks: false });
+    let put = |limit| Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::BlockAmountOver(limit)) };
+    let mut steps = paid_out(1);
+    steps.extend([Step::UndoCall { undo: 2, call: 1 }, approve(2), Step::Wait(60)]);
+    steps.extend([Step::AdvanceUndo { undo: 2, step: 3 }, put(1), Pull(3), put(1_000)]);
+    steps.push(submit(4, Resource::Payout, Fields::PLAIN));
+    assert_eq!(phases(&[rule], &steps)[2..], [Phase::Blocked, Phase::Allowed]);
+}
+
 fn paid_out(name: Name) -> Vec<Step> {
     vec![
         submit(name, Resource::Payout, Fields::PLAIN),
