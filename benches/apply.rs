@@ -193,8 +193,11 @@ impl Node {
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));
-        envelope.request_key = with_key
-            .then(|| RequestKey { digest: Digest::of(lead.as_bytes()), body: Digest::of(b"body") });
+        envelope.request_key = with_key.then(|| RequestKey {
+            digest: Digest::of(lead.as_bytes()),
+            body: Digest::of(b"body"),
+            call: None,
+        });
         envelope
     }
 

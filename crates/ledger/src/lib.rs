@@ -86,9 +86,9 @@ pub use command::revise::{PayloadChange, Revise, RevisionFault};
 pub use command::worker::IssueOrder;
 pub use command::worker::{ClaimOrder, Heartbeat, Starter, SubmitClaim};
 pub use command::{
-    ApplyPolicies, Approve, Bootstrap, Cancel, Command, CreateNamespace, Envelope, FirstKey,
-    RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey, SetAgentStatus,
-    SetRole, Submit,
+    ApplyPolicies, Approve, Bootstrap, CallKey, Cancel, Command, CreateNamespace, Envelope,
+    FirstKey, RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey,
+    SetAgentStatus, SetRole, Submit,
 };
 pub use decoded::DecodedRows;
 pub use dispatch::transition;

@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
+use types::{Digest, LogIndex, LogTime, NamespaceId, Stamp, limits};
 
 use crate::archive::catalog::may_be_archived;
 use crate::command::cluster::ChangeCluster;
@@ -200,16 +200,34 @@ impl<R: Read> Session<R> {
             Err(Stop::Refused(refusal)) => return Ok(Some(Reply::Refused(refusal))),
             Err(Stop::Fault(fault)) => return Err(fault),
         }
-        let found = ledger.get(&inline::request_key(envelope.namespace, &key.digest))?;
-        let Some(bytes) = found else {
-            let full = self.request_keys()? >= limits::REQUEST_KEYS_MAX;
-            return Ok(full.then_some(Reply::Refused(Refusal::RequestKeysFull)));
-        };
-        let row: RequestKeyRow = decode(&bytes, "request key")?;
+        let mut needs_room = false;
+        for (digest, body) in key.bindings() {
+            let Some(bytes) = ledger.get(&inline::request_key(envelope.namespace, &digest))? else {
+                needs_room = true;
+                continue;
+            };
+            let row = decode(&bytes, "request key")?;
+            if let Some(reply) = self.replay_row(stamp, envelope, row, body)? {
+                return Ok(Some(reply));
+            }
+        }
+        let is_full = needs_room && self.request_keys()? >= limits::REQUEST_KEYS_MAX;
+        Ok(is_full.then_some(Reply::Refused(Refusal::RequestKeysFull)))
+    }
+
+    /// The reply to a request whose key has this row, unless the row has expired.
+    fn replay_row(
+        &self,
+        stamp: Stamp,
+        envelope: &Envelope,
+        row: RequestKeyRow,
+        body: Digest,
+    ) -> Result<Option<Reply>, Fault> {
+        let ledger = &self.recorder.ledger;
         if stamp.time >= request_keys::kept_until(ledger, stamp.time, envelope.namespace, &row)? {
             return Ok(None);
         }
-        if row.body != key.body {
+        if row.body != body {
             return Ok(Some(Reply::Refused(Refusal::RequestKeyReused)));
         }
         let first = match row.answer {
@@ -253,13 +271,23 @@ impl<R: Read> Session<R> {
         if let Reply::Joined(open) = reply {
             self.recorder.bind_request_key(envelope.namespace, open.id)?;
         }
+        key.bindings().try_for_each(|binding| self.bind(stamp, envelope.namespace, binding, reply))
+    }
+
+    fn bind(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        (digest, body): (Digest, Digest),
+        reply: &Reply,
+    ) -> Result<(), Fault> {
         let answer = match reply {
             Reply::Submitted(head, _) => StoredAnswer::Submitted(head.id),
             other => StoredAnswer::Reply(encode(other)),
         };
         let kept_until = stamp.time.plus_ms(limits::REQUEST_KEY_KEPT_MS);
-        let row = RequestKeyRow { body: key.body, kept_until, answer };
-        let key_row = inline::request_key(envelope.namespace, &key.digest);
+        let row = RequestKeyRow { body, kept_until, answer };
+        let key_row = inline::request_key(namespace, &digest);
         if self.recorder.ledger.get(&key_row)?.is_none() {
             let count = self.request_keys()?.saturating_add(1);
             self.recorder.ledger.put_encoded(inline::meta(Meta::RequestKeyCount), &count);
@@ -268,8 +296,7 @@ impl<R: Read> Session<R> {
         }
         self.recorder.ledger.put_encoded(key_row, &row);
         self.recorder.list_reply(reply, &key_row);
-        let (namespace, kind) = (envelope.namespace, DueKind::RequestKey);
-        self.recorder.schedule.add(kept_until, namespace, kind, &key.digest.0);
+        self.recorder.schedule.add(kept_until, namespace, DueKind::RequestKey, &digest.0);
         Ok(())
     }
 }

@@ -100,3 +100,5 @@ pub const SQL_EFFECTS_LEVEL: u32 = 16;
 pub const DECLARATIONS_LEVEL: u32 = 16;
 /// Finished intents and their audit entries can move to the archive.
 pub const ARCHIVE_LEVEL: u32 = 16;
+/// A submit can have a call key, which outlasts a rotation of the agent's API key.
+pub const CALL_KEYS_LEVEL: u32 = 16;

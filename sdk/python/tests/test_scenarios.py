@@ -107,6 +107,11 @@ class Player:
         body = {"scope": "resource", "match": step["freeze"], "reason": "test"}
         self.dev.admin.request("PUT", "/v1/freezes", body)
 
+    def rotate_key(self, step):
+        path = f"/v1/agents/{self.agent.request('GET', '/v1/agents/self')['id']}/rotate-key"
+        answer = self.dev.admin.request("POST", path, {"overlap_seconds": step["rotate_key"]})
+        self.agent = qg.Gate(self.dev.endpoints, answer["apiKey"])
+
     def read(self, step):
         raw = self.agent.intent(self.ids[step["read"]]).raw
         assert {name: raw[name] for name in step["has"]} == step["has"]

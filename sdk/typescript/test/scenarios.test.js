@@ -86,6 +86,14 @@ class Player {
     });
   }
 
+  async rotate_key({ rotate_key }) {
+    const { id } = await this.agent.gate.request("GET", "/v1/agents/self");
+    const { apiKey } = await dev.admin.request("POST", `/v1/agents/${id}/rotate-key`, {
+      body: { overlap_seconds: rotate_key },
+    });
+    this.agent.gate = dev.client("agent", { apiKey });
+  }
+
   async read({ read, has, result }) {
     const { raw } = await this.agent.gate.intent(this.#ids[read]);
     for (const [name, value] of Object.entries(has)) assert.deepEqual(raw[name], value, name);

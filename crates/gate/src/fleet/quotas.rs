@@ -116,7 +116,7 @@ impl Gate {
         let now = self.now();
         let (exhausted, _) = self.look(|state, _| {
             if let Some(key) = request_key
-                && query::knows_request_key(state, caller.namespace, key)?
+                && query::knows_request(state, caller.namespace, key)?
             {
                 return Ok(None);
             }

@@ -282,6 +282,16 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
         ),
         (
             submits,
+            "Gate-Call-Key",
+            "A second idempotency key, which all API keys of the agent share.",
+        ),
+        (
+            submits,
+            "Gate-Call-Metadata",
+            "Is compared instead of `metadata` when a `Gate-Call-Key` is repeated.",
+        ),
+        (
+            submits,
             "Gate-Claim",
             "Claims the intent for execution in the same request, if the intent is allowed. Send \
              a random value of 16 to 255 characters.",

@@ -13,6 +13,7 @@ pub(crate) mod outward;
 pub(crate) mod pack;
 pub(crate) mod preview;
 pub(crate) mod properties;
+pub(crate) mod request_key;
 pub(crate) mod restore;
 pub(crate) mod retention;
 pub(crate) mod revise;
@@ -40,6 +41,7 @@ use crate::command::outward::{
     TakeOver,
 };
 use crate::command::preview::{EndReading, KeepRows};
+pub use crate::command::request_key::{CallKey, RequestKey};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;
@@ -72,17 +74,6 @@ pub struct Envelope {
     /// What to do.
     #[n(4)]
     pub command: Command,
-}
-
-/// An `Idempotency-Key` header: per credential and route; same body means same canonical JSON.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct RequestKey {
-    /// Digest over credential, route and the header's value.
-    #[n(0)]
-    pub digest: Digest,
-    /// Digest of the canonical body.
-    #[n(1)]
-    pub body: Digest,
 }
 
 /// Every command. Numbers are never reused; an unknown one stops the node. `properties.rs` says

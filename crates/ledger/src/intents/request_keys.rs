@@ -59,5 +59,10 @@ pub fn is_known(
     namespace: NamespaceId,
     key: &crate::command::RequestKey,
 ) -> Result<bool, Fault> {
-    Ok(ledger.get(&crate::table::request_key(namespace, &key.digest))?.is_some())
+    for (digest, _) in key.bindings() {
+        if ledger.get(&crate::table::request_key(namespace, &digest))?.is_some() {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }

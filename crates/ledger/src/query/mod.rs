@@ -35,7 +35,7 @@ pub use crate::execution::breaker::{breaker, paused_destinations};
 pub use crate::intents::approve::{approval_objection, void_votes};
 pub use crate::intents::guarded_rollback::{explain_blocked_rollback, kept_states};
 pub use crate::intents::judge::policy_set;
-pub use crate::intents::request_keys::is_known as knows_request_key;
+pub use crate::intents::request_keys::is_known as knows_request;
 pub use crate::intents::turn::before_it;
 pub use crate::people::queries::{
     delegations, group, groups, principal_of, standing_approval, standing_approvals,
@@ -76,7 +76,7 @@ pub use crate::query::texts::{TextReach, has_text};
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,
 };
-pub use crate::query::workers::{ClaimFilter, Offer, knows_request, offer};
+pub use crate::query::workers::{ClaimFilter, Offer, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::release::undo::step_objection;
 pub use crate::retention::legal_hold::in_force as legal_holds;

@@ -10,7 +10,6 @@ use types::limits::CLAIM_LOOKS_MAX;
 use types::{IntentId, LogTime, NamespaceId, Phase};
 
 use crate::admin::freeze;
-use crate::command::RequestKey;
 use crate::credential::submitter_acts;
 use crate::execution::workers::is_among;
 use crate::intents::guarded_rollback;
@@ -83,18 +82,6 @@ pub fn offer(
         found.held_back.get_or_insert(id);
     }
     Ok(found)
-}
-
-/// Whether the answer to a request with this `Idempotency-Key` is remembered, or was until lately.
-///
-/// # Errors
-/// See [`offer`].
-pub fn knows_request(
-    ledger: &(impl Read + ?Sized),
-    namespace: NamespaceId,
-    key: &RequestKey,
-) -> Result<bool, Fault> {
-    Ok(ledger.get(&table::request_key(namespace, &key.digest))?.is_some())
 }
 
 /// Whether it matches this worker, and no connector runs it.

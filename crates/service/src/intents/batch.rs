@@ -190,7 +190,7 @@ fn read_line(
     if let Some(warning) = warning(&body.value) {
         noted.lock().insert(number, warning);
     }
-    read_named(scope, None, body, Spelling::Intents, keeps_context)
+    read_named(scope, None, None, body, Spelling::Intents, keeps_context)
 }
 
 /// The source of the response's body.

@@ -32,6 +32,7 @@ use crate::operation::{Operation, post};
 use crate::request::admission::delayed;
 use crate::request::body::{JsonBody, LateJson};
 use crate::request::call::Authed;
+use crate::request::call_key::CallHeaders;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
 use crate::request::request_key::{CONTEXT, KeyScope, RUN, check, submit_key};
@@ -163,12 +164,13 @@ async fn read_request(
     if let Some(header) = &header {
         check(header.as_bytes(), "Idempotency-Key")?;
     }
+    let call_key = CallHeaders::read(call).await?;
     let keeps_context =
         CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate).await?;
     let extras = AnswerExtras { wants_proof, warning: warning(&body.value) };
     let reading = move || {
         let header = header.as_ref().map(HeaderValue::as_bytes);
-        let request = read_named(scope, header, body, spelling, keeps_context)?;
+        let request = read_named(scope, header, call_key, body, spelling, keeps_context)?;
         let joins = request.joins || repeats.is_some();
         Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, repeats, joins, ..request }))
     };
@@ -270,11 +272,13 @@ pub(crate) async fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
 pub(crate) fn read_named(
     scope: KeyScope,
     header: Option<&[u8]>,
+    call_key: Option<CallHeaders>,
     mut body: JsonBody,
     spelling: Spelling,
     keeps_context: bool,
 ) -> Result<SubmitRequest, Problem> {
-    let (request_key, body_as_sent) = submit_key(scope, spelling.route(), header, &mut body)?;
+    let (request_key, body_as_sent) =
+        submit_key(scope, spelling.route(), header, call_key, &mut body)?;
     if !keeps_context {
         body.take(CONTEXT);
     }

@@ -4,6 +4,7 @@ pub(crate) mod admission;
 pub(crate) mod attempt;
 pub(crate) mod body;
 pub(crate) mod call;
+pub(crate) mod call_key;
 pub(crate) mod fields;
 pub(crate) mod id;
 pub(crate) mod members;

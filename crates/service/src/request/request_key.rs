@@ -13,6 +13,7 @@ use types::{AgentId, Digest, KeyId};
 
 use crate::request::body::JsonBody;
 use crate::request::call::Authed;
+use crate::request::call_key::CallHeaders;
 use crate::request::fields::wrong_type;
 use crate::response::problem::Problem;
 
@@ -52,7 +53,7 @@ pub(crate) fn request_key(call: &Authed, body: &JsonBody) -> Result<Option<Reque
     let Some(sent) = &call.idempotency_key else { return Ok(None) };
     check(sent.as_bytes(), "Idempotency-Key")?;
     let digest = digest(KeyScope::of(call), call.uri.path(), sent.as_bytes());
-    Ok(Some(RequestKey { digest, body: body.digest() }))
+    Ok(Some(RequestKey { digest, body: body.digest(), call: None }))
 }
 
 /// The request key of a submit, from the header or the body's field. Its digest ignores the run,
@@ -65,6 +66,7 @@ pub(crate) fn submit_key(
     scope: KeyScope,
     route: &str,
     header: Option<&[u8]>,
+    call: Option<CallHeaders>,
     body: &mut JsonBody,
 ) -> Result<(Option<RequestKey>, Option<Digest>), Problem> {
     let field = match body.take(FIELD) {
@@ -93,17 +95,18 @@ pub(crate) fn submit_key(
     let with_run = RUN.value_in(&body.value).map(|_| plain_digest(body).0);
     let run = body.take(RUN);
     let (plain, as_sent) = plain_digest(body);
+    let call = call.map(|call| call.bind(body, plain));
     if let Some(run) = run {
         body.value[RUN.name()] = run;
     }
     if let Some(context) = context {
         body.value[CONTEXT.name()] = context;
     }
-    Ok((Some(RequestKey { digest, body: plain }), with_run.or(with_context).or(as_sent)))
+    Ok((Some(RequestKey { digest, body: plain, call }), with_run.or(with_context).or(as_sent)))
 }
 
 /// The digest of a body with plain numbers, and that of the body as it was sent if it differs.
-fn plain_digest(body: &JsonBody) -> (Digest, Option<Digest>) {
+pub(crate) fn plain_digest(body: &JsonBody) -> (Digest, Option<Digest>) {
     // A copy of the text takes a fraction of the memory of a copy of the values.
     let text = body.canonical();
     let as_sent = Digest::of(text.as_bytes());

@@ -100,15 +100,15 @@ class Api:
         body |= user_members(on_behalf_of, on_behalf_of_verified)
         body |= submit_members(action, expires_in, join)
         sent_key = random_key() if key is None else header_key(key)
-        return (await self.send_submit(body, sent_key, run=current_run()))[0]
+        return (await self.send_submit(body, sent_key, run_headers(current_run())))[0]
 
     async def send_submit(
         self,
         body: dict[str, Any],
         key: str,
+        headers: Mapping[str, str],
         claim: Claim | None = None,
         refuse_twins: bool = False,
-        run: str | None = None,
     ) -> tuple[Intent, bool, bool]:
         """The intent, whether it is an earlier one without an order, and whether it was joined."""
 
@@ -122,9 +122,7 @@ class Api:
             return intent, not has_order and (response.is_replay or has_joined), has_joined
 
         path = "/v1/intents?twins=refuse" if refuse_twins else "/v1/intents"
-        request = Request(
-            "POST", path, dump(body), key=key, may_look_up=True, headers=run_headers(run)
-        )
+        request = Request("POST", path, dump(body), key=key, may_look_up=True, headers=headers)
         try:
             intent, is_earlier, has_joined = await self.transport.send(
                 request if claim is None else claim.add_to(request), read

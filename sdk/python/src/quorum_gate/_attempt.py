@@ -233,7 +233,7 @@ class Attempt:
         if order.resource != self._call.resource or order.token is None:
             raise Unavailable("its order is not for this call")
         lease = Lease(api, order, self._call.lease, came_with_submit)
-        lease.remarks |= ownership.signature(api, self._call, self._has_joined)
+        lease.remarks |= ownership.signature(self._call, self._has_joined)
         return lease
 
     async def _outcome(self, api: Api, intent: Intent) -> Recorded:

@@ -1,7 +1,7 @@
 """What tells calls with equal payloads apart, and how the gate learns of it.
 
 The gate joins equal requests, so whatever else decides where a write goes must be in the request.
-It may be secret, and reviewers read metadata: only digests keyed with the API key are sent.
+It may be secret, and reviewers read metadata, so it has only digests keyed with the API key.
 """
 
 from __future__ import annotations

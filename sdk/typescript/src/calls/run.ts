@@ -52,7 +52,7 @@ export function run<Args extends object, Result>(
   perform: Perform<Args, Result>,
   record: (result: Result) => unknown = (result) => result,
 ): Promise<Outcome<Result>> {
-  const step = assignStep(gate, call);
+  const step = assignStep(call);
   const attempt = new Attempt(gate, gate.memory, call);
   let reported: Report["status"] | undefined;
   const attributes = () => ({
@@ -93,13 +93,14 @@ export function run<Args extends object, Result>(
 }
 
 /** Names the call if the resume of a graph could repeat it. */
-function assignStep(gate: Runner, call: AnyCall): Step | undefined {
+function assignStep(call: AnyCall): Step | undefined {
   const task = resumableTask();
   // A resume skips the calls inside another write, so they must not be counted.
   if (!task || call.hasOwnKey || call.isToolCall || call.resumes || isInsideWrite()) {
     return undefined;
   }
-  const { body } = call.request(gate.transport.access.apiKey);
+  // The name must outlast a rotation of the API key. The task's random id salts it.
+  const { body } = call.request("");
   const digest = createHash("sha256")
     .update(canonical([task.name, { ...body, context: null }]))
     .digest("hex");

@@ -40,11 +40,14 @@ export async function submit(
 ): Promise<Submitted> {
   if (call.resumes) return { intent: await client.intent(call.resumes), hasJoined: false };
   const { body, key } = call.request(client.transport.access.apiKey);
-  options = { ...options, headers: { ...options.headers, ...runHeaders(call.run) } };
+  const send = (suffix: string) =>
+    client.sendSubmit(body, {
+      ...options,
+      key: key === undefined ? randomKey() : key + suffix,
+      headers: { ...options.headers, ...runHeaders(call.run), ...callHeaders(call, suffix) },
+    });
   const paused = await pausedIntent(client, call);
-  let submitted: Submitted = paused
-    ? { intent: paused, hasJoined: false }
-    : await client.sendSubmit(body, { ...options, key: key ?? randomKey() });
+  let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await send("");
   while (
     key !== undefined &&
     (stepAsksAgain(call, submitted) ||
@@ -52,7 +55,7 @@ export async function submit(
       (await belongsToAnother(client, memory, call, submitted)))
   ) {
     // Every process derives the same key, so the retries of one failure are one call.
-    submitted = await client.sendSubmit(body, { ...options, key: `${key}#${submitted.intent.id}` });
+    submitted = await send(`#${submitted.intent.id}`);
   }
   const { id, phase } = submitted.intent;
   if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase)) {
@@ -114,6 +117,14 @@ export async function submittedPayload(client: Client, intent: Intent): Promise<
 
 export function wasAbandoned({ phase, raw }: Intent): boolean {
   return phase === "cancelled" && raw.block_reason === ABANDONED;
+}
+
+/** These outlast a rotation of the API key. The gate shows them to nobody. */
+function callHeaders(call: AnyCall, suffix: string): Record<string, string> {
+  const { body, key } = call.request("");
+  if (key === undefined) return {};
+  const metadata = createHash("sha256").update(canonical(body.metadata ?? null));
+  return { "gate-call-key": key + suffix, "gate-call-metadata": metadata.digest("hex") };
 }
 
 /** Unlike a key, a step does not keep the outcome of an attempt that wrote nothing. */

@@ -68,7 +68,7 @@ async fn a_key_that_was_stored_with_the_context_in_its_digest_still_replays() {
     let digest = Digest::of_parts(&[b"Idempotency-Key", &key, b"/v1/intents", b"old"]);
     let whole = Digest::of(payloads::json::canonical(&body).as_bytes());
     let request = gate::SubmitRequest {
-        request_key: Some(ledger::RequestKey { digest, body: whole }),
+        request_key: Some(ledger::RequestKey { digest, body: whole, call: None }),
         ..service::read_intent(basic(5).as_object().unwrap().clone()).unwrap()
     };
     api.gate.submit(&caller, request).await.unwrap();

@@ -2,6 +2,7 @@
 
 pub(crate) mod batch;
 pub(crate) mod batch_pipeline;
+pub(crate) mod call_keys;
 pub(crate) mod context;
 pub(crate) mod counts;
 pub(crate) mod dense;

@@ -67,7 +67,7 @@ async fn a_request_that_an_older_build_remembers_is_still_the_same() {
     let spelled = Digest::of(payloads::json::canonical(&body).as_bytes());
     let intent = service::read_intent(body.as_object().expect("an object").clone());
     let request = gate::SubmitRequest {
-        request_key: Some(ledger::RequestKey { digest, body: spelled }),
+        request_key: Some(ledger::RequestKey { digest, body: spelled, call: None }),
         ..intent.expect("it is read")
     };
     let answer = api.gate.submit(&caller, request).await.expect("an answer");

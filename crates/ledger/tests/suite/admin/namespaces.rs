@@ -46,7 +46,7 @@ fn create(node: &mut Node, name: &str, lifetime_ms: Option<u64>) -> Tenant {
 
 fn inside(node: &mut Node, (namespace, key): Tenant, command: Command) -> Envelope {
     let digest = Digest::of(&node.draw().to_be_bytes());
-    let request_key = Some(RequestKey { digest, body: digest });
+    let request_key = Some(RequestKey { digest, body: digest, call: None });
     Envelope { namespace, request_key, ..node.envelope(Some(key), command) }
 }
 

@@ -43,7 +43,7 @@ fn phases(node: &mut Node, agent: KeyId) -> [String; 4] {
     let cases = [
         ("notes", None, None),
         ("refunds", None, None),
-        ("notes", Some(RequestKey { digest, body: digest }), None),
+        ("notes", Some(RequestKey { digest, body: digest, call: None }), None),
         ("notes", None, Some(key)),
     ];
     cases.map(|(resource, header, key)| {

@@ -162,7 +162,7 @@ fn a_header_key_is_over_after_a_day_before_any_tick() {
         let submit = node.submission(&request(batch));
         let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(submit)));
         envelope.request_key =
-            Some(RequestKey { digest: Digest::of(b"k"), body: Digest::of(b"b") });
+            Some(RequestKey { digest: Digest::of(b"k"), body: Digest::of(b"b"), call: None });
         word(&node.commit(&[envelope])[0])
     };
     assert_eq!(send(&mut node, 1), "allowed");

@@ -8,7 +8,8 @@ use super::*;
 use crate::support::{channel, word};
 
 const HOLDING: &str = "gate: { default_policy: { require_approval: always } }";
-const HEADER: RequestKey = RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]) };
+const HEADER: RequestKey =
+    RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]), call: None };
 
 impl Scene {
     fn moves(&mut self, intent: IntentId) -> bool {

@@ -191,7 +191,8 @@ fn whole_life() -> (Scene, IntentId, ledger::Envelope) {
     scene.register_webhook(intent);
     let repeat = scene.submission("crm", 2);
     let mut repeat = scene.node.envelope(Some(scene.agent), Command::Submit(Box::new(repeat)));
-    repeat.request_key = Some(RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]) });
+    repeat.request_key =
+        Some(RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]), call: None });
     let reply = scene.node.commit(std::slice::from_ref(&repeat)).remove(0);
     assert_eq!(word(&reply), "duplicate");
     scene.read(intent);

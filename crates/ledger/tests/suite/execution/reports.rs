@@ -295,7 +295,7 @@ fn a_header_key_does_not_replay_a_policy_that_changed() {
         let command = Command::IssueOrder(Box::new(command));
         let mut envelope = setting.node.envelope(Some(setting.agent), command);
         envelope.request_key =
-            Some(RequestKey { digest: Digest::of(b"x1"), body: Digest::of(b"{}") });
+            Some(RequestKey { digest: Digest::of(b"x1"), body: Digest::of(b"{}"), call: None });
         setting.node.commit(&[envelope]).remove(0)
     };
     assert_eq!(word(&issue(&mut setting)), "policy changed");

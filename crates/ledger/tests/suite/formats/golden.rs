@@ -54,7 +54,11 @@ fn commands(golden: &mut Golden, submit: &Submit) {
         request: [1; 16],
         credential: Some(KeyId(9)),
         namespace: NS,
-        request_key: Some(RequestKey { digest: Digest([2; 32]), body: Digest([3; 32]) }),
+        request_key: Some(RequestKey {
+            digest: Digest([2; 32]),
+            body: Digest([3; 32]),
+            call: None,
+        }),
         command,
     };
     let (intent, reason) = (IntentId(77), Some(String::from("why")));

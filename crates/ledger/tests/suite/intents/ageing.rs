@@ -46,7 +46,8 @@ fn nothing_is_left_of_what_served_for_a_time() {
     });
     let submit = Command::Submit(Box::new(node.submission(&request)));
     let mut envelope = node.envelope(Some(agent), submit);
-    envelope.request_key = Some(RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]) });
+    envelope.request_key =
+        Some(RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]), call: None });
     let intent = accepted(&node.commit(&[envelope])[0]);
     for token in [3, 4] {
         let token_hash = Digest([token; 32]);

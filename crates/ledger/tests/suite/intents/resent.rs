@@ -62,7 +62,9 @@ fn a_resent_repeat_is_refused_once_more_and_leaves_one_leaf() {
 fn a_header_key_replays_the_first_answer_and_counts_nothing() {
     let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
     let agent = node.register("bot", Role::Agent, None);
-    let key = |body: &[u8]| Some(RequestKey { digest: Digest::of(b"k"), body: Digest::of(body) });
+    let key = |body: &[u8]| {
+        Some(RequestKey { digest: Digest::of(b"k"), body: Digest::of(body), call: None })
+    };
     let send = |node: &mut Node, body: &[u8]| {
         let submit = node.submission(&request(1, 1));
         let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(submit)));

@@ -40,7 +40,8 @@ impl Node {
         let submit = self.submission(request);
         let mut envelope = self.envelope(Some(key), Command::Submit(Box::new(submit)));
         let (digest, body) = (Digest::of(header.as_bytes()), request.to_string());
-        envelope.request_key = Some(RequestKey { digest, body: Digest::of(body.as_bytes()) });
+        envelope.request_key =
+            Some(RequestKey { digest, body: Digest::of(body.as_bytes()), call: None });
         self.commit(&[envelope]).remove(0)
     }
 }

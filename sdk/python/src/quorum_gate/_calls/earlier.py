@@ -220,7 +220,11 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 
 def own_form(api: Api, call: Call) -> Form:
-    secret, origin = api.transport.settings.api_key, call.origin
+    return Form(call.arguments, origin_digests(api.transport.settings.api_key, call))
+
+
+def origin_digests(secret: str, call: Call) -> dict[str, str]:
+    origin = call.origin
     parts = {"owner": origin.owner, "place": origin.run, "secrets": origin.secrets}
     digests = dict.fromkeys(sorted(origin.fields), "-")
     digests |= {name: seal(secret, part) for name, part in parts.items() if part}
@@ -233,7 +237,7 @@ def own_form(api: Api, call: Call) -> Form:
     # Under a key of its own, a retry from another origin is refused by the gate.
     if origin.presumed and not call.has_own_key:
         digests["twin"] = seal(secret, call.scope, origin.known, call.trigger, call.arguments)
-    return Form(call.arguments, digests)
+    return digests
 
 
 def _parts(secret: str, settings: Mapping[str, Any]) -> dict[str, str]:

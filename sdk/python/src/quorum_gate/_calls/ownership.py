@@ -8,7 +8,6 @@ submit again.
 from __future__ import annotations
 
 from .._api import Api
-from .._origin import seal
 from .._transport import random_key
 from ..call import Call
 from ..errors import Duplicate
@@ -21,17 +20,16 @@ _RESUMED = "resume"
 _CALLER_MODE = "runner_exec"
 
 
-def call_name(api: Api, call: Call) -> str | None:
-    """What a retry in any process has too. A step's name is made from values that may be secret."""
-    step = call.origin.step
-    return seal(api.transport.settings.api_key, step) if step else call.key
+def call_name(call: Call) -> str | None:
+    """What a retry has too, in any process and with any API key."""
+    return call.origin.step or call.key
 
 
-def signature(api: Api, call: Call, has_joined: bool) -> dict[str, str]:
+def signature(call: Call, has_joined: bool) -> dict[str, str]:
     """What a call adds to its report, so that a retry in any process knows whose write it was."""
     if call.origin.intent_id is not None:
         return {WRITER: _RESUMED}
-    name = call_name(api, call)
+    name = call_name(call)
     return {WRITER: name} if has_joined and name and not call.has_own_key else {}
 
 
@@ -44,7 +42,7 @@ async def belongs_to_another(api: Api, call: Call, intent: Intent, has_joined: b
     order = await api.execution(order_id)
     if order.get("status") == "in_doubt":
         return False
-    result, name = order.get("result") or {}, call_name(api, call)
+    result, name = order.get("result") or {}, call_name(call)
     is_of_a_call = order.get("run_by") == "caller" and order.get("mode") == _CALLER_MODE
     if is_of_a_call and result.keys() & {"value", "omitted", "error"}:
         if WRITER not in result:

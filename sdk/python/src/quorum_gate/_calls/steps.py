@@ -42,6 +42,7 @@ def take_step(call: Call) -> Step | None:
     # A resume skips the calls inside another write, so they must not be counted.
     if call.key is not None or call.dry_run or origin.intent_id or current_scope().running:
         return None
+    # Reviewers can read a step's name. The task's random id in `checkpoint_ns` salts it.
     parts = [
         [str(config.get("thread_id")), config.get("checkpoint_ns")],
         [call.resource, call.trigger, call.action, call.arguments, call.metadata],

@@ -16,6 +16,7 @@ from .._api import Api
 from .._bodies import intent_body, submit_members
 from .._lease import RETRYABLE
 from .._origin import MEMBER, seal
+from .._runs import run_headers
 from .._transport import header_key, random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Misconfigured, Refused
@@ -28,6 +29,7 @@ from .earlier import (
     first_form,
     forms_with_other_objects,
     may_miss_join,
+    origin_digests,
     other_forms,
     own_form,
     repeated_phases,
@@ -59,24 +61,20 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
     """
     if call.origin.intent_id is not None:
         return Submitted(await api.intent(call.origin.intent_id), call.arguments)
-    settings, key = api.transport.settings, call.idempotency_key or call_name(api, call)
+    settings, key = api.transport.settings, call.idempotency_key or call_name(call)
     await background.wait_for_equal(call, settings.timeout)
     await altered.refuse_retry_of_doubt(api, call)
     ended = await ended_under_older_key(api, call) if call.origin.may_have_older_key else None
     if ended is not None and not await _is_retryable(api, ended[0]):
         return Submitted(ended[0], ended[1].payload)
-    if key is not None and call.scope:
-        key = f"{key}{seal(settings.api_key, call.scope)}"
-    first_key = random_key() if key is None else header_key(key)
-    found = await _Submit(api, call, first_key, claim).in_any_form()
+    found = await _Submit.under(key, "", api, call, claim).in_any_form()
     while key is not None and (
         _step_asks_again(call, found)
         or await _is_retryable(api, found.intent)
         or await belongs_to_another(api, call, found.intent, found.has_joined)
     ):
         # Every process derives the same key, so the retries of one call stay one call.
-        next_key = header_key(f"{key}#{found.intent.id}")
-        found = await _Submit(api, call, next_key, claim).in_any_form()
+        found = await _Submit.under(key, f"#{found.intent.id}", api, call, claim).in_any_form()
     if found.intent.phase in OPEN_PHASES and not found.has_joined:
         api.was_returned[found.intent.id] = False
     return found
@@ -109,6 +107,20 @@ class _Submit:
     call: Call
     key: str
     claim: Claim | None
+    headers: Mapping[str, str]
+
+    @classmethod
+    def under(
+        cls, key: str | None, suffix: str, api: Api, call: Call, claim: Claim | None
+    ) -> _Submit:
+        headers = run_headers(call.run)
+        if key is None:
+            return cls(api, call, random_key(), claim, headers)
+        # These outlast a rotation of the API key. The gate shows them to nobody.
+        headers["Gate-Call-Key"] = seal("", key, call.scope or None, suffix)
+        headers["Gate-Call-Metadata"] = seal("", call.metadata, origin_digests("", call))
+        scope = seal(api.transport.settings.api_key, call.scope) if call.scope else ""
+        return cls(api, call, header_key(f"{key}{scope}{suffix}"), claim, headers)
 
     async def in_any_form(self) -> Submitted:
         api, call, twins = self.api, self.call, None
@@ -192,7 +204,7 @@ class _Submit:
         if (metadata := self._metadata(form)) is not None:
             body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join is not False)
-        answer = await self.api.send_submit(body, self.key, self.claim, refuse_twins, call.run)
+        answer = await self.api.send_submit(body, self.key, self.headers, self.claim, refuse_twins)
         intent, is_earlier, has_joined = answer
         return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 
