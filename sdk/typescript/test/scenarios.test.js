@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as sdk from "quorum-gate-sdk";
-import { collect, CONTRACT, newAgent, startGate } from "./support/gate.js";
+import { collect, CONTRACT, newAgent, rotateKey, startGate } from "./support/gate.js";
 
 const read = (name) => JSON.parse(readFileSync(new URL(name, CONTRACT), "utf8"));
 const dev = await startGate();
@@ -87,11 +87,7 @@ class Player {
   }
 
   async rotate_key({ rotate_key }) {
-    const { id } = await this.agent.gate.request("GET", "/v1/agents/self");
-    const { apiKey } = await dev.admin.request("POST", `/v1/agents/${id}/rotate-key`, {
-      body: { overlap_seconds: rotate_key },
-    });
-    this.agent.gate = dev.client("agent", { apiKey });
+    this.agent.gate = await rotateKey(dev, this.agent.gate, rotate_key);
   }
 
   async read({ read, has, result }) {

@@ -12,7 +12,7 @@ from langgraph.types import Command, interrupt
 from test_langchain import NAME, agent_of, intent_ids, thread
 from test_langchain_graphs import approve_all, ask, invoke
 
-from quorum_gate import Held, Misconfigured
+from quorum_gate import Gate, Held, Misconfigured
 from quorum_gate.adapters.langchain import GateMiddleware
 
 RESUME = Command(resume="yes")
@@ -51,6 +51,21 @@ def test_a_resume_does_not_repeat_a_guarded_function(crm, is_async):
     for given, writes in [(ask(), 2), (RESUME, 2), (ask(), 4)]:
         invoke(graph, given, config, is_async)
         assert len(crm.writes) == writes
+
+
+def test_a_resume_with_a_new_api_key_does_not_repeat_a_call(crm):
+    gate, function = Gate(crm.dev.endpoints, crm.dev.register("rotated")), crm.function()
+
+    def node(_):
+        assert gate.guard(crm.resource)(function)([]) == "written"
+        interrupt("Go on?")
+
+    graph, config = graph_of_node(node), thread()
+    graph.invoke(ask(), config)
+    path = f"/v1/agents/{gate.request('GET', '/v1/agents/self')['id']}/rotate-key"
+    gate = Gate(crm.dev.endpoints, gate.request("POST", path, {})["apiKey"])
+    graph.invoke(RESUME, config)
+    assert len(crm.writes) == 1
 
 
 def test_a_resume_does_not_repeat_a_call_that_the_node_retried(crm):

@@ -17,7 +17,7 @@ import {
 import { ToolNode } from "@langchain/langgraph/prebuilt";
 import { createAgent } from "langchain";
 import { guardTool, withdrawHeld } from "quorum-gate-sdk/langgraph";
-import { never, newAgent, startGate } from "../support/gate.js";
+import { never, newAgent, rotateKey, startGate } from "../support/gate.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
 
 const dev = await startGate();
@@ -361,6 +361,20 @@ for (const kind of ["function", "tool"]) {
     assert.equal(attempts, 7);
   });
 }
+
+test("a resume with a new API key does not repeat a call", async () => {
+  let { gate } = await newAgent(dev);
+  let writes = 0;
+  const send = () => ++writes;
+  const graph = graphOfNode(async () => {
+    await gate.guard({ resource: "allow.notes", scope: "europe" }, send)(ARGS);
+    interrupt("Go on?");
+  });
+  await graph.invoke(INPUT, THREAD);
+  gate = await rotateKey(dev, gate);
+  await graph.invoke(new Command({ resume: "yes" }), THREAD);
+  assert.equal(writes, 1);
+});
 
 test("a guarded function in a node asks again after a rejection", async () => {
   const { gate, intents } = await newAgent(dev);

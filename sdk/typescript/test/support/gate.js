@@ -42,6 +42,14 @@ export async function newAgent(dev, registration = {}) {
   };
 }
 
+/** Replaces a client's API key, and returns a client with the new one. */
+export async function rotateKey(dev, gate, overlapSeconds = 0) {
+  const { id } = await gate.request("GET", "/v1/agents/self");
+  const body = { overlap_seconds: overlapSeconds };
+  const { apiKey } = await dev.admin.request("POST", `/v1/agents/${id}/rotate-key`, { body });
+  return dev.client("agent", { apiKey });
+}
+
 export async function collect(items) {
   const all = [];
   for await (const item of items) all.push(item);
