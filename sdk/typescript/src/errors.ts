@@ -305,6 +305,7 @@ export class KeyReused extends Refused {
     what: "The key belongs to another call",
     next:
       "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged. " +
+      "After a rotation of the API key, its generated values must be equal too. " +
       "If the first intent is in phase blocked, use another key.",
   };
 }

@@ -7,7 +7,7 @@ import { check, guard, type Guarded, type GuardOptions } from "./calls/guard.js"
 import { Memory } from "./calls/memory.js";
 import type { Outcome } from "./calls/outcome.js";
 import { type Perform, run } from "./calls/run.js";
-import { submittedPayload } from "./calls/submit.js";
+import { submittedPayload } from "./calls/paused.js";
 import { type Handle, work, type WorkOptions } from "./calls/worker.js";
 import { Client } from "./client/client.js";
 import type { Intent } from "./client/models.js";

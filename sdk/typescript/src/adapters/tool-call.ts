@@ -5,9 +5,10 @@ import { types } from "node:util";
 import { withdraw } from "../calls/attempt.js";
 import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "../calls/call.js";
 import { check } from "../calls/guard.js";
+import { findPaused } from "../calls/paused.js";
 import { isSchema, type Schema } from "../calls/revision.js";
 import { run } from "../calls/run.js";
-import { DENIED, LEFT_BEHIND, pausedIntent } from "../calls/submit.js";
+import { DENIED, LEFT_BEHIND } from "../calls/submit.js";
 import {
   AlreadyDone,
   GateError,
@@ -36,8 +37,8 @@ const RANDOM_ID = /[A-Za-z0-9]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
 
 const NOT_REPRODUCED =
   "the call was not run, because it differs from its first attempt. Either the tool's options " +
-  "have changed, or its schema makes other values from the same input each time. Generate such " +
-  "values in a default, not in a transform";
+  "or the API key have changed, or its schema makes other values from the same input each time. " +
+  "Generate such values in a default, not in a transform";
 
 /** How the calls of one tool reach the gate. The default of `action` is the tool's name. */
 export interface ToolOptions<Args> extends Omit<CallOptions<Args, unknown>, "hold" | "signal"> {
@@ -128,7 +129,7 @@ export class GuardedTool {
   /** Whether the intent that the paused state names is that of this call. */
   async hasPausedFor(invocation: Invocation): Promise<boolean> {
     const call = this.#calls(invocation, "throw")(invocation.args as object);
-    return (await pausedIntent(this.#gate, call)) !== undefined;
+    return (await findPaused(this.#gate, call)) !== undefined;
   }
 
   withdraw(intentId: string, reason: string): Promise<void> {

@@ -17,7 +17,7 @@ import { graphConfig } from "./steps.js";
 import { checkUndo, type Undo } from "./undo.js";
 
 /** The member of an intent's metadata that tells calls with equal payloads apart. */
-const MEMBER = "quorum_gate";
+export const MEMBER = "quorum_gate";
 
 /** An option's value, or a function that makes it from the call's arguments. */
 export type FromArguments<Args, T> = T | ((args: Args) => T | undefined);
@@ -153,6 +153,11 @@ export class Call<Args extends object = object, Result = unknown> {
   /** The id of an adapter's invocation or of a step, unless the call has a key of its own. */
   get callId(): string | undefined {
     return this.hasOwnKey ? undefined : (this.#origin?.callId ?? this.step);
+  }
+
+  /** Whether its run says all that the digest of its conversation and scope would. */
+  get isIdentifiedByRun(): boolean {
+    return this.#scope === undefined && this.run === this.#origin?.conversation;
   }
 
   get pausedFor(): string | undefined {

@@ -8,12 +8,13 @@ import type { Client } from "../client/client.js";
 import { type Intent, OPEN_PHASES, type Order } from "../client/models.js";
 import { duration } from "../client/settings.js";
 import { randomKey, type Request } from "../client/transport.js";
-import { GateError, Refused, Unavailable } from "../errors.js";
-import { canonical, isPlainObject, same } from "../json.js";
+import { GateError, Unavailable } from "../errors.js";
+import { canonical, isPlainObject } from "../json.js";
 import { runHeaders } from "../runs.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
+import { resumedIntent } from "./paused.js";
 
 /** The reason of a cancellation after which the same call may ask again. */
 export const ABANDONED = "the agent's run no longer waits for it";
@@ -46,7 +47,7 @@ export async function submit(
       key: key === undefined ? randomKey() : key + suffix,
       headers: { ...options.headers, ...runHeaders(call.run), ...callHeaders(call, suffix) },
     });
-  const paused = await pausedIntent(client, call);
+  const paused = await resumedIntent(client, call);
   let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await send("");
   while (
     key !== undefined &&
@@ -93,26 +94,6 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
     }
     throw error;
   }
-}
-
-/** The intent that a paused state names, if it is that of this very call. */
-export async function pausedIntent(client: Client, call: AnyCall): Promise<Intent | undefined> {
-  if (call.pausedFor === undefined) return undefined;
-  const intent = await client.intent(call.pausedFor).catch((error: unknown) => {
-    if (error instanceof Refused && [403, 404].includes(error.status)) return undefined;
-    throw error;
-  });
-  const { body } = call.request(client.transport.access.apiKey);
-  const names = ["resource", "trigger", "action", "metadata"] as const;
-  if (!intent || !names.every((name) => same(body[name], intent.raw[name]))) return undefined;
-  return same(await submittedPayload(client, intent), call.payload) ? intent : undefined;
-}
-
-/** The payload before any revision. */
-export async function submittedPayload(client: Client, intent: Intent): Promise<unknown> {
-  if (intent.revision === 1) return intent.payload;
-  const first = await client.request("GET", `/v1/intents/${intent.id}/revisions/1`);
-  return (first as { payload: unknown }).payload;
 }
 
 export function wasAbandoned({ phase, raw }: Intent): boolean {

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
-import { ending, newAgent, node, ROOT, startGate } from "../support/gate.js";
+import { ending, newAgent, node, ROOT, rotateKey, startGate } from "../support/gate.js";
 
 const dev = await startGate();
 const manual = readFileSync(new URL("docs/guides/agents/chat.md", ROOT), "utf8");
@@ -37,17 +37,27 @@ console.log(JSON.stringify(seen));
 
 const user = (text) => ({ id: text, role: "user", parts: [{ type: "text", text }] });
 
-async function pausedChat() {
-  const { env, intents } = await newAgent(dev);
+function denialOf(chat) {
+  const denial = structuredClone(chat[1]);
+  const part = denial.parts.at(-1);
+  [part.state, part.approval.approved] = ["approval-responded", false];
+  return denial;
+}
+
+async function pausedChat(application = APPLICATION) {
+  const { env, gate, intents } = await newAgent(dev);
   async function request(chat, message, chatId = "c1") {
     const REQUEST = JSON.stringify({ chatId, chat, message });
-    const { output, errors, code } = await ending(node(APPLICATION, { ...env, REQUEST }));
+    const { output, errors, code } = await ending(node(application, { ...env, REQUEST }));
     assert.equal(code, 0, errors);
     return JSON.parse(output);
   }
   const { chat } = await request([], user("Refund it."));
   const phases = async () => (await intents()).map(({ phase }) => phase);
-  return { request, chat, phases, id: (await intents())[0].id };
+  const rotate = async () => {
+    env.QGATE_API_KEY = (await rotateKey(dev, gate, 3_600)).transport.access.apiKey;
+  };
+  return { request, chat, phases, rotate, id: (await intents())[0].id };
 }
 
 test("a call that is approved after a follow-up message is carried out once", async () => {
@@ -62,11 +72,29 @@ test("a call that is approved after a follow-up message is carried out once", as
   assert.deepEqual(await phases(), ["succeeded"]);
 });
 
+test("with a new API key, an approved call runs once and only in its own chat", async () => {
+  const { request, chat, phases, rotate, id } = await pausedChat();
+  await dev.reviewer.approve(id);
+  await rotate();
+  await request(chat, denialOf(chat), "c2");
+  for (const expected of [1, 0]) assert.equal((await request(chat)).writes, expected);
+  assert.deepEqual(await phases(), ["succeeded"]);
+});
+
+test("with a new API key, a call with a scope can be denied but not resumed", async () => {
+  const options = '{ resource: "billing.refund", scope: "europe" }';
+  const scoped = APPLICATION.replace('"billing.refund"', options);
+  const { request, chat, phases, rotate, id } = await pausedChat(scoped);
+  await dev.reviewer.approve(id);
+  await rotate();
+  assert.match((await request(chat)).told, /another API key or scope/);
+  await request(chat, denialOf(chat));
+  assert.deepEqual(await phases(), ["cancelled"]);
+});
+
 test("a denied call is withdrawn, but only by its own chat", async () => {
   const { request, chat, phases } = await pausedChat();
-  const denial = structuredClone(chat[1]);
-  const part = denial.parts.at(-1);
-  [part.state, part.approval.approved] = ["approval-responded", false];
+  const denial = denialOf(chat);
   await request(chat, denial, "c2");
   assert.deepEqual(await phases(), ["held"]);
   assert.match((await request(chat, denial)).told, /Cancelled/);

@@ -156,7 +156,7 @@ class _Submit:
         raise Misconfigured(
             f"the call of {self.call.action} was not run, because its node made an equal call "
             "before the resume, and the SDK cannot tell whether both write to the same place. "
-            "Resume with the same objects and settings, and set scope= for future runs"
+            "Resume with the same objects, settings and API key, and set scope= for future runs"
         )
 
     def _leaves_search_to_gate(self) -> bool:
