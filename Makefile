@@ -130,7 +130,7 @@ docs-images: build tools-python tools-browser ## renew the manual's screenshots 
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) docs-images $(DOCS_PYTHON) docs/site/screenshots.py
 
 .PHONY: dist bench bench-cluster bench-growth bench-audit bench-review bench-rules bench-failover bench-regions fuzz
-dist: tools-build ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds in half the time
+dist: tools-build ## build the release binary, optimised by a profile: slower to build, faster to run; PGO=0 builds once, without a profile
 	@scripts/dist $(TARGET) $(CARGO_FLAGS)
 	@echo 'built $(TARGET)/dist/qgate and qgate-verify'
 
