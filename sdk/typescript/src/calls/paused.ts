@@ -1,4 +1,4 @@
-// Checks the intent that a framework's paused state names, since a browser may have sent that state.
+// Checks the intent that a paused state names, since a browser may have sent that state.
 
 import type { Client } from "../client/client.js";
 import type { Intent } from "../client/models.js";

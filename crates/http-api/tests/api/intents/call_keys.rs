@@ -21,7 +21,8 @@ async fn submit(api: &TestApi, key: &str, headers: &[(&str, &str)], body: &Value
 async fn rotated() -> (TestApi, String, String) {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     let (id, old) = api.register("rotated", "agent").await;
-    let answer = api.post(&format!("/v1/agents/{id}/rotate-key"), &api.admin, json!({})).await;
+    let overlap = json!({ "overlap_seconds": 3_600 });
+    let answer = api.post(&format!("/v1/agents/{id}/rotate-key"), &api.admin, overlap).await;
     (api, old, answer.is(201).text("apiKey").to_owned())
 }
 
