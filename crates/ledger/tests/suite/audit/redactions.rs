@@ -193,8 +193,7 @@ fn whole_life() -> (Scene, IntentId, ledger::Envelope) {
     let mut repeat = scene.node.envelope(Some(scene.agent), Command::Submit(Box::new(repeat)));
     repeat.request_key =
         Some(RequestKey { digest: Digest([1; 32]), body: Digest([2; 32]), call: None });
-    let reply = scene.node.commit(std::slice::from_ref(&repeat)).remove(0);
-    assert_eq!(word(&reply), "duplicate");
+    assert_eq!(word(&scene.node.commit(std::slice::from_ref(&repeat))[0]), "duplicate");
     scene.read(intent);
     scene.approve(intent);
     scene.run(intent);

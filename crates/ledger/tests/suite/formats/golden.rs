@@ -50,17 +50,10 @@ fn first_key() -> FirstKey {
 }
 
 fn commands(golden: &mut Golden, submit: &Submit) {
-    let command = |command| Envelope {
-        request: [1; 16],
-        credential: Some(KeyId(9)),
-        namespace: NS,
-        request_key: Some(RequestKey {
-            digest: Digest([2; 32]),
-            body: Digest([3; 32]),
-            call: None,
-        }),
-        command,
-    };
+    let (request, credential) = ([1; 16], Some(KeyId(9)));
+    let request_key =
+        Some(RequestKey { digest: Digest([2; 32]), body: Digest([3; 32]), call: None });
+    let command = |command| Envelope { request, credential, namespace: NS, request_key, command };
     let (intent, reason) = (IntentId(77), Some(String::from("why")));
     let (digest, facts) = (Some(Digest([5; 32])), Some(submit.facts.clone()));
     let (admin, cluster_id) = (first_key(), String::from("c0"));
