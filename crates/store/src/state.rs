@@ -56,6 +56,9 @@ pub use snapshot::{Held, Manifest, Snapshot, SnapshotFile};
 pub const FLUSH_BYTES: u64 = 64 * 1024 * 1024;
 /// Unflushed entries after which the state needs a flush.
 pub const FLUSH_ENTRIES: u64 = 50_000;
+/// Unflushed deletions after which the state needs a flush. Expiry takes few bytes and entries, but
+/// its replay reads every row before deleting it.
+const FLUSH_DELETIONS: usize = 100_000;
 
 /// The applied position: this node's own data next to the rows.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,6 +75,7 @@ pub struct AppliedMeta {
 struct Written {
     applied: Option<AppliedMeta>,
     unflushed_bytes: u64,
+    unflushed_deletions: usize,
     flushed: Option<u64>,
     pass: Option<Pass>,
     erasure: Erasure,
@@ -83,7 +87,7 @@ impl Written {
         let applied = generation.applied()?;
         let flushed = applied.as_ref().map(|applied| applied.index);
         let pass = Pass::resumed(generation)?;
-        Ok(Self { applied, unflushed_bytes: 0, flushed, pass, erasure })
+        Ok(Self { applied, unflushed_bytes: 0, unflushed_deletions: 0, flushed, pass, erasure })
     }
 }
 
@@ -167,6 +171,7 @@ impl StateStore {
         generation.hot.written(&hot_rows, applied.index);
         crash_point("state.write.after");
         written.unflushed_bytes += bytes;
+        written.unflushed_deletions += rows.iter().filter(|(_, value)| value.is_none()).count();
         written.applied = Some(applied.clone());
         Ok(())
     }
@@ -195,7 +200,9 @@ impl StateStore {
         let written = self.written.lock();
         let applied = written.applied.as_ref().map_or(0, |applied| applied.index + 1);
         let flushed = written.flushed.map_or(0, |flushed| flushed + 1);
-        written.unflushed_bytes >= FLUSH_BYTES || applied.saturating_sub(flushed) >= FLUSH_ENTRIES
+        written.unflushed_bytes >= FLUSH_BYTES
+            || written.unflushed_deletions >= FLUSH_DELETIONS
+            || applied.saturating_sub(flushed) >= FLUSH_ENTRIES
     }
 
     /// Bytes that the next flush has to write.
@@ -209,9 +216,10 @@ impl StateStore {
     /// # Errors
     /// If the flush fails; nothing counts as flushed then.
     pub fn flush(&self) -> Result<(), StoreError> {
-        let (applied, bytes) = {
+        let (applied, bytes, deletions) = {
             let written = self.written.lock();
-            (written.applied.as_ref().map(|applied| applied.index), written.unflushed_bytes)
+            let applied = written.applied.as_ref().map(|applied| applied.index);
+            (applied, written.unflushed_bytes, written.unflushed_deletions)
         };
         crash_point("state.flush.before");
         let flushing = Timer::begin(&self.meters.flush_seconds);
@@ -221,6 +229,7 @@ impl StateStore {
         let mut written = self.written.lock();
         written.flushed = written.flushed.max(applied);
         written.unflushed_bytes = written.unflushed_bytes.saturating_sub(bytes);
+        written.unflushed_deletions = written.unflushed_deletions.saturating_sub(deletions);
         Ok(())
     }
 

@@ -231,6 +231,21 @@ fn many_entries_or_many_bytes_want_a_flush() {
 }
 
 #[test]
+fn many_deletions_need_a_flush_although_they_take_few_bytes() {
+    let dir = tempfile::tempdir().expect("dir");
+    let store = StateStore::open(dir.path(), &MASTER).expect("open");
+    let mut deletions = Writes::new();
+    (0..1_000).for_each(|row| deletions.insert(&key(1, Table::Payloads, row), None));
+    for index in 1..=100 {
+        assert!(!store.needs_flush(), "before entry {index}");
+        store.write(&deletions, &applied(index)).expect("write");
+    }
+    assert!(store.needs_flush());
+    store.flush().expect("flush");
+    assert!(!store.needs_flush());
+}
+
+#[test]
 fn the_hash_tells_moved_bytes_apart() {
     let eight = 8u64.to_be_bytes();
     let rows: [(Vec<u8>, Vec<u8>); 5] = [
