@@ -86,7 +86,7 @@ pub use command::revise::{PayloadChange, Revise, RevisionFault};
 pub use command::worker::IssueOrder;
 pub use command::worker::{ClaimOrder, Heartbeat, Starter, SubmitClaim};
 pub use command::{
-    ApplyPolicies, Approve, Bootstrap, CallKey, Cancel, Command, CreateNamespace, Envelope,
+    ApplyPolicies, Approve, Bootstrap, BoundKey, Cancel, Command, CreateNamespace, Envelope,
     FirstKey, RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey,
     SetAgentStatus, SetRole, Submit,
 };

@@ -13,7 +13,7 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::cluster::ChangeCluster;
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
-use crate::command::{Command, Envelope, RequestKey};
+use crate::command::{BoundKey, Command, Envelope, RequestKey};
 use crate::credential::shared_principal;
 use crate::dispatch::decide;
 use crate::event::parts::namespace_of;
@@ -201,7 +201,7 @@ impl<R: Read> Session<R> {
             Err(Stop::Fault(fault)) => return Err(fault),
         }
         let mut needs_room = false;
-        for (digest, body) in key.bindings() {
+        for BoundKey { digest, body } in key.bindings() {
             let Some(bytes) = ledger.get(&inline::request_key(envelope.namespace, &digest))? else {
                 needs_room = true;
                 continue;
@@ -278,7 +278,7 @@ impl<R: Read> Session<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (digest, body): (Digest, Digest),
+        BoundKey { digest, body }: BoundKey,
         reply: &Reply,
     ) -> Result<(), Fault> {
         let answer = match reply {

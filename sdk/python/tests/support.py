@@ -130,3 +130,9 @@ class Seen:
             body = json.loads(body)
             (body if "/execute" in self.path else body.get("order", {})).update(change)
         return http_answer(answer.status, body, replayed)
+
+
+def rotate_key(dev, agent, **options):
+    """Rotates the API key of an agent, and returns the new one."""
+    path = f"/v1/agents/{agent.request('GET', '/v1/agents/self')['id']}/rotate-key"
+    return dev.admin.request("POST", path, options)["apiKey"]

@@ -4,7 +4,7 @@ import json
 import uuid
 
 import pytest
-from support import DEADLINE, SDK, background
+from support import DEADLINE, SDK, background, rotate_key
 
 import quorum_gate as qg
 
@@ -108,9 +108,8 @@ class Player:
         self.dev.admin.request("PUT", "/v1/freezes", body)
 
     def rotate_key(self, step):
-        path = f"/v1/agents/{self.agent.request('GET', '/v1/agents/self')['id']}/rotate-key"
-        answer = self.dev.admin.request("POST", path, {"overlap_seconds": step["rotate_key"]})
-        self.agent = qg.Gate(self.dev.endpoints, answer["apiKey"])
+        key = rotate_key(self.dev, self.agent, overlap_seconds=step["rotate_key"])
+        self.agent = qg.Gate(self.dev.endpoints, key)
 
     def read(self, step):
         raw = self.agent.intent(self.ids[step["read"]]).raw

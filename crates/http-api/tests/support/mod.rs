@@ -199,6 +199,20 @@ impl TestApi {
         answer
     }
 
+    /// Submits an intent with additional headers.
+    pub(crate) async fn submit_with(
+        &self,
+        key: &str,
+        headers: &[(&str, &str)],
+        body: &Value,
+    ) -> TestResponse {
+        let mut request = bearer(Request::post("/v1/intents"), key);
+        for (name, value) in [("Content-Type", "application/json")].iter().chain(headers) {
+            request = request.header(*name, *value);
+        }
+        self.send(request.body(Body::from(body.to_string()))).await
+    }
+
     /// Submits an intent and returns its id.
     pub(crate) async fn submit(&self, body: Value) -> String {
         self.post("/v1/intents", &self.agent, body).await.is(200).text("intentId").to_owned()

@@ -41,7 +41,7 @@ use crate::command::outward::{
     TakeOver,
 };
 use crate::command::preview::{EndReading, KeepRows};
-pub use crate::command::request_key::{CallKey, RequestKey};
+pub use crate::command::request_key::{BoundKey, RequestKey};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;

@@ -12,15 +12,15 @@ pub struct RequestKey {
     /// Digest of the canonical body.
     #[n(1)]
     pub body: Digest,
-    /// A second key for the same answer, from feature level 16 on.
+    /// A `Gate-Call-Key` header, which all API keys of an agent share. It needs feature level 16.
     #[n(2)]
-    pub call: Option<CallKey>,
+    pub call: Option<BoundKey>,
 }
 
-/// A `Gate-Call-Key` header, which all API keys of an agent share.
+/// One key of a request, and the body that it is bound to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
-pub struct CallKey {
-    /// Digest of the agent and the header's value.
+pub struct BoundKey {
+    /// Digest of the key and its scope.
     #[n(0)]
     pub digest: Digest,
     /// Digest of what must be equal in a repeat.
@@ -29,9 +29,8 @@ pub struct CallKey {
 }
 
 impl RequestKey {
-    /// The digest and the body of each key. The first one that has an answer decides.
-    pub(crate) fn bindings(self) -> impl Iterator<Item = (Digest, Digest)> {
-        let call = self.call.map(|call| (call.digest, call.body));
-        core::iter::once((self.digest, self.body)).chain(call)
+    /// Both keys. The first one that has an answer decides.
+    pub(crate) fn bindings(self) -> impl Iterator<Item = BoundKey> {
+        core::iter::once(BoundKey { digest: self.digest, body: self.body }).chain(self.call)
     }
 }

@@ -59,8 +59,8 @@ pub fn is_known(
     namespace: NamespaceId,
     key: &crate::command::RequestKey,
 ) -> Result<bool, Fault> {
-    for (digest, _) in key.bindings() {
-        if ledger.get(&crate::table::request_key(namespace, &digest))?.is_some() {
+    for bound in key.bindings() {
+        if ledger.get(&crate::table::request_key(namespace, &bound.digest))?.is_some() {
             return Ok(true);
         }
     }

@@ -84,6 +84,21 @@ impl JsonBody {
         Some(found)
     }
 
+    /// Leaves a field out while `read` runs.
+    pub(crate) fn without<T, R>(
+        &mut self,
+        field: Field<T>,
+        read: impl FnOnce(&mut Self) -> R,
+    ) -> R {
+        let name = field.name();
+        let taken = self.take(field);
+        let result = read(self);
+        if let Some(taken) = taken {
+            self.value[name] = taken;
+        }
+        result
+    }
+
     /// SHA-256 of the canonical form.
     pub(crate) fn digest(&self) -> Digest {
         self.digest.unwrap_or_else(|| Digest::of(self.canonical().as_bytes()))

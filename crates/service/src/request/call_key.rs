@@ -5,7 +5,7 @@
 
 use api::{IntentFields, field};
 use http::{HeaderName, HeaderValue};
-use ledger::CallKey;
+use ledger::BoundKey;
 use types::Digest;
 use types::levels::CALL_KEYS_LEVEL;
 
@@ -42,15 +42,10 @@ impl CallHeaders {
     }
 
     /// Binds the key to a body, whose digest is `whole`. The body is unchanged afterwards.
-    pub(crate) fn bind(self, body: &mut JsonBody, whole: Digest) -> CallKey {
+    pub(crate) fn bind(self, body: &mut JsonBody, whole: Digest) -> BoundKey {
         let Self { digest, metadata } = self;
-        let Some(substitute) = metadata else { return CallKey { digest, body: whole } };
-        let field = field!(IntentFields, metadata);
-        let sent = body.take(field);
-        let (rest, _) = plain_digest(body);
-        if let Some(sent) = sent {
-            body.value[field.name()] = sent;
-        }
-        CallKey { digest, body: Digest::of_parts(&[&rest.0, substitute.as_bytes()]) }
+        let Some(substitute) = metadata else { return BoundKey { digest, body: whole } };
+        let (rest, _) = body.without(field!(IntentFields, metadata), |body| plain_digest(body));
+        BoundKey { digest, body: Digest::of_parts(&[&rest.0, substitute.as_bytes()]) }
     }
 }

@@ -91,18 +91,15 @@ pub(crate) fn submit_key(
     };
     let digest = digest(scope, route, sent);
     let with_context = CONTEXT.value_in(&body.value).map(|_| plain_digest(body).0);
-    let context = body.take(CONTEXT);
-    let with_run = RUN.value_in(&body.value).map(|_| plain_digest(body).0);
-    let run = body.take(RUN);
-    let (plain, as_sent) = plain_digest(body);
-    let call = call.map(|call| call.bind(body, plain));
-    if let Some(run) = run {
-        body.value[RUN.name()] = run;
-    }
-    if let Some(context) = context {
-        body.value[CONTEXT.name()] = context;
-    }
-    Ok((Some(RequestKey { digest, body: plain, call }), with_run.or(with_context).or(as_sent)))
+    body.without(CONTEXT, |body| {
+        let with_run = RUN.value_in(&body.value).map(|_| plain_digest(body).0);
+        body.without(RUN, |body| {
+            let (plain, as_sent) = plain_digest(body);
+            let call = call.map(|call| call.bind(body, plain));
+            let older = with_run.or(with_context).or(as_sent);
+            Ok((Some(RequestKey { digest, body: plain, call }), older))
+        })
+    })
 }
 
 /// The digest of a body with plain numbers, and that of the body as it was sent if it differs.

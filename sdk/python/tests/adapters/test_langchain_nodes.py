@@ -9,6 +9,7 @@ from langchain_core.tools import tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, interrupt
+from support import rotate_key
 from test_langchain import NAME, agent_of, intent_ids, thread
 from test_langchain_graphs import approve_all, ask, invoke
 
@@ -62,8 +63,7 @@ def test_a_resume_with_a_new_api_key_does_not_repeat_a_call(crm):
 
     graph, config = graph_of_node(node), thread()
     graph.invoke(ask(), config)
-    path = f"/v1/agents/{gate.request('GET', '/v1/agents/self')['id']}/rotate-key"
-    gate = Gate(crm.dev.endpoints, gate.request("POST", path, {})["apiKey"])
+    gate = Gate(crm.dev.endpoints, rotate_key(crm.dev, gate))
     graph.invoke(RESUME, config)
     assert len(crm.writes) == 1
 

@@ -1,10 +1,8 @@
 //! A submit that claims its intent with `Gate-Claim`, or that refuses twins.
 
-use axum::body::Body;
-use axum::http::Request;
 use serde_json::{Value, json};
 
-use crate::support::{BASIC, TestApi, TestResponse, basic, bearer};
+use crate::support::{BASIC, TestApi, basic};
 
 const OWN: (&str, &str) = ("Gate-Claim", "nonce-of-the-first-process");
 const OTHER: (&str, &str) = ("Gate-Claim", "nonce-of-the-other-process");
@@ -12,14 +10,6 @@ const KEY: (&str, &str) = ("Idempotency-Key", "call-1");
 
 async fn api() -> TestApi {
     TestApi::policed(&[("basic", BASIC)]).await
-}
-
-async fn submit(api: &TestApi, headers: &[(&str, &str)], body: &Value) -> TestResponse {
-    let mut request = bearer(Request::post("/v1/intents"), &api.agent);
-    for (name, value) in [("Content-Type", "application/json")].iter().chain(headers) {
-        request = request.header(*name, *value);
-    }
-    api.send(request.body(Body::from(body.to_string()))).await
 }
 
 async fn report(api: &TestApi, order: &Value, status: &str) {
@@ -34,7 +24,8 @@ async fn only_the_nonce_that_claimed_gets_the_order_and_only_until_it_reports() 
     call["join"] = true.into();
     for status in ["succeeded", "in_doubt"] {
         let api = api().await;
-        let first = submit(&api, &[OWN, KEY, ("Gate-Lease", "30s")], &call).await.is(200);
+        let first =
+            api.submit_with(&api.agent, &[OWN, KEY, ("Gate-Lease", "30s")], &call).await.is(200);
         let order = &first.body["order"];
         assert_eq!(order["fence"].to_string(), first.header("gate-index"), "one log entry");
         assert!(order["payload"] == "hello" && order["lease_expires_at"].is_string(), "{order}");
@@ -46,12 +37,16 @@ async fn only_the_nonce_that_claimed_gets_the_order_and_only_until_it_reports() 
             (&[KEY], None),
         ];
         for (headers, expected) in repeats {
-            let again = submit(&api, headers, &call).await.is(200);
+            let again = api.submit_with(&api.agent, headers, &call).await.is(200);
             assert_eq!(again.text("intentId"), first.text("intentId"));
             assert_eq!(again.body.get("order"), expected, "{headers:?}");
         }
         report(&api, order, status).await;
-        assert_eq!(submit(&api, &[OWN, KEY], &call).await.body.get("order"), None, "{status}");
+        assert_eq!(
+            api.submit_with(&api.agent, &[OWN, KEY], &call).await.body.get("order"),
+            None,
+            "{status}"
+        );
     }
 }
 
@@ -74,7 +69,7 @@ async fn an_intent_that_may_not_start_or_that_the_gate_runs_is_not_claimed() {
             assert!(set.status < 300, "{}", set.body);
         }
         api.gate.take_over().await.unwrap();
-        let answer = submit(&api, &[OWN], &call).await.is(200);
+        let answer = api.submit_with(&api.agent, &[OWN], &call).await.is(200);
         let intent = api.get(&format!("/v1/intents/{}", answer.text("intentId")), &api.agent).await;
         assert_eq!((intent.text("phase"), answer.body.get("order")), (phase, None));
     }
@@ -90,7 +85,10 @@ async fn an_invalid_claim_is_refused() {
         (&[("Gate-Lease", "30s")], "Gate-Lease"),
     ];
     for (headers, field) in cases {
-        assert_eq!(submit(&api, headers, &basic(1)).await.is(400).text("field"), field);
+        assert_eq!(
+            api.submit_with(&api.agent, headers, &basic(1)).await.is(400).text("field"),
+            field
+        );
     }
 }
 
@@ -104,7 +102,7 @@ async fn a_submit_is_refused_while_it_has_a_twin_and_its_key_stays_free() {
         call
     };
     api.post(path, &api.agent, call(json!(6), 1)).await.is(200);
-    let first = submit(&api, &[OWN], &call(json!(5.0), 1)).await.is(200);
+    let first = api.submit_with(&api.agent, &[OWN], &call(json!(5.0), 1)).await.is(200);
     let retry = call(json!(5), 2);
     let refused = api.post_once(path, &api.agent, "retry", &retry).await.is(409).body;
     assert_eq!(

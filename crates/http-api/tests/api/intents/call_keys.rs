@@ -1,21 +1,11 @@
 //! `Gate-Call-Key`, which identifies a submit across the API keys of its agent.
 
-use axum::body::Body;
-use axum::http::Request;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::support::{BASIC, TestApi, TestResponse, basic, bearer};
+use crate::support::{BASIC, TestApi, basic};
 
 const KEY: (&str, &str) = ("Idempotency-Key", "order-17");
 const CALL: (&str, &str) = ("Gate-Call-Key", "order-17");
-
-async fn submit(api: &TestApi, key: &str, headers: &[(&str, &str)], body: &Value) -> TestResponse {
-    let mut request = bearer(Request::post("/v1/intents"), key);
-    for (name, value) in [("Content-Type", "application/json")].iter().chain(headers) {
-        request = request.header(*name, *value);
-    }
-    api.send(request.body(Body::from(body.to_string()))).await
-}
 
 /// A gate, and two valid API keys of one agent.
 async fn rotated() -> (TestApi, String, String) {
@@ -29,7 +19,7 @@ async fn rotated() -> (TestApi, String, String) {
 #[tokio::test]
 async fn only_the_api_keys_of_one_agent_share_a_call_key() {
     let (api, old, new) = rotated().await;
-    let first = submit(&api, &old, &[KEY, CALL], &basic(5)).await.is(200);
+    let first = api.submit_with(&old, &[KEY, CALL], &basic(5)).await.is(200);
     let repeats: [(_, &[_], _); 4] = [
         (&new, &[KEY, CALL], true),
         (&old, &[KEY], true),
@@ -37,7 +27,7 @@ async fn only_the_api_keys_of_one_agent_share_a_call_key() {
         (&new, &[KEY], false),
     ];
     for (key, headers, is_replay) in repeats {
-        let again = submit(&api, key, headers, &basic(5)).await.is(200);
+        let again = api.submit_with(key, headers, &basic(5)).await.is(200);
         assert_eq!(again.text("intentId") == first.text("intentId"), is_replay, "{headers:?}");
     }
 }
@@ -48,7 +38,7 @@ async fn a_repeat_may_differ_only_in_metadata_that_a_header_replaces() {
     let send = async |key: &str, records, metadata: &str, substitute| {
         let mut body = basic(records);
         body["metadata"] = json!({ "origin": metadata });
-        submit(&api, key, &[KEY, CALL, ("Gate-Call-Metadata", substitute)], &body).await
+        api.submit_with(key, &[KEY, CALL, ("Gate-Call-Metadata", substitute)], &body).await
     };
     let first = send(&old, 5, "old", "europe").await.is(200);
     assert_eq!(send(&new, 5, "new", "europe").await.is(200).body, first.body);
@@ -64,7 +54,7 @@ async fn a_call_key_is_not_stored_while_older_nodes_may_run() {
     let level = ledger::table::meta(ledger::table::Meta::FeatureLevel);
     api.log.state.lock().0.0.insert(level, types::codec::encode(&15_u32));
     for key in [old, new] {
-        let answer = submit(&api, &key, &[KEY, CALL], &basic(5)).await.is(200);
+        let answer = api.submit_with(&key, &[KEY, CALL], &basic(5)).await.is(200);
         assert_eq!(answer.header("idempotency-replayed"), "");
     }
 }
@@ -73,7 +63,7 @@ async fn a_call_key_is_not_stored_while_older_nodes_may_run() {
 async fn an_unusable_call_key_is_refused() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     for headers in [&[CALL][..], &[KEY, ("Gate-Call-Key", "with space")]] {
-        let answer = submit(&api, &api.agent, headers, &basic(5)).await.is(400);
+        let answer = api.submit_with(&api.agent, headers, &basic(5)).await.is(400);
         assert_eq!(answer.text("field"), "Gate-Call-Key");
     }
 }
