@@ -100,7 +100,7 @@ pub(super) fn before_claim(
     if review.content.decision.lookups().is_none() && !has_new_answers {
         return review.run(facts);
     }
-    review.reads_again = head.is_approved();
+    review.reads_again = head.is_approved() || head.step_of().is_some();
     if !review.has_release_checks {
         return review.run(facts);
     }

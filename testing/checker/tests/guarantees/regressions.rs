@@ -179,6 +179,22 @@ fn a_step_that_is_blocked_at_its_claim_does_not_count_for_hold_after() {
     assert_eq!(phases(&[rule], &steps)[2..], [Phase::Blocked, Phase::Allowed]);
 }
 
+#[test]
+fn a_step_repeats_its_lookups_even_if_it_is_claimed_at_once() {
+    let rule = Rule::BlockWhen(Condition::BalanceOver(500));
+    for (change, expected) in [
+        (BankChange::Timestamp, Phase::Claimed),
+        (BankChange::FailOrRecover, Phase::Blocked),
+        (BankChange::Balance(Amount::Number(1_000)), Phase::Blocked),
+    ] {
+        let mut steps = paid_out(1);
+        steps.extend([Step::UndoCall { undo: 2, call: 1 }, approve(2)]);
+        steps.push(Step::AdvanceUndo { undo: 2, step: 3 });
+        steps.extend([ChangeBank { account: 0, change }, Pull(3)]);
+        assert_eq!(phases(&[rule], &steps)[2], expected, "{change:?}");
+    }
+}
+
 fn paid_out(name: Name) -> Vec<Step> {
     vec![
         submit(name, Resource::Payout, Fields::PLAIN),
