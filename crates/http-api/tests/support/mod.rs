@@ -167,9 +167,20 @@ impl TestApi {
         once: &str,
         body: &Value,
     ) -> TestResponse {
-        let request = bearer(Request::post(path), key)
-            .header("Content-Type", "application/json")
-            .header("Idempotency-Key", once);
+        self.post_with(path, key, &[("Idempotency-Key", once)], body).await
+    }
+
+    async fn post_with(
+        &self,
+        path: &str,
+        key: &str,
+        headers: &[(&str, &str)],
+        body: &Value,
+    ) -> TestResponse {
+        let mut request = bearer(Request::post(path), key);
+        for (name, value) in [("Content-Type", "application/json")].iter().chain(headers) {
+            request = request.header(*name, *value);
+        }
         self.send(request.body(Body::from(body.to_string()))).await
     }
 
@@ -206,11 +217,7 @@ impl TestApi {
         headers: &[(&str, &str)],
         body: &Value,
     ) -> TestResponse {
-        let mut request = bearer(Request::post("/v1/intents"), key);
-        for (name, value) in [("Content-Type", "application/json")].iter().chain(headers) {
-            request = request.header(*name, *value);
-        }
-        self.send(request.body(Body::from(body.to_string()))).await
+        self.post_with("/v1/intents", key, headers, body).await
     }
 
     /// Submits an intent and returns its id.
