@@ -107,8 +107,9 @@ export function wasAbandoned({ phase, raw }: Intent): boolean {
 /** These outlast a rotation of the API key. The gate shows them to nobody. */
 function callHeaders(call: AnyCall, suffix: string): Record<string, string> {
   const { body, key } = call.request("");
+  if (key === undefined) return {};
   const metadata = createHash("sha256").update(canonical(body.metadata ?? null));
-  return { "gate-call-key": `${key}${suffix}`, "gate-call-metadata": metadata.digest("hex") };
+  return { "gate-call-key": key + suffix, "gate-call-metadata": metadata.digest("hex") };
 }
 
 /** Unlike a key, a step does not keep the outcome of an attempt that wrote nothing. */
