@@ -277,6 +277,7 @@ pub struct Intent {
     pub rolled_back_by: Option<String>,
     /// The id of a rollback that has undone some or all of this write, or may have. Unlike
     /// `rolled_back_by`, it ignores rollbacks that have not started, and counts partial failures.
+    /// After a cluster is restored, it can be the id of an undo that was running.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub undone_by: Option<String>,

@@ -236,6 +236,11 @@ fn print_result(output: Output, undo: &api::Undo) -> Exit {
     if let Some(warning) = &undo.warning {
         output.say(&harmless(warning));
     }
+    if undo.phase == Phase::InDoubt {
+        output.say(&format!(
+            "resolve it first: qgate intent resolve {id} --outcome failed --reason interrupted"
+        ));
+    }
     if undo.complete {
         return Exit::Done;
     }

@@ -80,6 +80,8 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     assert_eq!(first["phase"], "failed");
     assert_eq!(scores(&crm), json!([70, 55, 1, 70]));
     node.in_phase(&held, "cancelled").await;
+    let shown = node.qgate(&node.keys[0], &["intent", "show", &last]);
+    assert!(String::from_utf8_lossy(&shown.stdout).contains("undone by"), "{shown:?}");
     let budgets = node.admin.send(Request::get(&["v1", "budgets"])).await.unwrap().body;
     assert_eq!(budgets["budgets"][0]["used"].to_string().trim_matches('"'), "5", "{budgets}");
 

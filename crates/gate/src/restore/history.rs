@@ -156,10 +156,50 @@ impl Trail {
 }
 
 /// The newest rollback that may have changed an intent's write, and was not rolled back itself.
+/// If there is none, an undo that may have done so before the cluster was restored.
 ///
 /// # Errors
 /// Fails if the ledger cannot be read.
 pub fn undone_by(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, GateError> {
+    let rollback = started_rollback(state, namespace, head)?;
+    if rollback.is_some() || !head.has_written() {
+        return Ok(rollback);
+    }
+    for id in query::undos_of(state, namespace, head.id)? {
+        if let Some(undo) = query::head(state, namespace, id)?
+            && may_have_lost_steps(state, namespace, &undo)?
+        {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether an undo may have run steps that this cluster has no record of. Only a restore puts an
+/// undo in doubt, and only a reviewer can then say that it had no effect.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn may_have_lost_steps(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    undo: &Head,
+) -> Result<bool, GateError> {
+    Ok(match undo.phase {
+        Phase::InDoubt => true,
+        Phase::Succeeded | Phase::Failed if undo.effect != Some(Effect::None) => {
+            let trail = query::trail_of(state, namespace, undo, None, usize::MAX)?;
+            trail.entries.iter().any(|(leaf, _)| matches!(leaf.body, LeafBody::Resolved { .. }))
+        }
+        _ => false,
+    })
+}
+
+fn started_rollback(
     state: &dyn Read,
     namespace: NamespaceId,
     head: &Head,

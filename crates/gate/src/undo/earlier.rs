@@ -13,21 +13,19 @@ pub(super) fn obstacle(
     write: &Head,
     plan: &Plan,
 ) -> Result<Option<(Cause, String)>, GateError> {
-    let taken = |kind: &str, id: IntentId| {
-        let reason = format!("The open {kind} {id} covers it; let that finish, or cancel it");
-        Some((Cause::Deferred, reason))
+    let (kind, other) = match query::reserving_undo(state, namespace, write.id)? {
+        Some(undo) => ("undo", Some(undo)),
+        None => ("rollback", write.undone_by),
     };
-    if let Some(undo) = query::reserving_undo(state, namespace, write.id)? {
-        return Ok(taken("undo", undo));
-    }
-    let rollback = write.undone_by.map(|id| query::head(state, namespace, id)).transpose()?;
-    let Some(Head { id, phase, .. }) = rollback.flatten() else { return Ok(None) };
+    let other = other.map(|id| query::head(state, namespace, id)).transpose()?;
+    let Some(other @ Head { id, phase, .. }) = other.flatten() else { return Ok(None) };
     if phase == Phase::InDoubt {
-        let reason = format!("Its rollback {id} is in doubt; resolve that, and repeat the undo");
+        let reason = format!("Its {kind} {id} is in doubt; resolve that, and repeat the undo");
         return Ok(Some((Cause::InDoubt, reason)));
     }
-    if !phase.is_terminal() && !plan.withdraws.contains(&id.to_string()) {
-        return Ok(taken("rollback", id));
+    if other.is_undo() || (!phase.is_terminal() && !plan.withdraws.contains(&id.to_string())) {
+        let reason = format!("The open {kind} {id} covers it; let that finish, or cancel it");
+        return Ok(Some((Cause::Deferred, reason)));
     }
     Ok(erased_rollback(state, namespace, write)?.map(|id| {
         (Cause::Irreversible, format!("Its rollback {id} has run, but the result has been erased"))

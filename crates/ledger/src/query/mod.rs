@@ -91,5 +91,5 @@ pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};
 pub use crate::trial::shadow::shadow_verdict;
 pub use crate::undo::advance::may_restore_call;
 pub use crate::undo::queries::{
-    is_under_way, reserving_undo, undo_row, undo_step, unfinished_undos,
+    is_under_way, reserving_undo, undo_row, undo_step, undos_of, unfinished_undos,
 };

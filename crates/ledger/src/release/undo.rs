@@ -86,7 +86,11 @@ pub(super) fn covers(
         targets.iter().any(|one| one.resource == resource && one.destination == destination);
     let objection = match reasons.iter().find(|reason| may_block(reason)) {
         Some(reason) if reason.outcome == Outcome::Block => return Ok(false),
-        Some(unchecked) => Some(unchecked.message.clone()),
+        Some(unchecked) => {
+            // The rule's own reason comes first, and says why it could not be checked.
+            let cause = reasons.iter().find(|reason| reason.place == unchecked.place);
+            Some(cause.unwrap_or(unchecked).message.clone())
+        }
         None if !is_planned => Some(MOVED.into()),
         None => stricter_rule(context, undo)?.map(|_| STRICTER.into()),
     };

@@ -136,7 +136,11 @@ pub fn reserving_undo(
     Ok(None)
 }
 
-fn undos_of(
+/// The undos whose plans have a write.
+///
+/// # Errors
+/// See [`undo_row`].
+pub fn undos_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     write: IntentId,

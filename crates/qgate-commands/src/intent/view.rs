@@ -21,6 +21,7 @@ const ONE: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
     ("status", |row| cell(&row.summary.status)),
     ("phase", |row| cell(&row.summary.phase)),
+    ("undone by", |row| cell(&row.undone_by)),
     ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
     ("held back", |row| cell(&row.held_back)),
     ("frozen by", |row| cell(&row.frozen_by)),

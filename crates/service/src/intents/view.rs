@@ -268,12 +268,13 @@ pub(crate) fn changes_requested(head: &Head) -> bool {
 }
 
 /// Why it is blocked: the reason of the person who rejected it, else that of policy.
-fn block_reason<'a>(head: &'a Head, content: &'a Content) -> Option<&'a str> {
+pub(super) fn block_reason<'a>(head: &'a Head, content: &'a Content) -> Option<&'a str> {
+    let decided = head.decided.as_ref().and_then(|decided| decided.reason.as_deref());
     match head.phase {
+        // A step that is blocked when it is claimed keeps the decision that had allowed it.
+        Phase::Blocked if head.step_of().is_some() && decided.is_some() => decided,
         Phase::Held | Phase::Blocked => explanation(&content.decision),
-        Phase::Rejected | Phase::Cancelled | Phase::Superseded | Phase::Expired => {
-            head.decided.as_ref().and_then(|decided| decided.reason.as_deref())
-        }
+        Phase::Rejected | Phase::Cancelled | Phase::Superseded | Phase::Expired => decided,
         _ => None,
     }
 }

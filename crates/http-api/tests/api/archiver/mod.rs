@@ -15,6 +15,20 @@ use self::site::Site;
 use crate::audit::signed::command;
 use crate::support::{BASIC, TestApi, basic};
 
+/// Turns a gate into a new cluster that was restored from a backup of its current state.
+pub(crate) async fn restore_cluster(api: &TestApi, cluster_id: &str) {
+    let restore = RestoreCluster {
+        cluster_id: cluster_id.into(),
+        node: NewNode { id: NodeId(9), incarnation: [9; 16] },
+        from: CopyOf::Backup,
+        last_index: LogIndex(api.log.applied()),
+        by: "Ada".into(),
+        reason: "a drill".into(),
+        salt: Salt([0; 32]),
+    };
+    command(api, Command::RestoreCluster(Box::new(restore))).await;
+}
+
 #[tokio::test]
 async fn damaged_upload_is_discarded_and_one_with_a_lost_answer_is_kept() {
     let (mut site, ids) = Site::new().await;
@@ -79,16 +93,7 @@ async fn restored_cluster_and_its_ancestor_keep_what_the_other_needs() {
     let (mut site, ids) = Site::new().await;
     site.archiver.catch_up().await.unwrap();
     let (mut drill, drill_id) = (site.copy(site.bucket.clone()).await, "d".repeat(32));
-    let restore = RestoreCluster {
-        cluster_id: drill_id.clone(),
-        node: NewNode { id: NodeId(9), incarnation: [9; 16] },
-        from: CopyOf::Backup,
-        last_index: LogIndex(site.api.log.applied()),
-        by: "Ada".into(),
-        reason: "a drill".into(),
-        salt: Salt([0; 32]),
-    };
-    command(&drill.api, Command::RestoreCluster(Box::new(restore))).await;
+    restore_cluster(&drill.api, &drill_id).await;
     drill.archiver.catch_up().await.unwrap();
     drill.redact(&ids[0]).await;
     drill.after_hours(2).await.unwrap();

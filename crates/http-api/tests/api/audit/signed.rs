@@ -35,6 +35,6 @@ pub(crate) async fn command(api: &TestApi, command: Command) {
         command,
     };
     let receiver = api.log.propose(encode(&envelope), Reach::Leader).expect("the log takes it");
-    let committed = receiver.await.expect("an answer").expect("it is committed");
-    assert_eq!(committed.reply, Reply::Done);
+    let reply = receiver.await.expect("an answer").expect("it is committed").reply;
+    assert!(matches!(reply, Reply::Done | Reply::Ticked { more: false }), "{reply:?}");
 }

@@ -2,5 +2,6 @@
 
 pub(crate) mod orders;
 pub(crate) mod submit_claims;
+mod undos;
 pub(crate) mod webhooks;
 pub(crate) mod workers;

@@ -2,17 +2,18 @@
 
 use api::UndoState;
 use gate::GateError;
-use gate::restore::rollback_results;
+use gate::restore::{may_have_lost_steps, rollback_results};
 use gate::undo::{Plan, Step, Work, awaited};
 use ledger::{Head, Read, query};
-use policy::judge::BLOCK_UNCHECKED;
 use serde_json::Value;
-use types::{LogTime, NamespaceId, Phase, Reason};
+use types::{LogTime, NamespaceId, Phase};
 
 use super::items::Items;
 use super::tallies::{StepTallies, Tally};
+use crate::intents::view::block_reason;
 
 const NOT_RUN: &str = "The undo did not run this step; repeat the undo";
+const MAY_HAVE_RUN: &str = "This step may have run before the cluster was restored";
 
 pub(super) fn read(
     state: &dyn Read,
@@ -25,7 +26,7 @@ pub(super) fn read(
     let content = query::content(state, namespace, undo.id, undo.revision)?;
     let plan = Plan::read(state, namespace, undo)?.unwrap_or_default();
     let row = query::undo_row(state, namespace, undo.id)?;
-    let is_open = matches!(undo.phase, Phase::Held | Phase::Allowed);
+    let is_open = is_open(undo);
     let mut ended = known.take(namespace, undo.id);
     // The result is always read anew, and this view may be older than that of the last poll.
     let usable = if is_open { row.next.saturating_sub(1) } else { 0 };
@@ -81,8 +82,9 @@ fn read_steps(
     let next = query::undo_row(state, namespace, undo.id)?.next;
     let mut rest = Items::left_out_by(plan);
     let (mut tally, enough) = (rest.tally(), rest.total() + limit as u64);
+    let (missing_state, missing_reason) = missing_step(state, namespace, undo)?;
     for (number, step) in plan.steps.iter().enumerate() {
-        if number as u64 >= next && !undo.phase.is_terminal() {
+        if number as u64 >= next && is_open(undo) {
             tally.add_pending(match &step.work {
                 Work::Records { records, .. } => records.len(),
                 Work::Call { .. } => 1,
@@ -97,9 +99,9 @@ fn read_steps(
                 let head = query::head(state, namespace, id)?;
                 let head = head.ok_or(GateError::NotFound("the step"))?;
                 has_ended = head.phase.is_terminal();
-                add_submitted(&mut items, state, namespace, step, head)?;
+                add_submitted(&mut items, state, namespace, step, &head)?;
             } else {
-                items.add_step(step, &UndoState::Deferred, Some(NOT_RUN), None);
+                items.add_step(step, &missing_state, Some(&missing_reason), None);
             }
             let counted = items.tally();
             tally.add(&counted);
@@ -112,24 +114,42 @@ fn read_steps(
     Ok((tally, rest))
 }
 
+fn is_open(undo: &Head) -> bool {
+    matches!(undo.phase, Phase::Held | Phase::Allowed)
+}
+
+/// The state and the reason of a step that this cluster has not submitted, and never will.
+fn missing_step(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    undo: &Head,
+) -> Result<(UndoState, String), GateError> {
+    Ok(if undo.phase == Phase::InDoubt {
+        (UndoState::InDoubt, format!("{MAY_HAVE_RUN}; resolve the undo {}, and repeat it", undo.id))
+    } else if may_have_lost_steps(state, namespace, undo)? {
+        (UndoState::Deferred, format!("{MAY_HAVE_RUN}; repeat the undo"))
+    } else {
+        (UndoState::Deferred, NOT_RUN.into())
+    })
+}
+
 fn add_submitted(
     items: &mut Items,
     state: &dyn Read,
     namespace: NamespaceId,
     step: &Step,
-    head: Head,
+    head: &Head,
 ) -> Result<(), GateError> {
     let id = head.id;
     let (item_state, reason): (_, Option<String>) = match head.phase {
-        _ if query::is_under_way(state, namespace, &head)? => (UndoState::Pending, None),
+        _ if query::is_under_way(state, namespace, head)? => (UndoState::Pending, None),
         Phase::Blocked => {
-            let reasons = query::content(state, namespace, id, head.revision)?.decision.reasons;
-            let first = why_blocked(&reasons);
-            (UndoState::Blocked, head.decided.and_then(|decided| decided.reason).or(first))
+            let content = query::content(state, namespace, id, head.revision)?;
+            (UndoState::Blocked, block_reason(head, &content).map(Into::into))
         }
         Phase::Cancelled | Phase::Expired => (UndoState::Deferred, Some(NOT_RUN.into())),
         _ if matches!(step.work, Work::Records { .. }) => {
-            let results = rollback_results(state, namespace, &head)?;
+            let results = rollback_results(state, namespace, head)?;
             if !results.is_empty() {
                 items.add_records(step, results, Some(id));
                 return Ok(());
@@ -148,15 +168,6 @@ fn add_submitted(
     };
     items.add_step(step, &item_state, reason.as_deref(), Some(id));
     Ok(())
-}
-
-/// The first reason of a blocked step or, if a rule could not be checked, the cause of that.
-fn why_blocked(reasons: &[Reason]) -> Option<String> {
-    let first = reasons.first()?;
-    let unchecked =
-        reasons.iter().find(|one| one.rule == BLOCK_UNCHECKED && one.message == first.message);
-    let cause = unchecked.and_then(|rule| reasons.iter().find(|one| one.place == rule.place));
-    Some(cause.unwrap_or(first).message.clone())
 }
 
 /// Completes "waiting for", unless the awaited intent is a step that is simply running.
