@@ -1,6 +1,6 @@
 //! The calls of reviewers.
 
-use gate::{DecideRequest, GrantRequest, ReviseRequest};
+use gate::{DecideRequest, GateError, GrantRequest, ReviseRequest};
 use ledger::{PeopleRefusal, Refusal, Reply, StandingBounds, StandingLimits, StandingTotal};
 use policy::budgets::Quantity;
 
@@ -125,7 +125,11 @@ impl System {
 
     pub(super) async fn approve_standing(&mut self, name: Name, by: Reviewer) -> Option<()> {
         let (id, request) = (*self.standing.get(&name)?, GrantRequest::default());
-        accepted(self.gate.approve_standing(self.reviewer(by), id, request).await)?;
+        match self.gate.approve_standing(self.reviewer(by), id, request).await {
+            // The gate eventually forgets a standing approval that has ended.
+            Err(GateError::NotFound(_)) => return None,
+            answer => accepted(answer)?,
+        };
         self.emit(Event::StandingApproved(name, by))
     }
 
