@@ -275,12 +275,15 @@ impl Work {
             turn += 1;
             let lead = RequestKind::Note.first_lead() + turn * NOTERS + number;
             let key = format!("n{number}-{turn}");
-            let intent = json!({ "expiresIn": "4s" });
+            let (intent, sent) = (json!({ "expiresIn": "4s" }), Instant::now());
             let asked = self.ask(&mut clients, key.clone(), lead, intent, 0).await;
             let id = asked.unwrap_or_else(|| panic!("violation: note {key} was not accepted"));
             let said = words(turn).iter().enumerate().map(|(word, (who, rejects))| {
-                let key = format!("{key}-{word}");
-                self.decide(&people[*who], &id, key, *rejects)
+                let vote = self.decide(&people[*who], &id, format!("{key}-{word}"), *rejects);
+                async move {
+                    sleep(vote_delay(sent)).await;
+                    vote.await;
+                }
             });
             futures::future::join_all(said).await;
         }
@@ -289,12 +292,6 @@ impl Work {
     /// Casts a person's vote, until it is accepted or too late.
     async fn decide(&self, (by, own): &(String, String), id: &str, key: String, rejects: bool) {
         let mut clients = NodeClients::of(self, own);
-        // One in four comes around the time of expiry.
-        let waits = match rand::random_range(0..4) {
-            0 => rand::random_range(3_800..4_400),
-            _ => rand::random_range(0..100),
-        };
-        sleep(Duration::from_millis(waits)).await;
         let verb = if rejects { "reject" } else { "approve" };
         let body = json!({ "reason": key });
         let request = Request::post(&["v1", "intents", id, verb], &body).idempotency_key(key);
@@ -422,5 +419,16 @@ impl NodeClients {
             }
             Err(_) => SubmitResult::Nothing,
         }
+    }
+}
+
+/// How long a vote waits. One in four aims at the 50 ms in which its note has expired, but the
+/// leader has not noticed. That counts from when the note was sent, because answers can be slow.
+fn vote_delay(note_sent: Instant) -> Duration {
+    if rand::random_bool(0.25) {
+        let age_ms = rand::random_range(EXPIRE_AFTER_MS - 20..EXPIRE_AFTER_MS + 60);
+        Duration::from_millis(age_ms).saturating_sub(note_sent.elapsed())
+    } else {
+        Duration::from_millis(rand::random_range(0..100))
     }
 }
