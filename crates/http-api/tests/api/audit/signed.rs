@@ -27,6 +27,10 @@ pub(crate) async fn sign(api: &TestApi) -> Checkpoint {
 }
 
 pub(crate) async fn command(api: &TestApi, command: Command) {
+    assert_eq!(reply_to(api, command).await, Reply::Done);
+}
+
+pub(crate) async fn reply_to(api: &TestApi, command: Command) -> Reply {
     let envelope = Envelope {
         request: cluster_keys::random(),
         credential: None,
@@ -35,6 +39,5 @@ pub(crate) async fn command(api: &TestApi, command: Command) {
         command,
     };
     let receiver = api.log.propose(encode(&envelope), Reach::Leader).expect("the log takes it");
-    let reply = receiver.await.expect("an answer").expect("it is committed").reply;
-    assert!(matches!(reply, Reply::Done | Reply::Ticked { more: false }), "{reply:?}");
+    receiver.await.expect("an answer").expect("it is committed").reply
 }

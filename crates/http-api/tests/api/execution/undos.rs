@@ -1,12 +1,12 @@
 //! What the gate shows of an undo that a restore or a new rule has interrupted.
 
 use gate::undo::Plan;
-use ledger::{Command, query};
+use ledger::{Command, Reply, query};
 use serde_json::{Value, json};
 use types::NamespaceId;
 
 use crate::archiver::restore_cluster;
-use crate::audit::signed::command;
+use crate::audit::signed::reply_to;
 use crate::support::{BASIC, TestApi, TestResponse, basic};
 
 /// Makes a call that can be undone, and returns its id.
@@ -53,7 +53,7 @@ async fn after_a_restore_its_writes_count_as_undone_unless_a_reviewer_finds_no_e
         assert!(!is_undone().await);
 
         restore_cluster(&api, &"d".repeat(32)).await;
-        command(&api, Command::DoubtAll).await;
+        assert_eq!(reply_to(&api, Command::DoubtAll).await, Reply::Ticked { more: false });
         assert!(is_undone().await);
         for item in [step().await, plan(&api).await.body["items"][0].take()] {
             assert_eq!(item["state"], "in_doubt");
