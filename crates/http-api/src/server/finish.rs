@@ -53,7 +53,7 @@ pub(crate) fn finish(
         let mut response = match result {
             Ok(response) => response,
             Err(problem) => {
-                attempt.failed(&problem).await;
+                let problem = attempt.failed(problem).await;
                 if let Some(cause) = problem.cause() {
                     tracing::error!(cause, "a request failed");
                 }

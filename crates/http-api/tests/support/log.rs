@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicIsize, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use cluster_log::{
@@ -38,6 +38,8 @@ pub(crate) struct MemoryLog {
     pub(crate) deaf: AtomicBool,
     /// The next command makes the node panic.
     pub(crate) broken: AtomicBool,
+    /// How many more reads of the state succeed; negative once one has met damage.
+    good_reads: AtomicIsize,
     /// Remaining capacity of the queue.
     pub(crate) places: AtomicUsize,
     /// Requested changes of the cluster, with the last entry applied before each.
@@ -73,6 +75,7 @@ impl MemoryLog {
             no_room: AtomicBool::new(false),
             deaf: AtomicBool::new(false),
             broken: AtomicBool::new(false),
+            good_reads: AtomicIsize::new(isize::MAX),
             places: AtomicUsize::new(usize::MAX),
             changes: Mutex::default(),
             voters: Mutex::new(2),
@@ -97,6 +100,15 @@ impl MemoryLog {
     /// Index of the last applied entry.
     pub(crate) fn applied(&self) -> u64 {
         self.state.lock().1.index.0
+    }
+
+    /// After this many reads of the state, the next meets damage and the node leaves service.
+    pub(crate) fn damage_after(&self, reads: isize) {
+        self.good_reads.store(reads, Ordering::SeqCst);
+    }
+
+    pub(crate) fn is_damaged(&self) -> bool {
+        self.good_reads.load(Ordering::SeqCst) < 0
     }
 
     /// Makes this node lag: later entries are not visible before a linearizable read.
@@ -160,6 +172,9 @@ impl Log for MemoryLog {
         _reach: Reach,
     ) -> Result<oneshot::Receiver<Result<Committed, ProposeError>>, ProposeError> {
         assert!(!self.broken.load(Ordering::SeqCst), "broken on purpose");
+        if self.is_damaged() {
+            return Err(ProposeError::OutOfService);
+        }
         if self.full.load(Ordering::SeqCst) {
             return Err(ProposeError::QueueFull);
         }
@@ -187,6 +202,9 @@ impl Log for MemoryLog {
         min_index: LogIndex,
     ) -> BoxFuture<'_, Result<ReadPoint, ProposeError>> {
         async move {
+            if self.is_damaged() {
+                return Err(ProposeError::OutOfService);
+            }
             if self.alone.load(Ordering::SeqCst) && consistency != Consistency::Stale {
                 return Err(ProposeError::NoLeader);
             }
@@ -202,6 +220,9 @@ impl Log for MemoryLog {
     }
 
     fn with_state(&self, read: &mut dyn FnMut(&dyn Read, Progress)) -> Result<(), Fault> {
+        if self.good_reads.fetch_sub(1, Ordering::SeqCst) <= 0 {
+            return Err(Fault("block checksum mismatch".into()));
+        }
         match &*self.old.lock() {
             Some((state, progress)) => read(state, *progress),
             None => {

@@ -32,6 +32,7 @@ use crate::request::call::Authed;
 use crate::request::request_key::KeyScope;
 use crate::request::{LOG_TARGET, trace};
 use crate::response::answer::{Answer, AnswerBody, Answered, append_json};
+use crate::response::damage;
 use crate::response::problem::Problem;
 
 pub(crate) fn operations() -> Vec<Operation> {
@@ -219,7 +220,7 @@ impl Answers {
             self.buffer = more.into();
         }
         if !self.buffer.is_empty() {
-            let (bytes, refusals) = self.print();
+            let (bytes, refusals) = self.print().await;
             for refusal in refusals {
                 self.attempt.record_if_refused(&refusal).await;
             }
@@ -239,7 +240,7 @@ impl Answers {
     }
 
     /// The next lines, and one of each kind of refusal among them.
-    fn print(&mut self) -> (Bytes, Vec<Problem>) {
+    async fn print(&mut self) -> (Bytes, Vec<Problem>) {
         let line_bytes = match self.form {
             AnswerForm::Full => 1_200,
             AnswerForm::Minimal => 256,
@@ -257,6 +258,7 @@ impl Answers {
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };
             if let Err(problem) = printed {
+                let problem = damage::after_change(&self.gate, problem).await;
                 if let Some(cause) = problem.cause() {
                     let line = self.next;
                     self.attempt.sync_scope(

@@ -15,6 +15,7 @@ use types::{IntentId, TraceContext};
 
 use crate::request::id::RequestId;
 use crate::request::{LOG_TARGET, trace};
+use crate::response::damage;
 use crate::response::problem::Problem;
 
 /// A refusal on this route is recorded as a refused sign-in.
@@ -144,13 +145,20 @@ impl Attempt {
         self.0.known.lock().caller = Some(caller.clone());
     }
 
-    /// Records and logs the problem with which the request has ended.
-    pub async fn failed(&self, problem: &Problem) {
-        self.record_if_refused(problem).await;
+    /// Records and logs the problem with which the request has ended. Returns the one to send.
+    pub async fn failed(&self, problem: Problem) -> Problem {
+        self.record_if_refused(&problem).await;
         let Known { gate, caller, .. } = self.0.known.lock().clone();
-        if let Some((gate, caller)) = gate.zip(caller) {
+        let Some(gate) = gate else { return problem };
+        let problem = if self.0.method.is_safe() {
+            damage::after_read(&gate, problem).await
+        } else {
+            damage::after_change(&gate, problem).await
+        };
+        if let Some(caller) = caller {
             note_refusal(&gate, &caller, problem.status(), problem.code().name());
         }
+        problem
     }
 
     pub(crate) fn presents(&self, credentials: Credentials) {

@@ -19,6 +19,7 @@ use types::{Digest, KeyId, LogIndex, NamespaceId, ParseIdError};
 use crate::access::permission::{Credential, Permission};
 use crate::request::attempt::Attempt;
 use crate::request::query_names;
+use crate::response::damage;
 use crate::response::problem::Problem;
 use crate::sign_in::sessions::{caller_of_session, caller_of_token};
 use crate::state::{App, InFlight};
@@ -223,30 +224,13 @@ impl Call {
             Ok((Err(problem), point)) => problem.at(point),
             Err(problem) => problem,
         };
-        Err(self.check_for_damage(problem).await)
-    }
-
-    async fn check_for_damage(&self, problem: Problem) -> Problem {
-        let log = self.app.gate.log();
-        if let Some(what) = problem.damage() {
-            log.found_damage(what);
-        } else if problem.is_internal() {
-            // The store may have detected damage.
-            let now = log.read_point(Consistency::Stale, LogIndex(0)).await;
-            if now == Err(ProposeError::OutOfService) {
-                return Problem::damaged(problem.cause().unwrap_or_default());
-            }
-        }
-        problem
+        Err(damage::after_read(&self.app.gate, problem).await)
     }
 
     /// Waits until this node's state is fresh enough. Unlike the reads, it is compiled only once.
     pub(crate) async fn read_point(&self, freshness: Freshness) -> Result<ReadPoint, Problem> {
         let fresh = self.app.gate.log().read_point(freshness.consistency, freshness.min_index);
-        match bounded(async { Ok(fresh.await?) }).await {
-            Ok(point) => Ok(point),
-            Err(problem) => Err(self.check_for_damage(problem).await),
-        }
+        bounded(async { Ok(fresh.await?) }).await
     }
 
     /// Authenticates the caller.

@@ -1,5 +1,6 @@
 //! What all routes share.
 
+mod damage;
 pub(crate) mod documents;
 pub(crate) mod envelope;
 mod error_reference;
