@@ -42,7 +42,8 @@ pub(crate) struct System {
     policy: Policy,
     epoch: LogIndex,
     intents: BTreeMap<Name, Submitted>,
-    standing: BTreeMap<Name, StandingId>,
+    /// Each with the time at which it ends.
+    standing: BTreeMap<Name, (StandingId, LogTime)>,
     delegations: Vec<DelegationId>,
     freeze: Option<FreezeId>,
     /// The events of the current step.

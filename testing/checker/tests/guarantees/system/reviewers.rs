@@ -3,6 +3,7 @@
 use gate::{DecideRequest, GateError, GrantRequest, ReviseRequest};
 use ledger::{PeopleRefusal, Refusal, Reply, StandingBounds, StandingLimits, StandingTotal};
 use policy::budgets::Quantity;
+use types::limits::GRANT_KEPT_MS;
 
 use super::{NS, Submitted, System, accepted, answered, json};
 use crate::scenario::*;
@@ -118,24 +119,25 @@ impl System {
             GrantRequest::default(),
         );
         let Reply::Standing(row) = accepted(creating.await)? else { return None };
-        self.standing.insert(standing, row.id);
+        self.standing.insert(standing, (row.id, until));
         self.emit(Event::StandingCreated { standing, sample, limits });
         self.emit(Event::StandingApproved(standing, by))
     }
 
     pub(super) async fn approve_standing(&mut self, name: Name, by: Reviewer) -> Option<()> {
-        let (id, request) = (*self.standing.get(&name)?, GrantRequest::default());
+        let ((id, ends_at), request) = (*self.standing.get(&name)?, GrantRequest::default());
+        let may_be_forgotten = ends_at.plus_ms(GRANT_KEPT_MS) <= self.time_in(0);
         match self.gate.approve_standing(self.reviewer(by), id, request).await {
-            // The gate eventually forgets a standing approval that has ended.
-            Err(GateError::NotFound(_)) => return None,
+            Err(GateError::NotFound(_)) if may_be_forgotten => return None,
             answer => accepted(answer)?,
         };
         self.emit(Event::StandingApproved(name, by))
     }
 
     pub(super) async fn revoke_standing(&mut self, name: Name) -> Option<()> {
-        let (id, request) = (*self.standing.get(&name)?, GrantRequest::default());
+        let ((id, ends_at), request) = (*self.standing.get(&name)?, GrantRequest::default());
         accepted(self.gate.revoke_standing(&self.principals.admin, id, request).await)?;
+        self.standing.insert(name, (id, ends_at.min(self.time_in(0))));
         self.emit(Event::StandingRevoked(name))
     }
 }

@@ -56,7 +56,7 @@ impl System {
             RuleSource::Gate(gate) => (yaml::gate_id(&gate), reason.rule),
             _ => (None, reason.rule),
         });
-        let standing = self.standing.iter().find(|(_, id)| Some(**id) == head.standing);
+        let standing = self.standing.iter().find(|(_, (id, _))| Some(*id) == head.standing);
         Some(View {
             name,
             phase: phase(&head),
