@@ -37,11 +37,11 @@ gates:
 ";
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs git history: builds the latest release"]
-async fn cascades_and_hidden_rows_are_accepted_until_the_level_is_raised() {
+#[ignore = "needs git history: builds an older release"]
+async fn cascades_and_hidden_rows_of_an_older_release_are_accepted_until_the_level_is_raised() {
     let (home, server) = (TempDir::new().unwrap(), Postgres::start("", &[]));
     server.admin("postgres").await.batch_execute(TABLES).await.unwrap();
-    let released = Build::Released.binary();
+    let released = Build::Level15.binary();
     let mut cluster = Cluster::start(&released, home.path(), &fixture(""), 1, base_port());
     let destination = format!(
         "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, \

@@ -23,6 +23,12 @@ pub(crate) struct Release {
 }
 
 static LATEST: Release = Release {
+    commit: "ed34ae8",
+    feature_level: 16,
+    refusal: "this build knows 16; run a newer one",
+};
+
+static LEVEL_15: Release = Release {
     commit: "7f6b8c5",
     feature_level: 15,
     refusal: "this build knows 15; run a newer one",
@@ -44,6 +50,8 @@ fn older_release() -> &'static Release {
 pub(crate) enum Build {
     /// A release from before encryption at rest. Only nextest's `release` profile runs it.
     Older,
+    /// The release with feature level 15. Only nextest's `release` profile runs it.
+    Level15,
     /// The latest release.
     Released,
     Current,
@@ -69,6 +77,7 @@ impl Build {
     pub(crate) fn release(self) -> Option<&'static Release> {
         match self {
             Self::Older => Some(older_release()),
+            Self::Level15 => Some(&LEVEL_15),
             Self::Released => Some(&LATEST),
             Self::Current => None,
         }
