@@ -19,12 +19,6 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Literal
 
-from crewai.context import get_current_task_id
-from crewai.execution import get_execution_uuid
-from crewai.tools import BaseTool
-from crewai.tools.tool_failure import ToolFailure
-from pydantic import PrivateAttr, ValidationError
-
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import canonical, encode
 from .._origin import Origin
@@ -33,7 +27,6 @@ from .._values.fields import without
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
 from ..outcomes import with_note
-from ._crewai_calls import current_history, generated_in, noting_generated
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -46,6 +39,16 @@ from ._tool_call import (
     for_model,
     read_scope,
 )
+from ._versions import importing_framework
+
+with importing_framework("crewai"):
+    from crewai.context import get_current_task_id
+    from crewai.execution import get_execution_uuid
+    from crewai.tools import BaseTool
+    from crewai.tools.tool_failure import ToolFailure
+    from pydantic import PrivateAttr, ValidationError
+
+    from ._crewai_calls import current_history, generated_in, noting_generated
 
 __all__ = ["guard_tool"]
 

@@ -21,13 +21,6 @@ from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from typing import Any, TypeVar
 
-from langchain.agents.middleware import AgentMiddleware, ModelRequest
-from langchain_core.messages import AIMessage, ToolMessage
-from langchain_core.tools import BaseTool, Tool
-from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
-from langgraph.types import Command
-from pydantic import BaseModel, ValidationError
-
 from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
 from .._json import encode
@@ -36,14 +29,6 @@ from .._scope import Settings, SettingsReader, kind_fields
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
-from ._langchain_internals import watch_tool_nodes, watch_tools
-from ._langchain_kept import Kept
-from ._langchain_once import Once
-from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
-from ._langchain_results import append_note, are_blocks, content_of, messages_in
-from ._langchain_started import watch_start
-from ._langchain_subagents import check_tool, watch
-from ._langchain_turn import Turn, around_tool, turn_of
 from ._schema import Schema, invalid
 from ._subagents import Gated, inside_tool_call, passing_gate
 from ._tool_call import (
@@ -60,6 +45,24 @@ from ._tool_call import (
     read_scope,
     stops_the_run,
 )
+from ._versions import importing_framework
+
+with importing_framework("langchain"):
+    from langchain.agents.middleware import AgentMiddleware, ModelRequest
+    from langchain_core.messages import AIMessage, ToolMessage
+    from langchain_core.tools import BaseTool, Tool
+    from langgraph.prebuilt.tool_node import ToolCallRequest, ToolRuntime
+    from langgraph.types import Command
+    from pydantic import BaseModel, ValidationError
+
+    from ._langchain_internals import watch_tool_nodes, watch_tools
+    from ._langchain_kept import Kept
+    from ._langchain_once import Once
+    from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
+    from ._langchain_results import append_note, are_blocks, content_of, messages_in
+    from ._langchain_started import watch_start
+    from ._langchain_subagents import check_tool, watch
+    from ._langchain_turn import Turn, around_tool, turn_of
 
 __all__ = ["GateMiddleware"]
 

@@ -18,30 +18,6 @@ from collections.abc import Callable, Coroutine
 from dataclasses import replace
 from typing import Any
 
-from agents import (
-    FunctionTool,
-    RunContextWrapper,
-    RunState,
-    ToolApprovalItem,
-    ToolGuardrailFunctionOutput,
-    ToolInputGuardrail,
-    ToolInputGuardrailData,
-    ToolOutputFileContent,
-    ToolOutputImage,
-    ToolOutputText,
-)
-from agents.exceptions import ToolTimeoutError
-from agents.function_schema import FuncSchema, function_schema
-from agents.tool import (
-    default_tool_error_function,
-    invoke_function_tool,
-    maybe_invoke_function_tool_failure_error_function,
-    resolve_function_tool_failure_error_function,
-    set_function_tool_failure_error_function,
-)
-from agents.tool_context import ToolContext
-from pydantic import ValidationError
-
 from .. import _io
 from .._calls import withdrawal
 from .._calls.earlier import is_overtaken
@@ -54,8 +30,6 @@ from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
 from ..outcomes import with_note
-from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
-from ._openai_internals import context_of, current_sessions, watch_rejections, watch_sessions
 from ._schema import Schema, invalid
 from ._tool_call import (
     Recorded,
@@ -70,6 +44,35 @@ from ._tool_call import (
     read_scope,
     stops_the_run,
 )
+from ._versions import importing_framework
+
+with importing_framework("openai-agents"):
+    from agents import (
+        FunctionTool,
+        RunContextWrapper,
+        RunState,
+        ToolApprovalItem,
+        ToolGuardrailFunctionOutput,
+        ToolInputGuardrail,
+        ToolInputGuardrailData,
+        ToolOutputFileContent,
+        ToolOutputImage,
+        ToolOutputText,
+    )
+    from agents.exceptions import ToolTimeoutError
+    from agents.function_schema import FuncSchema, function_schema
+    from agents.tool import (
+        default_tool_error_function,
+        invoke_function_tool,
+        maybe_invoke_function_tool_failure_error_function,
+        resolve_function_tool_failure_error_function,
+        set_function_tool_failure_error_function,
+    )
+    from agents.tool_context import ToolContext
+    from pydantic import ValidationError
+
+    from ._openai_history import Turn, has_used, is_followed, note_write, prompts_in
+    from ._openai_internals import context_of, current_sessions, watch_rejections, watch_sessions
 
 __all__ = ["guard_tool", "held_intents", "wake"]
 

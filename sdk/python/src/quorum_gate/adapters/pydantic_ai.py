@@ -17,13 +17,6 @@ from contextlib import suppress
 from dataclasses import KW_ONLY, dataclass, field, replace
 from typing import Any
 
-from pydantic import ValidationError
-from pydantic_ai import CallToolsNode, RunContext, ToolDenied
-from pydantic_ai.capabilities import AbstractCapability
-from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
-from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn, ToolReturnPart
-from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
-
 from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
 from .._json import dump, encode, same
@@ -37,7 +30,6 @@ from ..client import BaseGate
 from ..errors import GateError, Held, NotDone
 from ..guard import guard_of
 from ..outcomes import with_note
-from ._pydantic_ai_internals import bind, function_of, watch_subagents
 from ._schema import Schema, invalid
 from ._subagents import Gated, inside_tool_call, passing_gate
 from ._tool_call import (
@@ -54,6 +46,17 @@ from ._tool_call import (
     read_scope,
     stops_the_run,
 )
+from ._versions import importing_framework
+
+with importing_framework("pydantic-ai"):
+    from pydantic import ValidationError
+    from pydantic_ai import CallToolsNode, RunContext, ToolDenied
+    from pydantic_ai.capabilities import AbstractCapability
+    from pydantic_ai.exceptions import ApprovalRequired, ToolFailed
+    from pydantic_ai.messages import ModelResponse, ToolCallPart, ToolReturn, ToolReturnPart
+    from pydantic_ai.toolsets import AbstractToolset, ToolsetTool, WrapperToolset
+
+    from ._pydantic_ai_internals import bind, function_of, watch_subagents
 
 __all__ = ["GateCapability"]
 
