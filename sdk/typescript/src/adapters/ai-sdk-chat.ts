@@ -3,15 +3,9 @@
 // Invariant: messages may come from a browser, so an intent that they name is touched only if it is
 // that very call of this conversation.
 
-import {
-  asSchema,
-  convertToModelMessages,
-  getToolName,
-  isToolUIPart,
-  type ModelMessage,
-  type ToolSet,
-  type UIMessage,
-} from "ai";
+// A named import that an old version lacks would fail before `checkFramework` can say why.
+import * as ai from "ai";
+import type { ModelMessage, ToolSet, UIMessage } from "ai";
 import { DENIED, LEFT_BEHIND } from "../calls/submit.js";
 import { GateError } from "../errors.js";
 import { type Ending, type GuardedTool, type Invocation, isHeld } from "./tool-call.js";
@@ -54,7 +48,7 @@ export async function resumeChat<Message extends UIMessage>(
   { toolsContext }: { toolsContext?: Contexts } = {},
 ): Promise<{ messages: Message[]; modelMessages: ModelMessage[] }> {
   const [messages, told]: [Message[], Message[]] = [[], []];
-  const history = () => convertToModelMessages(told, { tools });
+  const history = () => ai.convertToModelMessages(told, { tools });
   for (const message of chat) {
     const parts = [];
     for (const part of message.parts) parts.push(await resume(part, tools, toolsContext, history));
@@ -115,11 +109,11 @@ async function resume(
   contexts: Contexts,
   history: () => Promise<ModelMessage[]>,
 ): Promise<{ stored: Part; forModel?: Part }> {
-  if (!isToolUIPart(part)) return { stored: part };
+  if (!ai.isToolUIPart(part)) return { stored: part };
   if (part.state !== "approval-requested" && part.state !== "approval-responded") {
     return { stored: part };
   }
-  const [{ toolCallId, approval }, toolName] = [part, getToolName(part)];
+  const [{ toolCallId, approval }, toolName] = [part, ai.getToolName(part)];
   const intentId = INTENT_ID.exec(approval.requestReason ?? "")?.[0];
   const input = approval.inputSchemaInput ?? part.input;
   const paused = { toolName, toolCallId, input, approvalId: approval.id, intentId };
@@ -148,7 +142,7 @@ async function find(paused: PausedCall, tools: ToolSet, contexts: Contexts) {
   const definition = tools[toolName];
   const tool = definition && chatTools.get(definition);
   if (!tool || intentId === undefined) return undefined;
-  const parsed = await asSchema(definition.inputSchema).validate?.(structuredClone(input));
+  const parsed = await ai.asSchema(definition.inputSchema).validate?.(structuredClone(input));
   const call = tool.resumed(parsed?.success ? parsed.value : input, paused, contexts?.[toolName]);
   return (await tool.guarded.hasPausedFor(call)) ? { tool, call, intentId } : undefined;
 }

@@ -5,15 +5,15 @@
 
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import {
-  asSchema,
-  type InferToolInput,
-  jsonSchema,
-  type ModelMessage,
-  type Tool,
-  type ToolApprovalStatus,
-  type ToolModelMessage,
-  type ToolSet,
+// A named import that an old version lacks would fail before `checkFramework` can say why.
+import * as ai from "ai";
+import type {
+  InferToolInput,
+  ModelMessage,
+  Tool,
+  ToolApprovalStatus,
+  ToolModelMessage,
+  ToolSet,
 } from "ai";
 import { Misconfigured } from "../errors.js";
 import type { Gate } from "../gate.js";
@@ -39,6 +39,7 @@ import {
   readConversation,
   type ToolOptions,
 } from "./tool-call.js";
+import { checkFramework } from "./versions.js";
 
 export type { ToolOptions };
 export { resumeChat } from "./ai-sdk-chat.js";
@@ -100,6 +101,7 @@ export function guardTools<Tools extends ToolSet, const Options extends GuardToo
   tools: Tools,
   { resources, conversation, ...others }: Options & GuardToolsOptions<Tools>,
 ): GuardedTools<Tools, keyof Options["resources"] & keyof Tools> {
+  checkFramework(gate, "ai-sdk", [ai.asSchema]);
   refuseUnknownOptions(others, { resources, conversation }, "guardTools");
   if (typeof conversation !== "function") readConversation(conversation, undefined);
   const result = {
@@ -198,10 +200,10 @@ function guardedTool(
  * The framework stores the object that it gave to the schema, so the defaults are written into it.
  */
 function keepingDefaults(original: AnyTool["inputSchema"]): AnyTool["inputSchema"] {
-  const schema = asSchema(original);
+  const schema = ai.asSchema(original);
   if (!schema.validate) return original;
   const validate = schema.validate.bind(schema);
-  return jsonSchema(() => schema.jsonSchema, {
+  return ai.jsonSchema(() => schema.jsonSchema, {
     async validate(input) {
       const result = await validate(input);
       if (!result.success || !isPlainObject(input) || !isPlainObject(result.value)) return result;
@@ -218,7 +220,7 @@ function keepingDefaults(original: AnyTool["inputSchema"]): AnyTool["inputSchema
 
 async function parsesTo(schema: AnyTool["inputSchema"], input: unknown, args: unknown) {
   try {
-    const result = await asSchema(schema).validate?.(structuredClone(input));
+    const result = await ai.asSchema(schema).validate?.(structuredClone(input));
     return result?.success === true && isDeepStrictEqual(result.value, args);
   } catch {
     // A transform may throw on a default, which is a value that it does not otherwise get.

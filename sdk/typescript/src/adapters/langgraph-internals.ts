@@ -1,6 +1,8 @@
 // What the adapter reads of LangGraph's private state.
 
-import { getConfig, type LangGraphRunnableConfig } from "@langchain/langgraph";
+// A named import that an old version lacks would fail before `checkFramework` can say why.
+import * as langgraph from "@langchain/langgraph";
+import type { LangGraphRunnableConfig } from "@langchain/langgraph";
 
 interface Scratchpad {
   resume: unknown[];
@@ -31,6 +33,6 @@ export function unreadResumes(): unknown[] {
 
 function currentScratchpad(): Scratchpad | undefined {
   // Outside a graph there may be no config.
-  const config = getConfig() as LangGraphRunnableConfig | undefined;
+  const config = langgraph.getConfig() as LangGraphRunnableConfig | undefined;
   return config?.configurable?.__pregel_scratchpad as Scratchpad | undefined;
 }

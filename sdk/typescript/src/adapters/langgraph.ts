@@ -11,7 +11,8 @@ import {
   type StructuredTool,
   type ToolRunnableConfig,
 } from "@langchain/core/tools";
-import { getCurrentTaskInput, interrupt, isCommand, isGraphInterrupt } from "@langchain/langgraph";
+// A named import that an old version lacks would fail before `checkFramework` can say why.
+import * as langgraph from "@langchain/langgraph";
 import { withNote } from "../calls/outcome.js";
 import { type Step, takeStep } from "../calls/steps.js";
 import { DENIED } from "../calls/submit.js";
@@ -29,6 +30,7 @@ import {
   type ToolOptions,
   withdrawIfHeld,
 } from "./tool-call.js";
+import { checkFramework } from "./versions.js";
 
 export type { ToolOptions };
 
@@ -55,6 +57,7 @@ export function guardTool<Args = Record<string, unknown>>(
   tool: StructuredTool,
   target: string | ToolOptions<Args>,
 ): DynamicStructuredTool {
+  checkFramework(gate, "langgraph", [langgraph.getConfig, langgraph.getCurrentTaskInput]);
   const guarded = new GuardedTool(gate, tool.name, tool.schema, target);
   guardedNames.add(tool.name);
   const hasArtifact = tool.responseFormat === "content_and_artifact";
@@ -67,7 +70,7 @@ export function guardTool<Args = Record<string, unknown>>(
     try {
       return await runStep(args, runManager, config, step);
     } catch (error) {
-      if (!isGraphInterrupt(error)) step?.release();
+      if (!langgraph.isGraphInterrupt(error)) step?.release();
       throw error;
     }
   }
@@ -114,11 +117,7 @@ export function guardTool<Args = Record<string, unknown>>(
     ...{ name, description, schema, returnDirect, responseFormat, verboseParsingErrors },
     ...{ metadata, tags, callbacks, extras, defaultConfig, func },
   });
-  // Steps are counted for each `toolCall` object, but a retry of a model's call is the same step.
-  const invoke = copy.invoke.bind(copy);
-  copy.invoke = (input, config) =>
-    invoke(isPlainObject(input) ? Object.assign({}, input) : input, config);
-  return copy;
+  return withCopiedInput(copy);
 }
 
 /**
@@ -136,6 +135,14 @@ export async function withdrawHeld(
     isPaused = true;
   }
   return isPaused;
+}
+
+/** Steps are counted for each `toolCall` object, but a retry of a model's call is the same step. */
+function withCopiedInput(tool: DynamicStructuredTool): DynamicStructuredTool {
+  const invoke = tool.invoke.bind(tool);
+  tool.invoke = (input, config) =>
+    invoke(isPlainObject(input) ? Object.assign({}, input) : input, config);
+  return tool;
 }
 
 function invocation(args: unknown, config: Config, position: number | undefined): Invocation {
@@ -169,7 +176,7 @@ function messagesOf({ state }: Config): BaseMessage[] {
 /** Whether other calls run in the same task. A resume would run the unguarded ones again. */
 function sharesItsNode(config: Config): boolean {
   try {
-    const input = getCurrentTaskInput(config);
+    const input = langgraph.getCurrentTaskInput(config);
     if (isPlainObject(input) && "lg_tool_call" in input) return false;
     if (config.state !== undefined) return lastCalls(messagesOf(config)).length > 1;
     // Without a `ToolNode`, the node is taken to run the calls that its input ends with.
@@ -190,10 +197,11 @@ function pauseIfPossible({ intentId, url, detail }: Held): "denied" | "impossibl
   try {
     // `interrupt` returns the values of earlier resumes, none of which approves anything.
     for (;;) {
-      if (isDenial(interrupt<GateInterrupt>({ intentId, url, reason: detail }))) return "denied";
+      const resume: unknown = langgraph.interrupt<GateInterrupt>({ intentId, url, reason: detail });
+      if (isDenial(resume)) return "denied";
     }
   } catch (error) {
-    if (isGraphInterrupt(error)) throw error;
+    if (langgraph.isGraphInterrupt(error)) throw error;
     return "impossible";
   }
 }
@@ -205,7 +213,7 @@ function denialReader(): (() => boolean) | undefined {
   if (position < 0) return undefined;
   return () => {
     const later = unread.length - position - 1;
-    for (let left = unreadResumes().length; left > later; left--) interrupt(undefined);
+    for (let left = unreadResumes().length; left > later; left--) langgraph.interrupt(undefined);
     return true;
   };
 }
@@ -220,11 +228,11 @@ function isDenial(resume: unknown): boolean {
 function recordable(content: unknown): unknown {
   const message = toolMessageIn(content);
   if (message) return message.content;
-  return isCommand(content) ? "The tool was carried out." : content;
+  return langgraph.isCommand(content) ? "The tool was carried out." : content;
 }
 
 function toolMessageIn(content: unknown): ToolMessage | undefined {
-  const update: unknown = isCommand(content) ? content.update : undefined;
+  const update: unknown = langgraph.isCommand(content) ? content.update : undefined;
   const candidates: unknown[] = isPlainObject(update) ? [update.messages].flat() : [content];
   return candidates.findLast((candidate) => ToolMessage.isInstance(candidate));
 }
@@ -238,5 +246,5 @@ function contentOf(ending: Ending<unknown>, name: string, callId: string | undef
   const content = ending.result;
   const message = toolMessageIn(content);
   if (message) message.content = withNote(message.content, ending.note);
-  return message || isCommand(content) ? content : withNote(content, ending.note);
+  return message || langgraph.isCommand(content) ? content : withNote(content, ending.note);
 }

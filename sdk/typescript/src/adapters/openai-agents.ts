@@ -6,7 +6,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import {
   type FunctionTool,
-  type RunContext,
+  RunContext,
   type RunToolApprovalItem,
   tool,
   type ToolExecuteArgument,
@@ -31,6 +31,7 @@ import {
   type ToolOptions,
   withdrawIfHeld,
 } from "./tool-call.js";
+import { checkFramework } from "./versions.js";
 
 export interface GuardOptions<Args, Context> extends ToolOptions<Args> {
   /** Unique for each conversation. A function gets the `context` of the run. */
@@ -66,6 +67,7 @@ export function guardedTool<Params extends ToolInputParameters = undefined, Cont
   { conversation, ...options }: GuardOptions<ToolExecuteArgument<Params>, Context>,
   definition: FunctionToolOptions<Params, Context>,
 ): FunctionTool<Context, Params, unknown> {
+  checkFramework(gate, "openai-agents", [Reflect.get(RunContext.prototype, "getRejectionMessage")]);
   const {
     execute,
     parameters,
