@@ -1,6 +1,7 @@
 //! Upgrades from the released build: both real binaries in one cluster, and data that it wrote.
 #![cfg(test)]
 
+mod buckets;
 mod commands;
 mod declarations;
 mod dev;

@@ -1,11 +1,11 @@
-"""Has a released build write a sample of its data, for samples.rs. Run it once for each release:
+"""Has a released build write a sample of its data, for these tests. Run it once for each release:
 
-    python3 tests/upgrade/make_sample.py "$(scripts/build-commit 595eaeb)" \\
-        tests/fixtures/released/data/595eaeb.tar.xz
+    python3 tests/upgrade/make_sample.py "$(scripts/build-commit ed34ae8)" \\
+        tests/fixtures/released/data/ed34ae8.tar.xz
 
 The sample has the data of a node that was killed (snapshot, state, and its whole log), a backup,
-and the node's answers. It has no secrets: the data key and the admin's key are all zeros.
-The build must have feature level 8 or a later one.
+a continuous backup, an archive, and the node's answers. It has no secrets: the data key and the
+admin's key are all zeros. The build must have feature level 16 or a later one.
 """
 
 import contextlib
@@ -19,6 +19,7 @@ import tempfile
 import time
 import urllib.error
 import urllib.request
+from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
@@ -64,6 +65,20 @@ gates:
     key_fields: [amount, customer]
     policies: [require_approval: always, reviser_may_approve: false, require_digest: true]
 """
+DECLARED = """\
+resources:
+  payouts:
+    schema: {type: object, required: [customer, cents]}
+    amount: {value: payload.cents, currency: USD, unit: minor}
+    subjects: {customer: {id: payload.customer}}
+gates:
+  - {name: payouts, resource: payouts, policies: [block_when: amount > 200]}
+  - {name: salaries, resource: salaries, visible_to: [leads], policies: [require_approval: always]}
+  - {name: scores, resource: scores, policies: [block_when: payload.score < 0]}
+"""
+# Audit entries move to the archive only in whole tiles.
+TILE_LEAVES = 256
+WAIT_SECONDS = 120
 
 
 class Node:
@@ -73,18 +88,34 @@ class Node:
         self.gate, self.home, self.url = gate, home, f"http://{address}"
         (home / "data.key").write_text("0" * 64)
         (home / "admin.key").write_text(ADMIN)
-        (home / "node.yaml").write_text(
+        self.config = (
             f"node: {{id: 1}}\ndata_dir: data\nbackup_dir: backups\nadmin_key_file: admin.key\n"
             f"http: {{listen: '{address}'}}\ndisk_ballast_bytes: 0\n"
             "cluster: {initialise: true, snapshot_entries: 100, log_kept_entries: 10000}\n"
             "outbound: {allow: [127.0.0.0/8], webhooks_allow: [127.0.0.0/8]}\n"
         )
-        serve = [gate, "serve", "--config", "node.yaml"]
-        self.process = subprocess.Popen(serve, cwd=home, stdout=subprocess.DEVNULL)
+        self.process: subprocess.Popen[bytes] | None = None
 
-    def run(self, *words: str) -> None:
+    def start(self, **sections: Any) -> None:
+        """Starts or restarts the node, with more sections in its configuration."""
+        self.kill()
+        more = "".join(f"{name}: {json.dumps(keys)}\n" for name, keys in sections.items())
+        (self.home / "node.yaml").write_text(self.config + more)
+        serve = [self.gate, "serve", "--config", "node.yaml"]
+        self.process = subprocess.Popen(serve, cwd=self.home, stdout=subprocess.DEVNULL)
+        self.run("health", "--ready", "--wait", "60s")
+
+    def kill(self) -> None:
+        if self.process:
+            self.process.kill()
+            self.process.wait()
+
+    def bucket(self, name: str) -> dict[str, Any]:
+        return {"bucket": {"url": (self.home / name).as_uri()}}
+
+    def run(self, *words: str) -> bytes:
         environment = os.environ | {"QGATE_ENDPOINT": self.url, "QGATE_API_KEY": ADMIN}
-        subprocess.run([self.gate, *words], cwd=self.home, env=environment, check=True)
+        return subprocess.check_output([self.gate, *words], cwd=self.home, env=environment)
 
     def ask(self, path: str, body: Any = None, key: str = ADMIN, **more: str) -> Any:
         """POSTs a body, or PUTs it with `method`; a text is YAML. Else `more` are headers."""
@@ -101,6 +132,14 @@ class Node:
         self.run("audit", "export", "--out", "audit.txt")
         self.run("audit", "keys", "--out", "keys.txt")
         self.run("audit", "verify", "audit.txt", "--keys", "keys.txt", "--trusted", name)
+
+
+def wait_until(what: str, is_done: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + WAIT_SECONDS
+    while not is_done():
+        if time.monotonic() > deadline:
+            sys.exit(f"gave up waiting until {what}")
+        time.sleep(0.1)
 
 
 def call(lead: str) -> dict[str, Any]:
@@ -126,7 +165,7 @@ def register_people(node: Node) -> dict[str, Any]:
 def configure(node: Node) -> None:
     incident = (INCIDENT / "gates.yaml").read_text()
     policies = {"incident": incident, "blocking": BLOCKING, "together": TOGETHER, "rules": RULES}
-    node.ask("/v1/policies", {"policies": policies}, method="PUT")
+    node.ask("/v1/policies", {"policies": policies | {"declared": DECLARED}}, method="PUT")
     node.ask("/v1/namespaces", {"name": "second"})
     node.ask("/v1/destinations/notes", "kind: worker\n", method="PUT")
     # The node itself, which answers 404: no proof that nothing happened.
@@ -211,8 +250,8 @@ def approve_like(node: Node, held: Any, key: str, **bounds: Any) -> None:
 
 
 def intents_in_review(node: Node, agent: str, reviewer: str) -> dict[str, str]:
-    """A standing approval for a statement. From feature level 11 on, also one with bounds, a
-    request for changes that is remembered, and a reviser who may not approve."""
+    """A standing approval for a statement, one with bounds, a request for changes that is
+    remembered, and a reviser who may not approve."""
 
     def submit(resource: str, **payload: Any) -> Any:
         return node.ask("/v1/intents", {"resource": resource, "payload": payload}, agent)
@@ -220,30 +259,27 @@ def intents_in_review(node: Node, agent: str, reviewer: str) -> dict[str, str]:
     node.ask("/v1/policies/tools", TOOLS, method="PUT")
     made = {"statement": submit("tools", sql="DELETE FROM tmp_import WHERE id = 1")}
     approve_like(node, made["statement"], reviewer)
-    if node.ask("/v1/cluster")["feature_level"] >= 11:
-        node.ask("/v1/policies/titled", TITLED, method="PUT")
-        for name in ["bounded", "returned", "revised"]:
-            made[name] = submit("credits", customer=name, amount=600)
-        bounds = {"where": "record.amount <= 600", "total": {"sum": "record.amount", "max": 1000}}
-        approve_like(node, made["bounded"], reviewer, **bounds)
-        changes = {"request_changes": True, "reason": "for the sample"}
-        node.ask(f"/v1/intents/{made['returned']['intentId']}/reject", changes, reviewer)
-        revision = {
-            "digest": made["revised"]["approval_digest"],
-            "payload": {"customer": "revised", "amount": 700},
-        }
-        node.ask(f"/v1/intents/{made['revised']['intentId']}/revise", revision, reviewer)
-        made["within_bounds"] = submit("credits", customer="ann", amount=300)
-        made["rejected_before"] = submit("credits", customer="returned", amount=600)
-        assert made["within_bounds"]["standingApprovalId"]
-        assert made["rejected_before"]["rejected_before"]
+    node.ask("/v1/policies/titled", TITLED, method="PUT")
+    for name in ["bounded", "returned", "revised"]:
+        made[name] = submit("credits", customer=name, amount=600)
+    bounds = {"where": "record.amount <= 600", "total": {"sum": "record.amount", "max": 1000}}
+    approve_like(node, made["bounded"], reviewer, **bounds)
+    changes = {"request_changes": True, "reason": "for the sample"}
+    node.ask(f"/v1/intents/{made['returned']['intentId']}/reject", changes, reviewer)
+    revision = {
+        "digest": made["revised"]["approval_digest"],
+        "payload": {"customer": "revised", "amount": 700},
+    }
+    node.ask(f"/v1/intents/{made['revised']['intentId']}/revise", revision, reviewer)
+    made["within_bounds"] = submit("credits", customer="ann", amount=300)
+    made["rejected_before"] = submit("credits", customer="returned", amount=600)
+    assert made["within_bounds"]["standingApprovalId"]
+    assert made["rejected_before"]["rejected_before"]
     return {name: answer["intentId"] for name, answer in made.items()}
 
 
 def intents_claimed_by_submit(node: Node, agent: str) -> dict[str, str]:
-    """From feature level 12 on, an intent that its submit has claimed, in the index of twins."""
-    if node.ask("/v1/cluster")["feature_level"] < 12:
-        return {}
+    """An intent that its submit has claimed, in the index of twins."""
     body, claim = call("claimed") | {"join": True}, {"Gate-Claim": "nonce-of-the-sample"}
     order = node.ask("/v1/intents?twins=refuse", body, agent, **claim)["order"]
     node.ask(f"/v1/executions/{order['execution_id']}/report", {"status": "in_doubt"}, agent)
@@ -251,9 +287,7 @@ def intents_claimed_by_submit(node: Node, agent: str) -> dict[str, str]:
 
 
 def intents_in_shadow(node: Node, agent: str) -> dict[str, str]:
-    """From feature level 13 on, an objection of a gate in shadow mode, and a refused action."""
-    if node.ask("/v1/cluster")["feature_level"] < 13:
-        return {}
+    """An objection of a gate in shadow mode, and a refused action."""
     gate = "{name: trial, resource: notes, mode: shadow, policies: [block_if_terms: [trial]]}"
     node.ask("/v1/policies/trial", f"gates: [{gate}]", method="PUT")
     intent = node.ask("/v1/intents", {"resource": "notes", "payload": "a trial"}, agent)["intentId"]
@@ -262,12 +296,123 @@ def intents_in_shadow(node: Node, agent: str) -> dict[str, str]:
     return {"objected_in_shadow": intent}
 
 
+def payout(customer: str, cents: int, run: str) -> dict[str, Any]:
+    return {"resource": "payouts", "run": run, "payload": {"customer": customer, "cents": cents}}
+
+
+def carry_out(node: Node, intent: str, agent: str, query: str = "", **report: Any) -> None:
+    order = node.ask(f"/v1/intents/{intent}/execute{query}", {}, agent)
+    path = f"/v1/executions/{order['executionId']}/report"
+    node.ask(path, {"status": "succeeded", **report}, order["execution_token"])
+
+
+def intents_in_archive(node: Node, agent: str) -> dict[str, str]:
+    """Intents without keys, which nothing keeps on the node once they have ended."""
+
+    def submit(customer: str, cents: int, run: str = "archived") -> str:
+        return str(node.ask("/v1/intents", payout(customer, cents, run), agent)["intentId"])
+
+    ids = {"archived_succeeded": submit("ann", 1_000), "archived_blocked": submit("ann", 50_000)}
+    carry_out(node, ids["archived_succeeded"], agent)
+    ids["recalled"] = submit("eve", 60_000, "recalled")
+    while node.ask("/v1/audit/checkpoint")["size"] <= TILE_LEAVES:
+        submit("filler", 50_000, "filler")
+
+    def is_archived() -> bool:
+        live = {one["id"] for one in node.ask("/v1/intents?limit=1000")["intents"]}
+        return live.isdisjoint(ids.values()) and any(node.home.glob("archive/readable/*/*/*.gz"))
+
+    wait_until("the intents are archived", is_archived)
+    return ids
+
+
+def redact_in_archive(node: Node, intent: str) -> None:
+    node.ask(f"/v1/intents/{intent}/redact", {"reason": "for the sample"})
+    wait_until(
+        "its segment is rewritten", lambda: not node.ask("/v1/cluster")["archive"]["stale_segments"]
+    )
+
+
+def intents_with_declarations(node: Node, agent: str) -> dict[str, str]:
+    """An amount and a subject, a payload that does not fit its schema, and a restricted intent."""
+    intents = {
+        "declared": (payout("bob", 1_999, "live"), "allowed"),
+        "malformed": ({"resource": "payouts", "payload": {"cents": 1}}, "blocked"),
+        "restricted": ({"resource": "salaries", "payload": {"employee_id": 7}}, "held"),
+    }
+    ids = {}
+    for name, (body, phase) in intents.items():
+        keys = dict.fromkeys(["Idempotency-Key", "Gate-Call-Key"], f"call-{name}-of-the-sample")
+        answer = node.ask("/v1/intents", body, agent, **keys)
+        assert answer["phase"] == phase, answer
+        ids[name] = answer["intentId"]
+    return ids
+
+
+def intents_with_undo(node: Node, agent: str) -> dict[str, str]:
+    """Two runs whose calls kept their states. A worker has undone the first."""
+    ids = {}
+    for run in ["undone", "undoable"]:
+        body = {"resource": "scores", "run": run, "payload": {"contact_id": run, "score": 2}}
+        ids[run] = node.ask("/v1/intents", body, agent)["intentId"]
+        carry_out(node, ids[run], agent, undo={"function": "set_score", "before": 1, "after": 2})
+    selection = {"selection": {"run": "undone"}}
+    digest = node.ask("/v1/undos/plan", selection)["digest"]
+    undo = node.ask("/v1/undos", selection | {"digest": digest})
+    ids["undo"] = undo["intent_id"]
+    node.ask(f"/v1/intents/{ids['undo']}/approve", {"digest": undo["approval_digest"]})
+    worker = node.ask("/v1/agents/register", {"name": "restorer", "role": "worker"})["apiKey"]
+    claim = {"destinations": ["scores"], "restores": ["set_score"], "wait": "30s"}
+    order = node.ask("/v1/executions/claim", claim, worker)
+    report = f"/v1/executions/{order['execution_id']}/report"
+    node.ask(report, {"status": "succeeded"}, order["execution_token"])
+    wait_until("the undo is complete", lambda: node.ask(f"/v1/undos/{ids['undo']}")["complete"])
+    return ids | {"undo_step": order["intent_id"]}
+
+
+def intents_in_repeat_window(node: Node) -> dict[str, str]:
+    """It is the admin's, because the tests have no other key to repeat it with."""
+    query = "?repeat_window=1h"
+    intent = node.ask(f"/v1/intents{query}", payout("cy", 500, "repeated"))["intentId"]
+    carry_out(node, intent, ADMIN, query)
+    return {"repeated": intent}
+
+
+def kill_when_backed_up(node: Node) -> Any:
+    """Returns what the released build says of its continuous backup."""
+    began, last = time.monotonic(), node.ask("/v1/cluster")["committed_index"]
+
+    def is_uploaded() -> bool:
+        elapsed, age = time.monotonic() - began, node.ask("/v1/cluster")["backup"]["age_seconds"]
+        return age is not None and age + 1 < elapsed
+
+    wait_until("the log is uploaded", is_uploaded)
+    node.kill()
+    checked = json.loads(node.run("cluster", "check-backup", "--config", "node.yaml", "--json"))
+    assert checked["last_index"] >= last, checked
+    del checked["age_seconds"]
+    return checked
+
+
 def fill(node: Node) -> dict[str, Any]:
-    node.run("health", "--ready", "--wait", "60s")
+    archive = node.bucket("archive") | {"readable": True}
+    node.start(archive=archive | {"after_seconds": 1})
     people = register_people(node)
     configure(node)
     agent = node.ask("/v1/agents/register", {"name": "sample-agent"})
-    ids = intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
+    ids = intents_in_archive(node, agent["apiKey"])
+
+    # Nothing more is archived. The base backup has all of the above, and its log has the rest.
+    node.start(archive=archive, backup=node.bucket("continuous"))
+    wait_until(
+        "the base backup is complete",
+        lambda: node.ask("/v1/cluster")["backup"]["age_seconds"] is not None,
+    )
+    redact_in_archive(node, ids["recalled"])
+    ids |= intents_with_declarations(node, agent["apiKey"])
+    ids |= intents_with_undo(node, agent["apiKey"])
+    ids |= intents_in_repeat_window(node)
+    ids |= intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
     ids |= intents_claimed_by_submit(node, agent["apiKey"])
     ids |= intents_in_shadow(node, agent["apiKey"])
     ids |= intents_in_every_phase(node, agent["apiKey"])
@@ -288,14 +433,18 @@ def fill(node: Node) -> dict[str, Any]:
     paths += [f"/v1/intents/{intent}" for intent in ids.values()]
     named = {name: intent for name, intent in ids.items() if not name.startswith("filler")}
     paths += [f"/v1/intents/{intent}/audit" for intent in named.values()]
+    paths.append(f"/v1/undos/{ids['undo']}")
     answers = {path: node.ask(path) for path in paths}
     for answer in answers.values():
         answer.pop("index", None)  # of the log when it was read
+    continuous_backup = kill_when_backed_up(node)
     return {
         "made_at": int(time.time()) + 1,
         "intents": named,
         "in_backup": in_backup,
         "keyed": call("keyed"),
+        "repeated": payout("cy", 500, "repeated"),
+        "continuous_backup": continuous_backup,
         "answers": answers,
     }
 
@@ -314,13 +463,14 @@ def main(gate: str, archive: str) -> None:
         node = Node(os.path.abspath(gate), home)
         try:
             (home / "expected.json").write_text(json.dumps(fill(node), indent=1))
+        except urllib.error.HTTPError as error:
+            sys.exit(f"{error.url} was refused: {error.read().decode()}")
         finally:
-            node.process.kill()
-            node.process.wait()
+            node.kill()
+        names = [path.name for path in home.glob("trusted*")]
         with tarfile.open(archive, "w:xz") as sample:
-            for path in [*home.glob("trusted*"), home / "expected.json", home / "backup"]:
-                sample.add(path, path.name, filter=kept)
-            sample.add(home / "data", "data", filter=kept)
+            for name in [*names, "expected.json", "backup", "continuous", "archive", "data"]:
+                sample.add(home / name, name, filter=kept)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,8 @@ use crate::support::node::{NO_BALLAST, eventually};
 use crate::support::ports::base_port;
 use crate::support::{Process, client_settings, faketime_library, log_file, qgate};
 
-const FOLDER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/released/data");
+pub(crate) const FOLDER: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/released/data");
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_data_of_a_killed_node_opens() {
@@ -46,12 +47,7 @@ async fn a_backup_is_restored() {
         sample.run(&[&restore[..], &["--by", "operator", "--reason", "a test"]].concat());
         let (_node, admin) = sample.serve().await;
         for id in sample.expected["in_backup"].as_array().unwrap() {
-            let path = format!("/v1/intents/{}", id.as_str().unwrap());
-            let (now, then) = (get(&admin, &path).await, &sample.expected["answers"][&path]);
-            assert_eq!(now["payload_hash"], then["payload_hash"], "{path}");
-            let phase =
-                if then["phase"] == "allowed" { &json!("in_doubt") } else { &then["phase"] };
-            assert_eq!(&now["phase"], phase, "{path}");
+            sample.assert_restored(&admin, id.as_str().unwrap()).await;
         }
         sample.verify_audit_log("trusted-before-backup.txt");
     }
@@ -165,9 +161,37 @@ async fn a_released_cluster_gets_a_new_data_key_and_a_new_admin() {
     assert!(output.status.success(), "{output:?}");
     let created: Value = serde_json::from_slice(&output.stdout).unwrap();
     sample.admin_key = created["api_key"].as_str().unwrap().to_owned();
-    assert_eq!(get(&admin, "/v1/cluster").await["feature_level"], 16);
+    assert_eq!(get(&admin, "/v1/cluster").await["feature_level"], ledger::FEATURE_LEVEL);
     sample.run(&["cluster", "rotate-storage-keys"]);
     sample.verify_audit_log("trusted.txt");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeat_windows_indexes_and_kept_states_of_the_released_build_still_work() {
+    let sample = Sample::unpack(&Path::new(FOLDER).join("ed34ae8.tar.xz"), "{id: 1}", "data");
+    let (_node, admin) = sample.serve().await;
+    let repeat = Request::post(&["v1", "intents"], &sample.expected["repeated"]);
+    let Err(Error::Refused(refusal)) = admin.send(repeat.query("repeat_window", "1h")).await else {
+        panic!("the repeat is accepted")
+    };
+    assert_eq!(refusal.status, 409);
+    let earlier = sample.text("/intents/repeated");
+    assert!(refusal.body.to_string().contains(earlier), "{}", refusal.body);
+
+    for (filter, value, name) in [
+        ("run", "live", "/intents/declared"),
+        ("subject", "customer=bob", "/intents/declared"),
+        ("record", "undoable", "/intents/undoable"),
+    ] {
+        let list = Request::get(&["v1", "intents"]).query(filter, value);
+        assert_eq!(listed(&admin, list).await, [sample.text(name)], "{filter}");
+    }
+
+    for (run, pending) in [("undoable", 1), ("undone", 0)] {
+        let selection = json!({ "selection": { "run": run } });
+        let plan = admin.post(&["v1", "undos", "plan"], &selection).await.unwrap().body;
+        assert_eq!(plan["counts"]["pending"].as_u64().unwrap_or(0), pending, "{plan}");
+    }
 }
 
 fn archives() -> Vec<PathBuf> {
@@ -176,22 +200,29 @@ fn archives() -> Vec<PathBuf> {
     all
 }
 
-struct Sample {
-    home: TempDir,
+pub(crate) struct Sample {
+    pub(crate) home: TempDir,
     endpoint: String,
     /// Of samples, as their data key: all zeros.
     admin_key: String,
-    expected: Value,
+    pub(crate) expected: Value,
 }
 
 impl Sample {
-    fn unpack(archive: &Path, node: &str, data_dir: &str) -> Self {
+    pub(crate) fn unpack(archive: &Path, node: &str, data_dir: &str) -> Self {
         let home = TempDir::new().unwrap();
         let unpacked = Command::new("tar").arg("-xf").arg(archive).current_dir(&home).status();
         assert!(unpacked.unwrap().success(), "{}", archive.display());
         let address = format!("127.0.0.1:{}", base_port());
+        let bucket = home.path().join("archive");
+        let section = if bucket.exists() {
+            format!("archive: {{bucket: {{url: \"file://{}\"}}}}\n", bucket.display())
+        } else {
+            String::new()
+        };
         let config = format!(
-            "node: {node}\ndata_dir: {data_dir}\nhttp: {{listen: \"{address}\"}}\n{NO_BALLAST}"
+            "node: {node}\ndata_dir: {data_dir}\nhttp: {{listen: \"{address}\"}}\n\
+             {NO_BALLAST}{section}"
         );
         fs::write(home.path().join("node.yaml"), config).unwrap();
         fs::write(home.path().join("data.key"), "0".repeat(64)).unwrap();
@@ -204,7 +235,7 @@ impl Sample {
         }
     }
 
-    fn text(&self, pointer: &str) -> &str {
+    pub(crate) fn text(&self, pointer: &str) -> &str {
         self.expected.pointer(pointer).and_then(Value::as_str).expect(pointer)
     }
 
@@ -220,12 +251,14 @@ impl Sample {
         command
     }
 
-    fn run(&self, words: &[&str]) {
+    /// Runs a command that must succeed, and returns what it printed.
+    pub(crate) fn run(&self, words: &[&str]) -> String {
         let output = self.qgate().args(words).output().unwrap();
         assert!(output.status.success(), "{words:?}: {output:?}");
+        String::from_utf8(output.stdout).unwrap()
     }
 
-    async fn serve(&self) -> (Process, Client) {
+    pub(crate) async fn serve(&self) -> (Process, Client) {
         let mut serve = self.qgate();
         serve.args(["serve", "--config", "node.yaml"]).stdout(Stdio::null());
         let mut node = Process::start(serve.stderr(log_file(self.home.path(), "serve.log")));
@@ -240,8 +273,17 @@ impl Sample {
         (node, admin)
     }
 
+    /// A restore keeps an intent, and puts it in doubt if it may have run since.
+    pub(crate) async fn assert_restored(&self, admin: &Client, id: &str) {
+        let path = format!("/v1/intents/{id}");
+        let (now, then) = (get(admin, &path).await, &self.expected["answers"][&path]);
+        assert_eq!(now["payload_hash"], then["payload_hash"], "{path}");
+        let phase = if then["phase"] == "allowed" { &json!("in_doubt") } else { &then["phase"] };
+        assert_eq!(&now["phase"], phase, "{path}");
+    }
+
     /// The log must continue a head that the released build signed.
-    fn verify_audit_log(&self, trusted: &str) {
+    pub(crate) fn verify_audit_log(&self, trusted: &str) {
         self.run(&["audit", "export", "--out", "audit.txt"]);
         self.run(&["audit", "keys", "--out", "keys.txt"]);
         let path = |name| self.home.path().join(name);
@@ -256,13 +298,20 @@ impl Sample {
     }
 }
 
-async fn get(client: &Client, path: &str) -> Value {
+/// The ids in a list of intents.
+pub(crate) async fn listed(client: &Client, list: Request) -> Vec<String> {
+    let body = client.send(list).await.unwrap().body;
+    let id = |row: &Value| row["id"].as_str().unwrap().to_owned();
+    body["intents"].as_array().unwrap().iter().map(id).collect()
+}
+
+pub(crate) async fn get(client: &Client, path: &str) -> Value {
     client.get(&path.split('/').skip(1).collect::<Vec<_>>()).await.expect(path).body
 }
 
 /// Fields may have been added since; none is missing or differs. Key fields are not stored: each
 /// build picks them from the payload, which is compared itself.
-fn assert_has(now: &Value, then: &Value, place: &str) {
+pub(crate) fn assert_has(now: &Value, then: &Value, place: &str) {
     match (now, then) {
         (Value::Object(now), Value::Object(then)) => {
             for (name, then) in then {
