@@ -16,7 +16,7 @@ NAMES = (f"shop{number}" for number in itertools.count())
 
 
 def pytest_addoption(parser):
-    parser.addoption("--released", action="store_true", help="also test with an older release")
+    parser.addoption("--released", action="store_true", help="also test with earlier releases")
 
 
 class Shop:
@@ -86,12 +86,12 @@ def users_key(gate):
     return gate.ask("/v1/agents/register", agent, key=gate.admin_key)["apiKey"]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="session", params=["a23f655", "ed34ae8"])
 def released(request):
     """The `qgate` of an earlier release, whose open calls an upgrade finds."""
     if not request.config.getoption("--released"):
-        pytest.skip("needs git history: --released builds an older release")
-    return check_output([HERE / "../../scripts/build-commit", "a23f655"], text=True).strip()
+        pytest.skip("needs git history: --released builds earlier releases")
+    return check_output([HERE / "../../scripts/build-commit", request.param], text=True).strip()
 
 
 @pytest.fixture
