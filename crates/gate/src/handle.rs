@@ -274,6 +274,7 @@ impl Gate {
         }
         self.meters.answered(&sent, &answer);
         if let Ok(CommandReply { reply, .. }) = &answer {
+            traces::logs::note_commit();
             self.note_wait(namespace, reply);
         }
         Ok(answer?)

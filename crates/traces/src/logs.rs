@@ -29,6 +29,9 @@ pub trait LoggedRequest: Send + Sync {
     /// Notes the trace that this node has begun for the request.
     fn note_trace(&self, trace: TraceContext);
 
+    /// Notes that a command of the request was committed.
+    fn note_commit(&self);
+
     /// A new span with what is known so far, unless the request runs in a span already.
     fn deferred_span(&self) -> Option<Span>;
 }
@@ -87,4 +90,9 @@ pub fn note_intent(intent: IntentId) {
 /// Adds a trace to the later lines of the current request, if there is one.
 pub fn note_trace(trace: TraceContext) {
     _ = REQUEST.try_with(|request| request.note_trace(trace));
+}
+
+/// Tells the current request, if there is one, that one of its commands was committed.
+pub fn note_commit() {
+    _ = REQUEST.try_with(|request| request.note_commit());
 }

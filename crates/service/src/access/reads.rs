@@ -47,7 +47,7 @@ impl Call {
             let index = progress.index.max(point.index);
             Ok((read(state, progress)?, ReadPoint { index, term: point.term }))
         });
-        self.or_elsewhere(found.await.map_err(Problem::from)).await
+        self.read_result(found.await.map_err(Problem::from))
     }
 }
 
@@ -71,7 +71,7 @@ impl Authed {
         let guard = self.guard();
         let found = self.app.gate.read_at(point, move |state, at| guard.run(state, at, &read));
         let found = found.await.map_err(read_problem);
-        let ((value, opened), point) = self.or_elsewhere(found).await?;
+        let ((value, opened), point) = self.read_result(found)?;
         self.record(opened.map(Disclosed::Intent)).await?;
         Ok((value, point))
     }
@@ -153,8 +153,7 @@ impl Authed {
             let index = progress.index.max(point.index);
             Ok((guard.run(state, progress, read)?, ReadPoint { index, ..point }))
         });
-        let ((value, opened), point) =
-            self.or_elsewhere(found.await.map_err(Problem::from)).await?;
+        let ((value, opened), point) = self.read_result(found.await.map_err(Problem::from))?;
         self.record(opened.map(Disclosed::Intent)).await?;
         Ok((value, point))
     }

@@ -258,7 +258,9 @@ impl Answers {
                 Err(NotJudged::Failed(error)) => Err(error.into()),
             };
             if let Err(problem) = printed {
-                let problem = damage::after_change(&self.gate, problem).await;
+                // Any other problem already says whether this line was committed.
+                let may_have_changed = problem.is_internal();
+                let problem = damage::answer(&self.gate, problem, may_have_changed).await;
                 if let Some(cause) = problem.cause() {
                     let line = self.next;
                     self.attempt.sync_scope(

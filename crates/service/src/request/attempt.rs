@@ -46,6 +46,7 @@ struct Known {
     /// The intent and the trace that the log names.
     intent: Option<IntentId>,
     own_trace: Option<TraceContext>,
+    has_committed: bool,
 }
 
 impl Shared {
@@ -80,6 +81,10 @@ impl LoggedRequest for Shared {
             Some(span) => _ = span.record("trace_id", trace.trace_id_hex()),
             None => self.known.lock().own_trace = Some(trace),
         }
+    }
+
+    fn note_commit(&self) {
+        self.known.lock().has_committed = true;
     }
 
     fn deferred_span(&self) -> Option<Span> {
@@ -148,13 +153,11 @@ impl Attempt {
     /// Records and logs the problem with which the request has ended. Returns the one to send.
     pub async fn failed(&self, problem: Problem) -> Problem {
         self.record_if_refused(&problem).await;
-        let Known { gate, caller, .. } = self.0.known.lock().clone();
+        let Known { gate, caller, has_committed, .. } = self.0.known.lock().clone();
         let Some(gate) = gate else { return problem };
-        let problem = if self.0.method.is_safe() {
-            damage::after_read(&gate, problem).await
-        } else {
-            damage::after_change(&gate, problem).await
-        };
+        // A read commits only its own audit entry.
+        let may_have_changed = has_committed && !self.0.method.is_safe();
+        let problem = damage::answer(&gate, problem, may_have_changed).await;
         if let Some(caller) = caller {
             note_refusal(&gate, &caller, problem.status(), problem.code().name());
         }

@@ -210,12 +210,11 @@ impl Call {
     ) -> Result<T, Problem> {
         let _place = enter_without_key(&self.app)?;
         let found = self.app.gate.read(self.freshness()?, move |state, _| Ok(read(state)));
-        Ok(self.or_elsewhere(bounded(found).await).await?.0)
+        Ok(self.read_result(bounded(found).await)?.0)
     }
 
-    /// The result of a read. If it found damaged state, the node leaves service and refers the
-    /// caller to another one.
-    pub(crate) async fn or_elsewhere<T>(
+    /// The result of a read. Damage is reported here, because a stream ends without a problem.
+    pub(crate) fn read_result<T>(
         &self,
         found: Result<(Result<T, Problem>, ReadPoint), Problem>,
     ) -> Result<(T, ReadPoint), Problem> {
@@ -224,7 +223,8 @@ impl Call {
             Ok((Err(problem), point)) => problem.at(point),
             Err(problem) => problem,
         };
-        Err(damage::after_read(&self.app.gate, problem).await)
+        damage::report(&self.app.gate, &problem);
+        Err(problem)
     }
 
     /// Waits until this node's state is fresh enough. Unlike the reads, it is compiled only once.
