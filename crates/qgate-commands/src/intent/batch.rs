@@ -13,19 +13,14 @@ use crate::intent::held_back::exit_of_allowed;
 
 const LINES: &[Column<(usize, api::BatchLine)>] = &[
     ("line", |(number, _)| cell(number)),
-    ("status", |(_, line)| cell(&line.status)),
     ("intent", |(_, line)| {
         let first = line.duplicate.as_ref().map(|duplicate| &duplicate.legacy.ids.intent_id);
         cell(&line.intent.as_ref().map(|intent| &intent.intent_id).or(first))
     }),
-    ("answer", |(_, line)| {
-        let code = line.problem.as_ref().map(|one| one.code.as_ref().unwrap_or(&one.error));
-        cell(&line.answer_status.as_ref().or(code))
-    }),
-    ("phase", |(_, line)| match (&line.intent, &line.duplicate) {
+    ("answer", |(_, line)| match (&line.intent, &line.duplicate) {
         (Some(intent), _) => cell(&intent.phase),
-        (_, Some(duplicate)) => cell(&duplicate.phase),
-        _ => cell(&line.problem.as_ref()?.details.phase),
+        (_, Some(duplicate)) => cell(&format!("duplicate ({})", duplicate.phase)),
+        _ => line.problem.as_ref().and_then(|one| cell(one.code.as_ref().unwrap_or(&one.error))),
     }),
     ("replayed", |(_, line)| cell(&line.idempotency_replayed.then_some(true))),
     ("reason", |(_, line)| match (&line.intent, &line.duplicate) {
@@ -137,9 +132,9 @@ mod tests {
         ];
         let answers = answers.map(|answer| BatchLine { verdict: None, answer });
         let expected = "\
-LINE  STATUS  INTENT  ANSWER           PHASE    REPLAYED  REASON
-1     200     int_1   approved         allowed  -         -
-2     400     -       invalid_request  -        -         no\\u{1b}";
+LINE  INTENT  ANSWER           REPLAYED  REASON
+1     int_1   allowed          -         -
+2     -       invalid_request  -         no\\u{1b}";
         assert_eq!(table_of(&rows(&answers).unwrap(), LINES), expected);
     }
 }

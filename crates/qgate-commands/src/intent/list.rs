@@ -15,7 +15,6 @@ use crate::selection::{ArchivedArg, SelectionArgs, as_option, as_options, note_a
 
 const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
     ("intent", |row| cell(&row.data.summary.id)),
-    ("status", |row| cell(&row.data.summary.status)),
     ("phase", |row| cell(&row.data.summary.phase)),
     ("resource", |row| cell(&row.data.summary.resource)),
     ("agent", |row| cell(&row.data.agent_name)),

@@ -49,7 +49,6 @@ mod wait;
 
 const DECIDED: &[Column<api::DecideAnswer>] = &[
     ("intent", |row| cell(&row.intent_id)),
-    ("status", |row| cell(&row.status)),
     ("phase", |row| cell(&row.phase)),
     ("votes", |row| cell(&row.votes)),
     ("needed", |row| cell(&row.required_approvals)),

@@ -25,7 +25,6 @@ const RESOURCES_SHOWN: usize = 10;
 
 const RESOLVED: &[Column<api::Resolved>] = &[
     ("intent", |row| cell(&row.intent_id)),
-    ("status", |row| cell(&row.status)),
     ("phase", |row| cell(&row.phase)),
     ("effect", |row| cell(&row.effect)),
     ("reason", |row| cell(&row.reason)),

@@ -16,7 +16,6 @@ const POLL_EVERY: Duration = Duration::from_millis(200);
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("intent", |row| cell(&row.intent.intent_id)),
-    ("status", |row| cell(&row.status)),
     ("phase", |row| cell(&row.intent.phase)),
     ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
 ];

@@ -21,7 +21,6 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
         row.intent.joined.then(|| format!("{id}, which is equal and open; no new intent"))
     }),
     ("intent", |row| cell(&row.intent.intent_id)),
-    ("status", |row| cell(&row.status)),
     ("phase", |row| cell(&row.intent.phase)),
     ("held back", |row| cell(&row.intent.held_back)),
     ("frozen by", |row| cell(&row.intent.frozen_by)),
@@ -42,10 +41,8 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
         Some(format!("of {id}, which is {phase}; no new intent"))
     }),
     ("intent", |row| cell(&row.duplicate.legacy.ids.intent_id)),
-    ("status", |row| cell(&row.status)),
     ("phase", |row| cell(&row.duplicate.phase)),
     ("reason", |row| cell(&row.duplicate.block_reason)),
-    ("first is", |row| cell(&row.duplicate.legacy.existing_status)),
     ("window ends", |row| cell(&row.duplicate.window_ends_at)),
 ];
 

@@ -19,7 +19,6 @@ const UNDO_ITEMS: u64 = 20;
 
 const ONE: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
-    ("status", |row| cell(&row.summary.status)),
     ("phase", |row| cell(&row.summary.phase)),
     ("undone by", |row| cell(&row.undone_by)),
     ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
