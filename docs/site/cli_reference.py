@@ -32,11 +32,13 @@ def _command(path: list[str]) -> Iterator[str]:
     lists = parts["lists"] + (parts["globals"] if is_root else "")
     for section in re.split(r"\n(?=\S)", lists):
         title, body = section.split("\n", 1)
-        if title == "Commands:":
-            children = dict(re.findall(r"(?m)^  (?!help )(\S+) +(.+)", body))
+        # The root command lists its commands in groups.
+        if title == "Commands:" or (is_root and title != "Global options:"):
+            group = dict(re.findall(r"(?m)^  (?!help )(\S+) +(.+)", body))
+            children |= group
             items = [
                 f"- [`{name}`](#{'-'.join([*path, name])}): {_sentence(about)}"
-                for name, about in children.items()
+                for name, about in group.items()
             ]
         else:
             items = list(_options(body, is_root))

@@ -8,6 +8,7 @@ use qgate_commands::{ClientCommand, WitnessArgs};
 use qgate_terminal::connection::CONTEXT_ID;
 use qgate_terminal::global::Global;
 
+use crate::help;
 use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
 
 /// Quorum Gate checks an agent's writes against policy before they happen.
@@ -71,7 +72,7 @@ impl Cli {
 
 /// The definition of the whole command line.
 pub(crate) fn command() -> clap::Command {
-    let root = Cli::command();
+    let root = help::with_groups(Cli::command());
     let context = root.get_arguments().find(|option| option.get_id() == CONTEXT_ID).cloned();
     with_option(root, &context.expect("the connection options include --context"))
 }
@@ -125,9 +126,9 @@ mod tests {
         assert!(faults.is_empty(), "{}", faults.join("\n"));
     }
 
-    /// What the first release documented: a script written against it runs unchanged.
+    /// What the releases documented: a script written against one runs unchanged.
     #[test]
-    fn commands_and_options_of_the_first_release_are_accepted() {
+    fn released_commands_and_options_are_accepted() {
         fn longs(command: &clap::Command, found: &mut Vec<String>) {
             for argument in command.get_arguments() {
                 let names = argument.get_long_and_visible_aliases().unwrap_or_default();

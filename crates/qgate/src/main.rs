@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 mod cli;
+mod help;
 mod node;
 
 use std::process::ExitCode;

@@ -2,7 +2,7 @@
 
 use crate::support::TestApi;
 
-/// What programs written against the first release rely on.
+/// What programs written against a release rely on.
 const RELEASED: &str = include_str!("../../../../../tests/fixtures/released/interface.json");
 const METRICS: &str = include_str!("../../../../telemetry/src/table.rs");
 const LIMITS: &str = concat!(
@@ -18,7 +18,7 @@ const LIMITS: &str = concat!(
 const PAGE: &str = include_str!("../../../../../docs/reference/limits.md");
 
 #[tokio::test]
-async fn nothing_of_the_first_release_is_gone() {
+async fn nothing_that_was_released_is_gone() {
     let released: serde_json::Value = serde_json::from_str(RELEASED).unwrap();
     let names = |of: &str| -> Vec<String> { serde_json::from_value(released[of].clone()).unwrap() };
     let document = TestApi::open().await.get("/openapi.json", "").await.is(200).body;
