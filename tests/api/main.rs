@@ -7,6 +7,7 @@ mod command_line;
 mod demo;
 mod deploy;
 mod dev;
+mod dev_edits;
 mod dry_runs;
 mod first_steps;
 mod fleet;

@@ -20,7 +20,8 @@ use crate::demo::report::Report;
 use crate::demo::story::Story;
 use crate::demo::targets::Targets;
 use crate::demo::{contrast, fixtures, trail, undo};
-use crate::dev::command::{Nodes, read_policies, set_up};
+use crate::dev::command::{Nodes, set_up};
+use crate::dev::policies::read_policies;
 use crate::dev::ports::{Ports, ReservedPorts};
 use crate::dev::state::{DevDir, DevSet};
 

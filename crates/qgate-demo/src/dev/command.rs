@@ -9,9 +9,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::FalseyValueParser;
 use client::{Client, Endpoint, Error, Request, Settings};
-use policy_compiler::{Compiled, beyond_level};
-use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_node::BIND_WITHIN;
 use qgate_node::config::archiving::Archive;
 use qgate_node::config::secret_sources;
@@ -26,9 +25,10 @@ use tokio::time::Instant;
 
 use crate::dev::child::Child;
 use crate::dev::cluster::{DevCluster, certify_listeners};
-use crate::dev::keys;
+use crate::dev::policies::{Checked, read_policies};
 use crate::dev::ports::Ports;
 use crate::dev::state::{Common, DevDir, DevFile, DevKeys, DevNode, DevSet, write_config};
+use crate::dev::{edits, keys};
 
 /// More than a development machine needs.
 const NODES_MAX: i64 = 9;
@@ -64,10 +64,13 @@ pub struct DevArgs {
     /// Each further node uses ports that are 10 higher
     #[arg(long, value_name = "PORT", default_value_t = 4000)]
     base_port: u16,
-    /// Directory of policies to apply at startup, if they changed since the last start,
-    /// e.g. ./policies
+    /// Directory of policies, e.g. ./policies. They are applied at startup if they changed since
+    /// the last start, and again whenever you edit them
     #[arg(long, value_name = "DIR")]
     policies: Option<PathBuf>,
+    /// Do not apply edits of the policies while the gate runs
+    #[arg(long, env = "QGATE_DEV_NO_WATCH", value_parser = FalseyValueParser::new())]
+    no_watch: bool,
     /// Let anybody on this machine register agents without an API key
     #[arg(long)]
     open_registration: bool,
@@ -93,12 +96,6 @@ fn parse_secret(text: &str) -> Result<(String, String), String> {
     let (name, source) = text.split_once('=').ok_or("write NAME=env:VARIABLE or NAME=file:PATH")?;
     Secret::parse(source, &[])?;
     Ok((name.to_owned(), source.to_owned()))
-}
-
-/// Policies that were read and validated before anything was started.
-pub(crate) struct Checked {
-    sources: Sources,
-    compiled: Compiled,
 }
 
 /// Runs `qgate dev`.
@@ -147,11 +144,18 @@ async fn run(args: DevArgs) -> Outcome {
         Ok(file) => announce(&dir, &set, &file).await,
         Err(failure) => Err(failure),
     };
-    if let Err(failure) = announced {
-        nodes.stop().await?;
-        return Err(failure);
+    let admin = match announced {
+        Ok(admin) => admin,
+        Err(failure) => {
+            nodes.stop().await?;
+            return Err(failure);
+        }
+    };
+    let watched = policies.filter(|_| !args.no_watch).map(|policies| policies.sources);
+    tokio::select! {
+        () = watch(&mut nodes, &mut stop) => {}
+        never = edits::apply_each(&dir, &admin, watched) => match never {},
     }
-    watch(&mut nodes, &mut stop).await;
     dir.withdraw()?;
     nodes.stop().await?;
     Ok(Exit::Done)
@@ -163,15 +167,17 @@ fn too_few_nodes(members: usize) -> Failure {
     Failure::usage(what).next(format!("use --nodes {members}"))
 }
 
-/// Tells programs and people that the gate answers.
-async fn announce(dir: &DevDir, set: &DevSet, file: &DevFile) -> Result<(), Failure> {
-    let first = file.nodes.first().map_or("", |node| node.http.as_str());
-    let first = set.settings(&first.parse().map_err(Error::from)?);
-    let admin = Client::new(first.with_key(&file.keys.admin_key))?;
+/// Tells programs and people that the gate answers. Returns an admin's client of all its nodes.
+async fn announce(dir: &DevDir, set: &DevSet, file: &DevFile) -> Result<Client, Failure> {
+    let endpoints: Result<Vec<Endpoint>, _> =
+        file.nodes.iter().map(|node| node.http.parse()).collect();
+    let endpoints = endpoints.map_err(Error::from)?;
+    let first = set.settings(&endpoints[0]);
+    let admin = Client::new(Settings { endpoints, ..first }.with_key(&file.keys.admin_key))?;
     let policies = dir.policies_in_force(&admin).await?;
     dir.publish(file)?;
     line(&banner(file, &dir.env_file(), &policies));
-    Ok(())
+    Ok(admin)
 }
 
 /// The secrets of the command line; every host of it may get each of them.
@@ -191,17 +197,6 @@ fn secrets(args: &DevArgs) -> Result<BTreeMap<String, Secret>, Failure> {
         }
     }
     Ok(secrets)
-}
-
-/// Reads the policies of a directory and shows their warnings.
-///
-/// # Errors
-/// Policies that cannot be read or used.
-pub(crate) fn read_policies(directory: &Path) -> Result<Checked, Failure> {
-    let sources = Sources::of_directory(directory)?;
-    let compiled = checked(&sources)?;
-    compiled.warnings.iter().for_each(|warning| note(&format!("warning: {}", shown(warning))));
-    Ok(Checked { sources, compiled })
 }
 
 /// The child processes, in the order in which they were started.
@@ -313,32 +308,13 @@ pub(crate) async fn set_up(
     };
     let admin = Client::new(first.with_key(&keys.admin_key))?;
     wait_until_all_vote(&admin, nodes).await?;
-    if let Some(Checked { sources, compiled }) = policies
-        && dir.must_apply(&sources.directory, &compiled.set.digest)?
-    {
-        raise_level_for(&admin, compiled).await?;
-        apply_set(&admin, sources, &compiled.warnings, None).await?;
-        dir.keep_applied(&sources.directory, &compiled.set.digest)?;
+    if let Some(policies) = policies {
+        dir.apply_if_changed(&admin, policies).await?;
     }
     for endpoint in &endpoints {
         wait_until_ready(set.settings(endpoint), nodes).await?;
     }
     Ok(DevFile { nodes: started, ca_file: set.tls.as_ref().map(|tls| tls.ca.clone()), keys })
-}
-
-/// Raises the feature level of data that an older build wrote, if the policies need that.
-async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
-    let status: api::Cluster = admin.get(&["v1", "cluster"]).await?.read()?;
-    if status.feature_level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
-        note("raising the feature level of this data, because the policies need a newer one");
-        admin
-            .send(Request::post(
-                &["v1", "cluster", "raise-level"],
-                &api::RaiseLevelRequest::default(),
-            ))
-            .await?;
-    }
-    Ok(())
 }
 
 async fn wait_until_ready(node: Settings, nodes: &mut Nodes) -> Result<(), Failure> {

@@ -3,7 +3,8 @@
 pub(crate) mod child;
 pub(crate) mod cluster;
 pub(crate) mod command;
+mod edits;
 pub(crate) mod keys;
-mod policies;
+pub(crate) mod policies;
 pub(crate) mod ports;
 pub(crate) mod state;

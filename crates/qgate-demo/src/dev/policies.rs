@@ -6,15 +6,44 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use client::Client;
-use qgate_commands::Sources;
+use client::{Client, Request};
+use policy_compiler::{Compiled, beyond_level};
+use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files::Readable;
-use qgate_terminal::output::harmless;
+use qgate_terminal::output::{harmless, note};
 use serde::{Deserialize, Serialize};
 use types::Digest;
 
 use crate::dev::state::{DevDir, read_json, write_json};
+
+/// Policies that were read and validated.
+pub(crate) struct Checked {
+    pub(crate) sources: Sources,
+    compiled: Compiled,
+}
+
+impl Checked {
+    /// Compiles policies, and shows their warnings or problems.
+    ///
+    /// # Errors
+    /// Policies that cannot be used.
+    pub(crate) fn new(sources: Sources) -> Result<Self, Failure> {
+        let compiled = checked(&sources)?;
+        for warning in &compiled.warnings {
+            note(&format!("warning: {}", shown(warning)));
+        }
+        Ok(Self { sources, compiled })
+    }
+}
+
+/// Reads the policies of a directory and shows their warnings.
+///
+/// # Errors
+/// Policies that cannot be read or used.
+pub(crate) fn read_policies(directory: &Path) -> Result<Checked, Failure> {
+    Checked::new(Sources::of_directory(directory)?)
+}
 
 /// The policies that `dev` applied last.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,21 +60,30 @@ impl Applied {
 }
 
 impl DevDir {
-    /// These policies are not the ones applied last.
+    /// Applies policies, unless they are the ones that `dev` applied last.
     ///
     /// # Errors
-    /// A file that cannot be read.
-    pub(crate) fn must_apply(&self, directory: &Path, digest: &Digest) -> Result<bool, Failure> {
-        let last: Option<Applied> = read_json(&self.applied_file())?;
-        Ok(last != Some(Applied::new(directory, digest)))
+    /// Errors of the gate, and I/O errors.
+    pub(crate) async fn apply_if_changed(
+        &self,
+        admin: &Client,
+        policies: &Checked,
+    ) -> Result<(), Failure> {
+        if self.must_apply(&policies.sources.directory, &policies.compiled.set.digest)? {
+            self.apply(admin, policies).await?;
+        }
+        Ok(())
     }
 
-    /// Records the policies that were applied.
+    /// Applies policies, and records that.
     ///
     /// # Errors
-    /// I/O errors.
-    pub(crate) fn keep_applied(&self, directory: &Path, digest: &Digest) -> Result<(), Failure> {
-        write_json(&self.applied_file(), &Applied::new(directory, digest), Readable::All)
+    /// Errors of the gate, and I/O errors.
+    pub(crate) async fn apply(&self, admin: &Client, policies: &Checked) -> Result<(), Failure> {
+        let Checked { sources, compiled } = policies;
+        raise_level_for(admin, compiled).await?;
+        apply_set(admin, sources, &compiled.warnings, None).await?;
+        self.keep_applied(&sources.directory, &compiled.set.digest)
     }
 
     /// For people: the policies in force, and whether the directory that was applied last differs.
@@ -74,9 +112,29 @@ impl DevDir {
         ))
     }
 
+    fn must_apply(&self, directory: &Path, digest: &Digest) -> Result<bool, Failure> {
+        let last: Option<Applied> = read_json(&self.applied_file())?;
+        Ok(last != Some(Applied::new(directory, digest)))
+    }
+
+    fn keep_applied(&self, directory: &Path, digest: &Digest) -> Result<(), Failure> {
+        write_json(&self.applied_file(), &Applied::new(directory, digest), Readable::All)
+    }
+
     fn applied_file(&self) -> PathBuf {
         self.path().join("applied-policies.json")
     }
+}
+
+/// Raises the feature level of data that an older build wrote, if the policies need that.
+async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
+    let status: api::Cluster = admin.get(&["v1", "cluster"]).await?.read()?;
+    if status.feature_level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
+        note("raising the feature level of this data, because the policies need a newer one");
+        let raise = api::RaiseLevelRequest::default();
+        admin.send(Request::post(&["v1", "cluster", "raise-level"], &raise)).await?;
+    }
+    Ok(())
 }
 
 #[cfg(test)]

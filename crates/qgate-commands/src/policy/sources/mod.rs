@@ -129,6 +129,12 @@ impl Sources {
         Ok(())
     }
 
+    /// Whether both have the same policy files with the same content.
+    #[must_use]
+    pub fn has_same_policies(&self, other: &Self) -> bool {
+        self.files == other.files
+    }
+
     /// Compiles them.
     ///
     /// # Errors

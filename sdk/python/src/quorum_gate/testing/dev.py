@@ -26,6 +26,8 @@ _STOP_SECONDS = 60
 # last one reserves the ten against other searches. All are below the ephemeral range.
 _PORT_STEP = 10
 _PORTS = range(20_000, 32_000, _PORT_STEP)
+# A test decides when policies change. Older gates would refuse the option --no-watch.
+_KEEP_POLICIES = {"QGATE_DEV_NO_WATCH": "true"}
 
 
 class DevGate(LocalGate):
@@ -163,7 +165,7 @@ class DevGate(LocalGate):
             # Its standard output has the keys.
             self._process = process = subprocess.Popen(
                 self._command,
-                env=inherited | dict(env),
+                env=inherited | _KEEP_POLICIES | dict(env),
                 stdin=subprocess.DEVNULL,
                 stdout=subprocess.DEVNULL,
                 stderr=errors,
