@@ -17,7 +17,7 @@ use support::{Target, bytes_of_hex, cbor, mutate, shape};
 use types::codec::{decode, encode};
 use types::{LogIndex, LogTime, NamespaceId, NodeId};
 
-const GOLDEN: &str = include_str!("../../crates/ledger/tests/golden/formats.txt");
+const GOLDEN: &str = include_str!("../../testing/ledger-tests/tests/golden/formats.txt");
 /// Between the golden history's last entry and what the fuzzer sends.
 const TICK_AFTER_MS: u64 = 60_000;
 

@@ -16,7 +16,7 @@ type Module = Vec<String>;
 #[test]
 fn no_import_cycle_is_large() {
     let mut faults = BTreeSet::new();
-    for folder in crate_folders() {
+    for folder in crate_folders().into_iter().filter(|folder| folder.join("src").exists()) {
         let imports = imports(&folder.join("src"));
         let reach: BTreeMap<_, _> =
             imports.keys().map(|from| (from, reachable(&imports, from))).collect();

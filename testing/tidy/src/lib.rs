@@ -130,6 +130,7 @@ const TABLE: &[Arrows] = &[
              "faulty-target", "gate", "http-api", "ledger", "outbound", "platform", "replica",
              "store", "types"],
            &["openraft", "rocksdb", "axum", "tonic"]),
+    arrows("ledger-tests", &[], &[]),
     arrows("tidy", &[], ENGINES),
     arrows("qgate-terminal", &["api", "client", "cluster-keys", "ledger", "payloads", "tls",
              "traces", "types"],

@@ -1,7 +1,7 @@
 //! Golden bytes of later additions to decisions: replay protection, approval links, typed profiles.
 //! The rules of `golden.rs` hold, with a history and a file of their own.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p ledger --test suite golden_decisions::` rewrites the file; read
+//! `UPDATE_GOLDEN=1 cargo test --test suite golden_decisions::` rewrites the file; read
 //! the difference.
 
 use std::collections::BTreeMap;

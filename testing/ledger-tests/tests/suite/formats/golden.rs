@@ -1,7 +1,7 @@
 //! Golden bytes of every durable form: what an older build wrote, this one reads, and writes the
 //! same way. A new field changes no line of `tests/golden/formats.txt`, but adds newly named ones.
 //!
-//! `UPDATE_GOLDEN=1 cargo test -p ledger --test suite golden::` rewrites the file; read the diff.
+//! `UPDATE_GOLDEN=1 cargo test --test suite golden::` rewrites the file; read the diff.
 
 use std::fmt::{Debug, Write as _};
 
