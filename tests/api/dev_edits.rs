@@ -23,16 +23,7 @@ async fn an_edit_is_applied_or_refused_with_its_reason() {
     assert_eq!(agent.submit(&intent, None).await.unwrap().verdict, Verdict::Held);
 
     let log = || fs::read_to_string(data.path().join("dev.log")).unwrap();
-    let line = format!("{}:5:", file.display());
-    let edits = [
-        // content, what `dev` says, verdict afterwards
-        (Some("block_when: 'true'"), "Policies in force: version 2", Verdict::Blocked),
-        (Some("require_aproval: always"), &line, Verdict::Blocked),
-        (Some("require_approvals: {group: nobody, count: 1}"), "nobody", Verdict::Blocked),
-        (None, "no policy files", Verdict::Blocked),
-        (Some("require_approval: always"), "Policies in force: version 3", Verdict::Held),
-    ];
-    for (rule, expected, verdict) in edits {
+    let edit = async |rule: Option<&str>, expected: &str, verdict: Verdict| {
         let from = log().len();
         match rule {
             Some(rule) => fs::write(&file, policy(rule)).unwrap(),
@@ -43,5 +34,22 @@ async fn an_edit_is_applied_or_refused_with_its_reason() {
         });
         assert!(said.contains(expected), "{rule:?}: {said}");
         assert_eq!(agent.submit(&intent, None).await.unwrap().verdict, verdict, "{rule:?}");
-    }
+    };
+    let block = Some("block_when: 'true'");
+    edit(block, "Policies in force: version 2", Verdict::Blocked).await;
+    let line = format!("{}:5:", file.display());
+    edit(Some("require_aproval: always"), &line, Verdict::Blocked).await;
+    edit(None, "no policy files", Verdict::Blocked).await;
+
+    // The same file is saved again once its group exists.
+    let of_group = Some("require_approval: always\n      - require_approvals: {group: legal}");
+    edit(of_group, "no group is named `legal`", Verdict::Blocked).await;
+    let admin = dev.client("/admin_key");
+    admin.put(&["v1", "groups", "legal"], &json!({ "claims": ["legal"] })).await.unwrap();
+    edit(of_group, "Policies in force: version 3", Verdict::Held).await;
+    assert!(!log().contains("replaces"), "{}", log());
+
+    let by_hand = json!({ "policies": { "other": policy("require_approval: always") } });
+    admin.put(&["v1", "policies"], &by_hand).await.unwrap();
+    edit(block, "replaces policies that were not applied by", Verdict::Blocked).await;
 }

@@ -1,10 +1,10 @@
 //! Applies edits of the policy directory while `qgate dev` runs.
 //!
-//! Promise: each edit is either applied or refused with a reason, and a refused edit leaves the
+//! Promise: each save is either applied or refused with a reason, and a refused one leaves the
 //! earlier policies in force.
 
 use std::convert::Infallible;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use client::Client;
 use qgate_commands::Sources;
@@ -17,8 +17,13 @@ use crate::dev::state::DevDir;
 /// Polling also works on network and container mounts, which send no file events.
 const READ_EVERY: Duration = Duration::from_millis(500);
 
-/// What a read of the directory found.
-type Content = Result<Sources, Failure>;
+/// What one read of the directory found.
+#[derive(Clone)]
+struct Content {
+    sources: Result<Sources, Failure>,
+    /// Saving a file unchanged counts too: the reason for a refusal may have been in the gate.
+    saved_at: Vec<Option<SystemTime>>,
+}
 
 /// Applies every change from the policies of the start. Without any, it only waits.
 pub(crate) async fn apply_each(
@@ -28,13 +33,13 @@ pub(crate) async fn apply_each(
 ) -> Infallible {
     let Some(at_start) = at_start else { return std::future::pending().await };
     let directory = at_start.directory.clone();
-    let mut handled: Content = Ok(at_start);
+    let mut handled = Content::new(Ok(at_start));
     let mut previous = handled.clone();
     loop {
         tokio::time::sleep(READ_EVERY).await;
-        let content = Sources::of_directory(&directory);
+        let content = Content::new(Sources::of_directory(&directory));
         // An editor may have written only a part, so two reads in a row must agree.
-        if is_same(&content, &previous) && !is_same(&content, &handled) {
+        if content == previous && content != handled {
             match apply(dir, admin, content.clone()).await {
                 Ok(in_force) => note(&in_force),
                 Err(failure) if matches!(failure.exit, Exit::Unreachable | Exit::NoQuorum) => {
@@ -43,7 +48,7 @@ pub(crate) async fn apply_each(
                 }
                 Err(failure) => {
                     note(&failure.to_string());
-                    note("The edit was not applied; the earlier policies stay in force");
+                    note("The earlier policies stay in force; save a policy file to try again");
                 }
             }
             handled = content.clone();
@@ -53,14 +58,29 @@ pub(crate) async fn apply_each(
 }
 
 async fn apply(dir: &DevDir, admin: &Client, content: Content) -> Result<String, Failure> {
-    dir.apply(admin, &Checked::new(content?)?).await?;
+    let policies = Checked::new(content.sources?)?;
+    let replaces_others = dir.has_other_policies(admin, &policies).await?;
+    dir.apply(admin, &policies).await?;
+    if replaces_others {
+        note("This edit replaces policies that were not applied by `qgate dev`");
+    }
     dir.policies_in_force(admin).await
 }
 
-fn is_same(one: &Content, other: &Content) -> bool {
-    match (one, other) {
-        (Ok(one), Ok(other)) => one.has_same_policies(other),
-        (Err(one), Err(other)) => one == other,
-        _ => false,
+impl Content {
+    fn new(sources: Result<Sources, Failure>) -> Self {
+        Self { saved_at: sources.as_ref().map(Sources::saved_at).unwrap_or_default(), sources }
+    }
+}
+
+impl PartialEq for Content {
+    fn eq(&self, other: &Self) -> bool {
+        match (&self.sources, &other.sources) {
+            (Ok(own), Ok(others)) => {
+                own.has_same_policies(others) && self.saved_at == other.saved_at
+            }
+            (Err(own), Err(others)) => own == others,
+            _ => false,
+        }
     }
 }

@@ -86,6 +86,21 @@ impl DevDir {
         self.keep_applied(&sources.directory, &compiled.set.digest)
     }
 
+    /// Whether the policies in force are neither these nor the ones that `dev` applied last.
+    ///
+    /// # Errors
+    /// Errors of the gate, and a file that cannot be read.
+    pub(crate) async fn has_other_policies(
+        &self,
+        admin: &Client,
+        policies: &Checked,
+    ) -> Result<bool, Failure> {
+        let active: api::PolicyList = admin.get(&["v1", "policies"]).await?.read()?;
+        let last: Option<Applied> = read_json(&self.applied_file())?;
+        let own = [last.map(|last| last.digest), Some(policies.compiled.set.digest.to_string())];
+        Ok(!own.contains(&active.digest))
+    }
+
     /// For people: the policies in force, and whether the directory that was applied last differs.
     ///
     /// # Errors

@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use policy::PolicySet;
 use policy_compiler::test_file::{self, TEST_FILE_BYTES_MAX, Test};
@@ -133,6 +134,13 @@ impl Sources {
     #[must_use]
     pub fn has_same_policies(&self, other: &Self) -> bool {
         self.files == other.files
+    }
+
+    /// When each policy file was last saved, as far as that can be read now.
+    #[must_use]
+    pub fn saved_at(&self) -> Vec<Option<SystemTime>> {
+        let saved_at = |path| self.directory.join(path).metadata().ok()?.modified().ok();
+        self.paths.iter().map(saved_at).collect()
     }
 
     /// Compiles them.
