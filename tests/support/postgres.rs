@@ -43,20 +43,7 @@ impl Postgres {
         let runs_as = is_root().then(user);
         let server = Self { home, programs: programs(), runs_as, port: base_port() };
         let data = server.data();
-        fs::create_dir(&data).unwrap();
-        server.give(&data);
-        let password = server.home.path().join("password");
-        fs::write(&password, ADMIN.1).unwrap();
-        let made = server
-            .command("initdb")
-            .args(["--username", ADMIN.0, "--auth=scram-sha-256", "--encoding=UTF8"])
-            .args(["--no-locale", "--no-sync", "--pwfile"])
-            .arg(&password)
-            .arg("--pgdata")
-            .arg(&data)
-            .output()
-            .unwrap();
-        assert!(made.status.success(), "{made:?}");
+        server.create_data();
         for (name, content) in files {
             let path = data.join(name);
             fs::write(&path, content).unwrap();
@@ -129,6 +116,40 @@ impl Postgres {
         client
     }
 
+    /// Copies a data directory that is kept with the build output, because `initdb` takes longer
+    /// than most tests.
+    fn create_data(&self) {
+        let installed = fs::metadata(self.programs.join("initdb")).unwrap().mtime();
+        let owner = fs::metadata("/proc/self").unwrap().uid();
+        let kept = Path::new(env!("CARGO_TARGET_TMPDIR"));
+        let template = kept.join(format!("postgres-{installed}-{owner}-{}-{}", ADMIN.0, ADMIN.1));
+        if template.exists() {
+            return copy(&template, &self.data());
+        }
+        self.initdb();
+        let staging = TempDir::new_in(kept).unwrap();
+        copy(&self.data(), &staging.path().join("data"));
+        // This fails if another test was faster.
+        _ = fs::rename(staging.path().join("data"), template);
+    }
+
+    fn initdb(&self) {
+        let (data, password) = (self.data(), self.home.path().join("password"));
+        fs::create_dir(&data).unwrap();
+        self.give(&data);
+        fs::write(&password, ADMIN.1).unwrap();
+        let made = self
+            .command("initdb")
+            .args(["--username", ADMIN.0, "--auth=scram-sha-256", "--encoding=UTF8"])
+            .args(["--no-locale", "--no-sync", "--pwfile"])
+            .arg(&password)
+            .arg("--pgdata")
+            .arg(&data)
+            .output()
+            .unwrap();
+        assert!(made.status.success(), "{made:?}");
+    }
+
     fn data(&self) -> PathBuf {
         self.home.path().join("data")
     }
@@ -162,6 +183,12 @@ impl Drop for Postgres {
     fn drop(&mut self) {
         self.control(&["stop", "-w", "-m", "immediate"], None);
     }
+}
+
+/// Copies a directory with its owners and permissions.
+fn copy(from: &Path, to: &Path) {
+    let copied = Command::new("cp").arg("-Rp").args([from, to]).output().unwrap();
+    assert!(copied.status.success(), "{copied:?}");
 }
 
 fn programs() -> PathBuf {
