@@ -6,10 +6,10 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import fs from "node:fs";
+import { createRequire } from "node:module";
 import path from "node:path";
 import { after } from "node:test";
 
-import axe from "axe-core";
 import { chromium } from "playwright-core";
 
 import { DEADLINE_MS } from "./gate.mjs";
@@ -19,6 +19,9 @@ export const WIDE = { width: 1280, height: 800 };
 export const PHONE = { width: 360, height: 740 };
 const LOOKS = [["light", "light", WIDE], ["dark", "dark", WIDE], ["phone", "light", PHONE]];
 const WCAG = ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa"];
+const AXE = fs.readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
+// The headless shell has no windows of its own to draw, and needs about half the processor time.
+const FIND_CHROMIUM = "command -v chromium-headless-shell || command -v chromium";
 
 let launched;
 after(async () => (await launched)?.close());
@@ -29,7 +32,7 @@ after(async () => (await launched)?.close());
  */
 export async function openPage(t, gate, { key = gate.keys.reviewer, hash = "", node = 0, ...more } = {}) {
     launched ??= chromium.launch({
-        executablePath: execFileSync("sh", ["-c", "command -v chromium"], { encoding: "utf8" }).trim(),
+        executablePath: execFileSync("sh", ["-c", FIND_CHROMIUM], { encoding: "utf8" }).trim(),
     });
     const context = await (await launched).newContext({ viewport: WIDE, locale: "en-US", ...more });
     context.setDefaultTimeout(Number(process.env.QGATE_WAIT_MS ?? DEADLINE_MS));
@@ -80,7 +83,7 @@ export async function sees(within, text) {
 export async function checkScreen(page, name) {
     const before = page.viewportSize();
     const faults = wordingFaults(await page.evaluate(ownText)).map((fault) => `${name}: ${fault}`);
-    if (!await page.evaluate(() => "axe" in window)) await page.evaluate(axe.source);
+    if (!await page.evaluate(() => "axe" in window)) await page.evaluate(AXE);
     for (const [look, colorScheme, size] of LOOKS) {
         await page.emulateMedia({ colorScheme });
         await page.setViewportSize(size);
