@@ -147,9 +147,9 @@ fn command_line(dev: &Dev, call: &str) {
     let submit = ["intent", "submit", call_file.to_str().unwrap(), "--exit-decision"];
     let wanted: [(&str, &[&str], i32, &str); 12] = [
         ("/agent_key", &submit, 12, call),
-        ("/agent_key", &submit[..3], 0, "duplicate_blocked"),
+        ("/agent_key", &submit[..3], 0, "no new intent"),
         ("/agent_key", &submit[..3], 0, "duplicate    of int_"),
-        ("/reviewer_keys/2", &["intent", "show", call], 0, "approved"),
+        ("/reviewer_keys/2", &["intent", "show", call], 0, "allowed"),
         ("/auditor_key", &["audit", "show", call], 0, "duplicate_refused"),
         ("/admin_key", &["policy", "list"], 0, "crm-enrichment-guard"),
         ("/admin_key", &["cluster", "status"], 0, "voter"),
@@ -188,7 +188,7 @@ fn approving(dev: &Dev) {
     let said: Value = serde_json::from_str(&said).expect("an error in JSON");
     assert_eq!((code, &said["exit"]), (2, &json!(2)), "{said}");
     let (code, shown, _) = reviewer(&["intent", "show", id]);
-    assert!(code == 0 && shown.contains("pending_approval") && shown.contains("0 of 1"), "{shown}");
+    assert!(code == 0 && shown.contains("held") && shown.contains("0 of 1"), "{shown}");
     assert!(shown.contains(&format!("qgate intent show {id} --output json")), "{shown}");
     // The action comes first. This payload is cut, so its key fields are printed too.
     let title = dev.qgate("/agent_key", &["--output", "json", "intent", "show", id]).stdout;
@@ -199,7 +199,7 @@ fn approving(dev: &Dev) {
     let (code, _, said) = reviewer(&["intent", "approve", id, "--digest", &"0".repeat(64)]);
     assert!(code == 1 && said.contains("approval_digest_mismatch"), "{code}: {said}");
     let (code, shown, said) = reviewer(&["intent", "approve", id, "--yes"]);
-    assert!(code == 0 && shown.contains("approved"), "{code}: {shown} {said}");
+    assert!(code == 0 && shown.contains("allowed"), "{code}: {shown} {said}");
     // Nothing has started, so the agent can still cancel it.
     let taken_back = dev.qgate("/agent_key", &["--output", "json", "intent", "cancel", id]);
     assert!(taken_back.status.success(), "{taken_back:?}");

@@ -102,7 +102,7 @@ fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
     let line = "intent submit --resource crm.contacts --trigger write --record-count 500";
     let table = stdout(dev.qgate("/agent_key", &words(line)));
     let column = |text| table.lines().find_map(|line| line.find(text)).unwrap();
-    assert_eq!(column("1 needed"), column("pending_approval"), "{table}");
+    assert_eq!(column("1 needed"), column("held"), "{table}");
     let reason = table.lines().find(|line| line.starts_with("hold ")).unwrap();
     assert_eq!(reason.chars().nth(column("HITS")), Some('-'), "{table}");
 }
