@@ -33,28 +33,51 @@ demo: build ## replay four incidents on a real gate with real targets, and check
 	$(BUILT)/qgate demo
 
 # Each has a script in scripts/. The longest come first, so that the others run alongside them.
-SUITES := $(addprefix test-,browser sdk mcp adapters typescript proxy audit contract traces examples schemas)
-# They mostly wait, so several run at once.
+SUITES := $(addprefix test-,browser adapters mcp sdk typescript proxy audit traces examples schemas)
+# The suites mostly wait, so they run beside the Rust tests, which count as one job.
 TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
+# The Rust tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
+CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
+# LONG=1 adds repetitions, long fault runs and the other agent frameworks.
+export QGATE_LONG := $(LONG)
+RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
+SUBMAKE_FLAGS := --no-print-directory --keep-going
 
-.PHONY: test test-rust test-release $(SUITES)
-test: tools-test test-rust ## run all tests that need neither root nor the git history
-	@echo 'running the SDK, MCP and browser suites; each prints its output when it ends'
-	@$(MAKE) --no-print-directory --keep-going --jobs=$(TEST_JOBS) --output-sync=line $(SUITES) \
-		QGATE_ANSWERS=$(ANSWERS)
+.PHONY: test test-rust test-crashes test-contract build-tests beside-suites rust-tests $(SUITES)
+test: tools-test build ## test every feature once; LONG=1 adds repetitions, long fault runs and all agent frameworks
+	@echo 'the SDK, MCP and browser suites run beside the Rust tests; each prints its output when it ends'
+	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line --assume-old=build \
+		beside-suites $(SUITES)
+	@$(STAGE) cluster-tests $(RUST_TESTS) --filterset '$(CLUSTER_TESTS)'
+	@echo 'all tests passed'
 
-test-rust: tools-test-rust ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-nextest's options
-	@$(STAGE) build-tests cargo test $(BUILD) --tests --no-run
+# The output of another make is not held back, so this shows its progress.
+beside-suites:
+	@$(MAKE) $(SUBMAKE_FLAGS) --output-sync=none --assume-old=build rust-tests \
+		$(if $(LONG),test-crashes)
+
+rust-tests: build-tests
 	@rm -f $(ANSWERS)
-	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(NEXTEST) --final-status-level skip $(NEXTEST_FLAGS)
-	@$(STAGE) crash-tests $(NEXTEST) --features store/crash-points --test crash
+	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(RUST_TESTS) --status-level slow \
+		--filterset 'not ($(CLUSTER_TESTS))'
+	@QGATE_ANSWERS=$(ANSWERS) QGATE_BIN=$(BUILT)/qgate $(STAGE) contract scripts/test-contract
 	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
 
+build-tests: tools-test-rust
+	@$(STAGE) build-tests cargo test $(BUILD) --tests --no-run
+
+test-rust: build-tests ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-nextest's options
+	@$(STAGE) rust-tests $(RUST_TESTS)
+
+# This compiles the ledger and the store again, with crash points.
+test-crashes: tools-test-rust
+	@$(STAGE) crash-tests $(NEXTEST) --features store/crash-points --test crash
+
 test-browser: tools-browser
-$(filter-out test-browser,$(SUITES)): tools-agents
-$(SUITES): test-%: build
+$(filter-out test-browser,$(SUITES)) test-contract: tools-agents
+$(SUITES) test-contract: test-%: build
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) $* scripts/$@
 
 # The three groups run side by side, because the first only computes and the others mostly wait.
@@ -63,21 +86,24 @@ RELEASE_CHECKS := release-models release-clusters release-clients
 checks = $(MAKE) --no-print-directory --jobs=1 $(1) 2>&1 | sed --unbuffered 's/^/$(@:release-%=%): /'; \
 	exit $${PIPESTATUS[0]}
 
-.PHONY: $(RELEASE_CHECKS)
-test-release: ## run the slow checks (as root): older upgrades, packages, planted bugs and campaigns
-	@scripts/install-tools test test-packages faults proxy-clients
-	@$(MAKE) --no-print-directory --keep-going --jobs $(RELEASE_CHECKS)
+.PHONY: test-release release-tools $(RELEASE_CHECKS)
+test-release: ## run the slow checks (as root): the three groups below, and then `simulate`
+	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(RELEASE_CHECKS)
 	@# This runs for a fixed time, so it gets the whole machine.
 	@$(MAKE) --no-print-directory PROFILE=release simulate
 	@echo 'all release checks passed'
 
-release-models:
+$(RELEASE_CHECKS): release-tools
+release-tools:
+	@scripts/install-tools test test-packages faults proxy-clients
+
+release-models: ## check planted bugs in the simulator, random histories and fuzzed inputs
 	@nice -n 19 $(call checks,PROFILE=release planted-bugs guarantees fuzz)
 
-release-clusters:
+release-clusters: ## check the packages, and inject faults and planted bugs into real nodes (as root)
 	@$(call checks,PROFILE=release test-packages moments faults planted-faults)
 
-release-clients:
+release-clients: ## check upgrades from older releases, their SDK tests, and other versions of frameworks and clients
 	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients)
 
 .PHONY: test-released-sdks test-frameworks test-proxy-clients
@@ -91,8 +117,10 @@ test-frameworks: tools-agents build ## test each adapter with its oldest and its
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) frameworks scripts/$@
 
 .PHONY: test-old-upgrades
-test-old-upgrades: tools-test-rust tools-agents
-	@$(STAGE) build-released scripts/build-commit a23f655
+test-old-upgrades: tools-test-rust tools-agents build
+	@for release in a23f655 7f6b8c5 ed34ae8; do \
+		$(STAGE) build-$$release scripts/build-commit $$release || exit; \
+	done
 	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k 'released or upgrade'
 
@@ -272,8 +300,8 @@ planted-faults: tools-build tools-faults ## give real nodes each planted bug, an
 		cargo test $(BUILD) --test faults --
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
-fuzz: export FUZZ_ITERATIONS ?= 1000000
-fuzz: tools-build ## mutate a million inputs for each parser, from a new seed that is printed
+fuzz: export FUZZ_FACTOR ?= 30
+fuzz: tools-build ## mutate 30 times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
 	@$(STAGE) fuzz cargo test $(BUILD) --test fuzz --no-fail-fast -- --nocapture
 
 .PHONY: guarantees

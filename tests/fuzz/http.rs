@@ -198,7 +198,7 @@ fn every_body_is_taken_or_refused_with_its_place() {
     });
     let target = Target {
         name: "http",
-        iterations: 20_000,
+        iterations: 2_000,
         words: &WORDS,
         seeds: seeds.collect(),
         structure: Some(enlarge),

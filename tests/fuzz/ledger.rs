@@ -144,7 +144,7 @@ fn batches_decode_or_are_faults() {
     let history = History::new();
     let target = Target {
         name: "decode",
-        iterations: 300_000,
+        iterations: 30_000,
         words: &[],
         seeds: history.seeds().into_iter().map(|seed| seed[1..].to_vec()).collect(),
         structure: Some(cbor_after_format),
@@ -173,7 +173,7 @@ fn entries_apply_or_are_faults() {
     let history = History::new();
     let target = Target {
         name: "apply",
-        iterations: 40_000,
+        iterations: 4_000,
         words: &[],
         seeds: history.seeds(),
         structure: Some(mutate_entry),
@@ -236,7 +236,7 @@ fn rows_decode_to_one_canonical_form() {
     });
     let target = Target {
         name: "rows",
-        iterations: 400_000,
+        iterations: 40_000,
         words: &[],
         seeds: seeds.collect(),
         structure: Some(cbor_after_format),

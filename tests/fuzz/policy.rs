@@ -222,7 +222,7 @@ fn ending(judgement: &Judgement) -> String {
 fn documents_compile_or_say_where_not() {
     let seeds = fixture_policies();
     let target =
-        Target { name: "compile", iterations: 40_000, words: &YAML_WORDS, seeds, structure: None };
+        Target { name: "compile", iterations: 4_000, words: &YAML_WORDS, seeds, structure: None };
     target.run(|bytes| {
         let files = [SourceFile { name: "p.yaml".into(), bytes: bytes.to_vec() }];
         let outcome = compile(&files);
@@ -251,7 +251,7 @@ fn documents_compile_or_say_where_not() {
 fn settings_are_read_or_say_where_not() {
     let target = Target {
         name: "settings",
-        iterations: 40_000,
+        iterations: 4_000,
         words: &SETTING_WORDS,
         seeds: vec![fixture_destination()],
         structure: None,
@@ -321,7 +321,7 @@ fn has_places(problems: &[Problem], lines: usize) {
 fn json_reads_back_as_itself() {
     let seeds = vec![fixture("duplicate-call.json")];
     let target =
-        Target { name: "json", iterations: 150_000, words: &JSON_WORDS, seeds, structure: None };
+        Target { name: "json", iterations: 15_000, words: &JSON_WORDS, seeds, structure: None };
     target.run(|bytes| match json::parse(bytes) {
         Ok(value) => {
             let lenient = serde_json::from_slice::<Value>(bytes);
@@ -392,7 +392,7 @@ fn payloads_are_judged_and_faults_never_allow() {
     let seeds =
         ["duplicate-call.json", "bulk-overwrite.json", "broken-template.json"].map(fixture).into();
     let target =
-        Target { name: "judge", iterations: 20_000, words: &JSON_WORDS, seeds, structure: None };
+        Target { name: "judge", iterations: 2_000, words: &JSON_WORDS, seeds, structure: None };
     target.run(|bytes| {
         let facts = facts_of(&engine, bytes);
         assert_eq!(facts, facts_of(&engine, bytes), "not deterministic");
@@ -412,7 +412,7 @@ fn facts_that_decode_are_judged() {
     let seeds = corpus("judge").iter().map(|body| encode(&facts_of(&engine, body))).collect();
     let target = Target {
         name: "facts",
-        iterations: 50_000,
+        iterations: 5_000,
         words: &[],
         seeds,
         structure: Some(support::cbor::mutate),
@@ -431,7 +431,7 @@ fn sets_that_decode_take_facts_and_judge() {
     let bodies = corpus("judge");
     let target = Target {
         name: "set",
-        iterations: 25_000,
+        iterations: 2_500,
         words: &[],
         seeds,
         structure: Some(support::cbor::mutate),

@@ -204,7 +204,7 @@ fn no_spelling_of_a_write_is_a_read() {
     let words: [&[u8]; 12] =
         [b"/", b"..", b"%2e", b"%2F", b"%25", b"%5c", b";", b"?", b"#", b"%20", b".json", b"%00"];
     let seeds = ["admin/wipe", "oauth/token", "a/../admin/%77ipe?b=c"].map(Vec::from).into();
-    Target { name: "routes", iterations: 5_000, words: &words, seeds, structure: None }.run(
+    Target { name: "routes", iterations: 500, words: &words, seeds, structure: None }.run(
         |bytes| {
             let line = format!("GET /{}", String::from_utf8_lossy(bytes));
             let Some(request) = request(&line, "", "") else { return "not HTTP".into() };
@@ -228,18 +228,16 @@ fn no_spelling_of_a_write_is_a_read() {
 fn forms_are_refused_or_lose_nothing() {
     let words: [&[u8]; 10] = [b"&", b"=", b"[", b"]", b"[]", b"[0]", b"%5B", b"%", b"+", b";"];
     let seeds = ["a=1&b[c]=%C3%A9", "i[0][p]=x&i[1][p]=y&e[]=1&e[]=2"].map(Vec::from).into();
-    Target { name: "forms", iterations: 5_000, words: &words, seeds, structure: None }.run(
-        |bytes| {
-            let checked = form::decode(bytes).and_then(|pairs| {
-                for text in [bytes, form::encode(&pairs).as_bytes()] {
-                    assert_eq!(Vec::from_iter(form_urlencoded::parse(text).into_owned()), pairs);
-                }
-                assert_eq!(form::flatten(form::nest(&pairs)?).unwrap().len(), pairs.len());
-                Ok(format!("{} fields", pairs.len().min(8)))
-            });
-            checked.unwrap_or_else(|why| shape(&why))
-        },
-    );
+    Target { name: "forms", iterations: 500, words: &words, seeds, structure: None }.run(|bytes| {
+        let checked = form::decode(bytes).and_then(|pairs| {
+            for text in [bytes, form::encode(&pairs).as_bytes()] {
+                assert_eq!(Vec::from_iter(form_urlencoded::parse(text).into_owned()), pairs);
+            }
+            assert_eq!(form::flatten(form::nest(&pairs)?).unwrap().len(), pairs.len());
+            Ok(format!("{} fields", pairs.len().min(8)))
+        });
+        checked.unwrap_or_else(|why| shape(&why))
+    });
 }
 
 const TEXT: &str = "[ -~é\n]{0,8}";

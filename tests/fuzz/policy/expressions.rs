@@ -45,7 +45,7 @@ fn expressions_are_refused_or_evaluated_and_errors_never_allow() {
     let proposal = proposal_of(&json!({}), &payload);
     let seeds = SEEDS.map(|seed| seed.as_bytes().to_vec()).into();
     let target =
-        Target { name: "expression", iterations: 10_000, words: &WORDS, seeds, structure: None };
+        Target { name: "expression", iterations: 1_000, words: &WORDS, seeds, structure: None };
     target.run(|bytes| {
         let source = String::from_utf8_lossy(bytes);
         let document = json!({

@@ -34,7 +34,7 @@ fn command_lines_are_refused_or_listed() {
     let set = compile(&[SourceFile { name: "p.yaml".into(), bytes: POLICY.into() }]).unwrap().set;
     let engine = Engine::new(Arc::new(set), 1);
     let seeds = SEEDS.map(|seed| seed.as_bytes().to_vec()).into();
-    let target = Target { name: "shell", iterations: 4_000, words: &WORDS, seeds, structure: None };
+    let target = Target { name: "shell", iterations: 400, words: &WORDS, seeds, structure: None };
     target.run(|bytes| {
         let line = format!("first\n{}", String::from_utf8_lossy(bytes));
         let payload = &Payload::Json(json!({ "command": line }));

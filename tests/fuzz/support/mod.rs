@@ -4,9 +4,10 @@
 //! reaches something new (the check names what it reached) joins the pool of the run. One that
 //! panics is written to the corpus, so that it runs first from then on.
 //!
-//! `FUZZ_SEED` and `FUZZ_ITERATIONS` change a run; the same numbers give the same run. A crash of
-//! the whole process (a stack overflow) leaves no file: run again with `FUZZ_TRACE=FILE`, which
-//! keeps the current input in that file.
+//! `FUZZ_FACTOR` multiplies each target's number of mutations, and `FUZZ_ITERATIONS` replaces it.
+//! The same numbers and the same `FUZZ_SEED` give the same run. A crash of the whole process (a
+//! stack overflow) leaves no file: run again with `FUZZ_TRACE=FILE`, which keeps the current input
+//! in that file.
 #![allow(dead_code, reason = "each test uses its part of it")]
 
 pub(crate) mod cbor;
@@ -36,7 +37,7 @@ pub(crate) type Structure = fn(&mut Random, &mut Vec<u8>, &[u8]);
 pub(crate) struct Target<'a> {
     /// Folder of its corpus.
     pub(crate) name: &'a str,
-    /// Mutations per run.
+    /// Mutations of a short run, which should take a few seconds.
     pub(crate) iterations: u64,
     /// Words of its grammar.
     pub(crate) words: &'a [&'a [u8]],
@@ -50,7 +51,8 @@ impl Target<'_> {
     /// Runs the check, which panics where a promise is broken, and else names what it reached.
     pub(crate) fn run(self, check: impl Fn(&[u8]) -> String) {
         let seed = number("FUZZ_SEED").unwrap_or(SEED);
-        let iterations = number("FUZZ_ITERATIONS").unwrap_or(self.iterations);
+        let usual = self.iterations * number("FUZZ_FACTOR").unwrap_or(1);
+        let iterations = number("FUZZ_ITERATIONS").unwrap_or(usual);
         println!("{}: FUZZ_SEED={seed} FUZZ_ITERATIONS={iterations}", self.name);
         let mut run = Run::new(self.name, check);
         let mut pool = self.seeds.clone();

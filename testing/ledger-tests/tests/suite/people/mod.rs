@@ -22,6 +22,15 @@ use crate::support::{ADMIN, NS, Node, accepted, word};
 
 const HOUR_MS: u64 = 3_600_000;
 
+/// This many cases with `QGATE_LONG=1`, and otherwise a tenth.
+fn case_count(long: u32) -> u32 {
+    if std::env::var_os("QGATE_LONG").is_some_and(|value| !value.is_empty()) {
+        long
+    } else {
+        long / 10
+    }
+}
+
 /// An agent whose intents for `crm` are held, and four reviewers.
 struct Scene {
     node: Node,

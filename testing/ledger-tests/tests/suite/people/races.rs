@@ -125,7 +125,7 @@ fn first_decision(steps: &[Step]) -> &'static str {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(10_000))]
+    #![proptest_config(ProptestConfig::with_cases(case_count(10_000)))]
 
     #[test]
     fn the_first_decision_in_the_log_is_the_only_one(order in orders()) {

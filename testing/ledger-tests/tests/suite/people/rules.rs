@@ -70,7 +70,7 @@ impl Case {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(5_000))]
+    #![proptest_config(ProptestConfig::with_cases(case_count(5_000)))]
 
     #[test]
     fn every_vote_is_answered_as_the_table_says(case in cases()) {
