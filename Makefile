@@ -41,6 +41,7 @@ ANSWERS := $(abspath $(TARGET))/answers.jsonl
 # The Rust tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
 CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
 # LONG=1 adds repetitions, long fault runs and the other agent frameworks.
+LONG ?= $(QGATE_LONG)
 export QGATE_LONG := $(LONG)
 RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
 SUBMAKE_FLAGS := --no-print-directory --keep-going
