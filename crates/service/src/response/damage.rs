@@ -17,12 +17,13 @@ pub(crate) fn report(gate: &Gate, problem: &Problem) {
 /// response, and then the caller must not be told that nothing happened.
 pub(crate) async fn answer(gate: &Gate, problem: Problem, may_have_changed: bool) -> Problem {
     report(gate, &problem);
-    let replacement = match problem.code() {
-        ErrorCode::OutOfService if may_have_changed => ProposeError::Unknown,
-        _ if !problem.is_internal() || !is_out_of_service(gate).await => return problem,
-        _ if may_have_changed => ProposeError::Unknown,
-        _ => ProposeError::OutOfService,
-    };
+    let denies_change = may_have_changed && problem.code() == ErrorCode::OutOfService;
+    let hides_damage = problem.is_internal() && is_out_of_service(gate).await;
+    if !denies_change && !hides_damage {
+        return problem;
+    }
+    let replacement =
+        if may_have_changed { ProposeError::Unknown } else { ProposeError::OutOfService };
     Problem::from(GateError::Log(replacement)).because(&problem.cause().unwrap_or("out of service"))
 }
 
