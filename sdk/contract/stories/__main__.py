@@ -1,0 +1,120 @@
+"""Plays stories against one real gate, and prints those that break a property."""
+
+from __future__ import annotations
+
+import argparse
+import asyncio
+import os
+import signal
+import sys
+import time
+from collections import Counter
+from collections.abc import Iterator
+from urllib.parse import urlsplit
+
+from quorum_gate.testing import DevGate
+
+from . import wire
+from .drivers import ENTRANCES
+from .drivers.base import World
+from .group import Result, play_group
+from .relay import Relay
+from .staff import Staff
+from .story import HELD_ABOVE, Story, generate
+from .target import Target
+
+_POLICY = f"""
+gates:
+  - name: all
+    resource: "*"
+    policies: [require_approval_when: payload.amount > {HELD_ABOVE}]
+"""
+_STORIES, _STORIES_LONG = 10, 30
+_GROUP_STORIES_MAX = 100
+_SHOWN_OF_A_KIND_MAX = 2
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="scripts/test-stories", description=__doc__)
+    count = _STORIES_LONG if os.environ.get("QGATE_LONG") else _STORIES
+    parser.add_argument("entrances", nargs="*", metavar="ENTRANCE", help=", ".join(ENTRANCES))
+    parser.add_argument("--stories", type=int, default=count, help="for each entrance")
+    parser.add_argument("--seed", type=int, default=1, help="of the first story")
+    parser.add_argument("--verbose", action="store_true", help="print every story")
+    options = parser.parse_args()
+    if unknown := set(options.entrances) - set(ENTRANCES):
+        parser.error(f"no entrance {', '.join(unknown)}; choose from {', '.join(ENTRANCES)}")
+    if options.stories < 1 or options.seed < 0:
+        parser.error("--stories must be at least 1, and --seed at least 0")
+    # So that the gate and the clients are stopped.
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with DevGate(_POLICY) as gate:
+        failures = asyncio.run(_play_all(gate, options))
+    print(f"{failures} stories failed" if failures else "all stories passed")
+    return 1 if failures else 0
+
+
+async def _play_all(gate: DevGate, options: argparse.Namespace) -> int:
+    port = urlsplit(gate.endpoints[0]).port or 0
+    target, relay = Target(), Relay(port)
+    servers = await wire.serve_json(target.answer), await wire.listen(relay.connected)
+    world = World(
+        qgate=gate.binary,
+        directory=gate.directory,
+        staff=Staff(port, gate.keys),
+        target=target,
+        relay=relay,
+        gate_port=port,
+        target_port=wire.port_of(servers[0]),
+        relay_port=wire.port_of(servers[1]),
+    )
+    return sum([await _play(world, name, options) for name in options.entrances or ENTRANCES])
+
+
+async def _play(world: World, entrance: str, options: argparse.Namespace) -> int:
+    """Returns the number of failed stories."""
+    driver, began = ENTRANCES[entrance], time.monotonic()
+    seeds = range(options.seed, options.seed + options.stories)
+    kinds: Counter[str] = Counter()
+    played = writes = failures = 0
+    for first in range(0, len(seeds), _GROUP_STORIES_MAX):
+        part = seeds[first : first + _GROUP_STORIES_MAX]
+        for group in _groups([generate(entrance, seed, driver.variants) for seed in part]):
+            for result in await play_group(world, driver, group):
+                found = {violation.kind for violation in result.violations}
+                kinds.update(found)
+                if options.verbose or any(kinds[kind] <= _SHOWN_OF_A_KIND_MAX for kind in found):
+                    _show(result)
+                played += 1
+                writes += len(result.history.writes)
+                failures += bool(found)
+        progress = f"{played} of {len(seeds)} stories, {writes} writes, {failures} failed"
+        print(f"{entrance}: {progress} ({time.monotonic() - began:.0f} s)", flush=True)
+    for kind, count in kinds.most_common():
+        print(f"    {kind}: {count}")
+    return failures
+
+
+def _groups(stories: list[Story]) -> Iterator[list[Story]]:
+    """Calls that run on approval wait for each other, so their stories cannot share a proxy."""
+    if shared := [story for story in stories if not story.abilities.runs_on_approval]:
+        yield shared
+    yield from ([story] for story in stories if story.abilities.runs_on_approval)
+
+
+def _show(result: Result) -> None:
+    story = result.story
+    print(f"\n== {story.entrance} ({story.abilities.variant}), seed {story.seed}")
+    sections = {
+        "violations": [f"{one.kind}: {one.detail}" for one in result.violations],
+        "steps": story.describe(),
+        "evidence": result.history.lines,
+        "repeat": [f"scripts/test-stories {story.entrance} --seed {story.seed} --stories 1"],
+    }
+    for title, lines in sections.items():
+        print(f"{title}:", *lines or ["none"], sep="\n    ")
+    print(flush=True)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,174 @@
+"""The four properties that every history must have, whatever its entrance.
+
+The target cannot see who made a write. Where several calls could have made it, a history passes if
+any choice explains it.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Hashable, Iterator
+from dataclasses import dataclass
+
+from .history import Answer, Attempt, History, Review, Write
+from .story import HELD_ABOVE, Call, IfEqual
+
+
+@dataclass(frozen=True)
+class Violation:
+    kind: str
+    detail: str
+
+
+def judge(history: History) -> list[Violation]:
+    return [
+        *_successes_are_true(history),
+        *_nothing_is_written_twice(history),
+        *_writes_were_allowed(history),
+        *_approved_calls_complete(history),
+    ]
+
+
+def _successes_are_true(history: History) -> Iterator[Violation]:
+    """1. A caller who is told of a success has its own write, repeats its own key or invocation,
+    or asked to join. One who cannot be told from a retry learns that the result is an earlier one.
+    """
+    writes = {write.receipt: write for write in history.writes}
+    successes: dict[Write, list[Attempt]] = {}
+    for attempt in history.attempts:
+        if attempt.told.answer is not Answer.SUCCESS:
+            continue
+        write = writes.get(attempt.told.receipt or "")
+        if write is None or not _asks_for(history, attempt.call, write):
+            yield Violation("success without its write", f"{attempt.call} got {attempt.told}")
+        elif write.undone_at < attempt.began:
+            yield Violation("success of an undone write", f"{attempt.call} got {write.receipt}")
+        else:
+            successes.setdefault(write, []).append(attempt)
+    for write, told in successes.items():
+        earlier = {one.call for one in history.attempts if one.began < write.at}
+        owners = [call for call in earlier if _asks_for(history, call, write)]
+        if not any(all(_may_share(history, one, owner) for one in told) for owner in owners):
+            numbers = sorted({one.call.number for one in told})
+            yield Violation("success of another's write", f"calls {numbers} got {write.receipt}")
+
+
+def _may_share(history: History, attempt: Attempt, owner: Call) -> bool:
+    """Whether the attempt may get the result of the write that `owner` made."""
+    call = attempt.call
+    if call == owner or call.if_equal is IfEqual.JOIN:
+        return True
+    if call.key != owner.key or not attempt.told.is_earlier:
+        return False
+    tries = [one for one in _attempts_of(history, call) if one.began <= attempt.began]
+    return call.key is not None or any(_looks_like_retry(history, one, owner) for one in tries)
+
+
+def _looks_like_retry(history: History, attempt: Attempt, owner: Call) -> bool:
+    """The owner has left without its result, or the same client is still waiting for it."""
+    earlier = [one for one in _attempts_of(history, owner) if one.began < attempt.began]
+    if not earlier:
+        return False
+    is_waiting = owner.client == attempt.call.client and earlier[-1].ended > attempt.began
+    return is_waiting or earlier[-1].told.answer is not Answer.SUCCESS
+
+
+def _nothing_is_written_twice(history: History) -> Iterator[Violation]:
+    """2. No key writes the same content twice, and no approval is used twice. An attempt without
+    a key writes once, and its retry does not write while the first write is in doubt.
+    """
+    choices = [spent for write in history.writes if (spent := _could_spend(history, write))]
+    if not any(len(set(choice)) == len(choice) for choice in itertools.product(*choices)):
+        yield Violation("key or attempt wrote twice", "there are more writes than they explain")
+    for write in history.writes:
+        approvals = _approvals_for(history, write)
+        uses = [one for one in history.writes if one.at <= write.at and _is_same(one, write)]
+        if approvals and len(uses) > len(approvals):
+            yield Violation("approval used twice", f"{write.receipt} has none of its own")
+        makers = _in_flight(history, write)
+        if makers and all(_retries_doubt(history, one) for one in makers):
+            yield Violation("write in doubt repeated", f"{makers[0].call} made {write.receipt}")
+
+
+def _could_spend(history: History, write: Write) -> set[Hashable]:
+    """The keys and attempts, one of which the write has used up."""
+    spent: set[Hashable] = set()
+    for attempt in _in_flight(history, write):
+        call = attempt.call
+        if call.key is not None:
+            spent.add((call.key, call.place, call.amount))
+        else:
+            # An approved write may run at any time, and uses up its approval instead.
+            spent.add(write if call.amount > HELD_ABOVE else attempt)
+    return spent
+
+
+def _retries_doubt(history: History, attempt: Attempt) -> bool:
+    lost = [write for write in history.writes if write.is_answer_lost and write.at < attempt.began]
+    makers = [{one.call for one in _in_flight(history, write)} for write in lost]
+    return attempt.call.if_equal is not IfEqual.IGNORE and {attempt.call} in makers
+
+
+def _writes_were_allowed(history: History) -> Iterator[Violation]:
+    """3. The target receives what was allowed, in the place for which it was allowed."""
+    for write in history.writes:
+        needs_approval = write.amount > HELD_ABOVE
+        if not (_approvals_for(history, write) if needs_approval else _in_flight(history, write)):
+            yield Violation("write not allowed", f"nobody allowed {write.amount} in {write.place}")
+
+
+def _approved_calls_complete(history: History) -> Iterator[Violation]:
+    """4. An approved call can be completed in its own place, unless a guarantee stops it."""
+    for review in history.reviews:
+        if review.approved_amount is None:
+            continue
+        uses = [write for write in history.writes if review in _approvals_for(history, write)]
+        waiting = {one.call for one in history.attempts if one.told.intent == review.intent}
+        for retry in history.attempts:
+            is_due = retry.call in waiting and retry.began > review.at
+            if not is_due or retry.told.answer is Answer.NOTHING:
+                continue
+            is_used = any(write.at < retry.ended for write in uses)
+            if not is_used and not _is_stopped_by_guarantee(history, retry, review):
+                yield Violation("approved call not completed", f"{retry.call} got {retry.told}")
+                break
+
+
+def _is_stopped_by_guarantee(history: History, retry: Attempt, review: Review) -> bool:
+    """An equal write may be running or in doubt, or the call waits its turn behind a held one."""
+    if retry.told.answer is Answer.UNKNOWN:
+        earlier = (write for write in history.writes if write.at < retry.ended)
+        return any(_asks_for(history, retry.call, write) for write in earlier)
+    decided = {one.intent for one in history.reviews if one.at < retry.began}
+    answers = (one.told for one in history.attempts if one.ended < retry.began)
+    held = {told.intent for told in answers if told.answer is Answer.HELD} - decided
+    return bool(held) and retry.told.answer is Answer.HELD and retry.told.intent == review.intent
+
+
+def _asks_for(history: History, call: Call, write: Write) -> bool:
+    """Whether the write is what the call asked for, or what a reviewer made of that."""
+    revised = {review.call.amount for review in _approvals_for(history, write)}
+    return call.place == write.place and call.amount in {write.amount, *revised}
+
+
+def _approvals_for(history: History, write: Write) -> list[Review]:
+    return [
+        review
+        for review in history.reviews
+        if review.at < write.at
+        and (review.call.place, review.approved_amount) == (write.place, write.amount)
+    ]
+
+
+def _in_flight(history: History, write: Write) -> list[Attempt]:
+    """The attempts that could have made the write."""
+    running = (one for one in history.attempts if one.began < write.at < one.ended)
+    return [one for one in running if _asks_for(history, one.call, write)]
+
+
+def _attempts_of(history: History, call: Call) -> list[Attempt]:
+    return [attempt for attempt in history.attempts if attempt.call == call]
+
+
+def _is_same(one: Write, other: Write) -> bool:
+    return (one.place, one.amount) == (other.place, other.amount)

@@ -1,0 +1,76 @@
+"""What reviewers, admins and workers do at the gate during a story."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any
+
+from . import wire
+
+
+class RefusedError(Exception):
+    """The gate has answered with an error."""
+
+
+@dataclass
+class Agent:
+    id: str
+    key: str
+
+
+class Staff:
+    def __init__(self, gate_port: int, keys: Mapping[str, str]) -> None:
+        self._port = gate_port
+        self._admin, self._reviewer = keys["admin"], keys["reviewer"]
+
+    async def register(self, name: str) -> Agent:
+        answer = await self._ask(self._admin, "/v1/agents/register", {"name": name})
+        return Agent(answer["agent_id"], answer["apiKey"])
+
+    async def rotate_key(self, agent: Agent) -> None:
+        path = f"/v1/agents/{agent.id}/rotate-key"
+        agent.key = (await self._ask(self._admin, path, {"overlap_seconds": 0}))["apiKey"]
+
+    async def approve(self, intent: str, revised: Mapping[str, Any] | None = None) -> None:
+        path = f"/v1/intents/{intent}"
+        body: dict[str, object] = {"repeat": True}
+        if revised is not None:
+            answer = await self._ask(self._reviewer, f"{path}/revise", {"payload": revised})
+            body["digest"] = answer["approval_digest"]
+        await self._ask(self._reviewer, f"{path}/approve", body)
+
+    async def refuse(self, intent: str, verb: str) -> None:
+        await self._ask(self._reviewer, f"/v1/intents/{intent}/{verb}", {"reason": "a story"})
+
+    async def roll_back(self, agent: Agent, intent: str) -> None:
+        """Requests, approves, claims and reports a rollback."""
+        rollback = await self._ask(agent.key, f"/v1/intents/{intent}/rollback", {})
+        if rollback["phase"] == "held":
+            await self.approve(rollback["intent_id"])
+        rollback = await self._ask(self._admin, f"/v1/intents/{rollback['intent_id']}")
+        function = rollback["payload"]["function"]
+        claim = {"destinations": [rollback["resource"]], "restores": [function]}
+        order = await self._ask(self._admin, "/v1/executions/claim", claim)
+        await self._report(order["execution_id"], "succeeded")
+
+    async def end_leases(self, agent: Agent) -> None:
+        """Leaves the writes of killed clients in doubt at once, as their leases would later."""
+        path = f"/v1/intents?agent={agent.id}&phase=claimed&limit=1000"
+        for row in (await self._ask(self._admin, path))["intents"]:
+            intent = await self._ask(self._admin, f"/v1/intents/{row['id']}")
+            # A report that was sent just before the kill may still arrive first.
+            with suppress(RefusedError):
+                await self._report(intent["execution_id"], "in_doubt")
+
+    async def _report(self, execution: str, status: str) -> None:
+        await self._ask(self._admin, f"/v1/executions/{execution}/report", {"status": status})
+
+    async def _ask(self, key: str, path: str, body: object = None) -> Any:
+        line, data = (f"GET {path}", "") if body is None else (f"POST {path}", json.dumps(body))
+        answer = await wire.request(self._port, line, data.encode(), wire.bearer(key))
+        if answer.status not in (200, 201):
+            raise RefusedError(f"{line}: {answer.status} {answer.body.decode()}")
+        return answer.json()

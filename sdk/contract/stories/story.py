@@ -1,0 +1,221 @@
+"""What a story is, and how a seed becomes one. Nothing here knows any entrance."""
+
+from __future__ import annotations
+
+import random
+from dataclasses import dataclass, replace
+from enum import Enum
+from typing import TypeVar
+
+T = TypeVar("T")
+
+HELD_ABOVE = 10
+"""The policy holds a call with a larger amount, and allows the others."""
+PLACES = ("east", "west")
+CLIENTS = ("ann", "bob")
+
+
+class IfEqual(Enum):
+    """What a call asks for if an equal call has not ended."""
+
+    IGNORE = "ignores equal calls"
+    WAIT = "waits for equal calls"
+    JOIN = "joins equal calls"
+
+
+class Trouble(Enum):
+    GATE_ANSWER_LOST = "the gate's answer is lost"
+    TARGET_ANSWER_LOST = "the target's answer is lost"
+    SLOW = "the target blocks"
+
+
+class Decision(Enum):
+    APPROVE = "approve"
+    REVISE = "revise"
+    """Changes the amount, and approves."""
+    REJECT = "reject"
+    CANCEL = "cancel"
+
+
+class Event(Enum):
+    CANCEL = "the blocked caller cancels its call"
+    RELEASE = "the target answers"
+    RESTART = "all clients and proxies are killed"
+    ROTATE = "all clients and proxies are killed, and the API key is rotated"
+
+
+INTERLUDES = (Event.RESTART, Event.ROTATE)
+"""The expensive events between the acts, which many stories go through together."""
+
+
+@dataclass(frozen=True)
+class Abilities:
+    """The steps that one way of using an entrance has."""
+
+    variant: str = "default"
+    if_equal: tuple[IfEqual, ...] = (IfEqual.WAIT,)
+    troubles: tuple[Trouble, ...] = tuple(Trouble)
+    has_keys: bool = False
+    has_undo: bool = False
+    runs_on_approval: bool = False
+    """Whether an approved call runs without being repeated."""
+
+
+@dataclass(frozen=True)
+class Call:
+    """One invocation. All attempts with the same number are retries of it."""
+
+    number: int
+    client: str
+    place: str
+    amount: int
+    key: str | None = None
+    if_equal: IfEqual = IfEqual.WAIT
+
+    def __str__(self) -> str:
+        key = f"key {self.key}" if self.key else "no key"
+        what = f"{self.client} writes {self.amount} in {self.place}"
+        return f"call {self.number} ({what}, {key}, {self.if_equal.value})"
+
+
+@dataclass(frozen=True)
+class Send:
+    call: Call
+    trouble: Trouble | None = None
+
+    def __str__(self) -> str:
+        return f"{self.call}: {self.trouble.value}" if self.trouble else str(self.call)
+
+
+@dataclass(frozen=True)
+class Decide:
+    """Does nothing unless the call is held."""
+
+    call: Call
+    decision: Decision
+
+    def __str__(self) -> str:
+        return f"{self.decision.value} call {self.call.number}"
+
+
+@dataclass(frozen=True)
+class Undo:
+    """Does nothing unless the call has succeeded."""
+
+    call: Call
+
+    def __str__(self) -> str:
+        return f"undo call {self.call.number}"
+
+
+Step = Send | Decide | Undo | Event
+
+
+@dataclass(frozen=True)
+class Story:
+    entrance: str
+    seed: int
+    abilities: Abilities
+    acts: tuple[tuple[Step, ...], ...]
+    """The steps before, between and after the interludes."""
+
+    @property
+    def name(self) -> str:
+        """It is in every payload, and so keeps the calls of different stories apart."""
+        return f"story_{self.entrance.replace('-', '_')}_{self.seed}"
+
+    @property
+    def last_act(self) -> int:
+        return max(number for number, act in enumerate(self.acts) if act)
+
+    def describe(self) -> list[str]:
+        steps: list[Step] = []
+        for number, act in enumerate(self.acts[: self.last_act + 1]):
+            steps += [INTERLUDES[number - 1], *act] if steps else act
+        return [step.value if isinstance(step, Event) else str(step) for step in steps]
+
+
+def generate(entrance: str, seed: int, variants: tuple[Abilities, ...]) -> Story:
+    chance = random.Random(f"{entrance} {seed}")
+    author = _Author(chance, chance.choice(variants))
+    first, last = chance.choice([(0, 0), (0, 0), (0, 1), (1, 2), (1, 2), (0, 2)])
+    acts: list[tuple[Step, ...]] = [()] * (len(INTERLUDES) + 1)
+    for number in range(first, last + 1):
+        scenes = chance.randint(2, 4) if first == last else chance.randint(1, 2)
+        acts[number] = author.act(scenes, may_crash=number < last)
+    return Story(entrance, seed, author.abilities, tuple(acts))
+
+
+class _Author:
+    """Prefers calls that are equal or differ in one respect, because those can be confused."""
+
+    def __init__(self, chance: random.Random, abilities: Abilities) -> None:
+        self.chance = chance
+        self.abilities = abilities
+        is_held = abilities.runs_on_approval or chance.random() < 0.5
+        self.amounts = (HELD_ABOVE + 1, HELD_ABOVE + 2) if is_held else (1, 2)
+        self.keys = (None, None, "k1", "k1", "k2") if abilities.has_keys else (None,)
+        self.calls: list[Call] = []
+        self.due: list[Call] = []
+        """The calls that have a reason to be repeated, such as an approval or a lost answer."""
+
+    def act(self, scenes: int, may_crash: bool) -> tuple[Step, ...]:
+        steps = [step for _ in range(scenes) for step in self._scene()]
+        if may_crash and Trouble.SLOW in self.abilities.troubles and self._odds(0.15):
+            self.due.append(call := self._next_call())
+            steps.append(Send(call, Trouble.SLOW))
+        return tuple(steps)
+
+    def _scene(self) -> list[Step]:
+        call = self._next_call()
+        trouble = self.chance.choice([None, None, None, Trouble.SLOW, *Trouble])
+        trouble = trouble if trouble in self.abilities.troubles else None
+        steps: list[Step] = [Send(call, trouble)]
+        if trouble is Trouble.SLOW:
+            steps += [Event.CANCEL] if self._odds(0.25) else []
+            steps += [Send(self._new_call(like=call)), Event.RELEASE]
+        is_due = trouble is not None
+        if call.amount > HELD_ABOVE and self._odds(0.75):
+            call = call if self._odds(0.7) else self.chance.choice(self.calls)
+            steps.append(Decide(call, self.chance.choices(list(Decision), (6, 2, 1, 1))[0]))
+            is_due = True
+        elif self.abilities.has_undo and self._odds(0.2):
+            steps.append(Undo(call))
+            is_due = True
+        self.due += [call] if is_due else []
+        return steps
+
+    def _next_call(self) -> Call:
+        if not self.calls:
+            return self._new_call()
+        earlier = self.due.pop() if self.due and self._odds(0.7) else self.chance.choice(self.calls)
+        return earlier if self._odds(0.55) else self._new_call(like=earlier)
+
+    def _new_call(self, like: Call | None = None) -> Call:
+        pick = self.chance.choice
+        call = Call(
+            number=len(self.calls) + 1,
+            client=pick(CLIENTS),
+            place=pick(PLACES),
+            amount=pick(self.amounts),
+            key=pick(self.keys),
+            if_equal=pick(self.abilities.if_equal),
+        )
+        if like:
+            client = _other(CLIENTS, like.client) if self._odds(0.7) else like.client
+            equal = replace(like, number=call.number, client=client)
+            changed = [
+                replace(equal, place=_other(PLACES, like.place)),
+                replace(equal, amount=_other(self.amounts, like.amount)),
+                replace(equal, key=call.key, if_equal=call.if_equal),
+            ]
+            call = pick([equal, equal, *changed])
+        self.calls.append(call)
+        return call
+
+    def _odds(self, probability: float) -> bool:
+        return self.chance.random() < probability
+
+
+def _other(pair: tuple[T, T], one: T) -> T:
+    return pair[1] if one == pair[0] else pair[0]

@@ -1,0 +1,108 @@
+"""The judge finds each kind of bad history, and accepts the good one that is closest to it."""
+
+from __future__ import annotations
+
+import unittest
+from dataclasses import replace
+
+from .history import Answer, History, Told
+from .judge import judge
+from .story import Call, IfEqual
+
+ANN = Call(1, "ann", "east", 1)
+BOB = Call(2, "bob", "east", 1)
+HELD = Call(1, "ann", "east", 11)
+
+
+class Script(History):
+    def writes_itself(self, call: Call) -> Script:
+        attempt = self.begin(call)
+        self.end(attempt, Told(Answer.SUCCESS, receipt=self.write(call.place, call.amount).receipt))
+        return self
+
+    def gets(self, call: Call, answer: Answer, intent: str = "a") -> Script:
+        self.end(self.begin(call), Told(answer, intent))
+        return self
+
+    def gets_first_result(self, call: Call, is_earlier: bool = True) -> Script:
+        self.end(self.begin(call), Told(Answer.SUCCESS, None, "receipt-1", is_earlier))
+        return self
+
+    def gets_no_answer(self, call: Call) -> Script:
+        attempt = self.begin(call)
+        self.write(call.place, call.amount, is_answer_lost=True)
+        self.end(attempt, Told(Answer.UNKNOWN))
+        return self
+
+    def shares(self, first: Call, second: Call) -> Script:
+        running = self.begin(first)
+        self.write(first.place, first.amount)
+        self.gets_first_result(second).end(running, Told(Answer.SUCCESS, receipt="receipt-1"))
+        return self
+
+    def approves(self, amount: int = HELD.amount) -> Script:
+        self.gets(HELD, Answer.HELD).review("a", amount)
+        return self
+
+    def undoes(self) -> Script:
+        self.undo(self.writes[-1])
+        return self
+
+
+def keyed(call: Call, key: str = "k") -> Call:
+    return replace(call, key=key)
+
+
+def west(call: Call) -> Call:
+    return replace(call, number=3, place="west")
+
+
+HISTORIES = {
+    "": [
+        Script().writes_itself(ANN).writes_itself(BOB),
+        Script().shares(ANN, replace(BOB, if_equal=IfEqual.JOIN)),
+        Script().shares(ANN, replace(BOB, client="ann")),
+        Script().gets_no_answer(ANN).gets_first_result(BOB),
+        Script().writes_itself(keyed(ANN)).gets_first_result(keyed(BOB)),
+        Script().writes_itself(keyed(ANN)).writes_itself(west(keyed(ANN))),
+        Script().writes_itself(keyed(ANN)).undoes().gets(keyed(ANN), Answer.UNDONE),
+        Script().approves().writes_itself(HELD).gets(HELD, Answer.HELD, "b"),
+        Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
+    ],
+    "success without its write": [
+        Script().gets_first_result(ANN),
+        Script().writes_itself(keyed(ANN)).gets_first_result(west(keyed(ANN))),
+        Script().writes_itself(keyed(ANN)).gets_first_result(replace(keyed(BOB), amount=2)),
+    ],
+    "success of another's write": [
+        Script().shares(ANN, BOB),
+        Script().writes_itself(ANN).gets_first_result(replace(BOB, client="ann")),
+        Script().writes_itself(keyed(ANN)).gets_first_result(keyed(BOB, "other")),
+        Script().gets_no_answer(ANN).gets_first_result(BOB, is_earlier=False),
+    ],
+    "success of an undone write": [
+        Script().writes_itself(keyed(ANN)).undoes().gets_first_result(keyed(ANN)),
+    ],
+    "key or attempt wrote twice": [Script().writes_itself(keyed(ANN)).writes_itself(keyed(BOB))],
+    "write in doubt repeated": [Script().gets_no_answer(ANN).writes_itself(ANN)],
+    "approval used twice": [Script().approves().writes_itself(HELD).writes_itself(HELD)],
+    "write not allowed": [
+        Script().writes_itself(HELD),
+        Script().approves().writes_itself(west(HELD)),
+        Script().approves(amount=12).writes_itself(replace(HELD, number=2)),
+    ],
+    "approved call not completed": [
+        Script().approves().gets(HELD, Answer.HELD, "b"),
+        Script().approves().gets(HELD, Answer.HELD, "a"),
+        Script().approves().gets(HELD, Answer.UNKNOWN),
+    ],
+}
+
+
+class JudgeTest(unittest.TestCase):
+    def test_each_history_has_exactly_its_violation(self) -> None:
+        for expected, histories in HISTORIES.items():
+            for history in histories:
+                with self.subTest(history=history.lines):
+                    found = [violation.kind for violation in judge(history)]
+                    self.assertEqual(found, [expected] if expected else [])
