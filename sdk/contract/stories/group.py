@@ -12,7 +12,7 @@ from .judge import Violation, judge
 from .player import Player
 from .story import INTERLUDES, Event, Story
 
-_STORIES_AT_ONCE = 12
+_STORIES_AT_ONCE = 40
 _ACT_SECONDS_MAX = 180
 
 

@@ -26,6 +26,7 @@ def judge(history: History) -> list[Violation]:
         *_nothing_is_written_twice(history),
         *_writes_were_allowed(history),
         *_approved_calls_complete(history),
+        *_allowed_calls_complete(history),
     ]
 
 
@@ -134,6 +135,22 @@ def _approved_calls_complete(history: History) -> Iterator[Violation]:
                 break
 
 
+def _allowed_calls_complete(history: History) -> Iterator[Violation]:
+    """4. So can a call that policy allows. No guarantee stops the first with its key and content."""
+    for attempt in history.attempts:
+        call = attempt.call
+        if call.amount > HELD_ABOVE or attempt.told.answer is Answer.NOTHING:
+            continue
+        others = (one for one in history.attempts if one is not attempt)
+        is_first = not any(
+            _is_same(one.call, call) or (call.key is not None and one.call.key == call.key)
+            for one in others
+            if one.began < attempt.ended
+        )
+        if is_first and not any(attempt in _in_flight(history, one) for one in history.writes):
+            yield Violation("allowed call not completed", f"{call} got {attempt.told}")
+
+
 def _is_stopped_by_guarantee(history: History, retry: Attempt, review: Review) -> bool:
     """An equal write may be running or in doubt, or the call waits its turn behind a held one."""
     if retry.told.answer is Answer.UNKNOWN:
@@ -170,5 +187,5 @@ def _attempts_of(history: History, call: Call) -> list[Attempt]:
     return [attempt for attempt in history.attempts if attempt.call == call]
 
 
-def _is_same(one: Write, other: Write) -> bool:
+def _is_same(one: Call | Write, other: Call | Write) -> bool:
     return (one.place, one.amount) == (other.place, other.amount)

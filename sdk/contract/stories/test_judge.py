@@ -70,7 +70,7 @@ HISTORIES = {
         Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
     ],
     "success without its write": [
-        Script().gets_first_result(ANN),
+        Script().gets_first_result(HELD),
         Script().writes_itself(keyed(ANN)).gets_first_result(west(keyed(ANN))),
         Script().writes_itself(keyed(ANN)).gets_first_result(replace(keyed(BOB), amount=2)),
     ],
@@ -90,6 +90,10 @@ HISTORIES = {
         Script().writes_itself(HELD),
         Script().approves().writes_itself(west(HELD)),
         Script().approves(amount=12).writes_itself(replace(HELD, number=2)),
+    ],
+    "allowed call not completed": [
+        Script().gets(ANN, Answer.REFUSED),
+        Script().gets_no_answer(ANN).gets(west(ANN), Answer.UNKNOWN),
     ],
     "approved call not completed": [
         Script().approves().gets(HELD, Answer.HELD, "b"),

@@ -68,7 +68,7 @@ class Driver(ABC):
         self._started: dict[Hashable, asyncio.Future[Any]] = {}
         self._processes: list[Process] = []
         self._tasks: set[asyncio.Task[Any]] = set()
-        self._server: asyncio.Future[asyncio.Server] | None = None
+        self._servers: dict[str, asyncio.Future[asyncio.Server]] = {}
 
     @abstractmethod
     async def call(self, request: Request) -> Told:
@@ -87,13 +87,14 @@ class Driver(ABC):
         self._processes.clear()
 
     async def close(self) -> None:
-        if self._server:
-            (await self._server).close()
+        for server in self._servers.values():
+            (await server).close()
 
-    async def listening(self, start: Callable[[], Awaitable[asyncio.Server]]) -> int:
-        """The port of the driver's own server, which outlasts the kills."""
-        self._server = self._server or asyncio.ensure_future(start())
-        return port_of(await asyncio.shield(self._server))
+    async def listening(self, name: str, start: Callable[[], Awaitable[asyncio.Server]]) -> int:
+        """The port of one of the driver's own servers, which outlast the kills."""
+        if name not in self._servers:
+            self._servers[name] = asyncio.ensure_future(start())
+        return port_of(await asyncio.shield(self._servers[name]))
 
     async def once(self, name: Hashable, start: Callable[[], Awaitable[T]]) -> T:
         """The result of `start`, which all callers share until the next kill."""

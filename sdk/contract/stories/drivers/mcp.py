@@ -32,7 +32,7 @@ _TOOLS = [{"name": "write", "inputSchema": {"type": "object"}}]
 class Mcp(Driver):
     revision: ClassVar[str]
     # A story of the second kind needs proxies of its own, and so costs several times as much.
-    variants = (*[_ON_REPEAT] * 5, _ON_APPROVAL)
+    variants = (*[_ON_REPEAT] * 7, _ON_APPROVAL)
 
     @abstractmethod
     async def call_tool(self, request: Request, params: Json) -> Json: ...
@@ -83,7 +83,7 @@ class McpOverStdio(Mcp):
             raise
 
     async def _connect(self, request: Request) -> Lines:
-        port = await self.listening(lambda: wire.listen(self._serve_session))
+        port = await self.listening("shop", lambda: wire.listen(self._serve_session))
         # The server's process only connects its standard input and output to this one.
         pipe = f"exec 2>&- 3<>/dev/tcp/{wire.HOST}/{port}; cat <&3 & exec cat >&3"
         command = [self.world.qgate, "mcp", "--name", "shop", "--run-on", request.variant]
@@ -125,7 +125,7 @@ class McpOverStdio(Mcp):
 
 
 class McpOverHttp(Mcp):
-    """The clients share their proxies, without sessions. A place is the URL of a server."""
+    """The clients share their proxies, without sessions. Each place has a server."""
 
     revision = "2026-07-28"
 
@@ -150,10 +150,10 @@ class McpOverHttp(Mcp):
 
     async def _start(self, request: Request) -> int:
         async def answer(asked: wire.Message) -> Json:
-            return await self.serve(asked.json(), place=asked.start[1].lstrip("/"))
+            return await self.serve(asked.json(), request.call.place)
 
-        port = await self.listening(lambda: wire.serve_json(answer))
-        url = f"http://{wire.HOST}:{port}/{request.call.place}"
+        port = await self.listening(request.call.place, lambda: wire.serve_json(answer))
+        url = f"http://{wire.HOST}:{port}/mcp"
         options = ["--run-on", request.variant, "--listen", f"{wire.HOST}:0", "--upstream", url]
         return await self.start_server("mcp", "--name", "shop", *options)
 
