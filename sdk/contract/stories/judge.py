@@ -136,7 +136,7 @@ def _approved_calls_complete(history: History) -> Iterator[Violation]:
 
 
 def _allowed_calls_complete(history: History) -> Iterator[Violation]:
-    """4. So can a call that policy allows. No guarantee stops the first with its key and content."""
+    """4. So can a call that policy allows. No guarantee stops the first of its key and content."""
     for attempt in history.attempts:
         call = attempt.call
         if call.amount > HELD_ABOVE or attempt.told.answer is Answer.NOTHING:
