@@ -4,14 +4,14 @@ import { tool, ToolLoopAgent } from "ai";
 import { Gate } from "quorum-gate-sdk";
 import { inputSchema, model, updateContacts } from "./crm.js";
 
-const gate = new Gate(); // QGATE_ENDPOINT, QGATE_API_KEY
+const gate = new Gate({ requireScope: true }); // QGATE_ENDPOINT, QGATE_API_KEY
 const agent = new ToolLoopAgent({
   model,
   tools: {
     updateContacts: tool({
       description: "Update contacts in the CRM.",
       inputSchema,
-      execute: gate.guard({ resource: "crm.contacts" }, updateContacts),
+      execute: gate.guard({ resource: "crm.contacts", scope: "acme" }, updateContacts),
     }),
   },
 });

@@ -6,13 +6,13 @@ import { Gate } from "quorum-gate-sdk";
 import { guardTools, waitForDecisions } from "quorum-gate-sdk/ai-sdk";
 import { inputSchema, model, updateContacts } from "./crm.js";
 
-const gate = new Gate();
+const gate = new Gate({ requireScope: true });
 const description = "Update contacts in the CRM.";
 const tools = { updateContacts: tool({ description, inputSchema, execute: updateContacts }) };
 const agent = new ToolLoopAgent({
   model,
   ...guardTools(gate, tools, {
-    resources: { updateContacts: "crm.contacts" },
+    resources: { updateContacts: { resource: "crm.contacts", scope: "acme" } },
     conversation: randomUUID(),
   }),
 });

@@ -18,6 +18,11 @@ export function classOf(error: unknown): string {
   return /^[\w$]{1,100}$/.test(name) ? name : "Error";
 }
 
+/** What is known of a write for which the gate names this rollback. */
+export function undoneBy(rollback: string): string {
+  return `${rollback} has undone some or all of it, or may have`;
+}
+
 /** The rule of a reason for which nobody can approve an intent. */
 export const BLOCK_UNCHECKED = "block_unchecked";
 
@@ -305,7 +310,6 @@ export class KeyReused extends Refused {
     what: "The key belongs to another call",
     next:
       "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged. " +
-      "After a rotation of the API key, its generated values must be equal too. " +
       "If the first intent is in phase blocked, use another key.",
   };
 }

@@ -1,14 +1,14 @@
 // `Gate`: the plain client, and the guards that are built on it.
 
-import { Call, type CallOptions } from "./calls/call.js";
-import { runOnCopy } from "./calls/changes.js";
+import { runWithOwn } from "./calls/altered.js";
+import { Call, type CallOptions, refuseMissingScope } from "./calls/call.js";
 import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from "./calls/failures.js";
 import { check, guard, type Guarded, type GuardOptions } from "./calls/guard.js";
 import { Memory } from "./calls/memory.js";
 import type { Outcome } from "./calls/outcome.js";
-import { type Perform, run } from "./calls/run.js";
-import { submittedPayload } from "./calls/paused.js";
+import { resume, type ResumeOptions } from "./calls/resume.js";
 import { type Handle, work, type WorkOptions } from "./calls/worker.js";
+import type { Perform } from "./calls/write.js";
 import { Client } from "./client/client.js";
 import type { Intent } from "./client/models.js";
 import { checkCa, type ClientOptions } from "./client/settings.js";
@@ -17,7 +17,10 @@ import type { JsonObject } from "./json.js";
 import { type OptionNames, refuseUnknownOptions } from "./options.js";
 
 /** `notDone`, `atomic` and `notDoneIf` apply to every write that the client runs. */
-export interface GateOptions extends ClientOptions, FailureOptions {}
+export interface GateOptions extends ClientOptions, FailureOptions {
+  /** Whether every guard, tool and call has to state its `scope`. */
+  requireScope?: boolean;
+}
 
 const GATE_OPTIONS: OptionNames<GateOptions> = {
   ...FAILURE_OPTIONS,
@@ -28,6 +31,7 @@ const GATE_OPTIONS: OptionNames<GateOptions> = {
   ca: true,
   httpAgent: true,
   logger: true,
+  requireScope: true,
 };
 
 /** A client of one gate with one API key. Create it once, and share it. */
@@ -36,12 +40,18 @@ export class Gate extends Client {
   readonly memory = new Memory();
   /** @internal */
   readonly failureOptions: FailureOptions;
+  /** @internal */
+  readonly requiresScope: boolean;
 
   constructor(options: GateOptions = {}) {
     refuseUnknownOptions(options, GATE_OPTIONS, "Gate");
     checkCa(options.ca);
     super(options);
-    const { notDone, atomic, notDoneIf } = options;
+    const { notDone, atomic, notDoneIf, requireScope = false } = options;
+    if (typeof requireScope !== "boolean") {
+      throw new Misconfigured("requireScope must be true or false");
+    }
+    this.requiresScope = requireScope;
     this.failureOptions = { notDone, atomic, notDoneIf };
     checkFailureOptions(this.failureOptions);
   }
@@ -49,7 +59,7 @@ export class Gate extends Client {
   /**
    * Returns a function that runs `perform` only as the gate allows, and at most once per intent.
    *
-   * Its one argument is the payload, and `perform` gets a copy of it as it was approved. If
+   * Its one argument is the payload, and `perform` gets it with the values that were allowed. If
    * `perform` throws anything but `NotDone` or an error that `notDone` or `atomic` covers, the
    * caller gets `InDoubt`. If the resource has a destination, the gate makes the write instead.
    */
@@ -74,39 +84,35 @@ export class Gate extends Client {
     args: Args,
     perform: Perform<Args, Result>,
   ): Promise<Outcome<Result>> {
-    return runOnCopy(this, { ...options }, args, perform);
+    refuseMissingScope(this, options);
+    return runWithOwn(this, { ...options }, args, perform);
   }
 
   /**
    * Continues a call by its intent's id, without waiting for people or other processes.
    *
    * If the intent is approved, `perform` runs with its payload. Otherwise this returns the recorded
-   * result, or throws `Held` or the error that the call ended with. It never submits an intent, and
-   * it does not check the call's scope. To withdraw a call, use `cancel`.
+   * result, or throws `Held` or the error that the call ended with. `cancel` withdraws a call.
    *
-   * The write can be undone only if you pass the guard's `undo` and `scope`.
+   * Pass the guarded function. Its options then apply, and an intent with another scope is refused.
+   * With a plain function, that takes `requireScope`.
    */
   async resume<Result, Args extends object = JsonObject>(
     intentId: string,
     resource: string,
     perform: Perform<Args, Result>,
-    { undo, scope }: Pick<CallOptions<Args, Result>, "undo" | "scope"> = {},
+    options: ResumeOptions<Args> = {},
   ): Promise<Outcome<Result>> {
     const intent = await this.intent(intentId);
     if (intent.raw.resource !== resource) {
       throw intent.explain(Misconfigured, `the intent is not a call to ${resource}`);
     }
-    const args = ((await submittedPayload(this, intent)) ?? {}) as Args;
-    const call = new Call<Args, Result>(
-      { resource, action: intent.raw.action, undo, scope, hold: "throw", timeoutMs: 0, join: true },
-      args,
-    );
-    call.resumes = intentId;
-    return run(this, call, perform);
+    return resume(this, intent, perform, options);
   }
 
   /** Submits a call, or finds it by its key, without claiming it. `run` continues the call. */
   async check<Args extends object>(options: CallOptions<Args, never>, args: Args): Promise<Intent> {
+    refuseMissingScope(this, options);
     return check(this, new Call(options, args));
   }
 

@@ -3,6 +3,7 @@
 // `JSON.stringify` turns NaN into null and a Map into {}, and lets `toJSON` show anything. A
 // reviewer would then approve something other than what the function gets.
 
+import { createHash } from "node:crypto";
 import { types } from "node:util";
 import { oneLine, Unencodable } from "./errors.js";
 
@@ -48,6 +49,11 @@ export function canonical(value: unknown): string {
       ? Object.fromEntries(Object.entries(member).sort(([a], [b]) => (a < b ? -1 : 1)))
       : member,
   );
+}
+
+/** The SHA-256 of the canonical text, in hexadecimal. */
+export function digest(value: unknown): string {
+  return createHash("sha256").update(canonical(value)).digest("hex");
 }
 
 export function same(one: unknown, other: unknown): boolean {

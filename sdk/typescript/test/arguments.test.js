@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { runInNewContext } from "node:vm";
 import { AlreadyDone, Held, InDoubt, Misconfigured, NotDone, Unencodable } from "quorum-gate-sdk";
 import { z } from "zod";
-import { never, newAgent, startGate, thrown } from "./support/gate.js";
+import { deferred, never, newAgent, startGate, thrown } from "./support/gate.js";
 
 const dev = await startGate();
 const ALLOW = { resource: "allow.notes" };
@@ -46,7 +46,7 @@ test("what JSON cannot show is refused before anything is sent", async () => {
   assert.deepEqual(await intents(), []);
 });
 
-test("the function gets a copy that has only what the payload shows", async () => {
+test("a copy has only what the payload shows", async () => {
   const { gate } = await newAgent(dev);
   let reads = 0;
   const args = {
@@ -60,7 +60,7 @@ test("the function gets a copy that has only what the payload shows", async () =
     },
   };
   Object.defineProperty(args, "hidden", { value: 1 });
-  const { value, intentId } = await gate.run(ALLOW, args, echo);
+  const { value, intentId } = await gate.run({ ...ALLOW, copyArguments: true }, args, echo);
   const shown = { zero: 0, foreign: { list: [1] }, tricky: args.tricky, changing: 1 };
   assert.deepEqual(value, { ...shown, at: new Date(0) });
   assert.deepEqual([value.hidden, value.tricky.admin], [undefined, undefined]);
@@ -194,26 +194,138 @@ test("a guard can be asked without running, and takes options for one call", asy
   assert.deepEqual(await Promise.all([{ n: 1 }].map(write)), [{ n: 1 }]);
 });
 
-test("a function's changes reach the caller, and a repeat under its key is a replay", async () => {
-  const { gate } = await newAgent(dev);
-  const line = { n: 2 };
-  const invoice = { draft: true, at: new Date(0), lines: [line, { n: 1 }] };
-  const send = gate.guard({ ...ALLOW, key: "k", action: "send" }, ({ invoice }) => {
-    delete invoice.draft;
-    invoice.at.setTime(5);
-    invoice.lines.reverse()[1].sent = true;
+for (const copyArguments of [undefined, true]) {
+  test(`a function's changes reach the caller, and a repeat is a replay (copies: ${copyArguments})`, async () => {
+    const { gate } = await newAgent(dev);
+    const line = { n: 2 };
+    const invoice = { draft: true, at: new Date(0), lines: [line, { n: 1 }] };
+    const send = gate.guard(
+      { ...ALLOW, key: "k", action: "send", copyArguments },
+      ({ invoice }) => {
+        delete invoice.draft;
+        invoice.at.setTime(5);
+        invoice.lines.reverse()[1].sent = true;
+      },
+    );
+    await send({ invoice });
+    assert.deepEqual(invoice, { at: new Date(5), lines: [{ n: 1 }, { n: 2, sent: true }] });
+    assert.equal(invoice.lines[1], line);
+    assert.equal((await send.run({ invoice })).isReplay, true);
+    invoice.lines.pop();
+    await assert.rejects(send({ invoice }), { name: "KeyReused" });
   });
-  await send({ invoice });
-  assert.deepEqual(invoice, { at: new Date(5), lines: [{ n: 1 }, { n: 2, sent: true }] });
-  assert.equal(invoice.lines[1], line);
-  assert.equal((await send.run({ invoice })).isReplay, true);
-  invoice.lines.pop();
-  await assert.rejects(send({ invoice }), { name: "KeyReused" });
-});
+}
 
 test("the changes of overlapping calls all reach the caller", async () => {
   const [{ gate }, sent] = [await newAgent(dev), []];
   const send = (to) => gate.run(ALLOW, { to, sent }, (args) => args.sent.push(args.to));
   await Promise.all(["a", "b", "c"].map(send));
   assert.deepEqual(sent.sort(), ["a", "b", "c"]);
+});
+
+async function resultOf(gate, intentId) {
+  return (await gate.execution((await gate.intent(intentId)).raw.execution_id)).result;
+}
+
+/** Runs a call to its end, and approves it first if it is held. */
+async function runApproved(gate, options, args, perform) {
+  if (options.resource === HOLD.resource) {
+    await dev.reviewer.approve((await gate.check(options, args)).id);
+  }
+  return gate.run(options, args, perform);
+}
+
+test("a function gets copies only if people approved or it asks for them", async () => {
+  for (const [options, isOwn] of [
+    [ALLOW, true],
+    [{ ...ALLOW, copyArguments: true }, false],
+    [HOLD, false],
+    [{ ...HOLD, copyArguments: false }, true],
+  ]) {
+    const [{ gate }, tickets] = [await newAgent(dev), [{ status: "open" }]];
+    const close = ({ ticket }) => {
+      ticket.status = "closed";
+      return tickets[0].status;
+    };
+    const { value, intentId } = await runApproved(gate, options, { ticket: tickets[0] }, close);
+    assert.deepEqual([value, tickets[0].status], [isOwn ? "closed" : "open", "closed"]);
+    assert.equal("arguments_changed" in (await resultOf(gate, intentId)), isOwn);
+  }
+});
+
+test("only the argument that the caller has changed is copied", async () => {
+  const [{ gate }, ticket, tags] = [await newAgent(dev), { id: 1 }, ["a"]];
+  const call = gate.run(ALLOW, { ticket, tags }, echo);
+  tags.push("b");
+  const { value } = await call;
+  assert.equal(value.ticket, ticket);
+  assert.deepEqual(value.tags, ["a"]);
+});
+
+test("a change during the write is kept from an approved call, or else recorded", async () => {
+  for (const options of [HOLD, ALLOW]) {
+    const [{ gate }, to] = [await newAgent(dev), ["ines"]];
+    // It is not declared async.
+    const send = (args) => Promise.resolve().then(() => to.push("omar") && args.to.length);
+    const call = { ...options, key: "k" };
+    const { intentId } = await runApproved(gate, call, { to }, send);
+    const expected = options === HOLD ? { value: 1 } : { value: 2, arguments_changed: true };
+    assert.deepEqual(await resultOf(gate, intentId), expected);
+    assert.equal((await gate.run(call, { to: ["ines"] }, never)).value, expected.value);
+  }
+});
+
+test("changes to a copy that conflict with the caller's leave the call in doubt", async () => {
+  for (const [byFunction, byCaller, expected] of [
+    [(a) => (a.balance -= 10), (a) => (a.balance -= 20)],
+    [(a) => (a.balance -= 10), (a) => (a.balance -= 10)],
+    [(a) => a.log.pop(), (a) => a.log.unshift("b")],
+    [(a) => a.at.setTime(1), (a) => a.at.setTime(2)],
+    [(a) => (a.seen = true), (a) => (a.seen = true), { seen: true }],
+    [(a) => (a.seen = true), (a) => (a.balance = 5), { seen: true, balance: 5 }],
+    [(a) => a.log.push("c"), (a) => a.log.push("b"), { log: ["a", "b", "c"] }],
+  ]) {
+    const fresh = () => ({ balance: 100, log: ["a"], at: new Date(0) });
+    const [{ gate }, account, callers] = [await newAgent(dev), fresh(), fresh()];
+    byCaller(callers);
+    const call = runApproved(gate, HOLD, { account }, async (args) => {
+      byFunction(args.account);
+      byCaller(account);
+    });
+    const { intentId } = await (expected ? call : thrown(InDoubt, call));
+    assert.equal((await gate.intent(intentId)).phase, expected ? "succeeded" : "in_doubt");
+    assert.deepEqual(account, { ...callers, ...expected });
+  }
+});
+
+test("an allowed call that overwrites a newer value is recorded, with a warning", async () => {
+  const [{ gate, warnings }, account] = [await newAgent(dev), { balance: 100 }];
+  const call = gate.run(ALLOW, { account }, (args) => (args.account.balance -= 10));
+  account.balance -= 20;
+  const result = await resultOf(gate, (await call).intentId);
+  assert.deepEqual(result, { value: 90, arguments_changed: true });
+  assert.match(warnings.join(), /overwrites that change/);
+});
+
+test("a key is recognised after each failure that changed the arguments", async () => {
+  const [{ gate }, job] = [await newAgent(dev), { attempts: 0 }];
+  const work = gate.guard({ ...ALLOW, key: "k", action: "work", atomic: true }, (args) => {
+    if (++args.job.attempts < 3) throw new RangeError("busy");
+    return job.attempts;
+  });
+  for (let n = 0; n < 2; n++) await thrown(RangeError, work({ job }));
+  assert.deepEqual([await work({ job }), await work({ job }), job.attempts], [3, 3, 3]);
+});
+
+test("a key is recognised while its function is changing the arguments", async () => {
+  const [{ gate }, invoice, started, release] = [await newAgent(dev), {}, deferred(), deferred()];
+  const call = { ...ALLOW, key: "k" };
+  const first = gate.run(call, { invoice }, (args) => {
+    started.resolve((args.invoice.sending = true));
+    return release.promise;
+  });
+  await started.promise;
+  await thrown(InDoubt, gate.run({ ...call, timeoutMs: 0 }, { invoice }, never));
+  release.resolve();
+  await first;
 });

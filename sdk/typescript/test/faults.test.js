@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { InDoubt, NotDone, Refused, Unavailable } from "quorum-gate-sdk";
-import { deferred, never, newAgent, startGate, thrown } from "./support/gate.js";
+import { Held, InDoubt, NotDone, Refused, Unavailable } from "quorum-gate-sdk";
+import { deferred, ending, never, newAgent, node, startGate, thrown } from "./support/gate.js";
 import { forward, serve, silence } from "./support/server.js";
 
 const dev = await startGate();
@@ -118,6 +118,40 @@ for (const claims of [true, false]) {
     else await thrown(NotDone, gate.run(CALL, {}, never));
   });
 }
+
+test("an approved call that is aborted while it claims keeps its approval", async (t) => {
+  const [abort, release] = [new AbortController(), deferred()];
+  const { url } = await serve(t, async (seen) => {
+    const answer = await forward(dev, seen);
+    if (seen.url.includes("/execute")) {
+      abort.abort();
+      await release.promise;
+    }
+    return answer;
+  });
+  const { gate, client } = await newAgent(dev);
+  const { id } = await dev.reviewer.approve((await gate.check(HOLD, {})).id);
+  const call = client({ endpoint: url }).run({ ...HOLD, signal: abort.signal }, {}, never);
+  await assert.rejects(call, { name: "AbortError" });
+  const repeat = gate.run({ ...HOLD, hold: "throw" }, {}, () => 1);
+  release.resolve();
+  assert.equal((await repeat).intentId, id);
+});
+
+test("a process that ends with a kept claim leaves no doubt, and its key asks again", async () => {
+  const { gate, env } = await newAgent(dev);
+  const call = { ...HOLD, key: "k", hold: "throw" };
+  const { id } = await dev.reviewer.approve((await gate.check(call, {})).id);
+  const program = `
+    import { Gate } from "quorum-gate-sdk";
+    const [gate, abort] = [new Gate(), new AbortController()];
+    gate.execute = (...args) => (abort.abort(), Gate.prototype.execute.apply(gate, args));
+    const call = { ...${JSON.stringify(call)}, signal: abort.signal };
+    await gate.run(call, {}, () => process.exit(1)).catch(() => {});`;
+  assert.equal((await ending(node(program, env))).code, 0);
+  assert.equal((await gate.intent(id)).raw.effect, "none");
+  await thrown(Held, gate.run(call, {}, never));
+});
 
 test("an allowed call takes two requests, and an endpoint keeps its path", async (t) => {
   const proxy = await serve(t, (seen) => forward(dev, { ...seen, url: seen.url.slice(5) }));

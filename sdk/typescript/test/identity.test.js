@@ -2,7 +2,8 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { never, newAgent, startGate } from "./support/gate.js";
+import { Held, InDoubt, Misconfigured } from "quorum-gate-sdk";
+import { never, newAgent, rotateKey, startGate, thrown } from "./support/gate.js";
 import { serve } from "./support/server.js";
 
 const dev = await startGate();
@@ -72,4 +73,46 @@ test("a held write of a destination is no success for another client", async (t)
   await assert.rejects(take(other), { name: "Duplicate" });
   await first;
   assert.equal(writes, 1);
+});
+
+test("without a key, an approval and a doubt outlast a rotation of the API key", async () => {
+  const { gate } = await newAgent(dev);
+  const held = { resource: "hold.payouts", scope: "eu", hold: "throw" };
+  const lost = { resource: "allow.payouts", scope: "eu" };
+  const { id } = await dev.reviewer.approve((await gate.check(held, {})).id);
+  const doubt = await thrown(
+    InDoubt,
+    gate.run(lost, {}, () => Promise.reject(new Error("lost"))),
+  );
+  const rotated = await rotateKey(dev, gate);
+  await thrown(Held, rotated.run({ ...held, scope: "us" }, {}, never));
+  assert.equal((await rotated.run(held, {}, () => 1)).intentId, id);
+  assert.equal((await thrown(InDoubt, rotated.run(lost, {}, never))).intentId, doubt.intentId);
+});
+
+for (const key of [undefined, "k"]) {
+  for (const rotates of [false, true]) {
+    test(`resume refuses the guard of another scope (key: ${key}, new API key: ${rotates})`, async () => {
+      let { gate, intents } = await newAgent(dev);
+      const options = { resource: "hold.payouts", action: "pay", key, context: ["why"] };
+      const pay = (scope) => gate.guard({ ...options, scope }, ({ why }) => `${scope} ${why}`);
+      const { id } = await dev.reviewer.approve((await pay("eu").check({ why: "late" })).id);
+      if (rotates) gate = await rotateKey(dev, gate, 3_600);
+      await thrown(Misconfigured, gate.resume(id, options.resource, pay("us")));
+      assert.equal((await gate.resume(id, options.resource, pay("eu"))).value, "eu late");
+      assert.equal((await intents()).length, 1);
+    });
+  }
+}
+
+test("a plain resume with another scope warns, unless requireScope refuses", async () => {
+  const { gate, client, warnings } = await newAgent(dev);
+  const [strict, resource] = [client({ requireScope: true }), "hold.payouts"];
+  const { id } = await dev.reviewer.approve((await gate.check({ resource, scope: "eu" }, {})).id);
+  for (const scope of [undefined, "", "us"]) {
+    await thrown(Misconfigured, strict.resume(id, resource, never, { scope }));
+  }
+  assert.equal((await strict.resume(id, resource, () => 1, { scope: "eu" })).value, 1);
+  for (const scope of ["eu", "us"]) await gate.resume(id, resource, never, { scope });
+  assert.equal(warnings.filter((text) => text.includes("another scope")).length, 1);
 });

@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Gate, Misconfigured } from "quorum-gate-sdk";
+import { Gate, InDoubt, Misconfigured } from "quorum-gate-sdk";
 import { never, newAgent, startGate, thrown } from "./support/gate.js";
+import { forward, serve } from "./support/server.js";
 
 const dev = await startGate();
 const ALLOW = { resource: "allow.notes", action: "write" };
@@ -64,4 +65,66 @@ test("ca must be PEM text", () => {
   }
   const pem = "# Our CA\n-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
   for (const ca of [pem, Buffer.from(pem)]) new Gate({ ca });
+});
+
+test("with requireScope, every call states its scope", async () => {
+  const { gate: lax, client, intents } = await newAgent(dev);
+  const gate = client({ requireScope: true });
+  assert.throws(() => gate.guard(ALLOW, never), refusal(/has no scope/));
+  await assert.rejects(gate.run(ALLOW, {}, never), refusal(/has no scope/));
+  await assert.rejects(gate.check(ALLOW, {}), refusal(/has no scope/));
+  assert.deepEqual(await intents(), []);
+  // An empty scope keeps the calls that were made without one, and may be stated in each request.
+  await lax.run({ ...ALLOW, key: "k" }, {}, () => "first");
+  for (const write of [() => never(), () => never()]) {
+    assert.equal(await gate.guard({ ...ALLOW, key: "k", scope: "" }, write)({}), "first");
+  }
+});
+
+test("keyLifetime is sent with a key, and refused without one", async (t) => {
+  const proxy = await serve(t, (seen) => forward(dev, seen));
+  const gate = (await newAgent(dev)).client({ endpoint: proxy.url });
+  const [{ resource }, keyLifetime] = [ALLOW, "30d"];
+  const calls = (key) => [
+    () => gate.run({ ...ALLOW, key, keyLifetime }, {}, () => 1),
+    () => gate.submit(resource, {}, { key, keyLifetime }),
+    () => gate.batch([{ resource, payload: {}, request_key: key && "line" }], { keyLifetime }),
+  ];
+  for (const call of calls(undefined)) await assert.rejects(call(), refusal(/set a key/));
+  for (const call of calls("k")) await call();
+  await gate.run({ ...ALLOW, key: () => undefined, keyLifetime }, {}, () => 1);
+  assert.equal(proxy.sent("key_lifetime=30d").length, 3);
+  const tooLong = gate.run({ ...ALLOW, key: "other", keyLifetime: "91d" }, {}, never);
+  await assert.rejects(tooLong, { name: "Refused", status: 400 });
+});
+
+test("wait_or_tell waits, and then tells of a refusal", async () => {
+  const { gate, entered } = await newAgent(dev);
+  const options = { resource: "hold.notes", action: "write", hold: "wait_or_tell" };
+  const write = gate.guard(options, () => "written");
+  for (const [n, decide, expected] of [
+    [1, "approve", /^written$/],
+    [2, "reject", /^Rejected by a reviewer/],
+  ]) {
+    const call = write({ n });
+    await dev.reviewer[decide]((await entered("held", n)).at(-1));
+    assert.match(await call, expected);
+  }
+});
+
+test("an error in notDoneIf leaves a doubt, whatever is declared", async () => {
+  const declared = { atomic: true, notDoneIf: (result) => result.error.code === 4 };
+  const { gate, intents } = await newAgent(dev);
+  const { message } = await thrown(
+    InDoubt,
+    gate.run({ ...ALLOW, ...declared }, {}, () => ({})),
+  );
+  assert.match(message, /notDoneIf threw TypeError/);
+  await gate.submit("allow.jobs", {});
+  const worker = dev.client("admin", { ...declared, logger: { warn() {} } });
+  await worker.work(() => ({}), { destinations: ["allow.jobs"], limit: 1 });
+  assert.deepEqual(
+    (await intents()).map(({ phase }) => phase),
+    ["in_doubt", "in_doubt"],
+  );
 });

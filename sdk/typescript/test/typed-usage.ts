@@ -33,6 +33,9 @@ gate.guard({ resource, context: ["reason"] }, refund);
 // @ts-expect-error A scope function must return a string.
 gate.guard({ resource, scope: (): string | undefined => undefined }, refund);
 gate.guard({ resource, key: (): string | undefined => undefined }, refund);
+// @ts-expect-error With `wait_or_tell`, the result may be text.
+(await gate.guard({ resource, hold: "wait_or_tell" }, refund)(args)) satisfies number;
+(await gate.resume("int_1", resource, guarded)).value satisfies number;
 
 try {
   await guarded(args);

@@ -6,7 +6,7 @@
 // A named import that an old version lacks would fail before `checkFramework` can say why.
 import * as ai from "ai";
 import type { ModelMessage, ToolSet, UIMessage } from "ai";
-import { DENIED, LEFT_BEHIND } from "../calls/submit.js";
+import { DENIED, LEFT_BEHIND } from "../calls/send.js";
 import { GateError } from "../errors.js";
 import { type Ending, type GuardedTool, type Invocation, isHeld } from "./tool-call.js";
 

@@ -296,11 +296,12 @@ function invocation(
 
 function resumed(
   args: unknown,
-  { approvalId, intentId }: PausedCall,
+  { approvalId, intentId, toolCallId }: PausedCall,
   conversation: string,
 ): Invocation {
   const sent = inputs.get(args as object)?.sent;
-  return { args, sent, keepsArgs: true, conversation, identity: [approvalId], pausedFor: intentId };
+  const paused = { pausedFor: intentId, pausedAs: [0, toolCallId] };
+  return { args, sent, keepsArgs: true, conversation, identity: [approvalId], ...paused };
 }
 
 function isNote(output: unknown): boolean {

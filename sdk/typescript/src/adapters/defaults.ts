@@ -4,8 +4,9 @@
 
 import { isDeepStrictEqual } from "node:util";
 import type { Call } from "../calls/call.js";
+import { hasOriginOf, isAlike, isIntentOf } from "../calls/paused.js";
 import { type Schema, withDates } from "../calls/revision.js";
-import type { Phase } from "../client/models.js";
+import type { Intent, Phase } from "../client/models.js";
 import type { Gate } from "../gate.js";
 import { isPlainObject, same } from "../json.js";
 
@@ -72,10 +73,15 @@ export async function* earlierForms(
   const rows = intents.filter(({ action }) => action === call.options.action);
   const places = rows.length > 0 ? await paths() : [];
   if (places.length === 0) return;
+  const hadOtherApiKey = async (form: Call, intent: Intent) =>
+    // Under the call's key, the gate itself refuses a form that is not the first.
+    phase === undefined
+      ? isAlike(form, intent) && form.request("").key === call.request("").key
+      : intent.raw.run === call.run && (await isIntentOf(gate, form, intent));
   for (const { id } of rows) {
     const intent = await gate.intent(id, { signal });
     // What policy allowed at once is about to be written by its own caller.
-    if (phase === "allowed" && intent.reasons.every(({ outcome }) => outcome !== "hold")) continue;
+    if (phase === "allowed" && !intent.wasHeld) continue;
     const { payload } = (
       intent.revision === 1
         ? intent
@@ -85,8 +91,7 @@ export async function* earlierForms(
     const sent = Object.entries(args).filter(([name]) => !Object.hasOwn(call.labels, name));
     if (!same(Object.fromEntries(sent), payload)) continue;
     const form = callWith(args);
-    const { metadata, trigger } = form.request(gate.transport.access.apiKey).body;
-    if (trigger === intent.raw.trigger && same(metadata, intent.raw.metadata)) yield form;
+    if (hasOriginOf(gate, form, intent) || (await hadOtherApiKey(form, intent))) yield form;
   }
 }
 

@@ -15,7 +15,7 @@ import {
 import * as langgraph from "@langchain/langgraph";
 import { withNote } from "../calls/outcome.js";
 import { type Step, takeStep } from "../calls/steps.js";
-import { DENIED } from "../calls/submit.js";
+import { DENIED } from "../calls/send.js";
 import type { Held } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
@@ -84,7 +84,8 @@ export function guardTool<Args = Record<string, unknown>>(
     const isTold = guarded.hold === "tell" || (guarded.hold === "pause" && sharesItsNode(config));
     // If another tool invokes this one, the config describes the call of that tool.
     const sent: unknown = config.toolCall?.name === tool.name ? config.toolCall.args : undefined;
-    const call = { ...invocation(args, config, step?.position), sent, isTold };
+    const isMadeByNode = sent === undefined;
+    const call = { ...invocation(args, config, step?.position), sent, isTold, isMadeByNode };
     let artifact: unknown;
     const invoke = async (approved: unknown) => {
       const output = await (tool as unknown as Implementation)._call(approved, runManager, config);

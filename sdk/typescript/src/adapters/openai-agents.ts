@@ -16,7 +16,7 @@ import {
 import { Recent } from "../calls/memory.js";
 import { withNote } from "../calls/outcome.js";
 import { isSchema } from "../calls/revision.js";
-import { DENIED } from "../calls/submit.js";
+import { DENIED } from "../calls/send.js";
 import { Misconfigured } from "../errors.js";
 import type { Gate } from "../gate.js";
 import { canonical, isPlainObject } from "../json.js";

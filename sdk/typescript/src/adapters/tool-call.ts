@@ -1,14 +1,20 @@
 // One tool call on its way through the gate: what all adapters share.
 
-import { createHash } from "node:crypto";
 import { types } from "node:util";
 import { withdraw } from "../calls/attempt.js";
-import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "../calls/call.js";
+import {
+  Call,
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCallOptions,
+  refuseMissingScope,
+} from "../calls/call.js";
 import { check } from "../calls/guard.js";
 import { findPaused } from "../calls/paused.js";
 import { isSchema, type Schema } from "../calls/revision.js";
 import { run } from "../calls/run.js";
-import { DENIED, LEFT_BEHIND } from "../calls/submit.js";
+import { DENIED, LEFT_BEHIND } from "../calls/send.js";
+import { checkKeyLifetime } from "../client/bodies.js";
 import {
   AlreadyDone,
   GateError,
@@ -21,7 +27,7 @@ import {
   Unavailable,
 } from "../errors.js";
 import type { Gate } from "../gate.js";
-import { canonical, encode, same } from "../json.js";
+import { digest, encode, same } from "../json.js";
 import { refuseUnknownOptions } from "../options.js";
 import { defaultedPaths, earlierForms, generatedPaths } from "./defaults.js";
 
@@ -37,20 +43,25 @@ const RANDOM_ID = /[A-Za-z0-9]{20}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/;
 
 const NOT_REPRODUCED =
   "the call was not run, because it differs from its first attempt. Either the tool's options " +
-  "or the API key have changed, or its schema makes other values from the same input each time. " +
+  "have changed, or its schema makes other values from the same input each time. " +
   "Generate such values in a default, not in a transform";
 
 /** How the calls of one tool reach the gate. The default of `action` is the tool's name. */
-export interface ToolOptions<Args> extends Omit<CallOptions<Args, unknown>, "hold" | "signal"> {
+export interface ToolOptions<Args> extends Omit<
+  CallOptions<Args, unknown>,
+  "hold" | "signal" | "copyArguments"
+> {
   /**
    * What a held call does: `pause` the run, which is the default; `wait` for the decision; or
-   * `tell` the model to repeat the call once it is approved.
+   * `tell` the model to repeat the call once it is approved. A tool always tells the model of a
+   * refusal, so `wait_or_tell` is the same as `wait`.
    */
-  hold?: "pause" | "wait" | "tell";
+  hold?: "pause" | "wait" | "tell" | "wait_or_tell";
 }
 
+/** A tool's arguments are part of the run's history, so its function always gets a copy. */
 const TOOL_OPTIONS = Object.fromEntries(
-  Object.entries(CALL_OPTIONS).filter(([name]) => name !== "signal"),
+  Object.entries(CALL_OPTIONS).filter(([name]) => name !== "signal" && name !== "copyArguments"),
 );
 
 /** What a framework knows about one call. */
@@ -67,8 +78,12 @@ export interface Invocation {
   run?: string | undefined;
   /** Tells the call from others in the conversation, and survives a resume. */
   identity: readonly unknown[] | undefined;
+  /** Whether a node's own code makes the call, and not a model. */
+  isMadeByNode?: boolean;
   /** The intent that the paused state names. */
   pausedFor?: string | undefined;
+  /** The identity that the call may have had before it paused, if that is another. */
+  pausedAs?: readonly unknown[];
   /** Whether the user has denied the call. It is asked only if the call was submitted before. */
   readDenial?: (() => boolean) | undefined;
   /** Whether the user has denied the call, so that it may only learn its outcome. */
@@ -96,10 +111,10 @@ export class GuardedTool {
     const { hold = "pause", ...options } =
       typeof target === "string" ? { resource: target } : target;
     refuseUnknownOptions(options, TOOL_OPTIONS, "a guarded tool");
-    if (!["pause", "wait", "tell"].includes(hold)) {
-      throw new Misconfigured('hold must be "pause", "wait" or "tell"');
+    if (!["pause", "wait", "tell", "wait_or_tell"].includes(hold)) {
+      throw new Misconfigured('hold must be "pause", "wait", "tell" or "wait_or_tell"');
     }
-    this.hold = hold;
+    this.hold = hold === "wait_or_tell" ? "wait" : hold;
     this.name = name;
     this.#gate = gate;
     this.#inputSchema = isSchema(schema) ? schema : undefined;
@@ -109,6 +124,8 @@ export class GuardedTool {
       schema: options.schema ?? this.#inputSchema,
     };
     checkCallOptions(this.#options);
+    checkKeyLifetime(this.#options);
+    refuseMissingScope(gate, this.#options);
   }
 
   /** Submits without claiming, and returns the id of the intent if the run has to pause for it. */
@@ -157,7 +174,7 @@ export class GuardedTool {
       const { value, forModel, isReplay, revised } = await this.#inFirstForm(
         invocation,
         waits ? "wait" : "throw",
-        (call) => run(this.#gate, call, perform, asJson),
+        (call) => run(this.#gate, call, { perform, record: asJson }),
         () => hasStarted,
       );
       // A replay leaves JSON as it is, because programs read it too.
@@ -226,18 +243,16 @@ export class GuardedTool {
     const { args, sent, keepsArgs, conversation, identity, signal, pausedFor } = invocation;
     const input = sent === undefined || keepsArgs ? encode(args, "arguments") : sent;
     // With the input in its id, a call never gets the result of another that had the same id.
-    const callId =
-      identity &&
-      createHash("sha256")
-        .update(canonical([identity, input]))
-        .digest("hex");
+    const idOf = (parts: readonly unknown[] | undefined) => parts && digest([parts, input]);
     // A denied call must not submit again if an equal call has used its intent.
     const join = invocation.isDenied ? true : this.#options.join;
     const origin = {
       conversation,
       run: invocation.run,
-      callId,
+      callId: idOf(identity),
+      isMadeByNode: invocation.isMadeByNode,
       pausedFor,
+      pausedAs: idOf(invocation.pausedAs),
       readDenial: invocation.readDenial,
     };
     return (form) => new Call({ ...this.#options, hold, signal, join }, form, origin);

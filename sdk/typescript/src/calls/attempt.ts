@@ -1,11 +1,12 @@
 // The gate's side of one call: submit, wait and claim.
 //
-// Invariant: `begin` gives a lease only for an order that this attempt's own claim created. Whoever
-// finds the intent claimed waits for its outcome instead.
+// Invariant: `begin` gives a lease only for an order that this attempt's own claim created, or that
+// an aborted attempt left unused. Whoever else finds the intent claimed waits for its outcome.
 
 import { firstText } from "../client/answers.js";
-import type { Client, Report } from "../client/client.js";
+import type { Client } from "../client/client.js";
 import type { Intent, Order } from "../client/models.js";
+import type { Report } from "../client/options.js";
 import {
   AlreadyDone,
   Cancelled,
@@ -16,15 +17,19 @@ import {
   Refused,
   Unavailable,
   Undone,
+  undoneBy,
 } from "../errors.js";
 import { isPlainObject } from "../json.js";
 import { inRun } from "../runs.js";
 import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
-import { declaredFailure, Lease, reportOfError } from "./lease.js";
+import { ARGUMENTS_CHANGED, declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother, signature, WRITER } from "./ownership.js";
-import { ABANDONED, DENIED, submitAndClaim, wasAbandoned } from "./submit.js";
+import { noteSubmit, refuseIfReversed } from "./reversals.js";
+import { ABANDONED, DENIED } from "./send.js";
+import { submitAndClaim, wasAbandoned } from "./submit.js";
+import { keepClaim, takeClaim } from "./unused.js";
 
 /** A claim is refused and tried again only if policy changes at that moment. */
 const CLAIMS_MAX = 8;
@@ -54,6 +59,7 @@ export class Attempt {
   readonly #signal: AbortSignal | undefined;
   #cameWithSubmit = false;
   #hasJoined = false;
+  #isClaiming = false;
 
   constructor(client: Client, memory: Memory, call: AnyCall) {
     this.#client = client;
@@ -99,15 +105,17 @@ export class Attempt {
 
   async #submit(): Progress {
     this.intent = undefined;
-    const askedAt = performance.now();
-    const { intent, order, isRepeat, hasJoined, isEarlier } = await submitAndClaim(
-      this.#client,
-      this.#memory,
-      this.#call,
+    const [askedAt, { task, isStep }] = [performance.now(), this.#call];
+    const { intent, order, isRepeat, hasJoined, isEarlier } = await noteSubmit(
+      task,
+      submitAndClaim(this.#client, this.#memory, this.#call),
     );
     this.intent = intent;
     this.#hasJoined = hasJoined;
     this.#cameWithSubmit = order !== undefined;
+    if (task && isStep && isEarlier && intent.phase === "succeeded") {
+      await refuseIfReversed(this.#client, task, intent);
+    }
     if (!order) return this.#proceed(isEarlier ? await this.#withdrawIfDenied(intent) : intent);
     try {
       return await this.#lease(intent, order, isRepeat ? -Infinity : askedAt);
@@ -141,20 +149,24 @@ export class Attempt {
         // Changed look-ups hold an intent again, as often as people approve it.
         claims = 0;
       }
-      if (intent.phase !== "allowed") return this.#outcome(intent);
+      if (intent.phase !== "allowed" && intent.phase !== "claimed") return this.#outcome(intent);
       this.#signal?.throwIfAborted();
+      this.#isClaiming = true;
+      if (intent.phase === "claimed") return this.#takeOver(intent);
       const askedAt = performance.now();
       let order: Order;
       try {
         const { run, leaseMs } = this.#call;
         order = await inRun(run, () => client.execute(intent.id, { leaseMs }));
       } catch (error) {
+        this.#isClaiming = false;
         if (!(error instanceof Refused) || error.status !== 409) throw error;
         this.intent = intent = await client.intent(intent.id);
         if (intent.phase === "allowed" && !JUDGED_AGAIN.includes(error.code)) throw error;
         continue;
       }
       if (order.runBy === "caller") return this.#lease(intent, order, askedAt);
+      this.#isClaiming = false;
       intent = await asDoubt(
         intent,
         this.#wait(intent, ({ phase }) => phase === "allowed" || phase === "claimed"),
@@ -164,11 +176,25 @@ export class Attempt {
     throw new Unavailable("it shows the intent as allowed, but refuses to hand it out");
   }
 
+  async #takeOver(intent: Intent): Progress {
+    const lease = await takeClaim(intent.id);
+    if (!lease) {
+      this.#isClaiming = false;
+      return this.#outcome(intent);
+    }
+    if (!this.#call.readDenial()) return this.#confirmed(intent, lease, -Infinity);
+    await lease.finish(reportOfError(new NotDone(DENIED)));
+    throw intent.explain(Cancelled, DENIED);
+  }
+
   async #lease(intent: Intent, order: Order, askedAt: number): Promise<Lease> {
     if (order.resource !== this.#call.options.resource || order.token === undefined) {
       throw new Unavailable("its order is not for this call");
     }
-    const lease = new Lease(this.#client, order, this.#call.leaseMs);
+    return this.#confirmed(intent, new Lease(this.#client, order, this.#call.leaseMs), askedAt);
+  }
+
+  async #confirmed(intent: Intent, lease: Lease, askedAt: number): Promise<Lease> {
     lease.remarks = signature(this.#call, this.#hasJoined);
     const problem = await lease.problem(askedAt);
     if (problem === undefined) return lease;
@@ -191,7 +217,7 @@ export class Attempt {
     if (error && intent.phase !== "failed" && intent.phase !== "in_doubt") throw error;
     const rollback = intent.raw.undone_by;
     if (!error && rollback) {
-      throw intent.explain(Undone, `${rollback} has undone some or all of it, or may have`);
+      throw intent.explain(Undone, undoneBy(rollback));
     }
     const order = await this.#order(intent).catch((cause: unknown) => {
       if (!(cause instanceof Unavailable)) throw cause;
@@ -211,15 +237,14 @@ export class Attempt {
       throw intent.explain(AlreadyDone, "a reviewer found that the write had happened");
     }
     const names = Object.keys(members)
-      .filter((name) => name !== WRITER)
+      .filter((name) => name !== WRITER && name !== ARGUMENTS_CHANGED)
       .join();
     if (names === "value") return { value: members.value, isReplay: true };
     if (result === null || result === undefined || names === "omitted") {
       throw intent.explain(AlreadyDone, firstText(members.omitted, "no result was recorded"));
     }
     // A connector writes as soon as it may, so even the first call can find its result there.
-    const wasHeld = intent.reasons.some(({ outcome }) => outcome === "hold");
-    const isReplay = this.#memory.wasReturned.get(intent.id) ?? !wasHeld;
+    const isReplay = this.#memory.wasReturned.get(intent.id) ?? !intent.wasHeld;
     this.#memory.wasReturned.set(intent.id, true);
     return { value: result, isReplay };
   }
@@ -267,8 +292,15 @@ export class Attempt {
 
   /** The caller is gone. Its write has not started, and never will. */
   async #abandon(beginning: Promise<Lease | Recorded>): Promise<void> {
-    const begun = await beginning.catch(() => undefined);
-    if (begun instanceof Lease) return begun.finish(this.#unused("aborted before it started"));
+    const claiming = beginning.then(
+      (begun) => (begun instanceof Lease ? begun : undefined),
+      () => undefined,
+    );
+    if (this.#isClaiming && this.intent?.wasHeld) {
+      return keepClaim(this.intent.id, claiming, this.#call.leaseMs);
+    }
+    const lease = await claiming;
+    if (lease) return lease.finish(this.#unused("aborted before it started"));
     const { intent } = this;
     // A program can repeat its call, but a framework that has aborted a tool call will not.
     if (this.#call.isToolCall && (intent?.phase === "held" || intent?.phase === "allowed")) {

@@ -1,11 +1,16 @@
 // One call that needs the gate's permission: its options, and the request that is made from them.
 
 import { createHmac } from "node:crypto";
-import { INTENT_OPTIONS, intentBody, type IntentOptions } from "../client/bodies.js";
+import {
+  checkKeyLifetime,
+  INTENT_OPTIONS,
+  intentBody,
+  type IntentOptions,
+} from "../client/bodies.js";
 import { checkMs } from "../client/settings.js";
 import { type Context, withSurrounding } from "../context.js";
 import { Misconfigured, Unencodable } from "../errors.js";
-import { isPlainObject, type Json, snapshot } from "../json.js";
+import { encode, isPlainObject, type Json, snapshot } from "../json.js";
 import { type OptionNames, refuseUnknownOptions } from "../options.js";
 import { currentRun } from "../runs.js";
 import type { Abortable } from "../waiting.js";
@@ -13,7 +18,7 @@ import type { SubmitRequest } from "../wire/index.js";
 import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from "./failures.js";
 import { isInsideWrite } from "./nesting.js";
 import { isSchema, type Schema } from "./revision.js";
-import { graphConfig } from "./steps.js";
+import { graphConfig, resumableTask, type Task } from "./steps.js";
 import { checkUndo, type Undo } from "./undo.js";
 
 /** The member of an intent's metadata that tells calls with equal payloads apart. */
@@ -31,9 +36,12 @@ export interface CallOptions<Args, Result>
    * function returns undefined, the call has no key.
    */
   key?: FromArguments<Args, string>;
+  /** How long the key lasts after the call has ended, from `24h`, the default, to `90d`. */
+  keyLifetime?: string;
   /**
    * What decides where the write goes apart from the arguments, such as a tenant or a region. Calls
-   * with different scopes are unrelated. The gate gets only a keyed hash of it.
+   * with different scopes are unrelated. The gate gets only a keyed hash of it. An empty string
+   * says that the place is always the same.
    */
   scope?: string | ((args: Args) => string);
   /** Why the call is made. A list names arguments that are sent as context, not in the payload. */
@@ -49,6 +57,11 @@ export interface CallOptions<Args, Result>
   join?: boolean;
   /** Whether the gate stores the result. If not, a repeat throws `AlreadyDone`. */
   keepResult?: boolean;
+  /**
+   * Whether the function gets copies of your objects. By default it does if people have approved
+   * the call. It always gets a copy of an object that no longer has the allowed values.
+   */
+  copyArguments?: boolean;
   /** How long after a crash the write is in doubt, from 5 to 900 seconds. The default is 30. */
   leaseMs?: number;
   /** Checks a reviewer's revision. Without it, a revision must keep the shape of the arguments. */
@@ -62,11 +75,13 @@ export const CALL_OPTIONS: OptionNames<CallOptions<never, never>> = {
   ...FAILURE_OPTIONS,
   resource: true,
   key: true,
+  keyLifetime: true,
   scope: true,
   hold: true,
   timeoutMs: true,
   join: true,
   keepResult: true,
+  copyArguments: true,
   leaseMs: true,
   schema: true,
   undo: true,
@@ -80,8 +95,12 @@ export interface ToolOrigin {
   run?: string | undefined;
   /** Tells the call from others in the conversation, and survives a resume. */
   callId: string | undefined;
+  /** Whether a node's own code makes the call, and not a model. */
+  isMadeByNode?: boolean | undefined;
   /** The intent that the paused state names. */
   pausedFor?: string | undefined;
+  /** The id that the call may have had before it paused, if that is another. */
+  pausedAs?: string | undefined;
   /** Whether the user has denied the call. It is asked only if the call was submitted before. */
   readDenial?: (() => boolean) | undefined;
 }
@@ -91,7 +110,7 @@ export type AnyCall = Omit<Call, "options"> & {
   readonly options: Omit<CallOptions<never, never>, "key" | "scope" | "context">;
 };
 
-/** Everything is copied when the call is made, so the caller's later changes have no effect. */
+/** Everything is copied when the call is made, so later changes do not affect what is submitted. */
 export class Call<Args extends object = object, Result = unknown> {
   readonly options: CallOptions<Args, Result>;
   readonly args: Args;
@@ -101,6 +120,10 @@ export class Call<Args extends object = object, Result = unknown> {
   readonly deadline: number;
   readonly isToolCall: boolean;
   readonly run: string | undefined;
+  /** The LangGraph task that makes the call, if it can be resumed. */
+  readonly task: Task | undefined = resumableTask();
+  /** Earlier calls under its key, whose function changed their arguments into these. */
+  earlierForms: readonly AnyCall[] = [];
   /** The intent that `Gate.resume` continues, so that the call submits nothing. */
   resumes: string | undefined;
   /** Names a call without a key across the resumes of a graph. */
@@ -124,6 +147,7 @@ export class Call<Args extends object = object, Result = unknown> {
     this.run = currentRun(origin?.run ?? origin?.conversation ?? graphConfig()?.thread_id);
     this.#key = this.#readText("key");
     this.#scope = this.#readText("scope");
+    checkKeyLifetime(options);
     const { context: source, resource } = options;
     const names: readonly string[] = Array.isArray(source) ? source : [];
     const members = Object.entries(this.args);
@@ -150,6 +174,26 @@ export class Call<Args extends object = object, Result = unknown> {
     return this.#key !== undefined;
   }
 
+  /** A key function may have given this call no key. */
+  get keyLifetime(): string | undefined {
+    return this.hasOwnKey ? this.options.keyLifetime : undefined;
+  }
+
+  /** What the call asks of the gate, apart from its arguments and its name. */
+  get terms(): Record<string, unknown> {
+    const { resource, trigger, policy, metadata, record_count } = this.#body;
+    const { on_behalf_of, on_behalf_of_verified } = this.#body;
+    return {
+      ...{ resource, trigger, policy, metadata, record_count, on_behalf_of, on_behalf_of_verified },
+      ...{ key: this.#key, keyLifetime: this.keyLifetime, scope: this.#scope },
+    };
+  }
+
+  /** Whether a node's own code makes the call, so that only its position identifies it. */
+  get isStep(): boolean {
+    return !this.hasOwnKey && (this.step !== undefined || this.#origin?.isMadeByNode === true);
+  }
+
   /** The id of an adapter's invocation or of a step, unless the call has a key of its own. */
   get callId(): string | undefined {
     return this.hasOwnKey ? undefined : (this.#origin?.callId ?? this.step);
@@ -162,6 +206,16 @@ export class Call<Args extends object = object, Result = unknown> {
 
   get pausedFor(): string | undefined {
     return this.#origin?.pausedFor;
+  }
+
+  get pausedAs(): string | undefined {
+    return this.hasOwnKey ? undefined : this.#origin?.pausedAs;
+  }
+
+  /** The payload that the call would have with these arguments. */
+  payloadOf(args: object): Json {
+    const members = Object.entries(args).filter(([name]) => !Object.hasOwn(this.labels, name));
+    return encode(Object.fromEntries(members), "payload");
   }
 
   readDenial(): boolean {
@@ -178,7 +232,7 @@ export class Call<Args extends object = object, Result = unknown> {
   }
 
   /** The body of the submit, and the text that its `Idempotency-Key` is made from, if any. */
-  request(apiKey: string): { body: SubmitRequest; key: string | undefined } {
+  request(apiKey: string, callId = this.callId): { body: SubmitRequest; key: string | undefined } {
     // Reviewers read metadata, and a scope may be secret.
     const seal = (...parts: unknown[]) =>
       createHmac("sha256", `origin ${apiKey}`)
@@ -192,14 +246,15 @@ export class Call<Args extends object = object, Result = unknown> {
     const apart = [this.#scope, this.#key, origin?.conversation];
     const body = { ...this.#body };
     if (apart.some(Boolean)) body.metadata = { ...metadata, [MEMBER]: { origin: seal(...apart) } };
-    const hasKey = this.#key !== undefined || this.callId !== undefined;
+    const hasKey = this.#key !== undefined || callId !== undefined;
     return {
       body,
-      key: hasKey ? seal(resource, trigger, action, ...apart, this.callId) : undefined,
+      key: hasKey ? seal(resource, trigger, action, ...apart, callId) : undefined,
     };
   }
 
   #readText(name: "key" | "scope"): string | undefined {
+    if (name === "scope" && this.options.scope === "") return undefined;
     const text = this.#read(name);
     if (text === undefined && name === "scope" && this.options.scope !== undefined) {
       throw new Misconfigured(
@@ -224,7 +279,7 @@ export class Call<Args extends object = object, Result = unknown> {
 /** Guards and adapters also call this when they are created, to fail before the first write. */
 export function checkCallOptions(options: Omit<CallOptions<never, never>, "context">): void {
   refuseUnknownOptions(options, CALL_OPTIONS, "a guarded call");
-  const { resource, hold = "wait", timeoutMs, leaseMs, schema } = options;
+  const { resource, hold = "wait", timeoutMs, leaseMs, schema, copyArguments } = options;
   if (typeof resource !== "string" || !resource) {
     throw new Misconfigured('name a resource, as in { resource: "crm.contacts" }');
   }
@@ -234,6 +289,21 @@ export function checkCallOptions(options: Omit<CallOptions<never, never>, "conte
   if (schema !== undefined && !isSchema(schema)) {
     throw new Misconfigured("schema must be a Standard Schema, such as one of Zod");
   }
+  if (copyArguments !== undefined && typeof copyArguments !== "boolean") {
+    throw new Misconfigured("copyArguments must be true or false");
+  }
   checkFailureOptions(options);
   checkUndo(options);
+}
+
+/** JavaScript cannot tell a closure from other functions, so every call has to state its scope. */
+export function refuseMissingScope(
+  { requiresScope }: { requiresScope: boolean },
+  { resource, scope }: { resource: string; scope?: unknown },
+): void {
+  if (!requiresScope || scope !== undefined) return;
+  throw new Misconfigured(
+    `the Gate has requireScope, but a call to ${resource} has no scope. Set scope to what ` +
+      'decides where it writes, such as a tenant, or to "" if that is always the same place',
+  );
 }

@@ -2,7 +2,6 @@
 //
 // Invariant: only what the program has declared counts. Other errors leave the write in doubt.
 
-import type { Logger } from "../client/settings.js";
 import { classOf, InDoubt, Misconfigured } from "../errors.js";
 import type { OptionNames } from "../options.js";
 
@@ -32,16 +31,14 @@ export const FAILURE_OPTIONS: OptionNames<FailureOptions> = {
 
 export class Failures {
   readonly #options: FailureOptions<never>;
-  readonly #logger: Logger;
 
   /** Lists of errors add up. For the other options, `inner` wins. */
-  constructor(inner: FailureOptions<never>, outer: FailureOptions<never>, logger: Logger) {
+  constructor(inner: FailureOptions<never>, outer: FailureOptions<never>) {
     this.#options = {
       notDone: [...(inner.notDone ?? []), ...(outer.notDone ?? [])],
       atomic: inner.atomic ?? outer.atomic,
       notDoneIf: inner.notDoneIf ?? outer.notDoneIf,
     };
-    this.#logger = logger;
   }
 
   coversError(error: unknown): boolean {
@@ -50,14 +47,14 @@ export class Failures {
     return atomic === true || notDone.some((kind) => error instanceof kind);
   }
 
+  /** Throws `InDoubt` if `notDoneIf` throws, whatever errors are declared. */
   coversResult(value: unknown): boolean {
     try {
       const answer: unknown = this.#options.notDoneIf?.(value as never);
       // An async test returns a promise, which must not count as "nothing was written".
       return answer === true;
-    } catch (error) {
-      this.#logger.warn(`notDoneIf threw ${classOf(error)}, so the write counts as carried out`);
-      return false;
+    } catch (cause) {
+      throw new InDoubt(`the write returned, but notDoneIf threw ${classOf(cause)}`, { cause });
     }
   }
 }

@@ -4,19 +4,27 @@ import { types } from "node:util";
 import type { Intent, Simulation } from "../client/models.js";
 import { GateError, Misconfigured } from "../errors.js";
 import { refuseUnknownOptions } from "../options.js";
-import { Call, CALL_OPTIONS, type CallOptions, checkCallOptions } from "./call.js";
-import { runOnCopy } from "./changes.js";
+import { runWithOwn } from "./altered.js";
+import {
+  Call,
+  CALL_OPTIONS,
+  type CallOptions,
+  checkCallOptions,
+  refuseMissingScope,
+} from "./call.js";
 import { type Outcome, withNote } from "./outcome.js";
-import type { Perform, Runner } from "./run.js";
+import type { Runner } from "./run.js";
 import { submit } from "./submit.js";
-import { guardOptions } from "./undo.js";
+import { guardParts } from "./undo.js";
+import type { Perform } from "./write.js";
 
 export interface GuardOptions<Args, Result> extends Omit<CallOptions<Args, Result>, "hold"> {
   /**
-   * What a held call does: `wait` for the decision, which is the default; `throw` `Held`; or
-   * `tell`, which returns the `forModel` text of `Held` and of every other `GateError`.
+   * What a held call does: `wait` for the decision, which is the default; `throw` `Held`;
+   * `tell`, which returns the `forModel` text of `Held` and of every other `GateError`; or
+   * `wait_or_tell`, which waits, and then returns that text instead of an error.
    */
-  hold?: "wait" | "throw" | "tell";
+  hold?: "wait" | "throw" | "tell" | "wait_or_tell";
 }
 
 /** Options for one call, which replace those of its guard. */
@@ -52,13 +60,15 @@ export function guard<Args extends object, Result>(
   if (types.isGeneratorFunction(perform)) {
     throw new Misconfigured("a generator writes after its call has returned: return an array");
   }
-  const tells = given.hold === "tell";
-  const hold = given.hold === "tell" ? "throw" : given.hold;
+  const tells = given.hold === "tell" || given.hold === "wait_or_tell";
+  const hold =
+    given.hold === "tell" ? "throw" : given.hold === "wait_or_tell" ? "wait" : given.hold;
   const options = { ...given, hold, action: given.action ?? perform.name };
   checkCallOptions(options);
   if (!options.action) {
     throw new Misconfigured("the function has no name to show to reviewers: set action");
   }
+  refuseMissingScope(gate, options);
   if (options.scope === undefined) refuseLookAlike(gate, options, perform);
 
   const optionsWith = (overrides: Overrides<Args, Result> = {}): CallOptions<Args, Result> => {
@@ -68,7 +78,7 @@ export function guard<Args extends object, Result>(
     return { ...options, ...Object.fromEntries(set) };
   };
   const methods: Pick<Guarded<Args, Result>, "run" | "check" | "simulate"> = {
-    run: async (args, overrides) => runOnCopy(gate, optionsWith(overrides), args, perform),
+    run: async (args, overrides) => runWithOwn(gate, optionsWith(overrides), args, perform),
     check: async (args, overrides) => check(gate, new Call(optionsWith(overrides), args)),
     simulate: async (args, overrides) => {
       const call = new Call(optionsWith(overrides), args);
@@ -91,7 +101,7 @@ export function guard<Args extends object, Result>(
     }
   }
   Object.defineProperty(guarded, "name", { value: perform.name });
-  guardOptions.set(guarded, options);
+  guardParts.set(guarded, { options, perform });
   return Object.assign(guarded, methods);
 }
 

@@ -1,7 +1,8 @@
 // An order that this process has claimed: heartbeats while the write runs, then exactly one report.
 
-import type { Client, Report } from "../client/client.js";
+import type { Client } from "../client/client.js";
 import type { Order } from "../client/models.js";
+import type { Report } from "../client/options.js";
 import { classOf, type GateError, NotDone, oneLine, Refused, Unavailable } from "../errors.js";
 import { encodeExactly } from "../json.js";
 import { endsWithin, sleep } from "../waiting.js";
@@ -11,6 +12,9 @@ import type { Failures } from "./failures.js";
 const RESULT_BYTES_MAX = 1024 * 1024;
 /** No heartbeat extends an order beyond this. */
 const ORDER_MS = 15 * 60 * 1000;
+
+/** Marks the result of a write whose arguments changed during its call. */
+export const ARGUMENTS_CHANGED = "arguments_changed";
 
 /** Never throws: a result that cannot be kept must not lose the report. */
 export function reportOfValue(read: () => unknown, keep: boolean): Report {
@@ -46,7 +50,7 @@ export function declaredFailure(error: string): Report {
 export class Lease {
   readonly order: Order;
   /** Members that are added to the result of its report. */
-  remarks: Record<string, string> = {};
+  remarks: Record<string, string | true> = {};
   readonly #client: Client;
   readonly #leaseMs: number;
   readonly #lost = new AbortController();

@@ -1,5 +1,7 @@
 // What a client remembers of its recent calls. Each kind of memory has a bounded size.
 
+import type { AnyCall } from "./call.js";
+
 const ENTRIES_MAX = 1_000;
 
 /** A map that forgets its oldest entries. */
@@ -21,8 +23,10 @@ export class Memory {
   readonly receivers = new Recent<string>();
   /** By intent: the last of the calls that waited for it, and now take turns to write. */
   readonly queues = new Recent<Promise<unknown>>();
-  /** By a digest of a key and the arguments as its function left them: those that it was given. */
-  readonly firstArguments = new Recent<{ args: object; until: number }>();
+  /** By key: the calls whose function changed their arguments, and how the last one left them. */
+  readonly altered = new Recent<{ forms: AnyCall[]; left: () => string | undefined }>();
+  /** By a digest of a call with the arguments that its function left: its intent in doubt. */
+  readonly doubts = new Recent<string>();
   /** By resource, trigger and action: the function that is guarded under them without a scope. */
   readonly unscoped = new Recent<unknown>();
 }

@@ -43,9 +43,8 @@ export async function belongsToAnother(
     if (result[WRITER] !== RESUMED) return result[WRITER] !== callId;
   }
   // It was written for its caller, who may have come back for it after an approval or a timeout.
-  const wasHeld = intent.reasons.some(({ outcome }) => outcome === "hold");
   const isKeyless = callId === undefined || call.step !== undefined;
-  const mayBeOwn = wasHeld || (isKeyless && memory.wasReturned.has(intent.id));
+  const mayBeOwn = intent.wasHeld || (isKeyless && memory.wasReturned.has(intent.id));
   if (hasJoined && !mayBeOwn) return true;
   const name = callId ?? randomKey();
   if (!memory.receivers.has(intent.id)) memory.receivers.set(intent.id, name);

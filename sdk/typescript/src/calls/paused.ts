@@ -5,6 +5,7 @@ import type { Intent } from "../client/models.js";
 import { Duplicate, Refused } from "../errors.js";
 import { same } from "../json.js";
 import { type AnyCall, MEMBER } from "./call.js";
+import { ABANDONED, send } from "./send.js";
 
 interface Paused {
   intent: Intent;
@@ -17,6 +18,9 @@ export async function resumedIntent(client: Client, call: AnyCall): Promise<Inte
   const paused = await findPaused(client, call);
   if (!paused || paused.isCertain) return paused?.intent;
   if (call.hasOwnKey) return undefined;
+  // A refusal gives the call nothing that could belong to another.
+  const isRefused = ["blocked", "rejected", "cancelled", "expired"].includes(paused.intent.phase);
+  if (isRefused || (await isIntentOf(client, call, paused.intent))) return paused.intent;
   throw paused.intent.explain(
     Duplicate,
     "the call cannot be resumed, because it was paused with another API key or scope. Its " +
@@ -30,15 +34,47 @@ export async function findPaused(client: Client, call: AnyCall): Promise<Paused 
     if (error instanceof Refused && [403, 404].includes(error.status)) return undefined;
     throw error;
   });
-  const { body } = call.request(client.transport.access.apiKey);
-  const names = ["resource", "trigger", "action"] as const;
-  if (!intent || !names.every((name) => same(body[name], intent.raw[name]))) return undefined;
+  if (!intent || !isAlike(call, intent)) return undefined;
   if (!same(await submittedPayload(client, intent), call.payload)) return undefined;
-  if (same(body.metadata, intent.raw.metadata)) return { intent, isCertain: true };
+  if (hasOriginOf(client, call, intent)) return { intent, isCertain: true };
   // The digest in the metadata changes with the API key, whereas the run does not.
-  const isAlike = same(withoutDigest(body.metadata), withoutDigest(intent.raw.metadata));
-  if (!isAlike || intent.raw.run !== call.run) return undefined;
+  if (intent.raw.run !== call.run) return undefined;
   return { intent, isCertain: call.isIdentifiedByRun };
+}
+
+/** Whether the intent has the names and the metadata of the call, apart from the keyed digest. */
+export function isAlike(call: AnyCall, { raw }: Intent): boolean {
+  const { body } = call.request("");
+  const names = ["resource", "trigger", "action"] as const;
+  return (
+    names.every((name) => same(body[name], raw[name])) &&
+    same(withoutDigest(body.metadata), withoutDigest(raw.metadata))
+  );
+}
+
+/** Whether the intent was submitted with the call's scope, key, conversation and API key. */
+export function hasOriginOf(client: Client, call: AnyCall, intent: Intent): boolean {
+  const { body } = call.request(client.transport.access.apiKey);
+  return isAlike(call, intent) && same(body.metadata ?? null, intent.raw.metadata ?? null);
+}
+
+/**
+ * Asks the gate whether an open intent with the call's payload is the call's own, which only the
+ * gate can tell after a rotation of the API key. It finds the intent by the call's key or by a
+ * join. Any other call is a twin of the intent, and is refused.
+ */
+export async function isIntentOf(client: Client, call: AnyCall, intent: Intent): Promise<boolean> {
+  // If the intent ends meanwhile, the question creates another, which must not run by itself.
+  const mayAsk = intent.wasHeld && ["held", "allowed", "in_doubt"].includes(intent.phase);
+  if (!mayAsk || !isAlike(call, intent)) return false;
+  try {
+    const answer = await send(client, call, { callId: call.pausedAs, query: { twins: "refuse" } });
+    if (!answer.isEarlier) await client.cancel(answer.intent.id, { reason: ABANDONED });
+    return answer.intent.id === intent.id;
+  } catch (error) {
+    if (error instanceof Refused && [409, 422].includes(error.status)) return false;
+    throw error;
+  }
 }
 
 /** The payload before any revision. */

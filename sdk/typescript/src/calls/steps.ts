@@ -8,11 +8,32 @@ import type { AsyncLocalStorage } from "node:async_hooks";
 interface Configurable {
   thread_id?: unknown;
   checkpoint_ns?: string;
-  __pregel_checkpointer?: unknown;
+  checkpoint_map?: Record<string, string>;
+  __pregel_task_id?: string;
+  __pregel_checkpointer?: {
+    getTuple(config: object): Promise<{ pendingWrites?: [string, string, unknown][] } | undefined>;
+  };
   __pregel_scratchpad?: object;
 }
 
-type Storage = AsyncLocalStorage<{ extra?: Record<symbol, { configurable?: Configurable }> }>;
+interface Config {
+  configurable?: Configurable;
+  metadata?: { langgraph_path?: unknown[] };
+}
+
+type Storage = AsyncLocalStorage<{ extra?: Record<symbol, Config> }>;
+
+/** A running task that can be resumed. A resume has the same `name`, but another `run`. */
+export interface Task {
+  name: string;
+  run: object;
+  /** It begins with the namespaces of the tasks that run its graph as a subgraph. */
+  namespace: string;
+  /** Whether another task started it with LangGraph's `task`, which its namespace does not show. */
+  isSubtask: boolean;
+  /** Whether its earlier attempts have left a record, and no error. A crash leaves none. */
+  wasOnlyPaused(): Promise<boolean>;
+}
 
 export interface Step {
   /** The call's position among equal calls, from 1. */
@@ -28,16 +49,20 @@ const runs = new WeakMap<object, Map<string, Set<number>>>();
 
 /** The configuration of the graph that the caller runs in, if any. */
 export function graphConfig(): Configurable | undefined {
-  const storage = (globalThis as Record<symbol, Storage | undefined>)[STORAGE];
-  return storage?.getStore()?.extra?.[CONFIG]?.configurable;
+  return currentConfig()?.configurable;
 }
 
-/** The running task, if it can be resumed. A resume has the same `name`, but another `run`. */
-export function resumableTask(): { name: string; run: object } | undefined {
-  const config = graphConfig();
+/** The running task, if it can be resumed. */
+export function resumableTask(): Task | undefined {
+  const { configurable: config, metadata } = currentConfig() ?? {};
   if (!config?.__pregel_checkpointer || !config.__pregel_scratchpad) return undefined;
-  const name = JSON.stringify([String(config.thread_id), config.checkpoint_ns]);
-  return { name, run: config.__pregel_scratchpad };
+  return {
+    name: JSON.stringify([String(config.thread_id), config.checkpoint_ns]),
+    run: config.__pregel_scratchpad,
+    namespace: config.checkpoint_ns ?? "",
+    isSubtask: Array.isArray(metadata?.langgraph_path?.[1]),
+    wasOnlyPaused: () => wasOnlyPaused(config),
+  };
 }
 
 export function takeStep(run: object, call: string): Step {
@@ -48,4 +73,18 @@ export function takeStep(run: object, call: string): Step {
   while (taken.has(position)) position++;
   taken.add(position);
   return { position, release: () => void taken.delete(position) };
+}
+
+function currentConfig(): Config | undefined {
+  const storage = (globalThis as Record<symbol, Storage | undefined>)[STORAGE];
+  return storage?.getStore()?.extra?.[CONFIG];
+}
+
+async function wasOnlyPaused(config: Configurable): Promise<boolean> {
+  const { thread_id, checkpoint_map, __pregel_checkpointer, __pregel_task_id } = config;
+  const checkpoint_ns = (config.checkpoint_ns ?? "").split("|").slice(0, -1).join("|");
+  const configurable = { thread_id, checkpoint_ns, checkpoint_id: checkpoint_map?.[checkpoint_ns] };
+  const { pendingWrites = [] } = (await __pregel_checkpointer?.getTuple({ configurable })) ?? {};
+  const own = pendingWrites.filter(([task]) => task === __pregel_task_id);
+  return own.length > 0 && own.every(([, channel]) => channel !== "__error__");
 }

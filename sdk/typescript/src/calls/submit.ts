@@ -3,23 +3,17 @@
 // Invariant: a claim's nonce belongs to one attempt at a time, and passes to another only if it got
 // no answer.
 
-import { createHash } from "node:crypto";
 import type { Client } from "../client/client.js";
 import { type Intent, OPEN_PHASES, type Order } from "../client/models.js";
 import { duration } from "../client/settings.js";
 import { randomKey, type Request } from "../client/transport.js";
-import { GateError, Unavailable } from "../errors.js";
-import { canonical, isPlainObject } from "../json.js";
-import { runHeaders } from "../runs.js";
+import { GateError, KeyReused, Unavailable } from "../errors.js";
+import { digest, isPlainObject } from "../json.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
 import { resumedIntent } from "./paused.js";
-
-/** The reason of a cancellation after which the same call may ask again. */
-export const ABANDONED = "the agent's run no longer waits for it";
-export const DENIED = "the call was denied in the agent's run";
-export const LEFT_BEHIND = "the conversation went on without the call";
+import { ABANDONED, send, type Sending } from "./send.js";
 
 /** How many unanswered claims of equal calls are kept. */
 const NONCES_MAX = 100;
@@ -40,27 +34,18 @@ export async function submit(
   options: Partial<Request>,
 ): Promise<Submitted> {
   if (call.resumes) return { intent: await client.intent(call.resumes), hasJoined: false };
-  const { body, key } = call.request(client.transport.access.apiKey);
-  const send = (suffix: string) =>
-    client.sendSubmit(body, {
-      ...options,
-      key: key === undefined ? randomKey() : key + suffix,
-      headers: {
-        ...options.headers,
-        ...runHeaders(call.run),
-        ...(key === undefined ? {} : callHeaders(call, suffix)),
-      },
-    });
+  const hasKey = call.hasOwnKey || call.callId !== undefined;
+  const sendWith = (suffix: string) => sendKnownForm(client, call, { ...options, suffix });
   const paused = await resumedIntent(client, call);
-  let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await send("");
+  let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await sendWith("");
   while (
-    key !== undefined &&
+    hasKey &&
     (stepAsksAgain(call, submitted) ||
       (await mayAskAgain(client, submitted.intent)) ||
       (await belongsToAnother(client, memory, call, submitted)))
   ) {
     // Every process derives the same key, so the retries of one failure are one call.
-    submitted = await send(`#${submitted.intent.id}`);
+    submitted = await sendWith(`#${submitted.intent.id}`);
   }
   const { id, phase } = submitted.intent;
   if (!submitted.hasJoined && OPEN_PHASES.some((open) => open === phase)) {
@@ -72,11 +57,8 @@ export async function submit(
 /** `submit` with a claim. `isRepeat` says that an earlier attempt sent it and got no answer. */
 export async function submitAndClaim(client: Client, memory: Memory, call: AnyCall) {
   const { resource, action, signal } = call.options;
-  const digest = () =>
-    createHash("sha256")
-      .update(canonical([resource, action, call.payload]))
-      .digest("hex");
-  const earlier = memory.unanswered.size > 0 ? takeNonce(memory, digest()) : undefined;
+  const name = () => digest([resource, action, call.payload]);
+  const earlier = memory.unanswered.size > 0 ? takeNonce(memory, name()) : undefined;
   const nonce = earlier ?? randomKey();
   const headers = {
     "gate-claim": nonce,
@@ -93,7 +75,7 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
     return { ...submitted, isRepeat: earlier !== undefined };
   } catch (error) {
     if (error instanceof Unavailable || !(error instanceof GateError)) {
-      const key = digest();
+      const key = name();
       memory.unanswered.set(key, [...(memory.unanswered.get(key) ?? []), nonce].slice(-NONCES_MAX));
     }
     throw error;
@@ -104,12 +86,18 @@ export function wasAbandoned({ phase, raw }: Intent): boolean {
   return phase === "cancelled" && raw.block_reason === ABANDONED;
 }
 
-/** These outlast a rotation of the API key. The gate shows them to nobody. */
-function callHeaders(call: AnyCall, suffix: string): Record<string, string> {
-  const { body, key } = call.request("");
-  if (key === undefined) return {};
-  const metadata = createHash("sha256").update(canonical(body.metadata ?? null));
-  return { "gate-call-key": key + suffix, "gate-call-metadata": metadata.digest("hex") };
+/** A key that the gate knows accepts only the form of the call that it was first used with. */
+async function sendKnownForm(client: Client, call: AnyCall, options: Sending): Promise<Submitted> {
+  let refusal: unknown;
+  for (const form of [call, ...call.earlierForms]) {
+    try {
+      return await send(client, form, options);
+    } catch (error) {
+      if (!(error instanceof KeyReused)) throw error;
+      refusal ??= error;
+    }
+  }
+  throw refusal;
 }
 
 /** Unlike a key, a step does not keep the outcome of an attempt that wrote nothing. */
@@ -126,8 +114,8 @@ async function mayAskAgain(client: Client, intent: Intent): Promise<boolean> {
   return isPlainObject(result) && result.retryable === true;
 }
 
-function takeNonce({ unanswered }: Memory, digest: string): string | undefined {
-  const nonce = unanswered.get(digest)?.shift();
-  if (unanswered.get(digest)?.length === 0) unanswered.delete(digest);
+function takeNonce({ unanswered }: Memory, name: string): string | undefined {
+  const nonce = unanswered.get(name)?.shift();
+  if (unanswered.get(name)?.length === 0) unanswered.delete(name);
   return nonce;
 }

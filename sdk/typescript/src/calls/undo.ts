@@ -1,8 +1,8 @@
 // Undo: a guard reads the state around its write, and a worker restores the earlier one.
 
 import { createHash } from "node:crypto";
-import type { Report } from "../client/client.js";
 import type { Order } from "../client/models.js";
+import type { Report } from "../client/options.js";
 import { classOf, Misconfigured, NotDone } from "../errors.js";
 import { encode, type Json, same } from "../json.js";
 
@@ -31,8 +31,8 @@ interface RollbackPayload {
   to: Json;
 }
 
-/** The options of each guarded function. */
-export const guardOptions = new WeakMap<object, Undoable>();
+/** The options of each guarded function, and the function without its guard. */
+export const guardParts = new WeakMap<object, { options: Undoable; perform: unknown }>();
 
 /**
  * For `Gate.work`, which then claims and runs only the rollbacks of these guarded functions. For a
@@ -43,7 +43,7 @@ export function rollbacksOf(...guards: (((args: never) => unknown) | Undoable)[]
   if (guards.length === 0) throw new Misconfigured(usage);
   const byName = new Map<string, Undoable>();
   for (const guard of guards) {
-    const options = typeof guard === "function" ? guardOptions.get(guard) : guard;
+    const options = typeof guard === "function" ? guardParts.get(guard)?.options : guard;
     if (!options?.undo || !options.action) throw new Misconfigured(usage);
     checkUndo(options);
     const name = undoName(options);
@@ -103,7 +103,7 @@ export class Rollbacks {
 
 /** The name under which a worker claims a guard's rollbacks. */
 export function undoName({ resource, action = resource, scope }: Undoable): string {
-  if (typeof scope !== "string") return `${resource}:${action}`;
+  if (typeof scope !== "string" || scope === "") return `${resource}:${action}`;
   // Guards that differ only in a fixed scope write to different places.
   return `${resource}:${action}:${createHash("sha256").update(scope).digest("hex").slice(0, 8)}`;
 }

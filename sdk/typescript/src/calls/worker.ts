@@ -1,7 +1,7 @@
 // The loop of a worker: claim, carry out with heartbeats, report, and again.
 
-import type { Report } from "../client/client.js";
 import type { Order } from "../client/models.js";
+import type { Report } from "../client/options.js";
 import { checkMs } from "../client/settings.js";
 import { NotDone, Unavailable, type Unencodable } from "../errors.js";
 import { encode } from "../json.js";
@@ -9,8 +9,9 @@ import { refuseUnknownOptions } from "../options.js";
 import { inSpan } from "../tracing.js";
 import { describeError, Failures } from "./failures.js";
 import { Lease, reportOfError, reportOfValue } from "./lease.js";
-import { refuseLazy, type Runner } from "./run.js";
+import type { Runner } from "./run.js";
 import { Rollbacks } from "./undo.js";
+import { refuseLazy } from "./write.js";
 
 /** How long a claim waits for an order, and so how soon an idle worker stops. */
 const CLAIM_MS = 2_000;
@@ -60,7 +61,7 @@ export async function work(gate: Runner, handle: Handle, options: WorkOptions): 
 }
 
 async function carryOut(gate: Runner, { order, lost }: Lease, handle: Handle): Promise<Report> {
-  const failures = new Failures({}, gate.failureOptions, gate.transport.logger);
+  const failures = new Failures({}, gate.failureOptions);
   const attributes = () => ({ "gate.resource": order.resource, "gate.intent.id": order.intentId });
   try {
     refuseRounded(order);

@@ -1,6 +1,7 @@
 // The body of a submit and the filters of a list, as the gate spells them.
 
 import { type Context, mergeContexts } from "../context.js";
+import { Misconfigured } from "../errors.js";
 import { encode } from "../json.js";
 import type { OptionNames } from "../options.js";
 import type { SubmitRequest } from "../wire/index.js";
@@ -55,6 +56,23 @@ export const INTENT_OPTIONS: OptionNames<IntentOptions> = {
   onBehalfOf: true,
   onBehalfOfVerified: true,
 };
+
+/** The gate checks the duration itself. */
+export function checkKeyLifetime({
+  key,
+  keyLifetime,
+}: {
+  key?: unknown;
+  keyLifetime?: unknown;
+}): void {
+  if (keyLifetime === undefined) return;
+  if (typeof keyLifetime !== "string") {
+    throw new Misconfigured('keyLifetime must be a duration, such as "30d"');
+  }
+  if (key === undefined) {
+    throw new Misconfigured("keyLifetime says how long a key lasts: set a key");
+  }
+}
 
 /** A JSON copy, which later changes to the caller's objects do not affect. */
 export function intentBody(resource: string, payload: unknown, options: IntentOptions) {

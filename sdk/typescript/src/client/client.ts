@@ -8,6 +8,7 @@ import {
   Misconfigured,
   Refused,
   Unavailable,
+  undoneBy,
 } from "../errors.js";
 import { encode, type JsonObject } from "../json.js";
 import { refuseUnknownOptions } from "../options.js";
@@ -26,7 +27,13 @@ import {
   refusal,
 } from "./answers.js";
 import { type Cursor, followAudit } from "./audit-stream.js";
-import { INTENT_OPTIONS, intentBody, type IntentFilters, type IntentOptions } from "./bodies.js";
+import {
+  checkKeyLifetime,
+  INTENT_OPTIONS,
+  intentBody,
+  type IntentFilters,
+  type IntentOptions,
+} from "./bodies.js";
 import {
   Intent,
   intentUrl,
@@ -36,6 +43,15 @@ import {
   readSimulation,
   type Simulation,
 } from "./models.js";
+import type {
+  DecideOptions,
+  Effect,
+  LeaseOptions,
+  Report,
+  RequestOptions,
+  SubmitOptions,
+  WaitOptions,
+} from "./options.js";
 import { checkMs, type ClientOptions, duration } from "./settings.js";
 import {
   headerKey,
@@ -46,51 +62,6 @@ import {
   Transport,
 } from "./transport.js";
 import { POLL_MS, Watcher } from "./watcher.js";
-
-export interface SubmitOptions extends IntentOptions, Abortable {
-  /** A repeat with the same key gets the same intent, in its current phase. */
-  key?: string;
-  /** Whether to return an equal open intent of this agent instead of creating another. */
-  join?: boolean;
-}
-
-export interface WaitOptions extends Abortable {
-  /** The default is `decided`. */
-  until?: "decided" | "done";
-  /** After this time, the intent is returned as it is. */
-  timeoutMs?: number;
-}
-
-export interface DecideOptions extends Abortable {
-  /** The `approvalDigest` of the version that you have seen. Another version is not decided. */
-  digest?: string;
-  reason?: string;
-}
-
-export interface LeaseOptions extends Abortable {
-  /** The time within which you have to send a heartbeat or the report. The default is a minute. */
-  leaseMs?: number;
-}
-
-/** What a failed write changed. */
-export type Effect = "none" | "partial" | "unknown";
-
-export interface Report {
-  status: "succeeded" | "failed" | "in_doubt";
-  result?: Readonly<Record<string, unknown>>;
-  /** For a failure, the default is `unknown`. */
-  effect?: Effect;
-  /** The states around a successful write, with which a worker can undo it. */
-  undo?: { function: string; before: unknown; after: unknown };
-}
-
-export interface RequestOptions extends Abortable {
-  /** Sent as JSON. */
-  body?: unknown;
-  /** Sent instead of `body`, for a policy, a destination, a channel or a sink. */
-  yaml?: string;
-  query?: Query;
-}
 
 export class Client {
   /** @internal */
@@ -106,11 +77,13 @@ export class Client {
 
   /** Asks for a write. The intent's `phase` has the decision. A duplicate throws `Duplicate`. */
   async submit(resource: string, payload: unknown, options: SubmitOptions = {}): Promise<Intent> {
-    const { key, join, signal } = options;
-    refuseUnknownOptions(options, { ...INTENT_OPTIONS, key, join, signal }, "submit");
+    const { key, keyLifetime, join, signal } = options;
+    refuseUnknownOptions(options, { ...INTENT_OPTIONS, key, keyLifetime, join, signal }, "submit");
+    checkKeyLifetime(options);
     const body = { ...intentBody(resource, payload, options), join: join || undefined };
     const request = { key: key === undefined ? randomKey() : headerKey(key), signal };
-    return (await this.sendSubmit(body, { ...request, headers: runHeaders() })).intent;
+    const query = { key_lifetime: keyLifetime };
+    return (await this.sendSubmit(body, { ...request, query, headers: runHeaders() })).intent;
   }
 
   /**
@@ -119,8 +92,11 @@ export class Client {
    */
   async batch(
     intents: readonly wire.SubmitRequest[],
-    { signal }: Abortable = {},
+    { keyLifetime, signal }: Pick<SubmitOptions, "keyLifetime" | "signal"> = {},
   ): Promise<(Intent | GateError)[]> {
+    for (const { request_key } of intents) {
+      checkKeyLifetime({ key: request_key ?? undefined, keyLifetime });
+    }
     if (intents.length === 0) return [];
     const lines = intents.map((intent) =>
       stringify({ ...intent, request_key: intent.request_key ?? randomKey() }),
@@ -128,7 +104,7 @@ export class Client {
     const headers = { "content-type": "application/x-ndjson", ...runHeaders() };
     const request = { method: "POST", path: "/v1/intents/batch", headers, signal, mayLookUp: true };
     const items = await this.transport.send(
-      { ...request, body: `${lines.join("\n")}\n` },
+      { ...request, query: { key_lifetime: keyLifetime }, body: `${lines.join("\n")}\n` },
       ({ text, endpoint }) => {
         const answers = text.trimEnd().split("\n").map(readObject);
         if (answers.length !== lines.length) throw new Malformed("the answer lacks lines");
@@ -462,7 +438,8 @@ export class Client {
     if (isDuplicate && IDENTIFIER.test(first)) intentId = first;
     const url = intentId && intentUrl(this.transport.endpoint, intentId);
     const Kind = isDuplicate ? Duplicate : code === "frozen" ? Frozen : Expired;
-    return new Kind(firstText(body.message, body.block_reason), { intentId, url });
+    const [why, rollback] = [firstText(body.message, body.block_reason), firstText(body.undone_by)];
+    return new Kind(rollback ? `${why} (${undoneBy(rollback)})` : why, { intentId, url });
   }
 }
 

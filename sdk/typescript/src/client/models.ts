@@ -59,6 +59,11 @@ export class Intent {
     return this.phase === "held" && this.reasons.every(({ outcome }) => outcome !== "block");
   }
 
+  /** @internal Whether policy has held it, so that it runs only if people approve. */
+  get wasHeld(): boolean {
+    return this.reasons.some(({ outcome }) => outcome === "hold");
+  }
+
   /** What a guarded call throws in this phase, unless it is allowed, claimed or succeeded. */
   error(): errors.GateError | undefined {
     const { block_reason, changes_requested, effect } = this.raw;

@@ -8,7 +8,7 @@ import { generateText, isStepCount, simulateReadableStream, streamText, tool } f
 import { MockLanguageModelV4 } from "ai/test";
 import { guardTools, waitForDecisions } from "quorum-gate-sdk/ai-sdk";
 import { z } from "zod";
-import { never, newAgent, ROOT, startGate } from "../support/gate.js";
+import { never, newAgent, ROOT, rotateKey, startGate } from "../support/gate.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
 
 const dev = await startGate();
@@ -212,4 +212,23 @@ test("a call that is denied, or that the chat has left behind, is withdrawn", as
     await Promise.allSettled([generateText({ ...guarded, model: scripted([]), messages })]);
     assert.equal((await gate.intent(reason)).phase, "cancelled");
   }
+});
+
+test("with a new API key, a paused call is told from an equal call of another chat", async () => {
+  const { gate } = await newAgent(dev);
+  const generate = (client, chat, messages) => {
+    const target = { resource: "hold.notes", scope: chat };
+    const guarded = settings(client, target, { execute: () => chat }, chat);
+    return generateText({ ...guarded, model: scripted([ARGS]), messages });
+  };
+  await generate(gate, "c1", [USER]);
+  const { content, responseMessages } = await generate(gate, "c2", [USER]);
+  await dev.reviewer.approve(content.at(-1).reason, { repeat: true });
+  const messages = [USER, ...responseMessages, await waitForDecisions(gate, content)];
+  assert.equal((await generate(await rotateKey(dev, gate), "c2", messages)).text, "c2");
+});
+
+test("with requireScope, a tool states its scope", () => {
+  const gate = dev.client("agent", { requireScope: true });
+  assert.throws(() => settings(gate, "allow.notes", { execute: never }), /has no scope/);
 });

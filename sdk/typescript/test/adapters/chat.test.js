@@ -44,11 +44,11 @@ function denialOf(chat) {
   return denial;
 }
 
-async function pausedChat(application = APPLICATION) {
+async function pausedChat() {
   const { env, gate, intents } = await newAgent(dev);
   async function request(chat, message, chatId = "c1") {
     const REQUEST = JSON.stringify({ chatId, chat, message });
-    const { output, errors, code } = await ending(node(application, { ...env, REQUEST }));
+    const { output, errors, code } = await ending(node(APPLICATION, { ...env, REQUEST }));
     assert.equal(code, 0, errors);
     return JSON.parse(output);
   }
@@ -81,13 +81,10 @@ test("with a new API key, an approved call runs once and only in its own chat", 
   assert.deepEqual(await phases(), ["succeeded"]);
 });
 
-test("with a new API key, a call with a scope can be denied but not resumed", async () => {
-  const options = '{ resource: "billing.refund", scope: "europe" }';
-  const scoped = APPLICATION.replace('"billing.refund"', options);
-  const { request, chat, phases, rotate, id } = await pausedChat(scoped);
+test("with a new API key, an approved call can still be denied", async () => {
+  const { request, chat, phases, rotate, id } = await pausedChat();
   await dev.reviewer.approve(id);
   await rotate();
-  assert.match((await request(chat)).told, /another API key or scope/);
   await request(chat, denialOf(chat));
   assert.deepEqual(await phases(), ["cancelled"]);
 });

@@ -17,7 +17,7 @@ import {
 import { ToolNode } from "@langchain/langgraph/prebuilt";
 import { createAgent } from "langchain";
 import { guardTool, withdrawHeld } from "quorum-gate-sdk/langgraph";
-import { never, newAgent, rotateKey, startGate } from "../support/gate.js";
+import { deferred, never, newAgent, rotateKey, startGate } from "../support/gate.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
 
 const dev = await startGate();
@@ -384,4 +384,64 @@ test("a guarded function in a node asks again after a rejection", async () => {
   await dev.reviewer.reject((await intents())[0].id);
   await graph.invoke(null, THREAD);
   assert.equal((await intents())[0].phase, "held");
+});
+
+for (const kind of ["function", "tool"]) {
+  test(`a guarded ${kind} that a failed attempt may have reversed asks for a key`, async () => {
+    for (const [later, ending, isRefused] of [
+      ["allow.seats", "error", true],
+      ["allow.seats", "error in a subgraph", true],
+      ["allow.mails", "error", false],
+      ["allow.seats", "pause", false],
+      ["allow.seats", "pause in a subgraph", false],
+    ]) {
+      const [{ client }, writes] = [await newAgent(dev), []];
+      function call(resource, name) {
+        const record = () => `${writes.push(name)}`;
+        return kind === "tool"
+          ? guardTool(client(), write(record, { name }), resource).invoke(ARGS)
+          : client().guard({ resource, action: name }, record)(ARGS);
+      }
+      async function book() {
+        await call("allow.seats", "reserve");
+        if (ending.startsWith("error") && writes.length > 1) return;
+        await call(later, "release");
+        if (ending.startsWith("error")) throw new Error("the bank is down");
+        interrupt("Go on?");
+      }
+      const inner = new StateGraph(MessagesAnnotation).addNode("book", book).addEdge(START, "book");
+      const graph = graphOfNode(ending.endsWith("subgraph") ? inner.compile() : book);
+      await graph.invoke(INPUT, THREAD).catch(() => {});
+      const continued = graph.invoke(null, THREAD);
+      await (isRefused
+        ? assert.rejects(continued, { name: "Misconfigured", detail: /a key/ })
+        : continued);
+      assert.deepEqual(writes, ["reserve", "release"]);
+    }
+  });
+}
+
+test("the write of a parallel task does not stop the replay of a failed one", async () => {
+  const [{ gate }, seats, reserved, finished] = [await newAgent(dev), [], deferred(), deferred()];
+  const reserve = gate.guard({ resource: "allow.seats", action: "reserve" }, ({ seat }) =>
+    seats.push(seat),
+  );
+  let outages = 1;
+  async function first() {
+    reserved.resolve(await reserve({ seat: "A" }));
+    await finished.promise;
+    if (outages-- > 0) throw new Error("the bank is down");
+  }
+  async function second() {
+    await reserved.promise;
+    finished.resolve(await reserve({ seat: "B" }));
+  }
+  const graph = new StateGraph(MessagesAnnotation)
+    .addNode({ first, second })
+    .addEdge(START, "first")
+    .addEdge(START, "second")
+    .compile({ checkpointer: new MemorySaver() });
+  await assert.rejects(graph.invoke(INPUT, THREAD), /bank/);
+  await graph.invoke(null, THREAD);
+  assert.deepEqual(seats, ["A", "B"]);
 });

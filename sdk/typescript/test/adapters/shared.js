@@ -10,7 +10,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { z } from "zod";
-import { never, newAgent } from "../support/gate.js";
+import { never, newAgent, rotateKey } from "../support/gate.js";
 import { serve } from "../support/server.js";
 
 export const schema = z.object({ text: z.string(), amount: z.number().max(1000) });
@@ -26,10 +26,15 @@ export function testAdapter(dev, framework) {
     const [writes, store] = [[], {}];
     const record = (args) => `wrote ${writes.push(args) && args.amount}`;
     // Each run has a new client and a new tool, as it would in another process.
-    const build = () => framework(agent.client(), options, execute ?? record, store, inputSchema);
+    let apiKey = agent.env.QGATE_API_KEY;
+    const rotate = async () => {
+      ({ apiKey } = (await rotateKey(dev, agent.gate, 3_600)).transport.access);
+    };
+    const build = () =>
+      framework(agent.client({ apiKey }), options, execute ?? record, store, inputSchema);
     const start = (conversation = "c1", calls = [ARGS], signal) =>
       build().start(conversation, calls, signal);
-    return { ...agent, writes, start, resume: (paused) => build().resume(paused) };
+    return { ...agent, writes, start, rotate, resume: (paused) => build().resume(paused) };
   }
   const [ALLOW, HOLD] = [{ resource: "allow.notes" }, { resource: "hold.notes" }];
 
@@ -198,6 +203,62 @@ export function testAdapter(dev, framework) {
     assert.equal((await intents()).length, 1);
   });
 
+  test("with a new API key, a paused call keeps its scope and its generated defaults", async () => {
+    let scope = "eu";
+    const options = { ...HOLD, scope: () => scope };
+    const { start, resume, rotate, writes } = await setUp(options, undefined, generating);
+    const paused = await start("c1", [ORDER]);
+    const { payload } = await dev.reviewer.approve(paused.held[0]);
+    await rotate();
+    scope = "us";
+    await resume(paused);
+    assert.deepEqual(writes, []);
+    scope = "eu";
+    assert.equal((await resume(paused)).told, "wrote 900");
+    assert.deepEqual(writes, [payload]);
+  });
+
+  test("with tell and a new API key, the model's repeat gets what was approved", async () => {
+    const options = { ...HOLD, hold: "tell" };
+    const { start, rotate, writes, intents } = await setUp(options, undefined, generating);
+    await start("c1", [ORDER]);
+    const { payload } = await dev.reviewer.approve((await intents())[0].id);
+    await rotate();
+    await start("c1", [ORDER]);
+    assert.deepEqual(writes, [payload]);
+  });
+
+  test("a tool and its guarded function share one intent and one approval", async () => {
+    const { start, resume, gate, intents } = await setUp(HOLD, (args) => inner(args));
+    const undo = { read: () => randomUUID(), restore: never };
+    const options = { ...HOLD, action: "inner", hold: "throw", keepResult: false, undo };
+    const inner = gate.guard(options, () => "secret");
+    const paused = await start();
+    await dev.reviewer.approve(paused.held[0]);
+    assert.equal((await resume(paused)).told, "secret");
+    assert.match((await resume(paused)).told, /Already carried out/);
+    assert.equal((await intents()).length, 1);
+    await gate.request("POST", `/v1/intents/${paused.held[0]}/rollback`, { body: {} });
+  });
+
+  test("a tool's claim covers one call of its function, with nothing that is new", async () => {
+    for (const [options, execute, phases] of [
+      [{}, async (inner, args) => (await inner(args)) + (await inner(args))],
+      [{}, (inner, args) => inner({ ...args, amount: 1 })],
+      [{ scope: "eu" }, (inner, args) => inner(args)],
+      [{ key: "k" }, (inner, args) => inner(args)],
+      [{ resource: "allow.other" }, (inner, args) => inner(args)],
+      [{ notDoneIf: JSON.parse }, (inner, args) => inner(args).catch(() => "ok"), ["in_doubt"]],
+      [{ notDoneIf: () => true }, (inner, args) => inner(args), ["failed"]],
+    ]) {
+      const { start, gate, intents } = await setUp(ALLOW, (args) => execute(inner, args));
+      const inner = gate.guard({ ...ALLOW, action: "inner", ...options }, () => "done");
+      await start();
+      const found = (await intents()).map(({ phase }) => phase);
+      assert.deepEqual(found, phases ?? ["succeeded", "succeeded"]);
+    }
+  });
+
   test("an unknown option is refused", async () => {
     for (const unknown of [{ dryRun: true }, { signal: AbortSignal.abort() }]) {
       const { start } = await setUp({ ...ALLOW, ...unknown }, never);
@@ -206,10 +267,12 @@ export function testAdapter(dev, framework) {
   });
 
   test("with wait, the run continues by itself", async () => {
-    const { start, entered } = await setUp({ ...HOLD, hold: "wait" });
-    const running = start();
-    await dev.reviewer.approve((await entered("held"))[0]);
-    assert.equal((await running).told, "wrote 900");
+    for (const hold of ["wait", "wait_or_tell"]) {
+      const { start, entered } = await setUp({ ...HOLD, hold });
+      const running = start();
+      await dev.reviewer.approve((await entered("held"))[0]);
+      assert.equal((await running).told, "wrote 900");
+    }
   });
 
   test("aborting the run withdraws a waiting call", async () => {
