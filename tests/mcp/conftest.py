@@ -5,6 +5,8 @@ from __future__ import annotations
 import itertools
 import json
 import signal
+import sys
+from collections.abc import Iterator
 from subprocess import PIPE, check_output
 
 import pytest
@@ -75,6 +77,17 @@ def provider(tmp_path_factory):
     processes = Processes(tmp_path_factory.mktemp("provider"))
     try:
         yield Provider(processes)
+    finally:
+        processes.close()
+
+
+@pytest.fixture(scope="session")
+def conformance_child(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
+    """A command that serves servers/conformance.py on its standard streams, and starts at once."""
+    processes = Processes(tmp_path_factory.mktemp("fork"))
+    try:
+        processes.listening(python_server("fork", processes.directory))
+        yield [sys.executable, "-IS", str(HERE / "servers/relay.py"), str(processes.directory)]
     finally:
         processes.close()
 

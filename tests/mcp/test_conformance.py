@@ -9,7 +9,6 @@ import re
 from pathlib import Path
 
 import pytest
-from clients import HttpClient
 from processes import QGATE, node_file, python_server
 
 SUITE = "node_modules/@modelcontextprotocol/conformance"
@@ -37,7 +36,9 @@ def checks(processes, url, revision):
 
 @pytest.mark.skipif(not os.environ.get("QGATE_LONG"), reason="takes minutes: set QGATE_LONG=1")
 @pytest.mark.parametrize("revision", ["2025-11-25", "2026-07-28"])
-def test_the_suite_gives_the_same_with_and_without_the_proxy(processes, gate, revision):
+def test_the_suite_gives_the_same_with_and_without_the_proxy(
+    processes, gate, conformance_child, revision
+):
     server = processes.listening(python_server("conformance", "http"))
     direct = checks(processes, server.url, revision)
     listed = Path(node_file(SUITE), "requirements", f"{revision}.yaml").read_text()
@@ -46,13 +47,11 @@ def test_the_suite_gives_the_same_with_and_without_the_proxy(processes, gate, re
     for scenario in required:
         assert "FAILURE" not in {status for _, status in direct[scenario]}, scenario
 
-    backs = {"url": ["--upstream", server.url], "child": ["--", *python_server("conformance")]}
+    backs = {"url": ["--upstream", server.url], "child": ["--", *conformance_child]}
     for back, options in backs.items():
         name = f"suite-{back}-{revision}"
         command = [QGATE, "mcp", "--name", name, "--listen", "127.0.0.1:0", *options]
         proxy = processes.listening(command, gate.env())
-        # Some scenarios do not wait as long as a child takes to start.
-        HttpClient(proxy, stateless=True)
         proxied = checks(processes, proxy.url, revision)
         assert proxied.keys() == direct.keys()
         for scenario in direct:

@@ -95,9 +95,9 @@ def test_approve_on_b_kill_a_and_read_the_result_from_c(processes, tmp_path):
                 assert (data / name).read_text() == "xx"
 
 
-def test_the_typescript_client_follows_a_held_call_as_a_task(processes, gate):
+def test_the_typescript_client_follows_a_held_call_as_a_task(processes, gate, conformance_child):
     command = [QGATE, "mcp", "--name", "tasks", "--listen", "127.0.0.1:0"]
-    proxy = processes.listening([*command, "--", *python_server("conformance")], gate.env())
+    proxy = processes.listening([*command, "--", *conformance_child], gate.env())
     with typescript_client(processes, [proxy.url], {}, "tasks") as call:
         task = call("held_sum", {"a": 1, "b": 2})["task"]
         gate.approve(task["taskId"], payload={"a": 1, "b": 5})
