@@ -152,7 +152,7 @@ def test_iterator_outside_of_the_payload_arrives_whole(gate):
 def test_a_change_by_the_caller_during_the_write_is_kept_but_not_written(fake, options):
     own = [Invoice("a")]
 
-    @fake.agent.guard("allow.mail", **options)
+    @fake.agent.guard("allow.mail", copy_arguments=True, **options)
     def send(batch):
         own[0].id = "changed"
         own.append(Invoice("b"))

@@ -128,9 +128,14 @@ def test_declared_failures_release_the_dedup_window(real):
         call()
 
 
-def test_a_result_test_that_raises_does_not_lose_the_write(fake):
-    assert failing(fake.agent, not_done_if=lambda result: result["error"])() == "charged"
-    assert outcomes(fake) == [("succeeded", None)]
+@pytest.mark.parametrize("error", [KeyError("error"), qg.NotDone("no")])
+def test_a_result_test_that_raises_leaves_a_doubt(fake, error):
+    def test(_):
+        raise error
+
+    with pytest.raises(qg.InDoubt, match="not_done_if raised"):
+        failing(fake.agent, not_done_if=test, atomic=True)()
+    assert outcomes(fake) == [("in_doubt", None)]
 
 
 def test_a_call_that_joined_a_declared_failure_runs_itself(fake):

@@ -3,6 +3,7 @@
 import datetime
 import functools
 import sqlite3
+import warnings
 from contextlib import closing
 from types import SimpleNamespace
 
@@ -79,6 +80,8 @@ OTHER_PLACES = {
     "comparison": lambda n: in_range(Client(n)),
     "assignments": lambda n: filling_rows(Client(n)),
     "own connection": lambda n: by_method(Connected(n)),
+    "whole connection": lambda n: as_a_whole(Connected(f"tenant {n}")),
+    "part of a connection": lambda n: as_a_whole(Connected(SimpleNamespace(name=f"tenant {n}"))),
     "key": lambda n: by_key({"db": {"host": n}}),
     "get": lambda n: by_key({"db": {"host": 1}, "zone": n}),
     "any name": lambda n: as_a_whole(SimpleNamespace(shop=n)),
@@ -104,6 +107,13 @@ def test_a_key_does_not_return_the_result_of_another_place(fake, kind):
     assert keyed(fake, build(1)) == keyed(fake, build(1))
     with pytest.raises(qg.KeyReused, match="scope="):
         keyed(fake, build(2))
+
+
+@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+def test_a_key_of_a_release_that_read_fewer_settings_is_found(fake, released):
+    write = OTHER_PLACES["whole connection"](1)
+    assert keyed(SimpleNamespace(agent=released.Gate()), write) == keyed(fake, write)
+    assert len(list(fake.agent.intents())) == 1
 
 
 def test_a_key_does_not_return_the_result_of_another_database_file(real, tmp_path):
@@ -137,9 +147,64 @@ def test_a_standing_approval_outlasts_an_upgrade(real, released, key, is_decorat
 
 
 @pytest.mark.parametrize("kind", SAME_PLACE)
-def test_a_retry_for_the_same_place_gets_the_recorded_result(fake, kind):
-    assert keyed(fake, SAME_PLACE[kind](1)) == keyed(fake, SAME_PLACE[kind](2))
+def test_a_retry_for_the_same_place_gets_the_recorded_result(fake, kind, recwarn):
+    first = keyed(fake, SAME_PLACE[kind](1))
+    assert (keyed(fake, SAME_PLACE[kind](1)), len(recwarn)) == (first, 0)
+    assert keyed(fake, SAME_PLACE[kind](2)) == first
     assert len(list(fake.agent.intents())) == 1
+    warned = [one.filename for one in recwarn if "scope=" in str(one.message)]
+    assert warned == [__file__] * (kind in ("token", "password in a URL", "connection"))
+
+
+def test_another_credential_gets_the_approval_with_a_warning(fake):
+    def pay(token):
+        client = Client(token=token)
+        return fake.agent.guard("hold.r", key="k", action="pay", hold="raise")(
+            lambda: client.token
+        )()
+
+    with pytest.raises(qg.Held) as held:
+        pay("test")
+    fake.reviewer.approve(held.value.intent_id)
+    with warnings.catch_warnings(), pytest.raises(UserWarning):
+        warnings.simplefilter("error")
+        pay("live")
+    with pytest.warns(UserWarning, match=r"client\.token.*scope=") as caught:
+        assert pay("live") == "live"
+    assert "live" not in str(caught[0].message)
+
+
+@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+def test_a_credential_that_another_process_has_used_gets_a_warning(fake, released):
+    write = as_a_whole(Client(token="a"))
+    keyed(SimpleNamespace(agent=released.Gate()), write)
+    with pytest.warns(UserWarning, match="scope="):
+        keyed(fake, write)
+
+
+@pytest.mark.filterwarnings("error::UserWarning")
+@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+def test_a_key_is_found_whether_or_not_its_engine_has_been_used(fake, released, tmp_path):
+    def job(client, engine, key):
+        with Session(engine) as session:
+
+            def write():
+                session.execute(text("select 1"))
+                session.commit()
+
+            client.guard("allow.r", key=key)(write)()
+
+    warm, cold = (create_engine(f"sqlite:///{tmp_path}/shop.db") for _ in range(2))
+    for client, engine, key in [
+        (fake.agent, warm, "first cold"),
+        (fake.agent, warm, "first cold"),
+        (fake.agent, warm, "first warm"),
+        (fake.agent, cold, "first warm"),
+        (released.Gate(), warm, "released"),
+        (fake.agent, warm, "released"),
+    ]:
+        job(client, engine, key)
+    assert len(list(fake.agent.intents())) == 3
 
 
 def test_an_object_that_moves_to_another_tenant_does_not_get_the_first_result(fake):

@@ -26,7 +26,7 @@ from ._http import Malformed
 from ._json import dump, encode
 from ._recent import Recent
 from ._runs import current_run, run_headers
-from ._settings import Settings, check_seconds
+from ._settings import Settings, check_key_lifetime, check_seconds
 from ._transport import (
     Request,
     Response,
@@ -79,6 +79,7 @@ class Api:
         trigger: str = "write",
         action: str | None = None,
         key: str | None = None,
+        key_lifetime: str | None = None,
         join: bool = False,
         expires_in: str = "3d",
         policy: str | None = None,
@@ -90,8 +91,8 @@ class Api:
     ) -> Intent:
         """Asks for a write; `phase` has the decision. Raises `Duplicate` for a duplicate.
 
-        The same `key` names the same intent, whose present phase is returned. With `join`, so does
-        an equal intent of this agent that is still open.
+        The same `key` names the same intent, whose present phase and `undone_by` are returned. It
+        lasts for `key_lifetime` after the intent's end. `join` also finds an equal open intent.
 
         `context` is your claim about the call for rules and reviewers, usually with a `reason`. It
         may differ in a repeat; the intent keeps the first.
@@ -100,15 +101,17 @@ class Api:
         body |= user_members(on_behalf_of, on_behalf_of_verified)
         body |= submit_members(action, expires_in, join)
         sent_key = random_key() if key is None else header_key(key)
-        return (await self.send_submit(body, sent_key, run_headers(current_run())))[0]
+        check_key_lifetime(key_lifetime, has_key=key is not None)
+        query, headers = {"key_lifetime": key_lifetime}, run_headers(current_run())
+        return (await self.send_submit(body, sent_key, headers, query))[0]
 
     async def send_submit(
         self,
         body: dict[str, Any],
         key: str,
         headers: Mapping[str, str],
+        query: Mapping[str, object],
         claim: Claim | None = None,
-        refuse_twins: bool = False,
     ) -> tuple[Intent, bool, bool]:
         """The intent, whether it is an earlier one without an order, and whether it was joined."""
 
@@ -121,8 +124,8 @@ class Api:
             has_joined = bool(answer.get("joined"))
             return intent, not has_order and (response.is_replay or has_joined), has_joined
 
-        path = "/v1/intents?twins=refuse" if refuse_twins else "/v1/intents"
-        request = Request("POST", path, dump(body), key=key, may_look_up=True, headers=headers)
+        path = "/v1/intents"
+        request = Request("POST", path, dump(body), query, key, may_look_up=True, headers=headers)
         try:
             intent, is_earlier, has_joined = await self.transport.send(
                 request if claim is None else claim.add_to(request), read
@@ -131,7 +134,9 @@ class Api:
             raise self._specific(error) from None
         return (await self.intent(intent.id) if is_earlier else intent), is_earlier, has_joined
 
-    async def batch(self, intents: Sequence[Mapping[str, Any]]) -> list[Intent | GateError]:
+    async def batch(
+        self, intents: Sequence[Mapping[str, Any]], *, key_lifetime: str | None = None
+    ) -> list[Intent | GateError]:
         """Submits up to 1,000 bodies of `POST /v1/intents`; returns an intent or an error for each.
 
         Give each a `request_key` to be able to send those again that were `Unavailable`.
@@ -148,7 +153,9 @@ class Api:
 
         body, ndjson = b"\n".join([*lines, b""]), "application/x-ndjson"
         request = Request("POST", "/v1/intents/batch", body, content_type=ndjson, may_look_up=True)
-        request = replace(request, headers=run_headers(current_run()))
+        request = replace(
+            request, query={"key_lifetime": key_lifetime}, headers=run_headers(current_run())
+        )
         items = await self.transport.send(request, read)
         for index, item in enumerate(items):
             if isinstance(item, Intent) and item.raw.get("idempotency_replayed"):
@@ -193,7 +200,7 @@ class Api:
 
         before = None
         while True:
-            query = {**filters, "phase": phase, "limit": 1000, "before": before}
+            query = {"limit": 1000, **filters, "phase": phase, "before": before}
             page, before = await self.transport.send(
                 Request("GET", "/v1/intents", None, query), read
             )

@@ -17,14 +17,15 @@ from typing import Any
 
 from . import _io
 from ._api import Api
-from ._calls import ownership
+from ._calls import kept, ownership
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
+from ._inference import uncompared
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._runs import in_run
-from .call import Call, Cancellation
+from .call import WAITING, Call, Cancellation
 from .errors import (
     AlreadyDone,
     Cancelled,
@@ -64,12 +65,12 @@ class Attempt:
         self, api: Callable[[], Api], call: Call, cancellation: Cancellation | None
     ) -> None:
         self._has_joined = False
-        self._is_earlier = False
         self._advice = ""
         self._cancellation = cancellation
         self._connect = api
         self._call = call
         self._claiming: asyncio.Task[Lease | None] | None = None
+        self._is_claiming_approval = False
         self._is_abandoned = False
         self._started = time.monotonic()
         self.intent: Intent | None = None
@@ -77,6 +78,12 @@ class Attempt:
         """The phase in which the intent was last seen."""
         self.submitted: Any = call.arguments
         """The payload that the intent was submitted with."""
+        self.is_earlier = False
+        """Whether the gate had the intent before this call."""
+        self.was_held = False
+        """Whether the intent needed an approval."""
+        self.unconfirmed: list[str] = []
+        """The values that are not compared, and may have been others for the earlier call."""
 
     async def begin(self) -> Lease | Recorded | Simulation:
         api, call = self._connect(), self._call
@@ -105,7 +112,7 @@ class Attempt:
                 if (
                     self.intent
                     and call.key is None
-                    and call.hold == "wait"
+                    and call.hold in WAITING
                     and call.timeout is None
                 ):
                     turn = api.queues.setdefault(self.intent.id, asyncio.Lock())
@@ -121,9 +128,15 @@ class Attempt:
         self._is_abandoned = True
         if (claiming := self._claiming) is None:
             return
+        # An adapter withdraws a cancelled call instead, and a resume asks again.
+        if report is None and self._is_claiming_approval and self._cancellation is None:
+            assert self.intent is not None, "an approval has an intent"
+            kept.keep(self.intent.id, claiming)
+            return
         await asyncio.wait([claiming])
         if not claiming.cancelled() and not claiming.exception() and (lease := claiming.result()):
-            await lease.finish(report or lease.unused("interrupted before it started"))
+            unused = lease.unused("interrupted before it started", may_repeat=self.was_held)
+            await lease.finish(report or unused)
 
     async def _withdraw(self) -> None:
         self._is_abandoned = True
@@ -133,7 +146,7 @@ class Attempt:
             await withdraw(self._connect, self.intent.id, ABANDONED)
 
     async def _submit_and_proceed(self, api: Api) -> Lease | Recorded:
-        claim = api.claims.new(self._call)
+        claim, self._is_claiming_approval = api.claims.new(self._call), False
         self._claiming = claiming = _io.spawn(self._submit(api, claim))
         try:
             lease = await asyncio.shield(claiming)
@@ -148,7 +161,7 @@ class Attempt:
 
     async def _withdraw_if_denied(self, api: Api, intent: Intent) -> Intent:
         # A withdrawn call reads its denial again, so that no later call takes it for its own.
-        may_be_denied = self._is_earlier and (
+        may_be_denied = self.is_earlier and (
             intent.phase in ("held", "allowed") or intent.raw.get("block_reason") == DENIED
         )
         if not (may_be_denied and self._cancellation and self._cancellation.is_denied()):
@@ -169,7 +182,9 @@ class Attempt:
             raise
         self.intent, self.submitted, self.phase = found.intent, found.payload, found.intent.phase
         self._has_joined, self._advice = found.has_joined, found.advice
-        self._is_earlier = found.is_earlier
+        self.is_earlier, self.was_held = found.is_earlier, False
+        own = self._call.origin.uncompared
+        self.unconfirmed = uncompared.unconfirmed(found.intent.id, own, found.is_earlier)
         if claim.order is None:
             return None
         lease = self._lease(api, claim.order, came_with_submit=True)
@@ -188,21 +203,26 @@ class Attempt:
         # Changed look-ups hold an intent again under a new digest, as often as people approve it.
         while claims[intent.approval_digest] < _CLAIMS_MAX:
             claims[intent.approval_digest] += 1
-            if intent.awaits_approval and self._call.hold == "wait":
+            self.was_held = self.was_held or intent.was_held
+            if intent.awaits_approval and self._call.hold in WAITING:
                 held = intent.error()
                 assert isinstance(held, Held), "the phase is held"
                 log.warning("%s Waiting for a decision at %s", held.summary, intent.url)
                 intent = await self._wait_while(api, intent, "held")
-            if intent.phase != "allowed":
+            if intent.phase != "allowed" and not (
+                intent.phase == "claimed" and kept.is_kept(intent.id)
+            ):
                 return await self._outcome(api, intent)
             if self._is_abandoned:
                 raise asyncio.CancelledError
             self.phase = intent.phase
             self._claiming = _io.spawn(self._claim(api, intent))
+            self._is_claiming_approval = self.was_held
             try:
                 if lease := await asyncio.shield(self._claiming):
                     return lease
             except Refused as error:
+                self._is_claiming_approval = False
                 if error.status != 409:
                     raise
                 intent = await api.intent(intent.id)
@@ -212,6 +232,7 @@ class Attempt:
                 ):
                     raise
             else:
+                self._is_claiming_approval = False
                 with _as_doubt(intent):
                     intent = await self._wait_while(api, intent, "allowed", "claimed")
                 if intent.phase != "held":
@@ -220,9 +241,10 @@ class Attempt:
 
     async def _claim(self, api: Api, intent: Intent) -> Lease | None:
         """None if a connector writes."""
-        asked_at = time.monotonic()
+        order = await kept.take(intent.id)
+        asked_at = time.monotonic() if order is None else -math.inf
         with in_run(self._call.run):
-            order = await api.execute(intent.id, lease=self._call.lease)
+            order = order or await api.execute(intent.id, lease=self._call.lease)
         if order.run_by == "gate":
             return None
         lease = self._lease(api, order, came_with_submit=False)
@@ -251,7 +273,7 @@ class Attempt:
         with _as_doubt(intent):
             if await ownership.belongs_to_another(api, self._call, intent, self._has_joined):
                 raise _SubmitAgain
-        if error is None and (rollback := intent.raw.get("undone_by")):
+        if error is None and (rollback := intent.undone_by):
             raise intent.explain(Undone, f"{rollback} has undone some or all of it, or may have")
         try:
             order_id = intent.raw.get("execution_id")

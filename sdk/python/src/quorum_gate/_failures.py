@@ -92,7 +92,11 @@ class Failures:
             return False
         if isinstance(error, ErrorResult):
             is_named = isinstance(error.__cause__, self.errors)
-            return bool(self.atomic) or is_named or self.covers_result(error.value)
+            try:
+                return bool(self.atomic) or is_named or self.covers_result(error.value)
+            except InDoubt:
+                log.exception("not_done_if raised, so the write is in doubt")
+                return False
         frames = traceback.walk_tb(error.__traceback__)
         if self.source is not None and all(frame.f_code is not self.source for frame, _ in frames):
             return False
@@ -104,11 +108,13 @@ class Failures:
         return (bool(self.atomic) and is_failure) or isinstance(error, named)
 
     def covers_result(self, value: object) -> bool:
+        """Raises `InDoubt` if the test raises, since the result may be a failure or not."""
         try:
             return self.result_test is not None and bool(self.result_test(value))
-        except Exception:
-            log.exception("not_done_if raised, so the write counts as carried out")
-            return False
+        except Exception as error:
+            raise InDoubt(
+                f"the write returned, but not_done_if raised {_with_class(error)}"
+            ) from error
 
 
 NONE_DECLARED = Failures()

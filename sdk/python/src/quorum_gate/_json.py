@@ -6,6 +6,7 @@ import base64
 import dataclasses
 import datetime
 import enum
+import hashlib
 import io
 import json
 import math
@@ -57,6 +58,12 @@ def dump(plain: Any) -> bytes:
 
 def canonical(plain: Any) -> str:
     return _canonical(plain)
+
+
+def payload_hash(plain: Any) -> str:
+    """As the gate lists it for an intent with this payload."""
+    text = json.dumps(plain, ensure_ascii=False, sort_keys=True, separators=(",", ":"))
+    return hashlib.sha256(text.encode(errors="surrogatepass")).hexdigest()
 
 
 def same(one: Any, other: Any) -> bool:

@@ -25,7 +25,7 @@ _ORDER_SECONDS = 15 * 60
 RETRYABLE = "retryable"
 """Marks the result of a declared failure, after which a repeat runs the write again."""
 ARGUMENTS_CHANGED = "arguments_changed"
-"""Marks the result of a write whose arguments changed while it ran, perhaps not by its doing."""
+"""Marks the result of a write whose arguments changed during its call, perhaps by its doing."""
 
 
 @dataclass(frozen=True)
@@ -45,7 +45,7 @@ class Report:
 
     @staticmethod
     def of_value(value: object, keep: bool, failures: Failures) -> Report:
-        """Never fails: a result that cannot be kept must not lose the report."""
+        """A result that cannot be kept does not lose the report. Only `not_done_if` can fail."""
         if failures.covers_result(value):
             return Report("failed", {"error": "it returned a failure", RETRYABLE: True}, "none")
         if not keep and value is not None:
@@ -90,16 +90,21 @@ class Lease:
         )
         self._reporting: asyncio.Task[None] | None = None
 
-    def unused(self, why: str) -> Report:
+    def unused(self, why: str, *, may_repeat: bool = False) -> Report:
         """The report if the write never starts.
 
         A call that was cut off during its submit can be repeated under its key, whether or not the
         submit had claimed it.
         """
         report = Report.of_error(NotDone(why))
-        if self.came_with_submit:
+        if self.came_with_submit or may_repeat:
             return replace(report, result={**report.result, RETRYABLE: True})
         return report
+
+    def hand_over(self) -> Order:
+        """Leaves the heartbeats and the report to another lease."""
+        self._heartbeats.cancel()
+        return self.order
 
     async def confirm_if_old(self, asked_at: float) -> None:
         """After retries the order may be a replay whose lease has ended since."""

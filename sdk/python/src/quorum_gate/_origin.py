@@ -42,8 +42,12 @@ class Origin:
     """What else tells such runs apart."""
     settings: Mapping[str, Any] = dataclasses.field(default_factory=dict)
     """The plain values around the function that its code reads."""
+    newer_settings: frozenset[str] = frozenset()
+    """The names of those that release ed34ae8 did not read."""
+    uncompared: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
+    """Digests of such values that may differ in a retry. They never leave the process."""
     fields: frozenset[str] = frozenset()
-    """Members of the metadata that are sent even without a value. See `_scope.kind_fields`."""
+    """Members of the metadata that are sent even without a value. See `kind_fields`."""
     secrets: tuple[Any, ...] = ()
     """What the arguments contain, but their JSON masks or leaves out."""
     has_unique_key: bool = True
@@ -58,6 +62,10 @@ class Origin:
     """The intent that the call resumes, so that it submits nothing."""
     step: str | None = None
     """Names a call without a key across the resumes of a graph. See `_calls.steps`."""
+    function: str | None = None
+    """The action without its module, if the program did not name it. See `_calls.renamed`."""
+    is_key_in_payload: bool = False
+    """Whether the payload decides the key, so that an equal payload means an equal key."""
 
 
 def changed(frozen: T, /, **members: Any) -> T:
@@ -84,8 +92,8 @@ def main_digest(digests: Mapping[str, str], name: str) -> str | None:
     return re.split("[-.]", str(digests.get(name, "")))[0] or None
 
 
-def name_of(function: Callable[..., Any]) -> str:
-    """Module and qualified name, the same whether the module is imported or run."""
+def name_of(function: Callable[..., Any]) -> tuple[str, str]:
+    """The qualified name with its module and without, whether the module is imported or run."""
     function = inspect.unwrap(function)
     while hasattr(function, "func") and not hasattr(function, "__qualname__"):
         function = inspect.unwrap(function.func)
@@ -95,14 +103,15 @@ def name_of(function: Callable[..., Any]) -> str:
     body = function if inspect.isroutine(function) else type(function).__call__
     file = getattr(body, "__globals__", {}).get("__file__")
     if not isinstance(file, str):
-        return name
+        return name, name
     path = Path(file).absolute()
     parts = [] if path.stem == "__init__" else [path.stem]
     for folder in path.parents:
         if not (folder / "__init__.py").exists():
             break
         parts.insert(0, folder.name)
-    return ".".join([*parts, name.replace(".<locals>", "")])
+    name = name.replace(".<locals>", "")
+    return ".".join([*parts, name]), name
 
 
 def data_of(value: object) -> list[Any] | None:

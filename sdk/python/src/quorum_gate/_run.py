@@ -12,17 +12,19 @@ from typing import Any
 from . import _io
 from ._api import Api
 from ._attempt import Attempt, Recorded
-from ._calls import altered, tracing
-from ._calls.steps import current_thread, take_step
+from ._calls import altered, steps, tracing
 from ._context import with_surrounding
 from ._failures import NONE_DECLARED, Failures, describe_error
+from ._inference import uncompared
 from ._json import encode, same
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._origin import changed
 from ._runs import current_run, in_run
+from ._settings import check_key_lifetime
 from ._transaction import Uncommitted, defer, uncommitted
+from ._values.handover import Change
 from ._values.secrets import masked_in
-from .call import Call, Options, Permit, current_scope, scope
+from .call import TELLING, Call, Options, Permit, current_scope, scope
 from .errors import AlreadyDone, Duplicate, GateError, InDoubt, KeyReused, NotDone
 from .models import Order, Simulation
 from .outcomes import Outcome, record, with_note
@@ -30,6 +32,10 @@ from .undo import Capture
 
 # How long an interrupted or cancelled caller stays for its report.
 _FAREWELL_SECONDS = 2.0
+_CONFLICT = (
+    "it changed copies of its arguments while other code changed the same values, so the caller's "
+    "objects lack its changes"
+)
 
 
 @dataclass(frozen=True)
@@ -48,13 +54,14 @@ class Write:
     """Names what decides where it writes and has changed since the call was made, if anything."""
     give_back: Callable[[Any], Any] = lambda result: result
     """Applies the changes of `perform` to the caller's objects, and puts those into its result."""
-    was_disturbed: Callable[[], bool] = lambda: False
-    """Whether an argument that could not be copied has changed while `perform` ran."""
+    find_change: Callable[[], Change | None] = lambda: None
+    """How the caller's objects have changed during the call, if at all."""
     capture: Capture | None = None
 
 
 def snapshot(call: Call) -> Call:
     """The call as it is sent, detached from the caller's objects."""
+    check_key_lifetime(call.key_lifetime, has_key=call.key is not None)
     arguments, secrets = encode(call.arguments, "arguments"), masked_in(call.arguments)
     # If it joined a write that cannot end before it does, a call would wait for itself.
     is_inside = call.resource in current_scope().running
@@ -66,7 +73,7 @@ def snapshot(call: Call) -> Call:
         origin=changed(call.origin, secrets=secrets) if secrets else call.origin,
         metadata=encode(call.metadata, "metadata"),
         context=with_surrounding(call.context),
-        run=call.run or current_run(current_thread()),
+        run=call.run or current_run(steps.current_thread()),
         join=False if is_inside else call.join,
     )
 
@@ -96,6 +103,7 @@ def _carry_out(run: _Run, write: Write) -> Any:
         begun = _io.block_on(run.attempt.begin())
         if not isinstance(begun, Lease):
             return run.without_write(begun)
+        run.warn_if_unconfirmed()
         try:
             approved = run.approved(begun)
             with run.writing(approved), run_span(begun.order):
@@ -118,6 +126,7 @@ async def _carry_out_async(run: _Run, write: Write) -> Any:
         begun = await _io.wait_on(run.attempt.begin())
         if not isinstance(begun, Lease):
             return run.without_write(begun)
+        run.warn_if_unconfirmed()
         try:
             approved = run.approved(begun)
             with run.writing(approved), run_span(begun.order):
@@ -164,7 +173,8 @@ class _Run:
 
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
-        self._step = take_step(self._call)
+        self._step = steps.take_step(self._call)
+        self._steps_before = steps.steps_before(self._call, self._step)
         if self._step is not None:
             origin = changed(self._call.origin, step=self._step.name)
             self._call = changed(self._call, origin=origin)
@@ -186,12 +196,30 @@ class _Run:
         try:
             yield
             is_made = self._report is None or self._report.status == "succeeded"
-        except (AlreadyDone, Duplicate):
+        except Duplicate as error:
+            if isinstance(error, AlreadyDone):
+                self._refuse_stale_replay()
             is_made = True
             raise
         finally:
             if self._step is not None:
-                self._step.is_taken = is_made
+                self._step.is_taken = self._step.is_made = is_made
+            if self._steps_before and self._may_have_written():
+                steps.note_followed(self._steps_before)
+
+    def _may_have_written(self) -> bool:
+        """Whether this call has written, itself or through a connector."""
+        if self._report is not None or self._is_started:
+            return self._report is None or self._report.effect != "none"
+        is_new = self.attempt.was_held or not self.attempt.is_earlier
+        return is_new and self.attempt.phase in ("claimed", "succeeded", "in_doubt")
+
+    def _refuse_stale_replay(self) -> None:
+        if self._step is not None and self.attempt.intent and self.attempt.is_earlier:
+            steps.refuse_stale_replay(self._step, self._call, self.attempt.intent)
+
+    def warn_if_unconfirmed(self) -> None:
+        uncompared.warn(self._call.action, self.attempt.unconfirmed)
 
     def attributes(self) -> dict[str, str | None]:
         """What the call's span says about it."""
@@ -218,7 +246,9 @@ class _Run:
 
     def without_write(self, begun: Recorded | Simulation) -> Any:
         if isinstance(begun, Simulation):
-            return begun.for_model if self._call.hold == "tell" else begun
+            return begun.for_model if self._call.hold in TELLING else begun
+        self._refuse_stale_replay()
+        self.warn_if_unconfirmed()
         if begun.is_replay:
             log.info("%s was carried out earlier; the call returns its result", begun.intent.id)
         if begun.intent.revision > 1:
@@ -238,7 +268,7 @@ class _Run:
         return outcome
 
     def _told(self, value: Any, outcome: Outcome) -> Any:
-        is_told = self._call.hold == "tell" and not outcome.is_replay
+        is_told = self._call.hold in TELLING and not outcome.is_replay
         return with_note(value, outcome.for_model) if is_told else value
 
     def approved(self, lease: Lease) -> dict[str, Any]:
@@ -270,7 +300,12 @@ class _Run:
         self._note_revision(approved)
         submitted = None if self._revised is None else self.attempt.submitted
         running = current_scope().running | {self._call.resource}
-        options = Options(running=running, permit=self._permit, submitted=submitted)
+        options = Options(
+            running=running,
+            permit=self._permit,
+            submitted=submitted,
+            was_held=self.attempt.was_held,
+        )
         return _scope_in_run(options, self._call.run) if self._call.run else scope(options)
 
     def returned(self, value: object) -> None:
@@ -298,19 +333,39 @@ class _Run:
 
     def finish(self, lease: Lease) -> concurrent.futures.Future[None] | None:
         """Starts the report, unless the caller's transaction has to end first."""
+        if self.final_report().status == "succeeded":
+            self._note_change(lease)
         call, report = self._call, self.final_report()
         has_succeeded = report.status == "succeeded"
-        if has_succeeded and self._write.was_disturbed():
-            lease.remarks[ARGUMENTS_CHANGED] = True
-            log.warning(
-                "The arguments of %s changed while it ran, so it may have written other values "
-                "than were approved. Pass plain data, which the guard can copy.",
-                lease.order.intent_id,
-            )
         self._give_back(report)
         if has_succeeded and defer(Uncommitted(call, lease, report, self._value, self._failures())):
             return None
         return _io.start(lease.finish_call(call, report))
+
+    def _note_change(self, lease: Lease) -> None:
+        """After a write that has succeeded."""
+        try:
+            change = self._write.find_change()
+        except Exception:
+            # The write has happened, so its outcome must still be reported and returned.
+            log.exception("the arguments cannot be compared after the write")
+            change = Change.SHARED
+        if change is None:
+            return
+        lease.remarks[ARGUMENTS_CHANGED] = True
+        if change is Change.CONFLICT:
+            advice = "To let it share them, pass copy_arguments=False to the guard"
+            self._error = InDoubt(f"the write returned, but {_CONFLICT}. {advice}")
+            self._report = Report("in_doubt", {"error": _CONFLICT})
+        elif change is Change.LOST:
+            log.warning("%s was carried out, but %s.", lease.order.intent_id, _CONFLICT)
+        elif change is Change.SHARED and self.attempt.was_held:
+            log.warning(
+                "The arguments of %s changed while it ran. Unless the function changed them "
+                "itself, it may have written other values than were approved. Pass plain data "
+                "with copy_arguments=True to rule that out.",
+                lease.order.intent_id,
+            )
 
     def _give_back(self, report: Report) -> None:
         try:

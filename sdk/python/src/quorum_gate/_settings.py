@@ -14,6 +14,17 @@ from ._http import Endpoint
 from .errors import Misconfigured
 
 DEFAULT_ENDPOINT = "http://127.0.0.1:4000"
+KEY_SECONDS = 86_400
+"""How long a key lasts after its call has ended, unless the call asks for longer."""
+KEY_SECONDS_MAX = 90 * KEY_SECONDS
+_SECONDS = {
+    "ms|milliseconds?": 0.001,
+    "s|secs?|seconds?": 1,
+    "m|mins?|minutes?": 60,
+    "h|hrs?|hours?": 3600,
+    "d|days?": 86_400,
+    "w|weeks?": 604_800,
+}
 
 
 @dataclass(frozen=True)
@@ -86,3 +97,27 @@ def check_seconds(name: str, seconds: float, least: float = 0, most: float = mat
         upper = f" and at most {most:g}" if math.isfinite(most) else ""
         raise Misconfigured(f"{name} must be at least {least:g}{upper} seconds")
     return seconds
+
+
+def check_key_lifetime(lifetime: str | None, has_key: bool = True) -> None:
+    """Its limits are for the gate to check."""
+    if lifetime is not None and not (isinstance(lifetime, str) and lifetime):
+        raise Misconfigured('key_lifetime must be a duration such as "30d"')
+    if lifetime is not None and not has_key:
+        raise Misconfigured("key_lifetime says how long a key lasts, but the call has no key=")
+
+
+def seconds_in(duration: str) -> float | None:
+    """Reads the usual spellings, such as `30s`, `1h30m`, `7 days` and `PT48H`."""
+    text = duration.strip().lower()
+    if re.fullmatch(r"p(\d+[wd])*(t(\d+[hms])+)?", text):
+        text = text[1:].replace("t", "")
+    part = r"(\d+(?:\.\d+)?) *([a-z]+) *"
+    parts = re.findall(part, text) if re.fullmatch(f"(?:{part})+", text) else []
+    seconds = [
+        float(count) * size
+        for count, unit in parts
+        for names, size in _SECONDS.items()
+        if re.fullmatch(names, unit)
+    ]
+    return sum(seconds) if parts and len(seconds) == len(parts) else None

@@ -13,14 +13,16 @@ from typing import Any, Literal
 from ._context import Context, check_context, merge
 from ._failures import NONE_DECLARED, ErrorTypes, Failures, ResultTest
 from ._origin import Origin, changed
-from ._settings import check_seconds
+from ._settings import check_key_lifetime, check_seconds
 from ._transport import header_key
 from ._values.fields import Path, generated_paths
 from .errors import Misconfigured
 from .undo import Capture
 
-Hold = Literal["wait", "raise", "tell"]
-_HOLDS = ("wait", "raise", "tell")
+Hold = Literal["wait", "raise", "tell", "wait_or_tell"]
+WAITING = ("wait", "wait_or_tell")
+TELLING = ("tell", "wait_or_tell")
+_HOLDS = ("wait", "raise", *TELLING)
 
 
 @dataclass(frozen=True)
@@ -34,10 +36,13 @@ class Call:
         action: what carries it out, such as a function's name. Reviewers see it.
         scope: what else decides where the write goes, such as a tenant or a conversation. The gate
             gets only a digest, keyed with the API key.
-        key: names the call across retries and restarts, within all of the above and the API key.
-            A repeat gets the first one's outcome until a day after that ended. Any text.
+        key: names the call across retries and restarts, within all of the above and the agent.
+            A repeat gets the first one's outcome. Any text.
+        key_lifetime: how long the key lasts after the call has ended, from the default `24h` to
+            `90d`.
         hold: what a held call does. `wait` for the decision; `raise` `Held`; or `tell`, which
             returns the `for_model` text of `Held`, and of every other `GateError`.
+            `wait_or_tell` waits like `wait`, and returns errors as text like `tell`.
         timeout: seconds to wait for people, a connector or another process that runs this call.
             Then it raises `Held` or `InDoubt`, and a repeat continues it.
         join: by default, a call without a key uses the approval of an equal call but never its
@@ -66,6 +71,7 @@ class Call:
     action: str | None = None
     scope: str = field(default="", repr=False)
     key: str | None = None
+    key_lifetime: str | None = None
     hold: Hold = "wait"
     timeout: float | None = None
     join: bool | None = None
@@ -89,7 +95,7 @@ class Call:
         if not isinstance(self.arguments, Mapping):
             raise Misconfigured("a payload must be a mapping of names to values")
         if self.hold not in _HOLDS:
-            raise Misconfigured('hold must be "wait", "raise" or "tell"')
+            raise Misconfigured('hold must be "wait", "raise", "tell" or "wait_or_tell"')
         if not isinstance(self.scope, str):
             raise Misconfigured("a scope must be a text")
         if not isinstance(self.metadata, Mapping | None):
@@ -97,6 +103,7 @@ class Call:
         check_context(self.context)
         if self.key is not None:
             header_key(self.key)
+        check_key_lifetime(self.key_lifetime)
         if self.timeout is not None:
             check_seconds("timeout", self.timeout)
         check_seconds("lease", self.lease, 5, 900)
@@ -121,13 +128,16 @@ class Call:
 
 
 @contextmanager
-def call_options(*, key: str | None = None, hold: Hold | None = None) -> Iterator[None]:
+def call_options(
+    *, key: str | None = None, key_lifetime: str | None = None, hold: Hold | None = None
+) -> Iterator[None]:
     """Gives the guarded functions that are called inside the block a key and a hold mode.
 
-    The first call gets `key`, further ones `key#2` and so on; a guard's own `key=` wins. Guarded
-    functions that those call in turn are not affected.
+    The first call gets `key`, further ones `key#2` and so on; a guard's own `key=` and
+    `key_lifetime=` win. Guarded functions that those call in turn are not affected.
     """
-    with scope(Options(key, hold, current_scope().running)):
+    check_key_lifetime(key_lifetime)
+    with scope(Options(key, hold, current_scope().running, key_lifetime=key_lifetime)):
         yield
 
 
@@ -168,6 +178,9 @@ class Options:
     """Set by an adapter."""
     submitted: Mapping[str, Any] | None = None
     """If a reviewer revised the write that this code is part of, its payload before that."""
+    was_held: bool = False
+    """Whether the write that this code is part of needed an approval."""
+    key_lifetime: str | None = None
     _calls: Iterator[int] = field(default_factory=lambda: itertools.count(1))
 
     def apply(self, call: Call, context: Context | None) -> Call:
@@ -179,7 +192,8 @@ class Options:
         if hold not in _HOLDS or (key is not None and not (isinstance(key, str) and key)):
             # That raises the error which names the option.
             return replace(call, key=key, hold=hold)
-        return changed(call, key=key, hold=hold, context=context)
+        lifetime = call.key_lifetime or self.key_lifetime
+        return changed(call, key=key, key_lifetime=lifetime, hold=hold, context=context)
 
 
 class Permit:

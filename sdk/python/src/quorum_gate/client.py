@@ -28,7 +28,7 @@ from ._origin import Origin
 from ._runs import keeping_run
 from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
 from ._worker import Flag, Worker
-from .call import Call, Hold, current_scope
+from .call import TELLING, Call, Hold, current_scope
 from .errors import GateError, Misconfigured
 from .guard import Guard
 from .models import Intent, Order
@@ -45,6 +45,7 @@ Self = TypeVar("Self", bound="BaseGate")
 class _GuardOptions(TypedDict, total=False):
     trigger: str
     key: str | Callable[..., str | None] | None
+    key_lifetime: str | None
     payload: Callable[..., Mapping[str, Any]] | None
     exclude: Collection[str]
     scope: str | Callable[..., str] | None
@@ -61,6 +62,7 @@ class _GuardOptions(TypedDict, total=False):
     atomic: bool | None
     not_done_if: ResultTest | None
     undo: Undo | None
+    copy_arguments: bool | None
 
 
 class BaseGate:
@@ -73,6 +75,8 @@ class BaseGate:
             Default: `QGATE_ENDPOINT`, else `http://127.0.0.1:4000`.
         api_key: default: `QGATE_API_KEY`. If that is not set yet, the environment is read again
             at the first request.
+        require_scope: whether every guard and adapter must state its `scope`, if its function is a
+            method or a closure, or gets more than its payload. Then no scope is inferred.
         timeout: seconds for one request, with all its retries. Look-ups can take five of them.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
@@ -87,6 +91,7 @@ class BaseGate:
         endpoint: str | Sequence[str] | None = None,
         api_key: str | None = None,
         *,
+        require_scope: bool = False,
         timeout: float = 15,
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
@@ -97,6 +102,7 @@ class BaseGate:
         not_done_if: ResultTest | None = None,
     ) -> None:
         self._failures = Failures.from_options(not_done, atomic, not_done_if)
+        self._requires_scope = require_scope
         self._given = (endpoint, api_key)
         self._settings = Settings(
             read_endpoints(endpoint),
@@ -151,6 +157,7 @@ class BaseGate:
         trigger: str = "write",
         hold: Hold = "wait",
         key: str | Callable[..., str | None] | None = None,
+        key_lifetime: str | None = None,
         payload: Callable[..., Mapping[str, Any]] | None = None,
         exclude: Collection[str] = (),
         scope: str | Callable[..., str] | None = None,
@@ -168,6 +175,7 @@ class BaseGate:
         atomic: bool | None = None,
         not_done_if: ResultTest | None = None,
         undo: Undo | None = None,
+        copy_arguments: bool | None = None,
     ) -> Callable[[Callable[..., Any]], Callable[..., Any]]:
         """Decorates a sync or async function or method, so that it runs only as the gate allows.
 
@@ -183,13 +191,16 @@ class BaseGate:
             exclude: parameters that stay out of the payload. `self`, `cls` and the context objects
                 of agent frameworks always do.
             scope: where the write goes, given like `key`: `"{self.region}"`. Without it, the SDK
-                infers a scope from `self`, excluded arguments and the closure.
+                infers a scope from `self`, excluded arguments and the closure, unless the client
+                has `require_scope`.
             action: the name that reviewers see, and that keys belong to. Default: the function's,
                 with its module. Set it to keep open calls and keys across a renaming.
             context: your claim about the call for rules and reviewers, which may differ in a retry:
                 a mapping, a function of the arguments, or the names of parameters, as `["reason"]`.
                 Such parameters are sent as context instead of in the payload.
             undo: reads and restores the state that the function changes. See `rollbacks_of`.
+            copy_arguments: whether the function works on copies, whose changes reach the caller's
+                objects when it ends. Default: only if it is async and people approved the call.
 
         The other options are those of `Call`.
         """
@@ -198,6 +209,7 @@ class BaseGate:
             {},
             trigger=trigger,
             action=action,
+            key_lifetime=key_lifetime,
             hold=hold,
             timeout=timeout,
             join=join,
@@ -212,7 +224,7 @@ class BaseGate:
             not_done_if=not_done_if,
         )
         return lambda function: Guard(
-            self, function, template, key, payload, exclude, scope, context, undo
+            self, function, template, key, payload, exclude, scope, context, undo, copy_arguments
         ).wrap()
 
     def run(self, call: Call, perform: Callable[[dict[str, Any]], Any]) -> Any:
@@ -227,7 +239,7 @@ class BaseGate:
         try:
             return _run.run(self._api, call, self._write(perform))
         except GateError as error:
-            if call.hold == "tell":
+            if call.hold in TELLING:
                 return _run.tell(error)
             raise
 
@@ -236,7 +248,7 @@ class BaseGate:
         try:
             return await _run.arun(self._api, call, self._write(perform))
         except GateError as error:
-            if call.hold == "tell":
+            if call.hold in TELLING:
                 return _run.tell(error)
             raise
 

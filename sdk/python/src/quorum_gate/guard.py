@@ -7,24 +7,23 @@ import hashlib
 import inspect
 import warnings
 from collections.abc import Callable, Collection, Iterator, Mapping
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Protocol
 
-from . import _run
+from . import _inference, _run
 from ._api import Api
+from ._calls import renamed
 from ._calls.earlier import is_repeated_by_caller
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
-from ._json import SCALARS, encode, same
-from ._origin import changed, data_of, name_of
+from ._json import encode, same
+from ._origin import Origin, changed, data_of, name_of
 from ._runs import current_run
-from ._scope import CREDENTIAL, Settings, SettingsReader, Surroundings, kind_fields, without_objects
-from ._values.copies import Copies
+from ._values.handover import Handover
 from ._values.parameters import Parameters, Snapshot
-from ._values.restore import Mismatch
 from ._values.secrets import masked_in
-from .call import Call, Options, Permit, current_scope, scope
+from .call import TELLING, Call, Options, Permit, current_scope, scope
 from .errors import GateError, Misconfigured, NotDone
 from .undo import Capture, Undo
 
@@ -35,6 +34,7 @@ class Client(Protocol):
     """What a guard needs of its gate."""
 
     _failures: Failures
+    _requires_scope: bool
 
     def _api(self) -> Api: ...
 
@@ -54,6 +54,7 @@ class Guard:
         gate: the client that it asks.
         template: its resource, trigger and options, as a call without arguments.
         has_key: whether it names its calls itself.
+        has_scope: whether it says where it writes.
         context_names: the parameters that it sends as context.
         undo: how its writes are undone, if they can be.
     """
@@ -69,6 +70,7 @@ class Guard:
         scope: str | Callable[..., str] | None = None,
         context: ContextSource | Collection[str] | None = None,
         undo: Undo | None = None,
+        copy_arguments: bool | None = None,
     ) -> None:
         if isinstance(function, staticmethod | classmethod | type) or not callable(function):
             raise Misconfigured("guard a function: put @gate.guard directly above its def")
@@ -82,8 +84,10 @@ class Guard:
                 "directly above its async def"
             )
         self.gate = gate
-        self.template = replace(template, action=template.action or name_of(function))
+        self.template = template if template.action else _named(template, function)
+        renamed.note_guard(self, self.template.action, body)
         self.has_key = key is not None
+        self.has_scope = scope is not None
         self._scope = scope
         self._function = function
         self._key = key
@@ -92,11 +96,16 @@ class Guard:
         self.context_names = _names(context, function) if self._context is None else []
         excluded = [exclude] if isinstance(exclude, str) else exclude
         self._parameters = Parameters(function, [*excluded, *self.context_names])
-        self._surroundings = Surroundings(function, self._parameters)
-        self._reader = SettingsReader(function)
-        self._keyed_fields = kind_fields(function) - {"owner"}
-        self._fields = kind_fields(function, with_closure=False)
+        self._inference = None
+        if scope is None and gate._requires_scope:
+            _inference.refuse_surroundings(self.template.action, function)
+            _inference.refuse_hidden(self.template.action, dict.fromkeys(excluded))
+        elif scope is None:
+            self._inference = _inference.Inference(function, self._parameters)
         self.is_async = _is_async(function)
+        if not isinstance(copy_arguments, bool | None):
+            raise Misconfigured("copy_arguments must be True or False")
+        self._copy_arguments = copy_arguments
         if not isinstance(undo, Undo | None):
             raise Misconfigured("undo must be Undo(read, restore)")
         if undo is not None and _is_async(undo.read) and not self.is_async:
@@ -128,7 +137,7 @@ class Guard:
                 if call is not None:
                     return _run.run(self.gate._api, call, write)
             except GateError as error:
-                if hold == "tell":
+                if hold in TELLING:
                     return _run.tell(error)
                 raise
             with _under_permit() as approved:
@@ -141,7 +150,7 @@ class Guard:
                 if call is not None:
                     return await _run.arun(self.gate._api, call, write)
             except GateError as error:
-                if hold == "tell":
+                if hold in TELLING:
                     return _run.tell(error)
                 raise
             with _under_permit() as approved:
@@ -162,8 +171,8 @@ class Guard:
             failures=options.failures.within(self.gate._failures),
             read_again=invocation.read_again,
             find_moved=invocation.find_moved,
-            give_back=invocation.copies.give_back,
-            was_disturbed=invocation.was_disturbed,
+            give_back=invocation.handover.give_back,
+            find_change=invocation.handover.find_change,
             capture=invocation.capture,
         )
         if options.permit and self._is_claimed(
@@ -190,16 +199,19 @@ class Guard:
         """The call, its arguments as they are now, and all arguments by name."""
         named, passed = self._parameters.bind(args, kwargs)
         snapshot = None if self._payload else self._parameters.snapshot(named, passed)
-        payload = snapshot.payload if snapshot else self._mapped(args, kwargs)
+        if snapshot is None:
+            assert self._payload is not None, "only a guard with payload= has no snapshot"
+            payload = encode(self._payload(*args, **kwargs), "payload")
+        else:
+            payload = snapshot.payload
         if self._key is None and snapshot is not None:
             return changed(self.template, arguments=payload), snapshot, named
         # What the program's own functions return has to be checked.
         key = None if self._key is None else _filled("key", self._key, named, args, kwargs)
-        return replace(self.template, arguments=payload, key=key), snapshot, named
-
-    def _mapped(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Any:
-        assert self._payload is not None, "only guards with payload= map their arguments"
-        return encode(self._payload(*args, **kwargs), "payload")
+        # A function may give only some calls a key.
+        lifetime = None if self.has_key and key is None else self.template.key_lifetime
+        call = replace(self.template, arguments=payload, key=key, key_lifetime=lifetime)
+        return call, snapshot, named
 
     def _is_claimed(self, permit: Permit, call: Call, snapshot: Snapshot | None) -> bool:
         """Whether the gate has already judged exactly what this guard would ask."""
@@ -224,12 +236,9 @@ class _Invocation:
 
     def __init__(self, guard: Guard, args: tuple[Any, ...], kwargs: dict[str, Any]) -> None:
         self.call, self.snapshot, self._named = guard._prepare(args, kwargs)
-        self.copies = Copies()
+        self.handover = Handover(guard._parameters, (args, kwargs), self.snapshot, guard._payload)
         self.capture = Capture(guard.undo_name, guard.undo, guard.is_async) if guard.undo else None
         self._guard, self._args, self._kwargs = guard, args, kwargs
-        self._settings: Settings = {}
-        self._changed_by_caller: list[str] = []
-        self._shared: list[Any] = []
 
     def place(self) -> Call:
         """With the options around it, and what tells it from calls with an equal payload."""
@@ -241,102 +250,77 @@ class _Invocation:
             origin = changed(origin, generated=generated, secrets=masked_in(snapshot.values))
         call = options.apply(call, guard._own_context(self._named, self._args, self._kwargs))
         hidden = self._named if snapshot is None else guard._parameters.hidden(snapshot)
-        if run := current_run(guard._surroundings.conversation(hidden)):
+        if isinstance(guard._key, str) and not hidden:
+            origin = changed(origin, is_key_in_payload=True)
+        if run := current_run(_inference.conversation_in(guard._parameters, hidden)):
             call = changed(call, run=run)
-        if guard._scope is not None:
-            text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
-            origin = changed(origin, owner=(), run=(), settings={}, fields=frozenset())
-            self.call = replace(call, scope=text, origin=origin)
-            return self.call
-        hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
-        self._objects = {
-            name: value
-            for name, value in hidden.items()
-            if not guard._parameters.is_injected(name, value) and (snapshot or not data_of(value))
-        }
-        self._settings = guard._reader.read(self._objects)
-        if origin.is_tool_call:
-            found, settings = guard._surroundings.of_tool_call(hidden), origin.settings
+        if guard._scope is None:
+            hidden = {n: value for n, value in hidden.items() if n not in guard.context_names}
+            self.call = changed(call, origin=self._inferred(call, origin, hidden))
         else:
-            found, settings = guard._surroundings.of_call(hidden, bool(call.key)), self._settings
-            origin = changed(origin, fields=guard._keyed_fields if call.key else guard._fields)
-            if found and is_repeated_by_caller(call):
-                settings = {**settings, "its other values": without_objects(found)}
-        origin = changed(origin, presumed=origin.presumed + found, settings=settings)
-        self.call = changed(call, origin=origin)
+            text = _filled("scope", guard._scope, self._named, self._args, self._kwargs)
+            origin = changed(
+                origin, owner=(), run=(), settings={}, uncompared={}, fields=frozenset()
+            )
+            self.call = replace(call, scope=text, origin=origin)
         return self.call
+
+    def _inferred(self, call: Call, origin: Origin, hidden: dict[str, Any]) -> Origin:
+        inference, parameters = self._guard._inference, self._guard._parameters
+        own = {n: value for n, value in hidden.items() if not parameters.is_injected(n, value)}
+        if inference is None:
+            # An adapter answers for what its framework passes.
+            _inference.refuse_hidden(call.action, own if origin.is_tool_call else hidden)
+            return origin
+        self._objects = {n: one for n, one in own.items() if self.snapshot or not data_of(one)}
+        self._read = inference.read(self._objects)
+        is_repeated = is_repeated_by_caller(call)
+        return inference.complete(
+            origin, hidden, self._read, has_key=bool(call.key), is_repeated=is_repeated
+        )
 
     def find_moved(self) -> str | None:
         guard, snapshot, args, kwargs = self._guard, self.snapshot, self._args, self._kwargs
+        if guard._inference is not None:
+            return guard._inference.find_moved(self.call.action, self._objects, self._read)
         if guard._scope is None:
-            # A lazy client has some settings at only one of the two times.
-            now = guard._reader.read(self._objects)
-            before = [(name, value) for name, value in self._settings.items() if value is not None]
-            return next(
-                (name for name, value in before if now.get(name) not in (None, value)), None
-            )
+            return None
         if snapshot is not None and snapshot.changed_names():
             args, kwargs = guard._parameters.arguments(snapshot, snapshot.payload, None, ())
         text = _filled("scope", guard._scope, guard._parameters.bind(args, kwargs)[0], args, kwargs)
         return None if text == self.call.scope else "the scope"
 
     def perform(self, approved: dict[str, Any]) -> Any:
+        guard, options = self._guard, current_scope()
+        as_copies = guard._copy_arguments
+        if as_copies is None:
+            # Its caller runs on at every await, and must not add to what people have approved.
+            as_copies = guard.is_async and options.was_held
         try:
-            self._given = args, kwargs = self._arguments(approved)
-            self._shared = self._read_shared()
+            args, kwargs = self.handover.give(
+                approved, options.submitted, self.call.origin.generated, as_copies=as_copies
+            )
         except Exception as error:
             raise NotDone(f"what was approved does not fit the function: {error}") from error
-        return _captured(self.capture, approved, lambda: self._guard._function(*args, **kwargs))
-
-    def was_disturbed(self) -> bool:
-        # The function may have used up what payload= reads, such as a file that it has moved.
-        with suppress(Exception):
-            return self._read_shared() != self._shared
-        return False
+        return _captured(self.capture, approved, lambda: guard._function(*args, **kwargs))
 
     def read_again(self, sent: Call) -> Call | None:
-        if (snapshot := self.snapshot) is None:
-            return changed(sent, arguments=self._guard._mapped(self._args, self._kwargs))
-        if snapshot.is_flat:
+        if (left := self.handover.as_left()) is None:
             return None
-        # What the caller changed while the call was held makes another call.
-        values = snapshot.values | {name: snapshot.copies[name] for name in self._changed_by_caller}
-        origin = changed(sent.origin, secrets=masked_in(values))
-        return changed(sent, arguments=encode(values), origin=origin)
+        origin = sent.origin if left[1] is None else changed(sent.origin, secrets=left[1])
+        return changed(sent, arguments=left[0], origin=origin)
 
-    def _arguments(self, approved: dict[str, Any]) -> tuple[tuple[Any, ...], dict[str, Any]]:
-        """Copies them first and checks the copies, so that no change can come in between."""
-        guard, snapshot, copies = self._guard, self.snapshot, self.copies
-        if snapshot is not None and not snapshot.is_flat:
-            values = {name: copies.make(value) for name, value in snapshot.values.items()}
-            snapshot = changed(snapshot, values=values)
-        elif guard._payload is not None:
-            # Other arguments may be a store or a client, which the function has to share.
-            copies.make(guard._payload(*self._args, **self._kwargs))
-            copies.make([value for value in self._named.values() if type(value) is list])
-        args = tuple(map(copies.find, self._args))
-        kwargs = {name: copies.find(value) for name, value in self._kwargs.items()}
-        if snapshot is None:
-            if not same(guard._mapped(args, kwargs), approved):
-                raise Mismatch("payload= maps the arguments to something else")
-        elif not snapshot.is_unchanged(approved):
-            self._changed_by_caller = snapshot.changed_names()
-            submitted, generated = current_scope().submitted, self.call.origin.generated
-            return guard._parameters.arguments(snapshot, approved, submitted, generated)
-        return args, kwargs
 
-    def _read_shared(self) -> list[Any]:
-        if self.snapshot is not None:
-            return list(map(data_of, self.copies.shared))
-        mutable = (one for one in self._named.values() if type(one) not in SCALARS)
-        is_shared = any(self.copies.find(one) is one for one in mutable)
-        return [self._guard._mapped(*self._given)] if is_shared else []
+def _named(template: Call, function: Callable[..., Any]) -> Call:
+    """With the function's name as its action."""
+    action, name = name_of(function)
+    return replace(template, action=action, origin=Origin(function=name))
 
 
 def _warn_of_credentials(function: Callable[..., Any], excluded: Collection[str]) -> None:
     for name, parameter in inspect.signature(function).parameters.items():
         has_value = isinstance(parameter.default, str | bytes | tuple | dict) and parameter.default
-        if has_value and CREDENTIAL.search(name) and name not in excluded:
+        if has_value and _inference.CREDENTIAL.search(name) and name not in excluded:
             warnings.warn(
                 f"the default of {name} is sent to the gate, where reviewers can read it. If it is "
                 f'a credential, pass exclude=["{name}"] to the guard',

@@ -52,6 +52,11 @@ class Intent:
         """Whether a rule has asked for an approval."""
         return any(reason.outcome == "hold" for reason in self.reasons)
 
+    @property
+    def undone_by(self) -> str | None:
+        """The rollback that has undone its write, or may have. Its phase stays as it was."""
+        return self.raw.get("undone_by")
+
     def error(self) -> GateError | None:
         """What a guarded call raises in this phase; None if allowed, claimed or succeeded."""
         kind = _ERRORS.get(self.phase)

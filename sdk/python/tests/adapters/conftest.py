@@ -9,7 +9,7 @@ import pytest
 
 ROOT = Path(__file__).parents[4]
 sys.path.append(str(ROOT / "tests" / "agents"))
-pytest.register_assert_rewrite("adapter_scenarios")
+pytest.register_assert_rewrite("adapter_scenarios", "scope_scenarios")
 
 # Before any framework is imported, and inherited by the processes of tests.
 os.environ.update(

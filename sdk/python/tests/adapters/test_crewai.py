@@ -9,6 +9,7 @@ from crewai import Agent, BaseLLM, Crew, Task
 from crewai.tools import BaseTool, tool
 from crewai.tools.tool_failure import ToolFailure
 from pydantic import BaseModel, Field
+from scope_scenarios import ScopeScenarios
 
 from quorum_gate.adapters.crewai import guard_tool
 
@@ -82,7 +83,7 @@ class Async(Native):
     is_async = True
 
 
-class TestNative(AdapterScenarios, SharedCodeScenarios, ProcessScenarios):
+class TestNative(AdapterScenarios, SharedCodeScenarios, ScopeScenarios, ProcessScenarios):
     driver, example = Native, "crewai"
 
 

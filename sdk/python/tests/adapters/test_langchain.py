@@ -37,6 +37,7 @@ from langgraph.prebuilt import ToolNode, tools_condition
 from langgraph.runtime import get_runtime
 from langgraph.types import Command
 from pydantic import BaseModel, Field
+from scope_scenarios import ScopeScenarios
 
 from quorum_gate import Gate, KeyReused, Misconfigured
 from quorum_gate.adapters.langchain import GateMiddleware
@@ -146,7 +147,7 @@ class Node(Sync):
     build = staticmethod(graph_of)
 
 
-class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessScenarios):
     driver, example = Sync, "langchain"
 
 

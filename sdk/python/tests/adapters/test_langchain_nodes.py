@@ -1,12 +1,15 @@
 """Guarded functions and tools that a node calls itself."""
 
 import asyncio
-from contextlib import suppress
+import types
+from contextlib import nullcontext, suppress
 
 import pytest
 from adapter_support import contacts
+from langchain_core.runnables import RunnableConfig
 from langchain_core.tools import tool
 from langgraph.checkpoint.memory import InMemorySaver
+from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph
 from langgraph.types import Command, interrupt
 from support import rotate_key
@@ -52,6 +55,71 @@ def test_a_resume_does_not_repeat_a_guarded_function(crm, is_async):
     for given, writes in [(ask(), 2), (RESUME, 2), (ask(), 4)]:
         invoke(graph, given, config, is_async)
         assert len(crm.writes) == writes
+
+
+def seat_tools(crm):
+    def write(step):
+        if step == "declined":
+            raise ValueError(step)
+        return crm.write(step=step)
+
+    guard = crm.dev.agent.guard
+    return guard(crm.resource, atomic=True)(write), guard(f"{crm.resource}.other")(write)
+
+
+# Each attempt lists what the node does after "reserve". All but the last end with an exception.
+@pytest.mark.parametrize(
+    ("attempts", "is_refused"),
+    [
+        (["release fail", ""], True),
+        (["pause", "pause release fail", ""], True),
+        (["fail", ""], False),
+        (["other fail", ""], False),
+        (["declined", ""], False),
+        (["release pause", "release pause"], False),
+        (["release pause", "release pause fail", "release pause"], False),
+        (["fail", "release pause", "release pause"], False),
+    ],
+)
+def test_a_call_that_a_failed_attempt_may_have_reversed_is_not_replayed(crm, attempts, is_refused):
+    (write, other), config = seat_tools(crm), thread()
+
+    def node(_):
+        write("reserve")
+        for step in attempt.split():
+            if step == "fail":
+                raise ValueError(step)
+            {"pause": interrupt, "other": other}.get(step, write)(step)
+
+    graph, given = graph_of_node(node), ask()
+    for attempt in attempts[:-1]:
+        with suppress(ValueError):
+            graph.invoke(given, config)
+        given = RESUME if attempt.endswith("pause") else None
+    attempt = attempts[-1]
+    with pytest.raises(Misconfigured, match="key=") if is_refused else nullcontext():
+        graph.invoke(given, config)
+    assert crm.writes.count({"step": "reserve"}) == 1
+
+
+@pytest.mark.parametrize("durability", ["async", "exit"])
+def test_another_checkpointer_object_knows_of_the_failed_attempt(crm, durability):
+    (write, _), config = seat_tools(crm), thread()
+
+    async def node(_):
+        write("reserve")
+        write("release")
+        raise ValueError
+
+    async def attempt(given):
+        async with AsyncSqliteSaver.from_conn_string(str(crm.folder / "saver.db")) as saver:
+            graph = StateGraph(MessagesState).add_node(node).add_edge(START, "node").compile(saver)
+            await graph.ainvoke(given, config, durability=durability)
+
+    with pytest.raises(ValueError):
+        asyncio.run(attempt(ask()))
+    with pytest.raises(Misconfigured, match="key="):
+        asyncio.run(attempt(None))
 
 
 def test_a_resume_with_a_new_api_key_does_not_repeat_a_call(crm):
@@ -137,3 +205,29 @@ def test_a_tool_that_is_safe_to_repeat_keeps_the_pause(crm, kind):
     crm.dev.reviewer.approve(held)
     graph.invoke(None, config)
     assert crm.writes == ([contacts(3)] if kind == "read-only" else [{}, contacts(3)])
+
+
+tenancy = types.ModuleType("tenancy")
+exec(
+    "from langgraph.config import get_config\n"
+    "def current(): return get_config()['configurable']['tenant']",
+    vars(tenancy),
+)
+
+
+def test_a_resume_may_have_a_new_trace_but_not_another_tenant_for_a_helper(crm):
+    def update_contacts(records: list[dict], config: RunnableConfig) -> str:
+        """Updates contacts."""
+        return crm.write(tenant=tenancy.current(), trace=config["configurable"]["trace_id"])
+
+    def invoke_for(given, tenant, trace_id):
+        values = {"tenant": tenant, "trace_id": trace_id, "unread": trace_id}
+        return agent.invoke(given, {"configurable": {"thread_id": crm.resource, **values}})
+
+    gated = GateMiddleware(crm.dev.agent, {NAME: crm.resource})
+    agent = agent_of([update_contacts], gated, InMemorySaver())
+    crm.dev.reviewer.approve(*intent_ids(invoke_for(ask((NAME, contacts(3))), "acme", "t-1")))
+    with pytest.raises(Misconfigured, match=r"configurable\.tenant"):
+        invoke_for(None, "globex", "t-2")
+    invoke_for(None, "acme", "t-3")
+    assert crm.writes == [{"tenant": "acme", "trace": "t-3"}]

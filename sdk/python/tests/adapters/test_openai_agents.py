@@ -33,6 +33,7 @@ from agents import (
 )
 from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
 from pydantic import BaseModel
+from scope_scenarios import ScopeScenarios
 
 from quorum_gate import Misconfigured
 from quorum_gate.adapters.openai_agents import guard_tool, held_intents, wake
@@ -102,7 +103,7 @@ class AsyncStreamed(Sync):
         return asyncio.run(stream())
 
 
-class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessScenarios):
     driver, example = Sync, "openai-agents"
 
 

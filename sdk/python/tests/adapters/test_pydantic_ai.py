@@ -29,6 +29,7 @@ from pydantic_ai.messages import (
     repair_messages,
 )
 from pydantic_ai.models.function import FunctionModel
+from scope_scenarios import ScopeScenarios
 
 from quorum_gate import Misconfigured
 from quorum_gate.adapters.pydantic_ai import GateCapability
@@ -101,7 +102,7 @@ class Async(Sync):
     is_async = True
 
 
-class TestSync(SuspendScenarios, SharedCodeScenarios, ProcessScenarios):
+class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessScenarios):
     driver, example = Sync, "pydantic-ai"
 
 

@@ -7,24 +7,25 @@ and in digests that do not contradict those of the call.
 from __future__ import annotations
 
 from collections.abc import AsyncIterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 from .._api import Api
 from .._json import same
-from .._origin import digests_in, main_digest, seal
+from .._origin import changed, digests_in, main_digest, seal
 from .._values.fields import with_values_of
-from ..call import Call
+from ..call import TELLING, WAITING, Call
 from ..errors import InDoubt, Misconfigured
 from ..models import Intent
-from . import altered
+from . import altered, kept
 from .settling import settled
 
 # None stands for the newest intents in any phase.
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
 _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
 _PART_LENGTH = 8
-_PARTS_MAX = 64
+_PARTS_MAX = 512
+_RELEASED_PARTS_MAX = 64
 
 
 @dataclass(frozen=True)
@@ -33,6 +34,8 @@ class Form:
 
     payload: Any
     digests: Mapping[str, str]
+    released: Form | None = field(default=None, compare=False)
+    """The form that release ed34ae8 gave the same call, if that was another."""
 
     @property
     def settings(self) -> set[str] | None:
@@ -44,7 +47,8 @@ class Form:
     def has_settings_of(self, own: Form) -> bool:
         """A client that connects on first use gains settings without becoming another client."""
         theirs, ours = self.settings or set(), own.settings or set()
-        return theirs <= ours or ours <= theirs
+        is_released = own.released is not None and theirs == own.released.settings
+        return theirs <= ours or ours <= theirs or is_released
 
     def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
         """Whether no digest says that this is another call than `own`."""
@@ -67,7 +71,7 @@ def repeated_phases(call: Call) -> list[str]:
     origin = call.origin
     if call.join is False or not origin.generated:
         return []
-    if call.hold == "tell" or origin.is_told:
+    if call.hold in TELLING or origin.is_told:
         return ["held", "allowed", "in_doubt"]
     return ["in_doubt"] if origin.is_tool_call else []
 
@@ -87,7 +91,7 @@ async def first_form(api: Api, call: Call, twins: Sequence[Intent] | None) -> Fo
         return own
     async for intent, form in _matches(api, call, phases, twins):
         is_equal, agrees = same(form.payload, own.payload), form.agrees_with(own)
-        if intent.phase == "claimed" and is_equal and not agrees:
+        if intent.phase == "claimed" and is_equal and not agrees and not kept.is_kept(intent.id):
             # Its process may have died, and this may be the retry, with new objects around it.
             intent = await settled(api, intent, call.timeout)
             if intent.phase == "claimed":
@@ -107,6 +111,8 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
+    if own.released is not None:
+        yield own.released
     # The first version of the SDK sent only these.
     first = {n: digest for n in ("origin", "twin") if (digest := main_digest(own.digests, n))}
     if first != own.digests:
@@ -178,7 +184,7 @@ def is_repeated_by_caller(call: Call) -> bool:
     """Whether only an equal call can use its approval, because it neither waits nor has a key."""
     if call.join is False or call.key is not None:
         return call.join is not False and call.origin.is_told
-    return call.hold != "wait" or call.timeout is not None
+    return call.hold not in WAITING or call.timeout is not None
 
 
 async def ended_under_older_key(api: Api, call: Call) -> tuple[Intent, Form] | None:
@@ -220,17 +226,22 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 
 def own_form(api: Api, call: Call) -> Form:
-    return Form(call.arguments, origin_digests(api.transport.settings.api_key, call))
+    secret, origin, released = api.transport.settings.api_key, call.origin, None
+    if origin.newer_settings or len(origin.settings) > _RELEASED_PARTS_MAX:
+        settings = {n: one for n, one in origin.settings.items() if n not in origin.newer_settings}
+        earlier = changed(call, origin=changed(origin, settings=settings))
+        released = Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX))
+    return Form(call.arguments, origin_digests(secret, call), released)
 
 
-def origin_digests(secret: str, call: Call) -> dict[str, str]:
+def origin_digests(secret: str, call: Call, parts_max: int = _PARTS_MAX) -> dict[str, str]:
     origin = call.origin
     parts = {"owner": origin.owner, "place": origin.run, "secrets": origin.secrets}
     digests = dict.fromkeys(sorted(origin.fields), "-")
     digests |= {name: seal(secret, part) for name, part in parts.items() if part}
     text = origin_digest(secret, call) or ""
     if origin.settings or origin.owner:
-        text += "." + "".join(_parts(secret, origin.settings).values())
+        text += "." + "".join(_parts(secret, origin.settings, parts_max).values())
     if text:
         # A further member would change the intent's kind.
         digests["place" if text.startswith(".") and origin.fields else "origin"] = text
@@ -240,11 +251,11 @@ def origin_digests(secret: str, call: Call) -> dict[str, str]:
     return digests
 
 
-def _parts(secret: str, settings: Mapping[str, Any]) -> dict[str, str]:
+def _parts(secret: str, settings: Mapping[str, Any], limit: int = _PARTS_MAX) -> dict[str, str]:
     """Settings beyond the limit share one part, and so have to be equal."""
     items = sorted(settings.items())
-    if rest := items[_PARTS_MAX:]:
-        items[_PARTS_MAX:] = [("other settings", rest)]
+    if rest := items[limit:]:
+        items[limit:] = [("other settings", rest)]
     return {name: seal(secret, name, value)[:_PART_LENGTH] for name, value in items}
 
 

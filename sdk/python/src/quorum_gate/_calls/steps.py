@@ -15,17 +15,25 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from .._inference import without_objects
 from .._json import canonical
-from .._scope import without_objects
 from ..call import Call, current_scope
+from ..errors import Misconfigured
+from ..models import Intent
+from .attempts import Attempts
 
 
 @dataclass
 class Step:
     name: str
+    resource: str
     settings: Mapping[str, Any]
     is_taken: bool = True
     """False after a call that did not succeed, so that its retry is the same step."""
+    is_made: bool = False
+    """Whether its call has returned the result of a write."""
+    is_followed: bool = False
+    """Whether the checkpoint has a note that a later call wrote to its resource."""
 
 
 _lock = threading.Lock()
@@ -35,9 +43,7 @@ _task_runs: weakref.WeakKeyDictionary[object, dict[str, list[Step]]] = weakref.W
 def take_step(call: Call) -> Step | None:
     """None unless a resume could repeat the call. Call it in the caller's thread or task."""
     origin, config = call.origin, _configurable()
-    # This function is new in each run of a task. The scratchpad allows no weak reference.
-    run = getattr(config.get("__pregel_scratchpad"), "get_null_resume", None)
-    if run is None or not config.get("__pregel_checkpointer"):
+    if (run := _task_run(config)) is None:
         return None
     # A resume skips the calls inside another write, so they must not be counted.
     if call.key is not None or call.dry_run or origin.intent_id or current_scope().running:
@@ -56,13 +62,55 @@ def take_step(call: Call) -> Step | None:
             if not step.is_taken and step.settings == origin.settings:
                 step.is_taken = True
                 return step
-        steps.append(Step(f"{digest}-{len(steps)}", origin.settings))
+        steps.append(Step(f"{digest}-{len(steps)}", call.resource, origin.settings))
         return steps[-1]
+
+
+def steps_before(call: Call, own: Step | None) -> list[Step]:
+    """The steps that the call may reverse: other calls of its task that wrote to its resource."""
+    if (run := _task_run(_configurable())) is None:
+        return []
+    with _lock:
+        return [
+            step
+            for equal in _task_runs.get(run, {}).values()
+            if not any(step is own for step in equal)
+            for step in equal
+            if step.is_made and not step.is_followed and step.resource == call.resource
+        ]
+
+
+def note_followed(steps: list[Step]) -> None:
+    """After a call that wrote, or may have. `steps` were made before it."""
+    for step in steps:
+        step.is_followed = True
+    if steps:
+        Attempts(_configurable()).note_followed([step.name for step in steps])
+
+
+def refuse_stale_replay(step: Step, call: Call, intent: Intent) -> None:
+    """A node that fails may undo its write first, and its retry then has to write again."""
+    if Attempts(_configurable()).was_followed_by_failure(step.name):
+        raise intent.explain(
+            Misconfigured,
+            f"the call of {call.action} was not run. A failed attempt of its node made it, and "
+            f"then wrote to {call.resource} again, which may have reversed it. Check the target, "
+            "and give the call a key=: the same in each attempt if it is to write once, or a new "
+            "one if each attempt has to write",
+        )
 
 
 def current_thread() -> object:
     """The id of the LangGraph thread that the caller runs in, if any."""
     return _configurable().get("thread_id")
+
+
+def _task_run(config: Mapping[str, Any]) -> object:
+    """An object that is new in each run of a task, or None if no resume can repeat the task."""
+    if not config.get("__pregel_checkpointer"):
+        return None
+    # The scratchpad itself allows no weak reference.
+    return getattr(config.get("__pregel_scratchpad"), "get_null_resume", None)
 
 
 def _configurable() -> Mapping[str, Any]:

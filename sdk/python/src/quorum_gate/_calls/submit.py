@@ -15,13 +15,13 @@ from typing import Any
 from .._api import Api
 from .._bodies import intent_body, submit_members
 from .._lease import RETRYABLE
-from .._origin import MEMBER, seal
+from .._origin import MEMBER, digests_in, seal
 from .._runs import run_headers
 from .._transport import header_key, random_key
 from ..call import Call
 from ..errors import InDoubt, KeyReused, Misconfigured, Refused
 from ..models import OPEN_PHASES, Intent
-from . import altered, background
+from . import altered, background, kept, renamed
 from .claims import Claim
 from .earlier import (
     Form,
@@ -64,6 +64,7 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
     settings, key = api.transport.settings, call.idempotency_key or call_name(call)
     await background.wait_for_equal(call, settings.timeout)
     await altered.refuse_retry_of_doubt(api, call)
+    await renamed.refuse_known_key(api, call)
     ended = await ended_under_older_key(api, call) if call.origin.may_have_older_key else None
     if ended is not None and not await _is_retryable(api, ended[0]):
         return Submitted(ended[0], ended[1].payload)
@@ -114,11 +115,11 @@ class _Submit:
         cls, key: str | None, suffix: str, api: Api, call: Call, claim: Claim | None
     ) -> _Submit:
         headers = run_headers(call.run)
+        # These two headers outlast a rotation of the API key. The gate shows them to nobody.
+        headers["Gate-Call-Metadata"] = seal("", call.metadata, origin_digests("", call))
         if key is None:
             return cls(api, call, random_key(), claim, headers)
-        # These outlast a rotation of the API key. The gate shows them to nobody.
         headers["Gate-Call-Key"] = seal("", key, call.scope or None, suffix)
-        headers["Gate-Call-Metadata"] = seal("", call.metadata, origin_digests("", call))
         scope = seal(api.transport.settings.api_key, call.scope) if call.scope else ""
         return cls(api, call, header_key(f"{key}{scope}{suffix}"), claim, headers)
 
@@ -131,6 +132,7 @@ class _Submit:
                 pass
             except Refused as error:
                 twins = await api.twins.named_by(error)
+                await self._refuse_doubt_of_other_key(error.body.get("twins_of_other_keys", ()))
         form = await first_form(api, call, twins)
         advice = await unused_approval(api, call, form, twins)
         try:
@@ -164,7 +166,7 @@ class _Submit:
         # With generated defaults, a repeat has another payload and so is no twin.
         if call.join is False or call.has_own_key or repeated_phases(call):
             return False
-        may_be_retry = bool(call.origin.presumed) or may_miss_join(call)
+        may_be_retry = bool(call.origin.presumed or call.scope) or may_miss_join(call)
         return may_be_retry and self.api.twins.are_known_to_gate()
 
     async def _unless_twins(self, form: Form) -> Submitted:
@@ -188,9 +190,21 @@ class _Submit:
             # This may be the attempt that got no answer. The submit joins it, and gets its order.
             if self.claim and self.claim.is_repeat and twin.raw["metadata"] == self._metadata(form):
                 continue
-            twin = await settled(api, twin, call.timeout)
-            if twin.phase in ("claimed", "in_doubt"):
-                raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
+            await self._refuse_if_unsettled(twin)
+
+    async def _refuse_doubt_of_other_key(self, twin_ids: Sequence[str]) -> None:
+        """Digests that were made with another API key do not say whether it is another call."""
+        for twin_id in twin_ids:
+            twin = await self.api.intent(twin_id)
+            if digests_in(twin.raw.get("metadata")):
+                await self._refuse_if_unsettled(twin)
+
+    async def _refuse_if_unsettled(self, twin: Intent) -> None:
+        if kept.is_kept(twin.id):
+            return
+        twin = await settled(self.api, twin, self.call.timeout)
+        if twin.phase in ("claimed", "in_doubt"):
+            raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
     async def _send(self, form: Form, refuse_twins: bool) -> Submitted:
         call = self.call
@@ -204,7 +218,8 @@ class _Submit:
         if (metadata := self._metadata(form)) is not None:
             body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join is not False)
-        answer = await self.api.send_submit(body, self.key, self.headers, self.claim, refuse_twins)
+        query = {"twins": "refuse" if refuse_twins else None, "key_lifetime": call.key_lifetime}
+        answer = await self.api.send_submit(body, self.key, self.headers, query, self.claim)
         intent, is_earlier, has_joined = answer
         return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 

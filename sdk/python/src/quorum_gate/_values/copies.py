@@ -1,4 +1,4 @@
-"""The copies of its arguments that a function works on, so that its caller cannot change them.
+"""Copies of a function's arguments, which its caller cannot change while it runs.
 
 Afterwards the function's own changes are applied to the caller's objects. An object that is more
 than its data, such as the row of an ORM, is not copied.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import copy
 import dataclasses
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
+from collections.abc import Mapping
 from typing import Any
 
 from .._json import SCALARS, is_model
@@ -50,6 +51,27 @@ class Copies:
             self._before.append((made, _state(made)))
         return made
 
+    def adopt(self, made: Any, originals: Mapping[int, Any]) -> None:
+        """Takes over a copy that was made earlier. `originals` has its objects' by their ids."""
+        if id(made) in self._originals or id(made) not in originals:
+            return
+        original = self._originals[id(made)] = originals[id(made)]
+        state = _state(made)
+        if state is not None or _is_array(made):
+            self._before.append((made, made.copy() if state is None else state))
+        if is_model(type(made)) and state is not None:
+            # Pydantic copies this set without telling `deepcopy`.
+            self.adopt(
+                made.model_fields_set, {id(made.model_fields_set): original.model_fields_set}
+            )
+        members = state.values() if isinstance(state, dict) else state
+        for member in made if _is_tuple(made) else members or ():
+            self.adopt(member, originals)
+
+    def has_conflict(self) -> bool:
+        """Whether the function and the caller have changed the same value."""
+        return any(self._conflicts(made, before) for made, before in self._before)
+
     def find(self, value: Any) -> Any:
         """The copy of a value if it has one, or else the value."""
         return self._copies.get(id(value), value)
@@ -71,11 +93,32 @@ class Copies:
         if isinstance(now, dict):
             now, before = [*now, *now.values()], [*before, *before.values()]
         if isinstance(now, list):
-            return [id(self.find(item)) for item in now] == list(map(id, before))
+            return self._are_kept(before, now)
         return now is None or bool(now == before)
 
+    def _conflicts(self, made: Any, before: Any) -> bool:
+        original = self._originals[id(made)]
+        if _is_array(made):
+            return _array_differs(made, before) and _array_differs(original, before)
+        after, now = _state(made), _state(original)
+        if isinstance(after, list):
+            is_appended = list(map(id, after[: len(before)])) == list(map(id, before))
+            return not is_appended and not self._are_kept(before, now[: len(before)])
+        for name in before.keys() | after.keys() if isinstance(after, dict) else ():
+            old, ours, theirs = (state.get(name, _ABSENT) for state in (before, after, now))
+            # Equal numbers may come from two subtractions, of which one would be lost.
+            agree = type(ours) not in (int, float) and _is_same_value(ours, theirs)
+            if ours is not old and not agree and not self._are_kept([old], [theirs]):
+                return True
+        return False
+
+    def _are_kept(self, before: list[Any], now: list[Any]) -> bool:
+        """Whether the caller still has the objects of which these were the copies."""
+        originals = (self._originals.get(id(item), item) for item in before)
+        return len(before) == len(now) and all(map(_is_same_value, originals, now))
+
     def _apply(self, original: Any, before: Any, after: Any) -> None:
-        """What the caller has changed meanwhile stays, unless the function changed it too."""
+        """What the caller has changed meanwhile stays."""
         if isinstance(after, set):
             original -= before - after
             original |= after - before
@@ -127,6 +170,11 @@ def _state(value: Any) -> Any:
     return {name: getattr(value, name, None) for name in names} | getattr(value, "__dict__", {})
 
 
+def _is_same_value(one: Any, other: Any) -> bool:
+    is_scalar = type(one) in SCALARS or type(one) is float
+    return one is other or (is_scalar and type(one) is type(other) and one == other)
+
+
 def _replace_members(value: Any, replace: Any) -> None:
     state = _state(value)
     if isinstance(state, dict | list):
@@ -161,11 +209,16 @@ def _is_array(value: object) -> bool:
     return type(value).__name__ in ("ndarray", "DataFrame", "Series") and arrays.is_container(value)
 
 
+def _array_differs(one: Any, other: Any) -> bool:
+    return not one.equals(other) if hasattr(one, "equals") else one.tobytes() != other.tobytes()
+
+
 def _apply_array(original: Any, before: Any, after: Any) -> None:
-    if not hasattr(after, "equals"):
-        if after.tobytes() != before.tobytes():
-            original[...] = after
-    elif not after.equals(before):
+    if not _array_differs(after, before):
+        return
+    if hasattr(after, "equals"):
         # pandas has no other public way to replace all rows and columns in place.
         original.__init__(after)
         original.attrs = after.attrs
+    else:
+        original[...] = after

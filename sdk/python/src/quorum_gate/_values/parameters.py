@@ -53,6 +53,8 @@ class Snapshot:
     """Whether all values are scalars, which neither change nor contain anything."""
     secrets: dict[str, tuple[Any, ...]] = field(default_factory=dict, repr=False)
     """What each argument contained that its JSON masks or leaves out, if anything."""
+    originals: dict[int, Any] = field(default_factory=dict, repr=False)
+    """The caller's own objects, by the ids of the objects in `copies`."""
 
     def original(self, name: str) -> Any:
         """The caller's own object if it is still what was submitted, else its copy."""
@@ -120,9 +122,9 @@ class Parameters:
                 values[name] = value
         if SCALARS.issuperset(map(type, values.values())):
             return Snapshot(context, values, values, payload, is_flat=True)
-        copies = {name: _copy(value) for name, value in values.items()}
+        copies, originals = _copies_of(values)
         secrets = {n: found for n, value in values.items() if (found := masked_in({n: value}))}
-        return Snapshot(context, values, copies, payload, secrets=secrets)
+        return Snapshot(context, values, copies, payload, secrets=secrets, originals=originals)
 
     def arguments(
         self,
@@ -270,6 +272,17 @@ def _is_framework_class(kind: type) -> bool:
 def _is_equal(one: Any, other: Any) -> bool:
     # Arrays compare item by item, and so are equal here only to themselves.
     return one is other or (one == other) is True
+
+
+def _copies_of(values: dict[str, Any]) -> tuple[dict[str, Any], dict[int, Any]]:
+    """The copies, and the original of each object in them by its id."""
+    memo: dict[int, Any] = {}
+    try:
+        copies = copy.deepcopy(values, memo)
+    except Exception:
+        return {name: _copy(value) for name, value in values.items()}, {}
+    # `deepcopy` keeps the originals alive in a list under the id of its memo.
+    return copies, {id(memo[id(one)]): one for one in memo.get(id(memo), ()) if id(one) in memo}
 
 
 def _copy(value: Any) -> Any:

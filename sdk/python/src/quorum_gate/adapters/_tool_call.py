@@ -25,12 +25,13 @@ from .. import _run
 from .._calls import withdrawal
 from .._context import Context, ContextSource, check_source, merge, names_in, read_context
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
+from .._inference import infers_for_tool, with_settings
 from .._json import canonical, encode, same
 from .._origin import Origin
 from .._runs import current_run, in_run
 from .._values.fields import Path
 from .._values.secrets import masked_in
-from ..call import Call, Cancellation, Options, current_scope, scope
+from ..call import WAITING, Call, Cancellation, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import (
     AlreadyDone,
@@ -48,8 +49,11 @@ from ._schema import Schema
 
 log = logging.getLogger("quorum_gate")
 
-ToolHold = Literal["suspend", "wait", "tell"]
-"""What a held call does: pause the run as the framework does, block, or return text."""
+ToolHold = Literal["suspend", "wait", "tell", "wait_or_tell"]
+"""What a held call does: pause the run as the framework does, block, or return text.
+
+An adapter always tells the model of a refusal, so `wait_or_tell` is the same as `wait`.
+"""
 
 ToolContextSource = ContextSource | Collection[str]
 """Context, a function of the tool's arguments by name, or the names of arguments."""
@@ -121,6 +125,16 @@ class Route:
             return None
         return Route(gate, template_of(target), None, contexts, failures.raised_by(function))
 
+    def infers_scope(
+        self, gate: BaseGate, name: str, functions: Sequence[object], scope: object
+    ) -> bool:
+        """For an adapter with this gate and `scope=`. Raises if the tool has to state its scope."""
+        requires_scope = gate._requires_scope or self.gate._requires_scope
+        if requires_scope and self.guard is not None and self.guard.has_scope:
+            return False
+        has_scope = scope is not None
+        return infers_for_tool(name, functions, has_scope=has_scope, requires_scope=requires_scope)
+
     @property
     def labels(self) -> set[str]:
         """The arguments that are context, and so no part of a call's payload and identity."""
@@ -164,11 +178,11 @@ class ToolCall:
             # A guard makes its own payload, and may leave out what is not JSON.
             arguments={} if route.guard else encode(asked, "arguments"),
             key=hashlib.sha256(canonical(encode(identity, "arguments")).encode()).hexdigest(),
-            hold="wait" if hold == "wait" else "raise",
+            hold="wait" if hold in WAITING else "raise",
             action=name,
             run=current_run(conversation),
             origin=replace(
-                origin,
+                with_settings(origin, origin.settings),
                 known=(*origin.known, name),
                 is_tool_call=True,
                 is_told=hold == "tell",
@@ -344,7 +358,7 @@ def template_of(target: str | Target) -> Call:
 def check_options(
     targets: Mapping[str, str | Target],
     hold: str,
-    holds: Sequence[str] = ("suspend", "wait", "tell"),
+    holds: Sequence[str] = ("suspend", "wait", "tell", "wait_or_tell"),
     *,
     context: ToolContextSource | None = None,
 ) -> None:

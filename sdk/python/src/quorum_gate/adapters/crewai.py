@@ -20,9 +20,9 @@ from dataclasses import replace
 from typing import Any, Literal
 
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
+from .._inference import SettingsReader, constant_of, kind_fields
 from .._json import canonical, encode
 from .._origin import Origin
-from .._scope import SettingsReader, constant_of, kind_fields
 from .._values.fields import without
 from ..client import BaseGate
 from ..errors import GateError, Misconfigured
@@ -58,7 +58,7 @@ def guard_tool(
     tool: BaseTool,
     target: str | Target | None = None,
     *,
-    hold: Literal["wait", "tell"] = "wait",
+    hold: Literal["wait", "tell", "wait_or_tell"] = "wait",
     run_id: str | Callable[[], str] | None = None,
     scope: str | Callable[[], str] | None = None,
     context: ToolContextSource | None = None,
@@ -81,7 +81,7 @@ def guard_tool(
         context: for rules and reviewers, as in `Target`.
         not_done, atomic, not_done_if: the failures that wrote nothing, as in `Call`.
     """
-    check_options({}, hold, ("wait", "tell"), context=context)
+    check_options({}, hold, ("wait", "tell", "wait_or_tell"), context=context)
     check_run_id(run_id, hold)
     if not isinstance(tool, BaseTool):
         raise Misconfigured(
@@ -97,6 +97,9 @@ def guard_tool(
     fields["args_schema"] = noting_generated(tool.args_schema)
     guarded = GuardedTool(**fields)
     guarded._scope = scope
+    guarded._infers_scope = route.infers_scope(
+        gate, tool.name, [getattr(tool, "func", tool._run)], scope
+    )
     guarded._tool, guarded._route, guarded._hold, guarded._run_id = tool, route, hold, run_id
     return guarded
 
@@ -114,9 +117,10 @@ class GuardedTool(BaseTool):
 
     _tool: BaseTool = PrivateAttr()
     _route: Route = PrivateAttr()
-    _hold: Literal["wait", "tell"] = PrivateAttr()
+    _hold: Literal["wait", "tell", "wait_or_tell"] = PrivateAttr()
     _run_id: str | Callable[[], str] | None = PrivateAttr()
     _scope: str | Callable[[], str] | None = PrivateAttr()
+    _infers_scope: bool = PrivateAttr()
 
     def _run(self, /, *args: Any, **kwargs: Any) -> Any:
         def invoke(revised: dict[str, Any] | None) -> Any:
@@ -178,11 +182,11 @@ class GuardedTool(BaseTool):
         essential = {name: value for name, value in payload.items() if name not in route.labels}
         # The keys of a guarded function's calls have always included its labels.
         identity: list[object] = ["crewai", run, self.name, payload if route.guard else essential]
-        if self._scope is None:
+        if self._infers_scope:
             settings = SettingsReader(getattr(self._tool, "func", self._tool._run)).read({})
             fields = _kind_fields(self._tool)
             origin = replace(origin, settings=settings, fields=fields, has_unique_key=False)
-        else:
+        elif self._scope is not None:
             scope = read_scope(self._scope)
             origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
         history = current_history()

@@ -23,9 +23,9 @@ from typing import Any, TypeVar
 
 from .._calls import withdrawal
 from .._failures import ErrorResult, ErrorTypes, Failures, ResultTest
+from .._inference import kind_fields
 from .._json import encode
-from .._origin import Origin, data_of
-from .._scope import Settings, SettingsReader, kind_fields
+from .._origin import Origin
 from ..client import BaseGate
 from ..errors import GateError, Held, KeyReused, Misconfigured
 from ..guard import guard_of
@@ -60,6 +60,7 @@ with importing_framework("langchain"):
     from ._langchain_once import Once
     from ._langchain_paused import Paused, left_behind, note_paused, note_resumed, withdraw_all
     from ._langchain_results import append_note, are_blocks, content_of, messages_in
+    from ._langchain_run import bodies_of, channels_of, context_data, settings_of
     from ._langchain_started import watch_start
     from ._langchain_subagents import check_tool, watch
     from ._langchain_turn import Turn, around_tool, turn_of
@@ -143,7 +144,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             turn.admit_ungated(call_id)
             with turn.ungated_call(call_id), inside_tool_call(gated):
                 return handler(request)
-        run = _Run(request, route, self._hold, self._scope, turn)
+        run = self._new_run(request, route, turn)
 
         def invoke(revised: dict[str, Any] | None) -> _Result:
             with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
@@ -169,7 +170,7 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             await turn.aadmit_ungated(call_id)
             with turn.ungated_call(call_id), inside_tool_call(gated):
                 return await handler(request)
-        run = _Run(request, route, self._hold, self._scope, turn)
+        run = self._new_run(request, route, turn)
 
         async def invoke(revised: dict[str, Any] | None) -> _Result:
             with inside_tool_call(gated), passing_gate([request.tool_call["name"]]):
@@ -201,6 +202,11 @@ class GateMiddleware(AgentMiddleware[Any, Any]):
             check_names(self._targets, {name, *(known.name for known in request.runtime.tools)})
         target, function = self._targets.get(name), _function(request.tool)
         return Route.find(self._gate, target, function, self._context, self._failures)
+
+    def _new_run(self, request: ToolCallRequest, route: Route, turn: Turn) -> _Run:
+        name, bodies = request.tool_call["name"], bodies_of(request.tool)
+        infers = route.infers_scope(self._gate, name, bodies, self._scope)
+        return _Run(request, route, self._hold, self._scope, infers, turn)
 
     def _watch(self, tools: Sequence[object]) -> Gated:
         return watch(self, self._targets.keys() - _guarded_names(tools), tools)
@@ -240,6 +246,7 @@ class _Run:
         route: Route,
         hold: ToolHold,
         scope: _Scope | None,
+        infers_scope: bool,
         turn: Turn,
     ) -> None:
         self._route = route
@@ -249,7 +256,7 @@ class _Run:
         self._thread_id = info.thread_id if info else None
         self._hold: ToolHold = "wait" if hold == "suspend" and self._thread_id is None else hold
         self._request = request
-        self._scope = scope
+        self._scope, self._infers_scope = scope, infers_scope
         # Without the ids of tasks. Agents in one thread may have tools of the same name.
         self._nodes = [part.split(":")[0] for part in info.checkpoint_ns.split("|")] if info else []
         self._name, self._id = request.tool_call["name"], request.tool_call["id"]
@@ -300,9 +307,9 @@ class _Run:
     def _origin(self, turns: list[AIMessage]) -> Origin:
         request = self._request
         scope = None if self._scope is None else read_scope(self._scope, request.runtime)
-        presumed = _context(request) if scope is None else ()
-        settings = _settings(request) if scope is None else {}
-        fields = kind_fields(*_bodies(request.tool)) if scope is None else frozenset()
+        presumed = context_data(request) if self._infers_scope else ()
+        settings = settings_of(request) if self._infers_scope else {}
+        fields = kind_fields(*bodies_of(request.tool)) if self._infers_scope else frozenset()
         if self._thread_id is not None:
             known = (str(self._thread_id), self._nodes, scope)
             return Origin(known, presumed, settings=settings, fields=fields)
@@ -422,23 +429,6 @@ def _function(tool: BaseTool | None) -> object:
     return function if getattr(tool, "coroutine", None) in (None, function) else None
 
 
-def _bodies(tool: BaseTool | None) -> list[object]:
-    # A tool that is a class of its own implements `_run`, and perhaps `_arun`.
-    names = ("func", "coroutine") if hasattr(tool, "func") else ("_run", "_arun")
-    return [body for name in names if (body := getattr(tool, name, None))]
-
-
-def _settings(request: ToolCallRequest) -> Settings:
-    """Any tool can read the run's values, with `get_config` and `get_runtime`."""
-    tool, context = request.tool, request.runtime.context
-    configurable = request.runtime.config.get("configurable") or {}
-    own = {k: v for k, v in configurable.items() if not str(k).startswith(("__", "checkpoint_"))}
-    found: Settings = {}
-    for body in _bodies(tool):
-        found |= SettingsReader(body).read_in_run(configurable=own, context=context)
-    return found
-
-
 def _guarded_names(tools: Sequence[object]) -> set[str]:
     return {tool.name for tool in tools if isinstance(tool, BaseTool) and guard_of(_function(tool))}
 
@@ -455,19 +445,12 @@ def _is_untyped(tool: BaseTool) -> bool:
     return isinstance(tool, Tool) and tool.args_schema is None
 
 
-def _channels(state: object) -> Mapping[str, Any]:
-    if isinstance(state, Mapping):
-        return state
-    names = getattr(state, "__dataclass_fields__", None) or getattr(state, "__dict__", ())
-    return {name: getattr(state, name, None) for name in names}
-
-
 def _turns(request: ToolCallRequest) -> list[AIMessage]:
     """The model's messages up to the one with this call; none if that is not certain."""
     state, call = request.state, request.tool_call
     # The node does not tell its `messages_key`.
     found, equal = [], []
-    for channel in [state] if isinstance(state, list) else _channels(state).values():
+    for channel in [state] if isinstance(state, list) else channels_of(state).values():
         listed = channel if isinstance(channel, list | tuple) else ()
         turns = [message for message in listed if isinstance(message, AIMessage)]
         for made in turns[-1].tool_calls if turns else ():
@@ -481,14 +464,3 @@ def _turns(request: ToolCallRequest) -> list[AIMessage]:
 
 def _are_equal(one: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
     return bool((one["name"], one["args"]) == (other["name"], other["args"]))
-
-
-def _context(request: ToolCallRequest) -> tuple[Any, ...]:
-    """The data in the run's context, if the tool takes the runtime."""
-    context, tool = request.runtime.context, request.tool
-    if context is None or tool is None:
-        return ()
-    fields = getattr(tool.get_input_schema(), "model_fields", {})
-    if not any(n == "runtime" or "Runtime" in str(f.annotation) for n, f in fields.items()):
-        return ()
-    return (data_of(context) or {n: data_of(v) for n, v in _channels(context).items()},)

@@ -22,10 +22,10 @@ from .. import _io
 from .._calls import withdrawal
 from .._calls.earlier import is_overtaken
 from .._failures import ErrorTypes, Failures, ResultTest, describe_error
+from .._inference import SettingsReader, everything_in, kind_fields, token_of
 from .._json import canonical, encode
 from .._origin import Origin, data_of
 from .._recent import Recent
-from .._scope import SettingsReader, everything_in, kind_fields, token_of
 from ..client import BaseGate
 from ..errors import GateError, InDoubt, KeyReused, Misconfigured, NotDone
 from ..models import Intent
@@ -125,7 +125,8 @@ def guard_tool(
         watch_rejections(_withdraw_rejected)
     if run_id is None:
         watch_sessions()
-    gated = _Gated(tool, route, hold, run_id, scope)
+    infers = route.infers_scope(gate, tool.name, [getattr(tool, "__wrapped__", None)], scope)
+    gated = _Gated(tool, route, hold, run_id, scope, infers)
     guarded = copy.copy(tool)
     # With its own invokers the SDK skips `needs_approval`, and pauses, if defaults fill arguments.
     guarded.on_invoke_tool = gated.invoke
@@ -190,6 +191,7 @@ class _Gated:
         hold: ToolHold,
         run_id: RunId | None,
         scope: RunId | None,
+        infers_scope: bool,
     ):
         self.name = tool.qualified_name
         self._original = tool
@@ -197,7 +199,7 @@ class _Gated:
         self._has_own_key = route.guard is not None and route.guard.has_key
         self._hold = hold
         self._run_id = run_id
-        self._scope = scope
+        self._scope, self._infers_scope = scope, infers_scope
         function = getattr(tool, "__wrapped__", None)
         body = function or tool.on_invoke_tool
         self._reader = SettingsReader(body)
@@ -352,7 +354,7 @@ class _Gated:
     def _settings_of(self, context: RunContextWrapper[Any], call_id: str) -> dict[str, Any]:
         """As they were when the call was made."""
         key = (token_of(context.usage), call_id)
-        if self._scope is None and key not in self._settings:
+        if self._infers_scope and key not in self._settings:
             self._settings[key] = self._reader.read_in_run(context=context.context)
         return self._settings.get(key, {})
 
@@ -393,7 +395,7 @@ class _Gated:
             )
         if self._may_be_reused(call_id):
             origin = replace(origin, **self._owner(context, call_id))
-        elif run is not None and self._scope is None:
+        elif run is not None and self._infers_scope:
             origin = replace(origin, fields=self._fields)
         if self._scope is not None:
             scope = read_scope(self._scope, context)

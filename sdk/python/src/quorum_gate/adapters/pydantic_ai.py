@@ -19,9 +19,9 @@ from typing import Any
 
 from .._calls import withdrawal
 from .._failures import ErrorTypes, Failures, ResultTest
+from .._inference import SettingsReader, constant_of, kind_fields
 from .._json import dump, encode, same
 from .._origin import Origin
-from .._scope import SettingsReader, constant_of, kind_fields
 from .._values.fields import Path, keep_unset
 from .._values.restore import with_first_values
 from .._values.secrets import masked_in
@@ -181,7 +181,7 @@ class _GateToolset(WrapperToolset[Any]):
         """The call, its payload, and the places in it that have generated values."""
         schema, hold = Schema(tool.tool_def.parameters_json_schema), self.options.hold
         payload = schema.of_validated(tool_args)
-        uses, origin = _uses(ctx), _origin(ctx, self.options, tool)
+        uses, origin = _uses(ctx), _origin(ctx, self.options, route, tool)
         # With what the model sent, `override_args` cannot make a second call of it.
         sent = uses[-1].args_as_dict() if uses else payload
         # A resumed run has a new `run_id`, but the conversation's id and the history stay.
@@ -255,18 +255,22 @@ def _not_run(ctx: RunContext[Any]) -> list[tuple[ToolCallPart, str]]:
     return []
 
 
-def _origin(ctx: RunContext[Any], options: GateCapability, tool: ToolsetTool[Any]) -> Origin:
+def _origin(
+    ctx: RunContext[Any], options: GateCapability, route: Route, tool: ToolsetTool[Any]
+) -> Origin:
     if options.scope is not None:
         return Origin(known=(ctx.conversation_id, read_scope(options.scope, ctx)))
+    owner = (ctx.user_id,) if ctx.user_id else ()
+    # Another owner's call with this key is refused before it can be deferred.
+    origin = Origin((ctx.conversation_id,), owner=owner, has_unique_key=ctx.tool_call_approved)
+    if not route.infers_scope(options.gate, tool.tool_def.name, [function_of(tool)], None):
+        return origin
     deps = None if ctx.deps is None else constant_of(ctx.deps)
-    return Origin(
-        (ctx.conversation_id,),
-        tuple(deps or ()),
-        owner=(ctx.user_id,) if ctx.user_id else (),
+    return replace(
+        origin,
+        presumed=tuple(deps or ()),
         settings=SettingsReader(function_of(tool)).read_in_run(deps=ctx.deps),
         fields=kind_fields(function_of(tool)),
-        # Another owner's call with this key is refused before it can be deferred.
-        has_unique_key=ctx.tool_call_approved,
     )
 
 

@@ -12,23 +12,17 @@ import threading
 import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from datetime import datetime, timezone
 from typing import Any
 
-from .._json import canonical, dump, same
+from .._json import canonical, dump, payload_hash, same
+from .._settings import KEY_SECONDS, KEY_SECONDS_MAX, seconds_in
 from ..models import OPEN_PHASES
 
 Rule = str | Callable[[Any], str]
 Json = dict[str, Any]
 
 _PHASES = {"allow": "allowed", "hold": "held", "block": "blocked"}
-_SECONDS = {
-    "ms|milliseconds?": 0.001,
-    "s|secs?|seconds?": 1,
-    "m|mins?|minutes?": 60,
-    "h|hrs?|hours?": 3600,
-    "d|days?": 86_400,
-    "w|weeks?": 604_800,
-}
 _ORDER_SECONDS = 900
 _CONTEXT_BYTES_MAX = 16 * 1024
 
@@ -68,6 +62,8 @@ class _Intent:
     """Those of all revisions, oldest first."""
     lease: float = 0
     order_ends: float = 0
+    changed_at: float = 0
+    key_seconds: float = KEY_SECONDS
 
 
 class Ledger:
@@ -109,16 +105,27 @@ class Ledger:
         with self._changed:
             self._tick()
             slot = (request.bearer, request.path, request.key or "")
-            if slot in self._replies:
+            key_seconds = _key_seconds(request)
+            if slot in self._replies and not self._is_forgotten(self._replies[slot][2]):
                 body, status, reply = self._replies[slot]
                 if not same(body, request.body):
                     raise Problem(422, "idempotency_key_reused", "the key has another body")
                 return status, reply, True
             status = 201 if route is Ledger._execute else 200
             reply = copy.deepcopy(route(self, request))
+            if route is Ledger._submit:
+                intent = self._intents[reply["intentId"]]
+                intent.key_seconds = max(intent.key_seconds, key_seconds)
             if request.key:
                 self._replies[slot] = (request.body, status, reply)
             return status, reply, False
+
+    def _is_forgotten(self, reply: Json) -> bool:
+        """Whether the key of this reply has outlived its intent for its lifetime."""
+        intent = self._intents.get(reply.get("intentId", ""))
+        if intent is None or intent.view["phase"] in OPEN_PHASES:
+            return False
+        return self._now() >= intent.changed_at + intent.key_seconds
 
     def _submit(self, request: Request) -> Json:
         body = request.body
@@ -180,10 +187,13 @@ class Ledger:
 
     def _list(self, request: Request) -> Json:
         views = [intent.view for intent in reversed(self._intents.values())]
-        for name in request.query.keys() - {"limit"}:
-            if name not in ("phase", "run"):
+        for name, wanted in request.query.items():
+            if name in ("phase", "run"):
+                views = [view for view in views if view.get(name) == wanted]
+            elif name == "resource":
+                views = [view for view in views if fnmatch.fnmatchcase(view[name], wanted)]
+            elif name != "limit":
                 raise Problem(400, "not_in_fake", f"the fake lacks {name}=: use the fixture qgate")
-            views = [view for view in views if view.get(name) == request.query[name]]
         return {"intents": views, "next": None}
 
     def _feed(self, request: Request) -> Json:
@@ -309,7 +319,8 @@ class Ledger:
         raise Problem(404, "not_found", "no such order")
 
     def _move(self, intent: _Intent, phase: str, reason: str | None = None) -> Json:
-        intent.view |= {"phase": phase, "block_reason": reason}
+        intent.view |= {"phase": phase, "block_reason": reason, "changed_at": _timestamp()}
+        intent.changed_at = self._now()
         change = {"sequence": len(self._changes) + 1, "intent_id": intent.view["intentId"]}
         self._changes.append((intent.submitted["sender"], change | {"phase": phase}))
         self._changed.notify_all()
@@ -361,23 +372,25 @@ def _set_payload(intent: _Intent, payload: Any) -> None:
     view = intent.view
     intent.payloads.append(payload)
     view |= {"payload": payload, "revision": view["revision"] + 1}
+    view["payload_hash"] = payload_hash(payload)
     seen = canonical([view["intentId"], view["revision"], payload])
     view["approval_digest"] = hashlib.sha256(seen.encode()).hexdigest()
 
 
+def _key_seconds(request: Request) -> float:
+    if "key_lifetime" not in request.query:
+        return KEY_SECONDS
+    seconds = _seconds(request.query["key_lifetime"])
+    if seconds > KEY_SECONDS_MAX or not request.key:
+        raise Problem(400, "invalid_request", "key_lifetime needs a key, and is at most 90d")
+    return max(seconds, KEY_SECONDS)
+
+
 def _seconds(duration: str) -> float:
-    """Reads the usual spellings, such as `30s`, `1h30m`, `7 days` and `PT48H`."""
-    text = duration.strip().lower()
-    if re.fullmatch(r"p(\d+[wd])*(t(\d+[hms])+)?", text):
-        text = text[1:].replace("t", "")
-    part = r"(\d+(?:\.\d+)?) *([a-z]+) *"
-    parts = re.findall(part, text) if re.fullmatch(f"(?:{part})+", text) else []
-    seconds = [
-        float(count) * size
-        for count, unit in parts
-        for names, size in _SECONDS.items()
-        if re.fullmatch(names, unit)
-    ]
-    if not parts or len(seconds) < len(parts):
+    if (seconds := seconds_in(duration)) is None:
         raise Problem(400, "invalid_request", "expected a duration such as 30s or 3d")
-    return sum(seconds)
+    return seconds
+
+
+def _timestamp() -> str:
+    return datetime.now(timezone.utc).isoformat(timespec="milliseconds").replace("+00:00", "Z")

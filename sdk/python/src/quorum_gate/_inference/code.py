@@ -5,13 +5,15 @@ from __future__ import annotations
 import dis
 import functools
 import inspect
+import sys
 from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
-from types import CodeType, FunctionType
+from types import CodeType, FunctionType, ModuleType
 from typing import Any
 
 # In place of an object's name: how a name is assigned.
 NONLOCAL, AUGMENTED, ITEMS = "nonlocal", "+=", "[]="
+_HELPERS_MAX = 200
 
 
 @dataclass(frozen=True)
@@ -63,8 +65,39 @@ def with_methods(uses: Uses, kind: Any) -> Uses:
     return uses
 
 
+def names_in_helpers(functions: Iterable[Any]) -> frozenset[str]:
+    """What the functions read, and all that they reach through globals, in whatever package."""
+    names: set[str] = set()
+    found = [function for function in functions if type(function) is FunctionType]
+    for function in found:
+        read = _uses_in(function.__code__).read
+        names |= read
+        named = [function.__globals__[name] for name in sorted(read & function.__globals__.keys())]
+        for helper in _functions_in([*named, getattr(function, "__wrapped__", None)], read):
+            is_new = len(found) < _HELPERS_MAX and helper not in found
+            if is_new and package_of(helper) not in sys.stdlib_module_names:
+                found.append(helper)
+    return frozenset(names)
+
+
 def package_of(definition: Any) -> str:
     return str(getattr(definition, "__module__", "")).partition(".")[0]
+
+
+def _functions_in(values: list[Any], names: frozenset[str]) -> Iterator[FunctionType]:
+    """The functions among the values, and among their members with these names."""
+    seen = set()
+    for value in values:
+        kind = type(value)
+        if kind is FunctionType:
+            yield value
+        elif kind in (staticmethod, classmethod, property):
+            values.append(value.fget if kind is property else value.__func__)
+        elif id(value) not in seen:
+            seen.add(id(value))
+            classes = (value if issubclass(kind, type) else kind).__mro__
+            for holder in [value] if kind is ModuleType else classes:
+                values += [vars(holder)[name] for name in sorted(names & vars(holder).keys())]
 
 
 @functools.lru_cache(maxsize=4096)

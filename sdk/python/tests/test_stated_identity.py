@@ -1,0 +1,248 @@
+"""`require_scope`, the lifetime of keys, and calls that come back after a deploy."""
+
+import functools
+import importlib
+import re
+import runpy
+import sys
+import uuid
+from types import SimpleNamespace
+
+import pytest
+from support import DEADLINE, ROOT, Server, background, rotate_key
+
+import quorum_gate as qg
+
+DAY = 86_400
+
+
+class Shop:
+    def refund(self, order):
+        return self
+
+
+def refund(order, limit=5, note=None):
+    return order
+
+
+def with_default(order, shop=Shop()):  # noqa: B008
+    return shop
+
+
+def decorated(tenant):
+    return functools.wraps(refund)(lambda order: (tenant, order))
+
+
+@pytest.mark.parametrize(
+    ("function", "options"),
+    [
+        (Shop.refund, {}),
+        (Shop().refund, {}),
+        ((lambda tenant: lambda order: tenant)("acme"), {}),
+        (decorated("acme"), {}),
+        (functools.partial(refund, "A-1"), {}),
+        (with_default, {}),
+        (refund, {"exclude": ["note"]}),
+    ],
+)
+def test_require_scope_refuses_a_function_that_gets_more_than_its_payload(function, options):
+    guard = functools.partial(qg.Gate(require_scope=True).guard, "r", action="a", **options)
+    with pytest.raises(qg.Misconfigured, match="scope="):
+        guard()(function)
+    guard(scope="")(function)
+
+
+def test_require_scope_refuses_arguments_that_payload_may_leave_out(fake):
+    guard = fake.client(require_scope=True).guard("allow.r", payload=lambda order: {})
+    with pytest.raises(qg.Misconfigured, match="scope="):
+        guard(refund)("A-1")
+    assert list(fake.agent.intents()) == []
+
+
+def test_require_scope_keeps_the_keys_of_a_plain_function(fake):
+    for client in (fake.agent, fake.client(require_scope=True)):
+        assert client.guard("allow.r", key="{order}")(refund)("A-1") == "A-1"
+    assert len(list(fake.agent.intents())) == 1
+
+
+def by_guard(gate, lifetime):
+    gate.guard("allow.r", key="k", key_lifetime=lifetime, action="a")(refund)("A-1")
+
+
+def by_block(gate, lifetime):
+    with qg.call_options(key="k", key_lifetime=lifetime):
+        gate.guard("allow.r", action="a")(refund)("A-1")
+
+
+def by_call(gate, lifetime):
+    gate.run(qg.Call("allow.r", {}, key="k", key_lifetime=lifetime), len)
+
+
+def by_submit(gate, lifetime):
+    gate.submit("allow.r", "forbidden", key="k", key_lifetime=lifetime)
+
+
+def by_batch(gate, lifetime):
+    line = {"resource": "allow.r", "payload": {}, "request_key": "k"}
+    assert isinstance(gate.batch([line], key_lifetime=lifetime)[0], qg.Intent)
+
+
+@pytest.mark.parametrize("write", [by_guard, by_block, by_call, by_submit])
+@pytest.mark.parametrize(("lifetime", "intents"), [(None, [1, 2, 3]), ("30d", [1, 1, 2])])
+def test_a_key_lasts_for_its_lifetime(fake, write, lifetime, intents):
+    for days, count in zip([3, 28, 0], intents, strict=True):
+        write(fake.agent, lifetime)
+        assert len(list(fake.agent.intents())) == count
+        fake.advance(days * DAY)
+
+
+@pytest.mark.parametrize("write", [by_guard, by_batch])
+def test_the_gate_gets_the_lifetime(real, write):
+    with Server(lambda seen: seen.forward(real)) as proxy:
+        write(qg.Gate(proxy.url, real.keys["agent"]), "30d")
+    assert len(proxy.sent("key_lifetime=30d")) == 1
+
+
+def test_a_lifetime_needs_a_key_and_has_a_limit(gate):
+    with pytest.raises(qg.Misconfigured, match="no key="):
+        gate.agent.guard("allow.r", key_lifetime="30d")(refund)("A-1")
+    with pytest.raises(qg.Refused, match="key_lifetime"):
+        by_guard(gate.agent, "91d")
+    assert gate.agent.guard("allow.r", key=lambda _: None, key_lifetime="30d")(refund)("A-1")
+
+
+def rotated(real, client):
+    return qg.Gate(real.endpoints, rotate_key(real, client, overlap_seconds=0))
+
+
+def test_an_approval_without_a_key_outlasts_a_rotation(real):
+    def call(client, scope):
+        return client.guard("hold.r", scope=scope, hold="raise")(refund)("A-1")
+
+    with pytest.raises(qg.Held) as held:
+        call(real.agent, "eu")
+    real.reviewer.approve(held.value.intent_id)
+    client = rotated(real, real.agent)
+    with pytest.raises(qg.Held):
+        call(client, "us")
+    assert call(client, "eu") == "A-1"
+
+
+@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+@pytest.mark.parametrize("is_released", [False, True])
+@pytest.mark.parametrize("scope", ["eu", None])
+def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, scope):
+    writes, sdk = [], released if is_released else qg
+
+    class Bank:
+        def pay(self, seller):
+            writes.append(seller)
+            raise TimeoutError
+
+    with pytest.raises(sdk.InDoubt) as first:
+        sdk.Gate(real.endpoints, real.keys["agent"]).guard("allow.r", scope=scope)(Bank().pay)("a")
+    with pytest.raises(qg.InDoubt) as second:
+        rotated(real, real.agent).guard("allow.r", scope=scope)(Bank().pay)("a")
+    assert (writes, second.value.intent_id) == (["a"], first.value.intent_id)
+
+
+JOBS = """
+from quorum_gate import Gate
+
+@Gate({endpoints!r}, {api_key!r}).guard("allow.refunds", key="refund-{{order}}", **{options!r})
+def refund(order, details):
+    return "new"
+"""
+DETAILS = {"z": ["é\n", 1.5, 2.0, None], "a": True}
+
+
+def job_file(gate, folder, api_key=None, **options):
+    file = folder / f"jobs_{uuid.uuid4().hex}.py"
+    api_key = api_key or gate.keys["agent"]
+    file.write_text(JOBS.format(endpoints=gate.endpoints, api_key=api_key, options=options))
+    return file
+
+
+@pytest.mark.parametrize("scope", [None, "eu"])
+def test_a_key_that_comes_back_from_another_module_asks_for_an_action(gate, tmp_path, scope):
+    def run(file, order="A-1"):
+        return runpy.run_path(str(file))["refund"](order, DETAILS)
+
+    run(before := job_file(gate, tmp_path, scope=scope))
+    run(after := job_file(gate, tmp_path, scope=scope), "A-2")
+    with pytest.raises(qg.Misconfigured, match=f'action="{before.stem}.refund"'):
+        run(after)
+    run(job_file(gate, tmp_path, scope=scope, action=f"{before.stem}.refund"))
+    assert len(list(gate.agent.intents())) == 2
+    run(job_file(gate, tmp_path, scope="us"))
+
+
+def test_a_moved_function_is_noticed_with_a_new_api_key_too(real, tmp_path):
+    runpy.run_path(str(job_file(real, tmp_path)))["refund"]("A-1", {})
+    after = job_file(real, tmp_path, rotate_key(real, real.agent))
+    with pytest.raises(qg.Misconfigured, match="action="):
+        runpy.run_path(str(after))["refund"]("A-1", {})
+
+
+def test_functions_of_one_name_in_one_process_have_their_own_keys(fake, tmp_path, monkeypatch):
+    names = [job_file(fake, tmp_path).stem for _ in range(2)]
+    monkeypatch.syspath_prepend(tmp_path)
+    for name in names:
+        importlib.import_module(name).refund("A-1", {})
+    for name in names:
+        del sys.modules[name]
+    assert len(list(fake.agent.intents())) == 2
+
+
+def test_the_replay_of_an_undone_write_says_so_in_the_plain_client(real):
+    def submit():
+        return real.agent.submit("allow.undone", {}, key="k")
+
+    undo = {"function": "f", "before": 1, "after": 2}
+    real.agent.report(real.agent.execute(submit().id), "succeeded", undo=undo)
+    assert submit().undone_by is None
+    rollback = real.reviewer.request("POST", f"/v1/intents/{submit().id}/rollback", {})["intentId"]
+    if real.reviewer.intent(rollback).phase == "held":
+        real.admin.approve(rollback)
+    real.admin.report(real.admin.claim(restores=["f"]), "succeeded")
+    assert submit().undone_by == rollback
+
+
+def test_wait_or_tell_waits_and_then_tells(fake):
+    write = fake.agent.guard("hold.r", hold="wait_or_tell")(refund)
+    for decide, told in [(fake.reviewer.approve, "A-1"), (fake.reviewer.reject, "Rejected by")]:
+        call = background(write, "A-1")
+        decide(fake.held()[0].id)
+        assert call.result(DEADLINE).startswith(told)
+    with qg.call_options(hold="wait_or_tell"):
+        assert fake.agent.guard("allow.r")(refund)("forbidden").startswith("Blocked by")
+
+
+def test_the_recipe_for_job_queues_pays_once(fake):
+    page = (ROOT / "docs/guides/agents/python.md").read_text().partition("## Job queues")[2]
+    paid, outages = [], [TimeoutError()]
+
+    def pay(tenant, order_id, amount):
+        paid.append((tenant, order_id))
+        if order_id == "lost" and outages:
+            raise outages.pop()
+
+    def deliver(order_id, tenant="acme"):
+        """To a new worker."""
+        code, names = re.findall(r"```python\n(.*?)```", page, re.S)[0], {"pay": pay}
+        exec(code, names)
+        return names["handle"](SimpleNamespace(tenant=tenant, order_id=order_id, amount=5))
+
+    fake.rules["billing.refund"] = lambda job: "hold" if "large" in job["order_id"] else "allow"
+    assert [deliver(order) for order in ("A-1", "large", "too large", "lost", "lost")] == [
+        "done",
+        *["retry"] * 4,
+    ]
+    large, too_large = fake.held(2)
+    fake.reviewer.approve(large.id)
+    fake.reviewer.reject(too_large.id)
+    fake.reviewer.resolve(next(fake.agent.intents(phase="in_doubt")).id, "succeeded", reason="paid")
+    fake.advance(2 * DAY)
+    assert [deliver(order) for order in ("A-1", "large", "lost")] == ["done"] * 3
+    assert (deliver("too large"), deliver("A-1", "globex")) == ("dead", "done")
+    assert paid == [("acme", "A-1"), ("acme", "lost"), ("acme", "large"), ("globex", "A-1")]
