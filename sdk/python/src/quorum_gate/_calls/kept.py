@@ -27,6 +27,8 @@ _kept: dict[str, asyncio.Task[Lease | None]] = {}
 
 def keep(intent_id: str, claiming: asyncio.Task[Lease | None]) -> None:
     """The claim may still be on its way."""
+    if (earlier := _kept.get(intent_id)) is not None:
+        claiming = _io.spawn(_first_lease(earlier, claiming))
     _kept[intent_id] = claiming
 
     def expire() -> None:
@@ -52,10 +54,15 @@ async def _give_up(intent_id: str) -> None:
 
 
 async def _remove(intent_id: str) -> Lease | None:
-    if (claiming := _kept.pop(intent_id, None)) is None:
-        return None
-    await asyncio.wait([claiming])
-    return None if claiming.cancelled() or claiming.exception() else claiming.result()
+    claiming = _kept.pop(intent_id, None)
+    return None if claiming is None else await _first_lease(claiming)
+
+
+async def _first_lease(*claims: asyncio.Task[Lease | None]) -> Lease | None:
+    """Equal calls may claim one intent at once, and at most one of them gets it."""
+    await asyncio.wait(claims)
+    leases = (claim.result() for claim in claims if not claim.cancelled() and not claim.exception())
+    return next(filter(None, leases), None)
 
 
 async def _give_up_all() -> None:

@@ -52,6 +52,8 @@ class Inference:
     def read(self, objects: Mapping[str, Any]) -> Origin:
         """The settings as they are now. `objects` are the arguments that may have some."""
         origin = with_settings(_NOWHERE, self._reader.read(objects))
+        if not origin.uncompared:
+            return origin
         # A credential that is a variable of its own is compared, as part of the surroundings.
         inner = {path: digest for path, digest in origin.uncompared.items() if "." in path}
         return changed(origin, uncompared=inner)

@@ -62,6 +62,8 @@ class Newer:
 
 def with_settings(origin: Origin, found: Mapping[str, Any]) -> Origin:
     """The origin with the settings that are compared, and with digests of the others."""
+    if {Uncompared, Newer}.isdisjoint(map(type, found.values())):
+        return changed(origin, settings=found)
     others = {path: seal("", one.value) for path, one in found.items() if type(one) is Uncompared}
     settings = {path: one for path, one in found.items() if path not in others}
     newer = {path: one.value for path, one in found.items() if type(one) is Newer}

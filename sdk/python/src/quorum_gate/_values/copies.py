@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import dataclasses
+import itertools
 from collections import Counter, OrderedDict, UserDict, defaultdict, deque
 from collections.abc import Mapping
 from typing import Any
@@ -70,7 +71,7 @@ class Copies:
 
     def has_conflict(self) -> bool:
         """Whether the function and the caller have changed the same value."""
-        return any(self._conflicts(made, before) for made, before in self._before)
+        return any(itertools.starmap(self._conflicts, self._before))
 
     def find(self, value: Any) -> Any:
         """The copy of a value if it has one, or else the value."""

@@ -52,6 +52,8 @@ class Handover:
         self._mapping = mapping
         self._copies = Copies()
         self._is_copying = False
+        self._is_fixed = False
+        """Whether all values are scalars, which nobody can change."""
         self._changed_early: list[str] = []
         self._before: Any = None
 
@@ -65,6 +67,9 @@ class Handover:
     ) -> Arguments:
         """Raises if the approved payload does not fit the function."""
         snapshot = self._snapshot
+        if snapshot is not None and snapshot.is_flat and snapshot.is_unchanged(approved):
+            self._is_fixed = True
+            return self._own
         if as_copies:
             # The copies are what is checked, so that no change can come in between.
             self._is_copying, snapshot = True, self._copy()
@@ -85,6 +90,8 @@ class Handover:
 
     def find_change(self) -> Change | None:
         """After the function has ended, and before `give_back`."""
+        if self._is_fixed:
+            return None
         if self._copies.has_conflict():
             return Change.CONFLICT if self._is_copying else Change.LOST
         try:
@@ -98,7 +105,9 @@ class Handover:
 
     def give_back(self, result: Any) -> Any:
         """Applies the changes to copies, and returns the result with the caller's own objects."""
-        return result if self._copies.has_conflict() else self._copies.give_back(result)
+        if self._is_fixed or self._copies.has_conflict():
+            return result
+        return self._copies.give_back(result)
 
     def as_left(self) -> tuple[Any, tuple[Any, ...] | None] | None:
         """The payload and the secrets of a repeat with the same objects, if they can differ."""
