@@ -30,7 +30,7 @@ gates:
     policies: [require_approval_when: payload.amount > {HELD_ABOVE}]
 """
 _STORIES, _STORIES_LONG = 10, 30
-_GROUP_STORIES_MAX = 250
+_GROUP_STORIES_MAX = 100
 _SHOWN_OF_A_KIND_MAX = 2
 
 

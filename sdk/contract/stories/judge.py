@@ -62,7 +62,12 @@ def _may_share(history: History, attempt: Attempt, owner: Call) -> bool:
     if call.key != owner.key or not attempt.told.is_earlier:
         return False
     tries = [one for one in _attempts_of(history, call) if one.began <= attempt.began]
-    return call.key is not None or any(_looks_like_retry(history, one, owner) for one in tries)
+    # It repeats its own invocation if another call carried out the intent that it was waiting for.
+    has_waited = any(
+        one.told.answer is Answer.HELD and one.told.intent == attempt.told.intent for one in tries
+    )
+    is_repeat = call.key is not None or has_waited
+    return is_repeat or any(_looks_like_retry(history, one, owner) for one in tries)
 
 
 def _looks_like_retry(history: History, attempt: Attempt, owner: Call) -> bool:

@@ -178,6 +178,8 @@ class _Author:
         if call.amount > HELD_ABOVE and self._odds(0.75):
             call = call if self._odds(0.7) else self.chance.choice(self.calls)
             steps.append(Decide(call, self.chance.choices(list(Decision), (6, 2, 1, 1))[0]))
+            if self._odds(0.3):
+                steps.append(Send(self._new_call(like=call, may_be_equal=False)))
             is_due = True
         elif self.abilities.has_undo and self._odds(0.2):
             steps.append(Undo(call))
@@ -191,7 +193,7 @@ class _Author:
         earlier = self.due.pop() if self.due and self._odds(0.7) else self.chance.choice(self.calls)
         return earlier if self._odds(0.55) else self._new_call(like=earlier)
 
-    def _new_call(self, like: Call | None = None) -> Call:
+    def _new_call(self, like: Call | None = None, may_be_equal: bool = True) -> Call:
         pick = self.chance.choice
         call = Call(
             number=len(self.calls) + 1,
@@ -209,7 +211,7 @@ class _Author:
                 replace(equal, amount=_other(self.amounts, like.amount)),
                 replace(equal, key=call.key, if_equal=call.if_equal),
             ]
-            call = pick([equal, equal, *changed])
+            call = pick([equal, equal, *changed] if may_be_equal else changed)
         self.calls.append(call)
         return call
 

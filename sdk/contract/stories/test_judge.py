@@ -25,7 +25,7 @@ class Script(History):
         return self
 
     def gets_first_result(self, call: Call, is_earlier: bool = True) -> Script:
-        self.end(self.begin(call), Told(Answer.SUCCESS, None, "receipt-1", is_earlier))
+        self.end(self.begin(call), Told(Answer.SUCCESS, "a", "receipt-1", is_earlier))
         return self
 
     def gets_no_answer(self, call: Call) -> Script:
@@ -67,6 +67,7 @@ HISTORIES = {
         Script().writes_itself(keyed(ANN)).writes_itself(west(keyed(ANN))),
         Script().writes_itself(keyed(ANN)).undoes().gets(keyed(ANN), Answer.UNDONE),
         Script().approves().writes_itself(HELD).gets(HELD, Answer.HELD, "b"),
+        Script().approves().writes_itself(replace(HELD, number=2)).gets_first_result(HELD),
         Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
     ],
     "success without its write": [
@@ -79,6 +80,7 @@ HISTORIES = {
         Script().writes_itself(ANN).gets_first_result(replace(BOB, client="ann")),
         Script().writes_itself(keyed(ANN)).gets_first_result(keyed(BOB, "other")),
         Script().gets_no_answer(ANN).gets_first_result(BOB, is_earlier=False),
+        Script().approves().writes_itself(replace(HELD, number=2)).gets_first_result(HELD, False),
     ],
     "success of an undone write": [
         Script().writes_itself(keyed(ANN)).undoes().gets_first_result(keyed(ANN)),
