@@ -63,10 +63,7 @@ def _may_share(history: History, attempt: Attempt, owner: Call) -> bool:
         return False
     tries = [one for one in _attempts_of(history, call) if one.began <= attempt.began]
     # It repeats its own invocation if another call carried out the intent that it was waiting for.
-    has_waited = any(
-        one.told.answer is Answer.HELD and one.told.intent == attempt.told.intent for one in tries
-    )
-    is_repeat = call.key is not None or has_waited
+    is_repeat = call.key is not None or _has_waited_for(history, attempt, attempt.told.intent)
     return is_repeat or any(_looks_like_retry(history, one, owner) for one in tries)
 
 
@@ -129,9 +126,8 @@ def _approved_calls_complete(history: History) -> Iterator[Violation]:
         if review.approved_amount is None:
             continue
         uses = [write for write in history.writes if review in _approvals_for(history, write)]
-        waiting = {one.call for one in history.attempts if one.told.intent == review.intent}
         for retry in history.attempts:
-            is_due = retry.call in waiting and retry.began > review.at
+            is_due = retry.began > review.at and _has_waited_for(history, retry, review.intent)
             if not is_due or retry.told.answer is Answer.NOTHING:
                 continue
             is_used = any(write.at < retry.ended for write in uses)
@@ -165,6 +161,12 @@ def _is_stopped_by_guarantee(history: History, retry: Attempt, review: Review) -
     answers = (one.told for one in history.attempts if one.ended < retry.began)
     held = {told.intent for told in answers if told.answer is Answer.HELD} - decided
     return bool(held) and retry.told.answer is Answer.HELD and retry.told.intent == review.intent
+
+
+def _has_waited_for(history: History, attempt: Attempt, intent: str | None) -> bool:
+    """Whether an earlier attempt of the same call was told that this intent is held."""
+    earlier = (one.told for one in _attempts_of(history, attempt.call) if one.ended < attempt.began)
+    return any(told.answer is Answer.HELD and told.intent == intent for told in earlier)
 
 
 def _asks_for(history: History, call: Call, write: Write) -> bool:

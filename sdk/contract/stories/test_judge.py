@@ -68,6 +68,7 @@ HISTORIES = {
         Script().writes_itself(keyed(ANN)).undoes().gets(keyed(ANN), Answer.UNDONE),
         Script().approves().writes_itself(HELD).gets(HELD, Answer.HELD, "b"),
         Script().approves().writes_itself(replace(HELD, number=2)).gets_first_result(HELD),
+        Script().approves().gets(west(HELD), Answer.HELD, "b").gets(west(HELD), Answer.UNKNOWN),
         Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
     ],
     "success without its write": [

@@ -1,5 +1,5 @@
-// A program that uses the TypeScript SDK, whose built index.js is its argument. It makes one guarded
-// call for each line of its input.
+// A program that uses the TypeScript SDK, whose built index.js is its argument. It makes one
+// guarded call for each line of its input.
 
 import { once } from "node:events";
 import { request } from "node:http";
