@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Held, InDoubt, Misconfigured } from "quorum-gate-sdk";
+import { Held, InDoubt, Misconfigured, rollbacksOf } from "quorum-gate-sdk";
 import { never, newAgent, rotateKey, startGate, thrown } from "./support/gate.js";
 import { serve } from "./support/server.js";
 
@@ -94,7 +94,13 @@ for (const key of [undefined, "k"]) {
   for (const rotates of [false, true]) {
     test(`resume refuses the guard of another scope (key: ${key}, new API key: ${rotates})`, async () => {
       let { gate, intents } = await newAgent(dev);
-      const options = { resource: "hold.payouts", action: "pay", key, context: ["why"] };
+      const options = {
+        resource: "hold.payouts",
+        action: "pay",
+        hold: "throw",
+        key,
+        context: ["why"],
+      };
       const pay = (scope) => gate.guard({ ...options, scope }, ({ why }) => `${scope} ${why}`);
       const { id } = await dev.reviewer.approve((await pay("eu").check({ why: "late" })).id);
       if (rotates) gate = await rotateKey(dev, gate, 3_600);
@@ -115,4 +121,15 @@ test("a plain resume with another scope warns, unless requireScope refuses", asy
   assert.equal((await strict.resume(id, resource, () => 1, { scope: "eu" })).value, 1);
   for (const scope of ["eu", "us"]) await gate.resume(id, resource, never, { scope });
   assert.equal(warnings.filter((text) => text.includes("another scope")).length, 1);
+});
+
+test("a duplicate of an undone write says so", async () => {
+  const { gate } = await newAgent(dev);
+  let state = 0;
+  const undo = { read: () => state, restore: (_, earlier) => (state = earlier) };
+  const write = gate.guard({ resource: "once.notes", action: "write", undo }, () => ++state);
+  const { intentId } = await write.run({ text: "a" });
+  await gate.request("POST", `/v1/intents/${intentId}/rollback`, { body: {} });
+  await dev.admin.work(rollbacksOf(write), { limit: 1 });
+  await assert.rejects(write({ text: "a" }), { name: "Duplicate", message: /has undone/ });
 });
