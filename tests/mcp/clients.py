@@ -26,18 +26,17 @@ def intent_in(text):
 class Client:
     """With a handshake, or stateless; `seen` has what came besides responses."""
 
-    def __init__(self, stateless, capabilities=None):
-        self.stateless = stateless
-        self.capabilities = capabilities or {}
+    def __init__(self, stateless, capabilities=None, name="test", roots=None):
+        self.stateless, self.roots = stateless, roots
+        self.capabilities = (capabilities or {}) | ({"roots": {}} if roots else {})
+        self.info = {"name": name, "version": "1"}
         self.ids = itertools.count(1)
         self.seen = []
         if stateless:
             self.request("server/discover")
         else:
-            info = {"name": "test", "version": "1"}
-            self.request(
-                "initialize", protocolVersion="2025-11-25", capabilities={}, clientInfo=info
-            )
+            hello = {"capabilities": self.capabilities, "clientInfo": self.info}
+            self.request("initialize", protocolVersion="2025-11-25", **hello)
             self.notify("notifications/initialized")
 
     def message(self, method, **params):
@@ -45,6 +44,7 @@ class Client:
             params["_meta"] = {
                 "io.modelcontextprotocol/protocolVersion": STATELESS,
                 "io.modelcontextprotocol/clientCapabilities": self.capabilities,
+                "io.modelcontextprotocol/clientInfo": self.info,
                 **params.get("_meta", {}),
             }
         return {"jsonrpc": "2.0", "id": next(self.ids), "method": method, "params": params}
@@ -61,7 +61,16 @@ class Client:
     def call(self, tool, arguments=None, **params):
         response = self.request("tools/call", name=tool, arguments=arguments or {}, **params)
         assert "result" in response, response
-        return response["result"]
+        result = response["result"]
+        asked = result.get("inputRequests", {})
+        if self.roots and {question["method"] for question in asked.values()} == {"roots/list"}:
+            answers = dict.fromkeys(asked, self.listed_roots())
+            retry = {"inputResponses": answers, "requestState": result["requestState"]}
+            return self.call(tool, arguments, **params | retry)
+        return result
+
+    def listed_roots(self) -> dict[str, object]:
+        return {"roots": [{"uri": uri} for uri in self.roots]}
 
     def result(self, intent_id, wait=45):
         return self.call("gate_result", {"intent_id": intent_id, "wait_seconds": wait})
@@ -71,15 +80,17 @@ class Client:
             if "method" not in message:
                 return message
             self.seen.append(message)
+            if message["method"] == "roots/list" and self.roots:
+                self.post({"jsonrpc": "2.0", "id": message["id"], "result": self.listed_roots()})
         raise AssertionError("no response")
 
 
 class StdioClient(Client):
-    def __init__(self, process, stateless, capabilities=None):
+    def __init__(self, process, stateless, capabilities=None, **identity):
         self.process = process
         self.lines = queue.Queue()
         threading.Thread(target=self._read, daemon=True).start()
-        super().__init__(stateless, capabilities)
+        super().__init__(stateless, capabilities, **identity)
 
     def _read(self):
         for line in self.process.stdout:
@@ -94,10 +105,10 @@ class StdioClient(Client):
 
 
 class HttpClient(Client):
-    def __init__(self, process, stateless, capabilities=None, headers=None):
+    def __init__(self, process, stateless, capabilities=None, headers=None, **identity):
         self.process = process
         self.headers = {"Accept": "application/json, text/event-stream", **(headers or {})}
-        super().__init__(stateless, capabilities)
+        super().__init__(stateless, capabilities, **identity)
 
     def post(self, message, headers=None):
         mirrored = {}
@@ -106,7 +117,7 @@ class HttpClient(Client):
             if name := message["params"].get("name") or message["params"].get("taskId"):
                 mirrored["Mcp-Name"] = name
         response = send(self.process.url, message, self.headers | mirrored | (headers or {}))
-        self.status = response.status
+        self.status, self.stream = response.status, response
         if session := response.getheader("Mcp-Session-Id"):
             self.headers["Mcp-Session-Id"] = session
         if response.getheader("Content-Type") == "text/event-stream":

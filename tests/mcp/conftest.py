@@ -6,11 +6,14 @@ import itertools
 import json
 import signal
 import sys
+import threading
 from collections.abc import Iterator
+from http.server import ThreadingHTTPServer
 from subprocess import PIPE, check_output
 
 import pytest
-from clients import HttpClient, StdioClient
+from clients import Client, HttpClient, StdioClient
+from gate_relay import Relay
 from oauth import Provider, SharedShop
 from processes import HERE, QGATE, Gate, Processes, python_server
 
@@ -36,16 +39,22 @@ class Shop:
             self.upstream = processes.listening(python_server("shop", self.journal, "http"))
             self.server = ["--upstream", self.upstream.url]
 
-    def connect(self, *options, capabilities=None, env=None, headers=None, qgate=QGATE):
+    def connect(self, *options, capabilities=None, env=None, headers=None, qgate=QGATE, **identity):
         """Starts a proxy, and returns a client of it."""
         command = [qgate, "mcp", "--name", self.name, "--read", "read_*", *options]
         env = self.gate.env() | (env or {})
         if self.front == "stdio":
             process = self.processes.start([*command, *self.server], env, stdin=PIPE, stdout=PIPE)
-            return StdioClient(process, self.stateless, capabilities)
+            return StdioClient(process, self.stateless, capabilities, **identity)
         command += ["--listen", "127.0.0.1:0", *self.server]
         process = self.processes.listening(command, env)
-        return HttpClient(process, self.stateless, capabilities, headers)
+        return HttpClient(process, self.stateless, capabilities, headers, **identity)
+
+    def beside(self, client: Client, **identity: object) -> Client:
+        """Another client: of the same proxy if that serves HTTP, else of a second one."""
+        if self.front == "stdio":
+            return self.connect(**identity)
+        return HttpClient(client.process, self.stateless, **identity)
 
     def received(self, method):
         """What the server got: each with `line`, `message` and `headers`."""
@@ -122,6 +131,22 @@ def shop(processes, gate, route):
 @pytest.fixture
 def shared(shop, provider, users_key):
     return SharedShop(shop, provider, users_key)
+
+
+@pytest.fixture
+def relay(gate):
+    with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
+        server.gate, server.routes, server.claims, server.garbles = (
+            gate.endpoints[0],
+            [],
+            True,
+            False,
+        )
+        server.refuses = None
+        server.env = {"QGATE_ENDPOINT": f"http://127.0.0.1:{server.server_port}"}
+        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
+        yield server
+        server.shutdown()
 
 
 def pytest_configure(config):

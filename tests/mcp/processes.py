@@ -14,6 +14,7 @@ import socket
 import subprocess
 import sys
 import time
+from collections.abc import Iterator
 from pathlib import Path
 from urllib.parse import urlsplit
 
@@ -116,6 +117,7 @@ class Gate:
 
     def __init__(self, processes, policies=HERE / "policies", nodes=1, options=()):
         data = processes.directory / f"gate-{len(processes.started)}"
+        self.state = processes.directory / "state"
         command = [QGATE, "dev", "--data", data, "--policies", policies, "--nodes", str(nodes)]
         command += options
         self.process = processes.start([*command, "--base-port", str(free_ports(10 * nodes))])
@@ -134,7 +136,19 @@ class Gate:
 
     def env(self, *nodes):
         endpoints = [self.endpoints[node] for node in nodes] or self.endpoints
-        return {"QGATE_ENDPOINT": ",".join(endpoints), "QGATE_API_KEY": self.agent_key}
+        return {
+            "QGATE_ENDPOINT": ",".join(endpoints),
+            "QGATE_API_KEY": self.agent_key,
+            "XDG_STATE_HOME": str(self.state),
+        }
+
+    def rotating_keys(self) -> Iterator[dict[str, str]]:
+        """The variables for a new agent. Each next one revokes the previous API key."""
+        agent = self.ask("/v1/agents/register", {"name": os.urandom(8).hex()}, key=self.admin_key)
+        path = f"/v1/agents/{agent['agentId']}/rotate-key"
+        while True:
+            yield {"QGATE_API_KEY": agent["apiKey"]}
+            agent = self.ask(path, {}, key=self.admin_key)
 
     def ask(self, path, body=None, *, node=0, key=None, method=None):
         headers = {"Authorization": f"Bearer {key or self.reviewer_key}"}

@@ -178,7 +178,7 @@ def test_all_rounds_of_a_call_have_one_order_and_its_state_works_once(shop):
     again = client.request("tools/call", name="confirm", arguments={"a": 1}, **answers)
     assert again["error"]["code"] == -32602
     assert shop.calls() == [("confirm", {"a": 1})] * 2
-    assert shop.outcomes() == [("succeeded", None), ("cancelled", None)]
+    assert shop.outcomes() == [("succeeded", None)]
 
 
 @pytest.mark.routes("child", "stateless")

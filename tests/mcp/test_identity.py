@@ -1,10 +1,14 @@
 """Which calls are the same call: across proxies, restarts and upgrades."""
 
 import json
+import shutil
+from pathlib import Path
+from typing import Any
 
 import pytest
 from clients import intent_in, text_of
-from processes import kill
+from processes import Gate, Processes, kill
+from test_hook import Hook, denial
 
 
 def hold(client, **arguments):
@@ -77,3 +81,60 @@ def test_calls_of_the_released_proxy_are_recognised(shop, gate, released):
     gate.reaches(repeated, "succeeded")
     assert shop.calls() == [("crash", {}), ("held_write", {"a": 2}), ("held_write", {"a": 3})]
     assert len(shop.intents()) == 3
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_released_call_runs_in_roots_only_if_it_is_repeated_there(
+    shop: Any, gate: Gate, released: str
+) -> None:
+    old = shop.connect(qgate=released, roots=["file:///staging"])
+    intent = hold(old)
+    kill(old.process)
+    gate.approve(intent)
+    production = shop.connect(roots=["file:///production"])
+    assert "roots were not recorded" in text_of(production.result(intent, wait=0))
+    assert shop.calls() == []
+    assert intent_in(shop.connect(roots=["file:///staging"]).call("held_write")) == intent
+    assert shop.outcomes() == [("succeeded", None)]
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+@pytest.mark.parametrize("has_state", [True, False], ids=["same-host", "new-host"])
+def test_open_calls_outlast_a_rotation(
+    shop: Any, gate: Gate, tmp_path: Path, has_state: bool
+) -> None:
+    keys, state = gate.rotating_keys(), {"XDG_STATE_HOME": str(tmp_path / "state")}
+    old = shop.connect(env=next(keys) | state)
+    approved, held = hold(old, a=1), hold(old, a=2)
+    doubt = intent_in(old.call("crash"))
+    kill(old.process)
+    gate.approve(approved)
+    if not has_state:
+        shutil.rmtree(tmp_path / "state")
+    env = next(keys) | state
+    other = shop.connect(env=env | {"DATABASE": "other"})
+    assert other.result(approved, wait=0)["isError"]
+    client = shop.connect(env=env)
+    if not has_state:
+        assert hold(client, a=2) == held
+    assert text_of(client.result(approved)) == 'did {"a": 1}'
+    assert hold(client, a=2) == held != hold(other, a=2)
+    assert f"{doubt} is in doubt" in text_of(client.call("crash"))
+    assert shop.calls() == [("crash", {}), ("held_write", {"a": 1})]
+
+
+def test_open_calls_of_the_hook_outlast_a_rotation(processes: Processes, gate: Gate) -> None:
+    keys = gate.rotating_keys()
+    old = Hook(processes, gate, env=next(keys))
+    intent = intent_in(denial(old.before("held_write", {})))
+    old.before("Write", {"a": 1})
+    old.event("PostToolUse", tool_response={})
+    ended = old.use
+    old.before("Write", {"a": 2})
+    hook = Hook(processes, gate, prefix=old.prefix, env=next(keys))
+    assert "Do not repeat" in denial(hook.before("Write", {"a": 1}, use=ended))
+    assert "being carried out" in denial(hook.before("Write", {"a": 2}))
+    assert intent in denial(hook.before("held_write", {}))
+    gate.approve(intent)
+    assert "updatedInput" in hook.before("held_write", {})
+    assert len(hook.outcomes()) == 3

@@ -50,6 +50,8 @@ pub struct Submission<'s> {
     pub key: String,
     /// Metadata that reviewers see, and that an equal call must share.
     pub origin: &'s Value,
+    /// Stands for `origin` when calls are compared, if that changes with the API key.
+    pub origin_digest: Option<String>,
     /// An equal call may have another.
     pub context: Option<&'s RawValue>,
     /// Whether it starts at once if policy allows it.
@@ -108,20 +110,7 @@ pub struct Change {
 impl Gate {
     /// Submits a call, or joins the equal one that is open. An older gate returns no order.
     pub async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
-        let intent = api::IntentFields {
-            resource: Some(resource_of(&self.prefix, call.tool)),
-            trigger: Some(TRIGGER.to_owned()),
-            action: call.action.map(str::to_owned),
-            join: Some(true),
-            expires_in: Some(seconds(self.expires_in)),
-            metadata: Some(call.origin.clone()),
-            on_behalf_of: call.user.map(|user| user.as_str().to_owned()),
-            on_behalf_of_verified: call.user.map(|_| true),
-            ..Default::default()
-        };
-        // The caller's JSON is added afterwards, so that it keeps its bytes.
-        let body = Object::of(&api::SubmitRequest { intent, payload: None }.released_form());
-        let mut body = body.with("payload", call.arguments);
+        let mut body = self.body(&call);
         let repeat_key = call.repeats.and_then(|repeats| repeats.key);
         let nonce = call.claims.then(|| self.nonces.take(&format!("{body}{repeat_key:?}")));
         if let Some(context) = call.context {
@@ -131,6 +120,9 @@ impl Gate {
             .json_text(body.to_string())
             .idempotency_key(call.key.clone());
         request = identified(request, call.run, call.repeats);
+        if let Some(digest) = &call.origin_digest {
+            request = request.header("gate-call-metadata", digest);
+        }
         if let Some(trace) = call.trace {
             request = request.header(TRACEPARENT, trace.to_string());
         }
@@ -147,6 +139,32 @@ impl Gate {
         submitted
     }
 
+    /// Whether policy would allow a call at once. Nothing is submitted.
+    pub async fn would_allow(&self, call: &Submission<'_>) -> Result<bool, Error> {
+        let body = call.context.iter().fold(self.body(call), |body, it| body.with("context", it));
+        let request = Request::post(&["v1", "policies", "simulate"], &Value::Null);
+        let answer = self.client.send(request.json_text(body.to_string())).await?;
+        Ok(answer.read::<api::Simulation>()?.phase == api::Phase::Allowed)
+    }
+
+    /// The body of a submit, without its context.
+    fn body(&self, call: &Submission<'_>) -> Object {
+        let intent = api::IntentFields {
+            resource: Some(resource_of(&self.prefix, call.tool)),
+            trigger: Some(TRIGGER.to_owned()),
+            action: call.action.map(str::to_owned),
+            join: Some(true),
+            expires_in: Some(seconds(self.expires_in)),
+            metadata: Some(call.origin.clone()),
+            on_behalf_of: call.user.map(|user| user.as_str().to_owned()),
+            on_behalf_of_verified: call.user.map(|_| true),
+            ..Default::default()
+        };
+        // The caller's JSON is added afterwards, so that it keeps its bytes.
+        let body = Object::of(&api::SubmitRequest { intent, payload: None }.released_form());
+        body.with("payload", call.arguments)
+    }
+
     async fn send_submit(
         &self,
         call: &Submission<'_>,
@@ -159,8 +177,10 @@ impl Gate {
             client::Submission::Duplicate(answer) => {
                 let id = if self.may_name(&id, call.user).await { id } else { String::new() };
                 let rules = answer.duplicate.block_reason;
-                let mut intent = Intent::new(id, call.tool.into(), Phase::Duplicate, rules);
-                intent.is_in_repeat_window = answer.duplicate.rule == "repeat_window";
+                let is_undone = answer.duplicate.undone_by.is_some() && !id.is_empty();
+                let phase = if is_undone { Phase::Undone } else { Phase::Duplicate };
+                let mut intent = Intent::new(id, call.tool.into(), phase, rules);
+                intent.is_in_repeat_window = !is_undone && answer.duplicate.rule == "repeat_window";
                 intent.user = call.user.cloned();
                 return Ok((intent, None));
             }
@@ -177,6 +197,7 @@ impl Gate {
             let mut intent = intent.ok_or_else(|| not_a_gate("an intent that cannot be read"))?;
             intent.joined_in =
                 Phase::from_api(&answer.intent.phase).filter(|_| answer.intent.joined);
+            intent.is_new = !answer.intent.joined;
             return Ok((intent, None));
         }
         let phase = if order.is_some() { Phase::Claimed } else { phase(&answer.intent.phase)? };

@@ -2,7 +2,10 @@
 //!
 //! Invariant: every text says whether something was done, and whether to repeat the call.
 
+use std::time::Duration;
+
 use client::Error;
+use jiff::Timestamp;
 use serde_json::Value;
 
 use crate::limits::REVISED_CHARS_MAX;
@@ -95,6 +98,8 @@ pub struct Intent {
     pub phase: Phase,
     /// The verified user for whom it was submitted.
     pub user: Option<UserId>,
+    /// The run that it belongs to, if it was read.
+    pub run: Option<String>,
     /// When it was submitted.
     pub created_at: String,
     /// When it last changed.
@@ -140,6 +145,7 @@ impl Intent {
             tool,
             phase,
             user: None,
+            run: None,
             created_at: String::new(),
             changed_at: String::new(),
             is_reviewed: false,
@@ -197,6 +203,7 @@ impl Intent {
         let rules = rules(&intent.reasons, summary.block_reason.as_deref());
         Self {
             user: verified_user(&summary),
+            run: summary.run,
             changed_at: summary.changed_at,
             created_at: summary.created_at,
             is_reviewed: !intent.votes.is_empty(),
@@ -217,6 +224,12 @@ impl Intent {
             changed_nothing: summary.effect == Some(api::Effect::None),
             ..Self::new(summary.id, tool, phase, rules)
         }
+    }
+
+    /// The time since it last changed.
+    pub fn age(&self) -> Duration {
+        let age = self.changed_at.parse().map(|at| Timestamp::now().duration_since(at));
+        age.ok().and_then(|age| age.try_into().ok()).unwrap_or_default()
     }
 
     /// Its state for a model. While it is pending, the caller adds how to learn more.

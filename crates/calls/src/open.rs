@@ -23,6 +23,11 @@ impl Fingerprint {
         Self(Sha256::digest(format!("{tool}\n{arguments}")).into())
     }
 
+    /// The digest.
+    pub fn as_bytes(&self) -> &[u8] {
+        &self.0
+    }
+
     /// Equal only to that of the same user's call.
     pub fn for_user(self, user: Option<&UserId>) -> Self {
         let Some(user) = user else { return self };

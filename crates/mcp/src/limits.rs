@@ -32,6 +32,12 @@ pub(crate) const LATE_ANSWERS_MAX: usize = 256;
 pub(crate) const CALL_CLIENTS_MAX: usize = 16;
 /// Requests that are remembered for one call; with more, cancelling them does not withdraw it.
 pub(crate) const CALL_REQUESTS_MAX: usize = 16;
+/// Submits for one call, which submits again after each equal call that it has waited for.
+pub(crate) const SUBMITS_MAX: usize = 64;
+/// Notes of one kind in the state directory; the oldest make room.
+pub(crate) const NOTES_MAX: usize = 2 * CALLS_MAX;
+/// Characters of a client's name that reviewers see.
+pub(crate) const CLIENT_NAME_CHARS_MAX: usize = 200;
 /// Intents that are read at a time when a proxy or hook starts.
 pub(crate) const READS_MAX: usize = 8;
 /// Sessions with a child process each.
@@ -99,3 +105,13 @@ pub(crate) const SETTLE_WAIT: Duration = Duration::from_secs(5);
 pub(crate) const TURN_WAIT: Duration = Duration::from_secs(7);
 /// How long a call waits while a proxy that has just started reads the open calls.
 pub(crate) const BACKLOG_WAIT: Duration = Duration::from_secs(20);
+/// How often a call that runs is checked for its end, and for a question of its server.
+pub(crate) const RUNNING_POLL: Duration = Duration::from_secs(1);
+/// How long a client may take to list its roots.
+pub(crate) const ROOTS_WAIT: Duration = Duration::from_secs(10);
+/// How long after its call's end a result that was not delivered answers a repeat.
+pub(crate) const RESULT_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
+/// The same for an approved call, whose client need not ask for the result at all.
+pub(crate) const APPROVED_RESULT_LIFE: Duration = Duration::from_secs(10 * 60);
+/// How long a note is kept: longer than a call can be held.
+pub(crate) const NOTE_LIFE: Duration = Duration::from_secs(32 * 24 * 60 * 60);

@@ -19,6 +19,10 @@ gates:
     resource: "mcp.*.once"
     policies:
       - idempotency_key: { window_seconds: 600, key: a }
+  - name: held-duplicates
+    resource: "*.held_once"
+    policies:
+      - idempotency_key: { window_seconds: 600, key: a }
   - name: spending
     resource: "mcp.*.spend"
     policies:

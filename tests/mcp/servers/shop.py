@@ -6,6 +6,7 @@ With SHOP_ISSUER in the environment, it needs access tokens of that issuer.
 
 import json
 import os
+import queue
 import sys
 import threading
 from pathlib import Path
@@ -25,6 +26,7 @@ PAGES = {
     },
 }
 released = threading.Event()
+responses = queue.Queue()
 sessions = set()
 
 
@@ -57,6 +59,15 @@ def call(params, notify):
         case "confirm" if "inputResponses" not in params:
             asked = {"inputRequests": {"sure": QUESTION}, "requestState": "asked"}
             return {"resultType": "input_required", **asked}
+        case "where" if "io.modelcontextprotocol/protocolVersion" not in params.get("_meta", {}):
+            notify("roots/list", {}, id="where")
+            return text(json.dumps(responses.get().get("result")))
+        case "where" | "where_confirm" if "inputResponses" not in params:
+            asked = {"where": {"method": "roots/list"}}
+            asked |= {"sure": QUESTION} if tool == "where_confirm" else {}
+            return {"resultType": "input_required", "inputRequests": asked, "requestState": "asked"}
+        case "where" | "where_confirm":
+            return text(json.dumps(params["inputResponses"]["where"]))
         case "job":
             task = {"taskId": "job-1", "status": "working", "pollIntervalMs": 100}
             return {"task": task} if "task" in params else {"resultType": "task", **task}
@@ -71,12 +82,14 @@ def record(line, message, headers):
 def handle(line, headers, write):
     message = json.loads(line)
     record(line, message, headers)
+    if "method" not in message:
+        responses.put(message)
     if "id" not in message or "method" not in message:
         return
     params = message.get("params", {})
 
-    def notify(method, params):
-        write({"jsonrpc": "2.0", "method": method, "params": params})
+    def notify(method, params, **members):
+        write({"jsonrpc": "2.0", "method": method, "params": params, **members})
 
     match message["method"]:
         case "initialize":

@@ -204,6 +204,7 @@ impl Hook {
                     arguments,
                     key,
                     origin,
+                    origin_digest: None,
                     context,
                     claims: true,
                     user: None,

@@ -4,7 +4,7 @@
 //! identity and agent does after a few seconds, so a restart loses nothing; the gate grants one
 //! claim. Either waits until the client's earlier calls have ended.
 //! Invariant: nothing is claimed before the server has answered in the context of the call,
-//! and that context is always one of the intent's own user.
+//! and that context is always one of the intent's own user, and has the intent's roots.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,9 +17,10 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::caller::Caller;
-use super::identity::Relation;
+use super::identity::{Relation, Source};
+use super::notes::Kind;
 use super::state::{Definition, Due, Stage, State};
-use super::{run, tools};
+use super::{roots, run, tools, withdraw};
 use crate::limits::{APPROVED_CALLS_MAX, READS_MAX, TAKEOVER_WAIT};
 use crate::upstream::{Peer, Upstream};
 use crate::users::{User, UserId};
@@ -80,7 +81,10 @@ async fn follow(state: &State) {
 async fn load(state: &State) -> Result<Cursor, Error> {
     let (_, cursor) = state.gate.changes(None).await?;
     let open = state.gate.open(|_| true).await?;
-    let read = |id: String| async move { state.refreshed(&id).await.map(drop) };
+    let read = |id: String| async move {
+        withdraw::finish(state, &id).await;
+        state.refreshed(&id).await.map(drop)
+    };
     let ids: Vec<String> = open.iter().map(|(id, _)| id.clone()).collect();
     stream::iter(ids).map(read).buffer_unordered(READS_MAX).try_collect::<()>().await?;
     // Only now, so that no call starts before the earlier ones are known.
@@ -105,6 +109,10 @@ async fn advance(state: &State, cursor: Cursor) -> Result<Cursor, Error> {
 }
 
 fn note(state: &State, Change { id, phase }: &Change) {
+    let was_not_run = matches!(phase, Some(Phase::Rejected | Phase::Cancelled | Phase::Expired));
+    if was_not_run && state.backlog.lock().contains(id) {
+        state.notes.remove_all(Kind::Undelivered, id);
+    }
     state.backlog.lock().set_phase(id, *phase);
     match phase {
         Some(Phase::Allowed) => {
@@ -200,7 +208,7 @@ async fn attempt(state: &Arc<State>, id: &str) -> Result<Attempt, String> {
         Relation::Similar | Relation::Other => false,
     };
     let is_own = is_own && intent.user.is_some() == state.identity.has_users;
-    if !is_own || state.backlog.lock().is_withdrawn(id) {
+    if !is_own || withdraw::finish(state, id).await {
         return Ok(Attempt::Gone);
     }
     if let Some(earlier) = predecessor(state, id).await.map_err(|error| error.to_string())? {
@@ -212,24 +220,40 @@ async fn attempt(state: &Arc<State>, id: &str) -> Result<Attempt, String> {
     if let Some(waiting) = awaited_user(state, &intent) {
         return Ok(waiting);
     }
+    start(state, &intent, origin).await
+}
+
+/// Carries an intent out in the context of its own client, of the present one, or of the proxy.
+async fn start(
+    state: &Arc<State>,
+    intent: &Intent,
+    origin: Option<Peer>,
+) -> Result<Attempt, String> {
+    // The roots of a call of an earlier release are known only if a client has asked for it.
+    let roots = Source::from_metadata(&intent.origin).map(|source| source.roots);
+    let roots = roots.or_else(|| Some(origin.as_ref()?.roots.clone().unwrap_or_default()));
     let client = state.client.lock().clone();
-    let mut trouble = "no client has connected yet".to_owned();
+    let mut trouble = "no client with its roots has connected yet".to_owned();
     let peers = origin.into_iter().chain(client);
     for peer in peers.filter(|peer| peer.user_id() == intent.user.as_ref()) {
+        roots::of_session(state, &mut Caller::absent(peer.clone(), Object::default())).await;
         match tools::look_up(state, &peer, &intent.tool).await {
-            Ok(definition) => return claim(state, &intent, peer, &definition).await,
+            Ok(definition) if roots::for_intent(state, intent, &peer).is_some() => {
+                return claim(state, intent, peer, &definition).await;
+            }
+            Ok(_) => {}
             Err(why) => trouble = why,
         }
     }
     // The one process belongs to its client, and takes no second handshake.
-    if matches!(state.upstream, Upstream::Child(_)) {
+    if matches!(state.upstream, Upstream::Child(_)) || roots.is_none_or(|roots| !roots.is_empty()) {
         return Err(trouble);
     }
     let user = intent.user.clone().map(|id| User { id, token: None });
     let peer = Peer::open(&state.upstream, user).await;
     let done = async {
         let definition = tools::look_up(state, &peer, &intent.tool).await?;
-        claim(state, &intent, peer.clone(), &definition).await
+        claim(state, intent, peer.clone(), &definition).await
     };
     let done = done.await;
     peer.close(&state.upstream).await;
@@ -256,7 +280,7 @@ fn awaited_user(state: &State, intent: &Intent) -> Option<Attempt> {
 async fn claim(
     state: &Arc<State>,
     intent: &Intent,
-    peer: Peer,
+    mut peer: Peer,
     definition: &Definition,
 ) -> Result<Attempt, String> {
     if *state.stage.borrow() != Stage::Serving {
@@ -266,6 +290,7 @@ async fn claim(
     if let Some(waiting) = awaited_user(state, intent) {
         return Ok(waiting);
     }
+    peer.roots = Some(roots::for_intent(state, intent, &peer).ok_or("its roots have changed")?);
     let claim = state.gate.claim(&intent.id, None, None).await;
     let order = match claim.map_err(|error| error.to_string())? {
         Claim::Granted(order) => *order,

@@ -5,8 +5,11 @@
 
 use std::collections::HashMap;
 
+use serde_json::Value;
+
 use super::caller::{ClientId, RequestKey};
-use super::identity::Relation;
+use super::identity::{Relation, Source};
+use super::roots::Roots;
 use crate::limits::{CALL_CLIENTS_MAX, CALL_REQUESTS_MAX, WATCHED_MAX};
 use crate::users::UserId;
 use calls::{Fingerprint, Intent, Phase};
@@ -17,6 +20,8 @@ pub(super) struct Backlog(HashMap<String, Call>);
 
 struct Call {
     relation: Relation,
+    origin: Value,
+    roots: Roots,
     user: Option<UserId>,
     fingerprint: Fingerprint,
     phase: Phase,
@@ -32,7 +37,6 @@ struct Call {
     requests: Vec<RequestKey>,
     /// Whether it was also made by a request that can no longer be cancelled.
     has_other_request: bool,
-    is_withdrawn: bool,
     /// Those of its clients that have made another call since they last made this one.
     overtaken_for: Vec<ClientId>,
 }
@@ -47,6 +51,8 @@ impl Backlog {
         if self.0.len() < WATCHED_MAX && relation != Relation::Other {
             self.0.entry(intent.id.clone()).or_insert(Call {
                 relation,
+                origin: intent.origin.clone(),
+                roots: Source::from_metadata(&intent.origin).map(|it| it.roots).unwrap_or_default(),
                 user: intent.user.clone(),
                 fingerprint,
                 phase: intent.phase,
@@ -57,7 +63,6 @@ impl Backlog {
                 clients: Vec::new(),
                 requests: Vec::new(),
                 has_other_request: false,
-                is_withdrawn: false,
                 overtaken_for: Vec::new(),
             });
         }
@@ -144,23 +149,21 @@ impl Backlog {
         self.0.values_mut().for_each(|call| call.is_inherited = true);
     }
 
-    pub(super) fn withdraw(&mut self, id: &str) {
-        if let Some(call) = self.0.get_mut(id) {
-            call.is_withdrawn = true;
-        }
+    pub(super) fn has_client(&self, id: &str, client: ClientId) -> bool {
+        self.0.get(id).is_some_and(|call| call.clients.contains(&client))
     }
 
-    /// Whether its client has withdrawn it, which the gate may not know yet.
-    pub(super) fn is_withdrawn(&self, id: &str) -> bool {
-        self.0.get(id).is_some_and(|call| call.is_withdrawn)
+    /// Judges anew which calls are this proxy's, after it has learned of an earlier API key.
+    pub(super) fn relate(&mut self, relation: impl Fn(&Value) -> Relation) {
+        self.0.values_mut().for_each(|call| call.relation = relation(&call.origin));
     }
 
-    /// The equal calls, with this proxy's own first.
-    pub(super) fn equal(&self, fingerprint: Fingerprint) -> Vec<(String, Relation)> {
+    /// The equal calls with their metadata, with this proxy's own first.
+    pub(super) fn equal(&self, fingerprint: Fingerprint) -> Vec<(String, Value)> {
         let mut equal: Vec<_> =
             self.0.iter().filter(|it| it.1.fingerprint == fingerprint).collect();
         equal.sort_by_key(|(_, call)| (!call.relation.is_own(), call.position));
-        equal.into_iter().map(|(id, call)| (id.clone(), call.relation)).collect()
+        equal.into_iter().map(|(id, call)| (id.clone(), call.origin.clone())).collect()
     }
 
     /// The last call that has to end before this one starts.
@@ -183,6 +186,7 @@ impl Backlog {
             let may_share_client = !later.is_local || call.is_inherited;
             (shares_client || (may_share_client && call.relation == later.relation))
                 && call.user == later.user
+                && call.roots == later.roots
                 && call.is_queued
                 && call.phase.is_pending()
                 && *id != later_id

@@ -11,21 +11,23 @@ use tokio::time::{Instant, sleep};
 use super::caller::Caller;
 use super::spans::CallSpan;
 use super::state::{Stage, State};
-use super::submit::{run_of, submit};
+use super::submit::{NotSubmitted, run_of, submit};
 use super::turns::Turn;
-use super::{approved, results, run, tasks, withdraw};
-use crate::limits::{RESULT_WAIT_MAX, RUNNING_WAIT, SETTLE_WAIT};
+use super::{approved, results, roots, run, tasks, withdraw};
+use crate::limits::{RESULT_WAIT_MAX, RUNNING_POLL, RUNNING_WAIT, SETTLE_WAIT};
 use crate::wire::message::INVALID_PARAMS;
 
 /// How often a doubt that the gate may settle is read again.
 const SETTLE_POLL: Duration = Duration::from_millis(100);
-/// How often a call that runs is checked for a question of its server.
-const RUNNING_POLL: Duration = Duration::from_secs(1);
 
 /// What a client's retry carries of a server's `input_required`.
 pub(super) const REQUEST_STATE: &str = "requestState";
 pub(super) const INPUT_RESPONSES: &str = "inputResponses";
+/// The questions in a server's `input_required`.
+pub(super) const INPUT_REQUESTS: &str = "inputRequests";
 
+pub(super) const OTHER_ROOTS: &str = "the call was allowed for other roots than those in \
+    inputResponses; nothing was sent, so answer with the roots in which it was made";
 const UNKNOWN_STATE: &str = "requestState belongs to no call that waits for input at this proxy: \
     it was changed or used already, or the retry reached another proxy; nothing was sent";
 
@@ -41,29 +43,44 @@ async fn in_turn(state: Arc<State>, mut caller: Caller, turn: Option<Turn>) {
     let tool = caller.params.text("name").unwrap_or_default();
     let resource = resource_of(&state.gate.prefix, &tool);
     caller.span = Some(CallSpan::call(resource, &caller.params, &caller.headers));
-    if let Some(given) = caller.params.raw(REQUEST_STATE) {
-        let given: Option<String> = serde_json::from_str(given.get()).ok();
-        let is_known = state.suspended.lock().values().any(|call| {
-            call.tool == tool
-                && call.user.as_ref() == caller.peer.user_id()
-                && given.is_some()
-                && call.question.text(REQUEST_STATE) == given
-        });
-        if !is_known {
-            return caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
-        }
+    roots::take_answer(&mut caller);
+    if let Some(intent) = continued(&state, &caller, &tool) {
+        return resume(&state, caller, &intent).await;
     }
     // A retry with a server's state continues a call, and must not start one.
-    let may_start = !caller.params.has(REQUEST_STATE);
-    match submit(&state, &caller, (&tool, may_start), turn).await {
+    if caller.params.has(REQUEST_STATE) {
+        return caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
+    }
+    let submitted = submit(&state, &mut caller, &tool, turn).await;
+    caller.is_piped = state.deliveries.has_input_ended(&caller);
+    match submitted {
         Ok((_, Some(order))) => run::carry_out(&state, *order, &tool, caller).await,
         Ok((intent, None)) => decided(&state, caller, intent).await,
-        Err(why) => caller.result(results::failure(&why)).await,
+        Err(NotSubmitted::Refused(why)) => caller.result(results::failure(&why)).await,
+        Err(NotSubmitted::NeedsRoots) => caller.result(roots::question()).await,
     }
 }
 
+/// The intent whose server has asked the question that this call answers.
+fn continued(state: &State, caller: &Caller, tool: &str) -> Option<String> {
+    let given = caller.params.text(REQUEST_STATE);
+    let is_plain_answer = caller.params.has(INPUT_RESPONSES) && !caller.params.has(REQUEST_STATE);
+    if given.is_none() && !is_plain_answer {
+        return None;
+    }
+    let equal = state.backlog.lock().equal(state.fingerprint_of(caller, tool));
+    let has_asked = |id: &String| {
+        state.suspended.lock().get(id).is_some_and(|it| it.question.text(REQUEST_STATE) == given)
+    };
+    let is_own = |id: &String| state.backlog.lock().has_client(id, caller.client);
+    // A server may give the equal calls of several clients the same state.
+    let asking = equal.into_iter().map(|(id, _)| id).filter(has_asked);
+    let asking = asking.filter(|id| given.is_some() || is_own(id));
+    asking.min_by_key(|id| (!is_own(id), !run::accepts(state, id, &caller.params)))
+}
+
 /// Answers a call of the result tool.
-pub(super) async fn result(state: Arc<State>, caller: Caller) {
+pub(super) async fn result(state: Arc<State>, mut caller: Caller) {
     let arguments = caller.params.object("arguments");
     let id = arguments.text("intent_id").unwrap_or_default();
     let wait = arguments.get::<f64>("wait_seconds").unwrap_or_default();
@@ -77,9 +94,13 @@ pub(super) async fn result(state: Arc<State>, caller: Caller) {
         true => state.gate.read(&id, Duration::ZERO).await,
         false => Ok(None),
     };
+    caller.is_piped = state.deliveries.has_input_ended(&caller);
+    if matches!(&found, Ok(Some(intent)) if intent.phase.is_waiting() && withdraws != Some(true)) {
+        roots::of_session(&state, &mut caller).await;
+    }
     // Another user's call is answered like one that does not exist.
     let result = match found.map(|intent| intent.filter(|intent| caller.owns(intent))) {
-        Ok(Some(intent)) if !state.identity.may_show(&intent.origin) => results::foreign(&intent),
+        Ok(Some(intent)) if !state.may_show(&intent) => results::foreign(&intent),
         Ok(Some(intent)) if withdraws == Some(true) => withdraw::asked(&state, &intent).await,
         Ok(Some(intent)) => match followed(&state, &caller, intent, wait).await {
             Ok(intent) => return resume_or_tell(&state, caller, &intent).await,
@@ -113,6 +134,7 @@ pub(super) async fn followed(
         }
         let is_stuck = intent.phase == Phase::Held
             || intent.held_back.is_some()
+            || state.is_misplaced(&intent, &caller.peer)
             || state.held_before(&intent.id).is_some();
         let left = if is_stuck { wait } else { wait.max(RUNNING_WAIT) };
         let left = left.saturating_sub(began.elapsed());
@@ -146,16 +168,16 @@ async fn decided(state: &Arc<State>, mut caller: Caller, mut intent: Intent) {
     if intent.phase == Phase::Claimed && state.suspended.lock().contains_key(&intent.id) {
         return resume_or_tell(state, caller, &intent).await;
     }
-    let is_stray = caller.params.has(REQUEST_STATE);
-    if intent.phase.is_waiting() && (is_stray || caller.is_cancelled()) {
+    if intent.phase.is_waiting() && caller.is_cancelled() {
         // One that it joined is still wanted, unless its other requests are cancelled too.
         let unwanted = caller.key.as_ref().and_then(|key| state.backlog.lock().cancel_request(key));
         if intent.is_new || unwanted.is_some() {
             withdraw::cancelled(state, &intent.id).await;
         }
-        let why = if is_stray { UNKNOWN_STATE } else { "the call was cancelled; nothing was sent" };
-        return caller.error(INVALID_PARAMS, why).await;
+        return caller.error(INVALID_PARAMS, "the call was cancelled; nothing was sent").await;
     }
+    // A call that has had to wait runs in the roots of its intent, even if there are none.
+    caller.peer.roots.get_or_insert_default();
     let mut may_start = intent.phase == Phase::Allowed;
     if may_start && !intent.is_new && !state.runs_on_repeat() {
         match approved::predecessor(state, &intent.id).await {
@@ -207,9 +229,7 @@ async fn resume_or_tell(state: &State, mut caller: Caller, intent: &Intent) {
     caller.note(&intent.id, intent.phase);
     let question = state.suspended.lock().get(&intent.id).map(|call| call.question.clone());
     let Some(question) = question.filter(|_| caller.peer.is_stateless()) else {
-        let is_repeat = !intent.is_new && caller.params.is("name", &intent.tool);
-        let result = results::of(state, intent).await;
-        let result = result.map(|it| if is_repeat { results::replayed(it, intent) } else { it });
+        let result = results::of(state, &caller, intent).await;
         return caller.result(result.unwrap_or_else(|error| results::unreadable(&error))).await;
     };
     let given = caller.params.text(REQUEST_STATE);
@@ -220,7 +240,13 @@ async fn resume_or_tell(state: &State, mut caller: Caller, intent: &Intent) {
     if given.is_none() && !caller.params.has(INPUT_RESPONSES) {
         return caller.result(question).await;
     }
-    if let Some(caller) = run::resume(state, &intent.id, caller) {
+    resume(state, caller, &intent.id).await;
+}
+
+async fn resume(state: &State, caller: Caller, intent: &str) {
+    if !run::accepts(state, intent, &caller.params) {
+        caller.error(INVALID_PARAMS, OTHER_ROOTS).await;
+    } else if let Some(caller) = run::resume(state, intent, caller) {
         caller.error(INVALID_PARAMS, UNKNOWN_STATE).await;
     }
 }

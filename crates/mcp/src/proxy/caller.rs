@@ -3,10 +3,11 @@
 //! Invariant: a caller gets one response, with its own id, and cannot hold up the call.
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher as _, DefaultHasher, Hash as _, Hasher as _, RandomState};
+use std::fmt;
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 use std::sync::LazyLock;
 
-use calls::json::Object;
+use calls::json::{Object, Raw};
 use calls::{Intent, Phase};
 use hyper::{HeaderMap, StatusCode};
 use parking_lot::Mutex;
@@ -14,8 +15,10 @@ use serde_json::Value;
 use tokio::sync::{mpsc, oneshot, watch};
 use traces::TraceContext;
 
+use super::identity::short_digest;
 use super::spans::CallSpan;
-use crate::limits::{QUEUE_MESSAGES_MAX, READER_WAIT};
+use super::state::State;
+use crate::limits::{CLIENT_NAME_CHARS_MAX, QUEUE_MESSAGES_MAX, READER_WAIT};
 use crate::upstream::{Peer, Request, Sender};
 use crate::users::UserId;
 use crate::wire::headers::{self, SESSION};
@@ -23,8 +26,11 @@ use crate::wire::message::{self, INTERNAL_ERROR, META_CLIENT};
 use crate::wire::reply::{Body, Reply, received};
 use crate::wire::sse::{Event, JsonEvent as _};
 
-/// The member of `_meta` in which a client without a session names itself.
+/// The member of `_meta` that tells clients with the same `clientInfo` apart.
 const META_CLIENT_NAME: &str = "quorum-gate/client";
+
+/// Differs between processes, so that the clients on the standard input of two proxies do.
+static PROCESS: LazyLock<String> = LazyLock::new(client::fresh_key);
 
 /// Tells the clients of a proxy apart, as far as their requests do.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
@@ -37,6 +43,13 @@ pub(super) struct RequestKey(Option<UserId>, String, String);
 pub(super) struct Caller {
     pub(super) sender: Sender,
     pub(super) client: ClientId,
+    /// What the client calls itself, which outlasts its restarts.
+    pub(super) name: String,
+    pub(super) connected_at_ms: u64,
+    /// Whether it ended its input together with the request, and reads on, as a pipeline does.
+    pub(super) is_piped: bool,
+    /// Its answer to the proxy's question for its roots.
+    pub(super) roots_answer: Option<Raw>,
     pub(super) key: Option<RequestKey>,
     pub(super) id: Value,
     pub(super) method: String,
@@ -64,11 +77,14 @@ impl Caller {
     /// With the reply that it will get.
     pub(super) fn new(
         request: Request,
-        cancels: &Cancels,
+        state: &State,
     ) -> (Self, impl Future<Output = Reply> + use<>) {
         let id = request.message.id.clone().unwrap_or_default();
         let (client, key) = (ClientId::new(&request), RequestKey::new(&request, &id));
-        let (peer, cancelled) = (Peer::of(&request), key.clone().map(|key| cancels.register(key)));
+        let (peer, cancelled) =
+            (Peer::of(&request), key.clone().map(|key| state.cancels.register(key)));
+        let (name, connected_at_ms) = state.sessions.client(&peer);
+        let name = full_name(&name, &request.message.params.object("_meta"));
         let (head, reply) = oneshot::channel();
         let Request { sender, headers, message, .. } = request;
         let (method, params, way) = (message.method, message.params, Way::Head(head));
@@ -77,6 +93,10 @@ impl Caller {
         let caller = Self {
             sender,
             client,
+            name,
+            connected_at_ms,
+            is_piped: false,
+            roots_answer: None,
             key,
             id,
             method,
@@ -95,6 +115,10 @@ impl Caller {
         Self {
             sender: Sender::Proxy,
             client: ClientId::default(),
+            name: String::new(),
+            connected_at_ms: 0,
+            is_piped: false,
+            roots_answer: None,
             key: None,
             id: Value::Null,
             method: message::CALL.into(),
@@ -110,6 +134,11 @@ impl Caller {
     /// Whether an intent is its user's, or neither has a user.
     pub(super) fn owns(&self, intent: &Intent) -> bool {
         intent.user.as_ref() == self.peer.user_id()
+    }
+
+    /// The roots of its call, as far as they are known.
+    pub(super) fn roots(&self) -> &[String] {
+        self.peer.roots.as_deref().unwrap_or_default()
     }
 
     pub(super) fn trace(&self) -> Option<TraceContext> {
@@ -224,21 +253,38 @@ impl Cancels {
 }
 
 impl ClientId {
-    /// The run of its calls. The id of a session can act as a credential, so it is not shown.
-    pub(super) fn run(self) -> String {
-        // With random keys, the clients on the standard input of two proxies get different runs.
-        static KEYS: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        format!("mcp-{:016x}", KEYS.hash_one(self))
+    pub(super) fn new(request: &Request) -> Self {
+        let (user, meta) = (request.user.as_ref().map(|it| &it.id), &request.message.params);
+        match session(request) {
+            _ if request.sender == Sender::Stdio => Self::on_stdio(),
+            // All replicas agree on the client of a session.
+            Some(session) => Self::hashed(user, &[session]),
+            None => {
+                let named = meta.object("_meta").only(&[META_CLIENT, META_CLIENT_NAME]);
+                Self::hashed(user, &[&PROCESS, &named.to_string()])
+            }
+        }
     }
 
-    pub(super) fn new(request: &Request) -> Self {
-        let (meta, mut hasher) = (request.message.params.object("_meta"), DefaultHasher::new());
-        request.user.as_ref().map(|user| &user.id).hash(&mut hasher);
-        match session(request) {
-            Some(session) => session.hash(&mut hasher),
-            None => meta.only(&[META_CLIENT, META_CLIENT_NAME]).to_string().hash(&mut hasher),
-        }
+    pub(super) fn on_stdio() -> Self {
+        Self::hashed(None, &[&PROCESS])
+    }
+
+    /// The run of its calls. The id of a session can act as a credential, so it is not shown.
+    pub(super) fn run(self) -> String {
+        format!("mcp-{self}")
+    }
+
+    fn hashed(user: Option<&UserId>, parts: &[&str]) -> Self {
+        let mut hasher = DefaultHasher::new();
+        (user, parts).hash(&mut hasher);
         Self(hasher.finish())
+    }
+}
+
+impl fmt::Display for ClientId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:016x}", self.0)
     }
 }
 
@@ -248,6 +294,17 @@ impl RequestKey {
         let user = request.user.as_ref().map(|user| user.id.clone());
         Some(Self(user, session(request)?.to_owned(), id.to_string()))
     }
+
+    pub(super) fn on_stdio(id: &Value) -> Self {
+        Self(None, String::new(), id.to_string())
+    }
+}
+
+/// A client's name for reviewers. What else it says to identify itself may be secret.
+fn full_name(name: &str, meta: &Object) -> String {
+    let shown = name.chars().filter(|letter| !letter.is_control()).take(CLIENT_NAME_CHARS_MAX);
+    let instance = meta.raw(META_CLIENT_NAME).map(|it| format!("#{}", short_digest(it.get())));
+    shown.collect::<String>() + &instance.unwrap_or_default()
 }
 
 fn session(request: &Request) -> Option<&str> {

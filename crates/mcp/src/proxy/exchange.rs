@@ -13,6 +13,7 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::end::End;
+use super::notes::{Kind, Note};
 use super::state::{Stage, State};
 use crate::limits::LATE_WAIT;
 use crate::upstream::{Request, SendError, Upstream};
@@ -62,6 +63,11 @@ impl Exchange {
             let end = End::judged(response, is_atomic);
             if end.outcome.effect == Effect::Unknown {
                 return;
+            }
+            // The gate refuses the report if a person has resolved the doubt meanwhile.
+            if end.outcome.effect == Effect::Done {
+                shared.kept.lock().insert(&order.intent, &end.outcome.result);
+                shared.notes.add(&Note::new(Kind::SucceededLate, vec![order.intent.clone()]));
             }
             tracing::info!(intent = order.intent, effect = ?end.outcome.effect, "answered late");
             // Shutdown waits for the report from here on.

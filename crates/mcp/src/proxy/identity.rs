@@ -1,5 +1,5 @@
 //! Where a proxy's calls write, and for whom. It is the metadata of their intents, so the gate
-//! joins two calls only if it is equal.
+//! joins two calls only if it is equal, apart from what changes with the API key.
 //!
 //! Invariant: arguments, variables and headers may be secret, so reviewers see only a keyed digest
 //! of them.
@@ -9,9 +9,11 @@ use std::os::unix::ffi::OsStrExt as _;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hmac::{Hmac, KeyInit as _, Mac as _};
+use parking_lot::Mutex;
 use serde_json::{Value, json};
 use sha2::Sha256;
 
+use super::roots::Roots;
 use super::settings::{ProxySettings, RunOn};
 use crate::listener::is_loopback;
 use crate::names::Patterns;
@@ -24,7 +26,15 @@ const PLACE: &str = "mcp_place";
 const SERVER: &str = "mcp_server";
 /// The digest of the surroundings that may select another target or account for that server.
 const SETUP: &str = "mcp_setup";
-pub(super) const KEYS: [&str; 3] = [PLACE, SERVER, SETUP];
+/// The name of the client. Calls of earlier releases lack it, and their roots are unknown.
+const CLIENT: &str = "mcp_client";
+/// The URIs of the client's roots, if it has any.
+const ROOTS: &str = "mcp_roots";
+const PROXY_KEYS: [&str; 3] = [PLACE, SERVER, SETUP];
+pub(super) const KEYS: [&str; 5] = [PLACE, SERVER, SETUP, CLIENT, ROOTS];
+
+/// The name of a client whose handshake went through another proxy.
+pub(super) const UNKNOWN_CLIENT: &str = "(unknown)";
 
 /// Variables that shells, terminals, editors and service managers set for each session. Any
 /// other variable may configure the server. One that is missing here only costs a new approval.
@@ -35,11 +45,21 @@ const SESSION_VARIABLES: &str = "_, PATH, PWD, OLDPWD, SHLVL, COLUMNS, LINES, TE
     ALACRITTY_*, WT_SESSION, WSL_INTEROP, VSCODE_*, CLAUDECODE, CLAUDE_CODE_*, CLAUDE_PID, \
     INVOCATION_ID, JOURNAL_STREAM, SYSTEMD_EXEC_PID";
 
-/// The metadata of a proxy's intents.
+/// The part of an intent's metadata that its proxy determines.
 pub(super) struct Identity {
-    pub(super) metadata: Value,
+    metadata: Value,
+    /// The digest of the same facts without the API key. Nobody else may see it.
+    pub(super) unkeyed: String,
+    /// The metadata that this proxy had under other API keys, as far as is known.
+    aliases: Mutex<Vec<Value>>,
     /// Whether each of its intents has a verified user.
     pub(super) has_users: bool,
+}
+
+/// The part that its client determines.
+pub(super) struct Source {
+    pub(super) client: String,
+    pub(super) roots: Roots,
 }
 
 /// How the proxy that submitted an intent relates to this one.
@@ -69,19 +89,44 @@ impl Identity {
         setup.push(vec![u8::from(settings.run_on == RunOn::Repeat)]);
         // Whatever the scope says, the same name from another issuer or claim is another user.
         address.extend(users.map(|users| describe_users(users, server)));
+        let unkeyed =
+            format!("{}{}{}", short_digest(&place), digest("", &address), digest("", &setup));
         let (address, setup) = (digest(key, &address), digest(key, &setup));
         let metadata = json!({PLACE: place, SERVER: address, SETUP: setup});
-        Self { metadata, has_users: users.is_some() }
+        Self { metadata, unkeyed, aliases: Mutex::default(), has_users: users.is_some() }
     }
 
-    /// Whether a client that knows an intent's id may read and withdraw it here.
-    pub(super) fn may_show(&self, origin: &Value) -> bool {
-        self.relation(origin).is_own()
-            || [PLACE, SERVER].iter().all(|it| origin[it] == self.metadata[it])
+    /// The metadata of a call.
+    pub(super) fn metadata(&self, source: &Source) -> Value {
+        let mut metadata = self.metadata.clone();
+        metadata[CLIENT] = source.client.as_str().into();
+        if !source.roots.is_empty() {
+            metadata[ROOTS] = source.roots.clone().into();
+        }
+        metadata
+    }
+
+    /// The digest of that metadata which stays the same when the API key is rotated.
+    pub(super) fn unkeyed(&self, source: &Source) -> String {
+        short_digest(json!([self.unkeyed, source.client, source.roots]).to_string())
+    }
+
+    /// Notes that an intent with this metadata was made through a proxy like this one. Returns
+    /// whether that is news.
+    pub(super) fn learn(&self, origin: &Value) -> bool {
+        let is_new = self.relation(origin) == Relation::Similar;
+        self.aliases.lock().extend(is_new.then(|| origin.clone()));
+        is_new
+    }
+
+    /// Whether an intent is for this server, though perhaps with another environment.
+    pub(super) fn has_server(&self, origin: &Value) -> bool {
+        [PLACE, SERVER].iter().all(|key| origin[key] == self.metadata[key])
     }
 
     pub(super) fn relation(&self, origin: &Value) -> Relation {
-        if *origin == self.metadata {
+        let is_same = |own: &Value| PROXY_KEYS.iter().all(|key| origin[key] == own[key]);
+        if is_same(&self.metadata) || self.aliases.lock().iter().any(is_same) {
             Relation::Same
         } else if KEYS.iter().all(|key| origin.get(key).is_none()) {
             Relation::Unstated
@@ -93,11 +138,29 @@ impl Identity {
     }
 }
 
+impl Source {
+    /// `None` for a call of an earlier release.
+    pub(super) fn from_metadata(origin: &Value) -> Option<Self> {
+        let uris = origin[ROOTS].as_array().into_iter().flatten();
+        let roots = uris.map(|uri| uri.as_str().unwrap_or_default().to_owned()).collect();
+        Some(Self { client: origin[CLIENT].as_str()?.to_owned(), roots })
+    }
+
+    pub(super) fn may_be_client(&self, name: &str) -> bool {
+        self.client == name || self.client == UNKNOWN_CLIENT || name == UNKNOWN_CLIENT
+    }
+}
+
 impl Relation {
     /// Whether this proxy may carry the call out, and take an equal call for its repeat.
     pub(super) fn is_own(self) -> bool {
         matches!(self, Self::Same | Self::Unstated)
     }
+}
+
+/// A digest that is short enough for a file name or a header.
+pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
+    digest("", &[bytes.as_ref().to_vec()])
 }
 
 fn place(server: &Server) -> String {

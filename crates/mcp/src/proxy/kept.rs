@@ -1,4 +1,5 @@
-//! Results that only the proxy keeps, because `--keep outcome` forbids the gate to store them.
+//! Results that only the proxy keeps, because the gate may not store them: with `--keep outcome`,
+//! or if they arrive late.
 
 use std::collections::VecDeque;
 

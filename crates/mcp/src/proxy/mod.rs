@@ -7,12 +7,17 @@ mod approved;
 mod backlog;
 mod call;
 mod caller;
+mod deliveries;
 mod end;
 mod exchange;
 mod identity;
 mod kept;
+mod notes;
+mod recent;
 mod results;
+mod roots;
 mod run;
+mod sessions;
 mod settings;
 mod spans;
 mod state;
@@ -26,8 +31,10 @@ use std::sync::Arc;
 
 use calls::json::Object;
 use calls::{Gate, is_intent_id};
+use futures::StreamExt as _;
 use hyper::{HeaderMap, Method};
 use serde_json::Value;
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use crate::error::Error;
@@ -35,8 +42,8 @@ use crate::limits::DRAIN_WAIT;
 use crate::tasks::Tasks;
 use crate::upstream::{Peer, Request, Sender, Server, Upstream};
 use crate::users::{User, UserSettings};
-use crate::wire::message::{CALL, CANCELLED, TASKS_EXTENSION, answers, replaced_id};
-use crate::wire::reply::Reply;
+use crate::wire::message::{CALL, CANCELLED, INITIALIZE, TASKS_EXTENSION, answers, replaced_id};
+use crate::wire::reply::{Body, Reply};
 use caller::{Caller, ClientId, RequestKey};
 use identity::Identity;
 pub use settings::{ProxySettings, RunOn};
@@ -48,12 +55,13 @@ pub(crate) struct Proxy {
 }
 
 impl Proxy {
-    /// Starts one, which from now on carries out the calls that people approve.
+    /// Starts one, which from now on carries out the calls that people approve. It has an
+    /// output if its client is on standard input.
     pub(crate) fn start(
         settings: ProxySettings,
         users: Option<&UserSettings>,
         server: Server,
-        connect: impl FnOnce(Server) -> Result<Upstream, Error>,
+        output: Option<&mpsc::Sender<String>>,
     ) -> Result<Arc<Self>, Error> {
         let identity = Identity::new(&settings, users, &server);
         let gate = Gate {
@@ -65,7 +73,12 @@ impl Proxy {
             lease: Some(settings.lease),
             nonces: calls::Nonces::default(),
         };
-        let state = Arc::new(State::new(settings, gate, identity, connect(server)?));
+        let upstream = match output {
+            Some(output) => Upstream::for_one(server, output.clone())?,
+            None => Upstream::for_many(server)?,
+        };
+        let output = output.map(mpsc::Sender::downgrade);
+        let state = Arc::new(State::new(settings, gate, identity, upstream, output));
         let calls = Tasks::default();
         calls.spawn(approved::watch(state.clone()));
         Ok(Arc::new(Self { state, calls }))
@@ -78,6 +91,22 @@ impl Proxy {
     /// Names the context of the client on standard input, for calls that no client is waiting for.
     pub(crate) fn set_client(&self, peer: Peer) {
         *self.state.client.lock() = Some(peer);
+    }
+
+    /// Notes that the client on standard input has left, and may not read any more answers.
+    pub(crate) fn end_input(&self) {
+        self.state.deliveries.end_input();
+    }
+
+    /// Returns the function that is told of each line that could not be written to that client.
+    pub(crate) fn on_lost_output(&self) -> impl Fn(&str) + Send + use<> {
+        let deliveries = self.state.deliveries.clone();
+        move |line: &str| {
+            let message = Object::parse(line).unwrap_or_default();
+            if let Some(id) = message.get::<Value>("id").filter(|_| !message.has("method")) {
+                deliveries.take_back(&RequestKey::on_stdio(&id));
+            }
+        }
     }
 
     /// Notes that a user has presented a valid token, for which their approved calls may wait.
@@ -95,6 +124,7 @@ impl Proxy {
         if let Some(key) = request.message.request_id().and_then(|id| RequestKey::new(&request, id))
         {
             state.backlog.lock().forget_request(&key);
+            state.deliveries.take_request(&key);
         }
         match request.message.method.as_str() {
             CALL => {
@@ -125,6 +155,26 @@ impl Proxy {
                 self.amending(request, amend).await
             }
             "server/discover" => self.amending(request, with_tasks).await,
+            INITIALIZE => {
+                let params = params.clone();
+                let reply = self.relay(request).await;
+                if let Some(id) = state.sessions.id_in(&reply.headers) {
+                    state.sessions.begin(id, &params);
+                }
+                reply
+            }
+            roots::CHANGED => {
+                if let Some(id) = state.sessions.id_in(&request.headers) {
+                    state.sessions.set_roots(&id, None);
+                }
+                let reply = self.relay(request).await;
+                state.retry_all();
+                reply
+            }
+            "" => match roots::observed(&state, request) {
+                Some(response) => self.relay(response).await,
+                None => Reply::accepted(),
+            },
             _ => self.relay(request).await,
         }
     }
@@ -136,6 +186,9 @@ impl Proxy {
         headers: HeaderMap,
         user: Option<&User>,
     ) -> Reply {
+        if let Some(id) = self.state.sessions.id_in(&headers).filter(|_| method == Method::DELETE) {
+            self.state.sessions.end(&id);
+        }
         let reply = self.upstream().session(method, headers, user).await;
         // A resumed stream repeats the response to a gated call, under the proxy's id.
         reply.unwrap_or_else(|error| error.reply(None)).edited(|message| {
@@ -146,6 +199,7 @@ impl Proxy {
 
     /// Starts nothing more, lets running calls finish, reports the rest, and ends the server.
     pub(crate) async fn stop(&self) {
+        self.end_input();
         for stage in [Stage::Draining, Stage::Aborting] {
             self.state.stage.send_replace(stage);
             if timeout(DRAIN_WAIT, self.state.idle()).await.is_ok() {
@@ -161,6 +215,7 @@ impl Proxy {
         let id = notification.message.params.get("requestId").unwrap_or_default();
         let Some(key) = RequestKey::new(notification, &id) else { return false };
         let is_in_flight = self.state.cancels.cancel(&key);
+        self.state.deliveries.take_back(&key);
         // A client ignores the answer to a request that it has cancelled, so its model may never
         // learn that the call is held.
         let Some(intent) = self.state.backlog.lock().cancel_request(&key) else {
@@ -179,7 +234,9 @@ impl Proxy {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let (caller, reply) = Caller::new(request, &self.state.cancels);
+        let (caller, reply) = Caller::new(request, &self.state);
+        let is_in_session = caller.sender == Sender::Http && caller.key.is_some();
+        let connected = is_in_session.then(|| self.state.deliveries.connected(caller.client));
         match self.state.admit() {
             Ok(permit) => {
                 let answered = how(self.state.clone(), caller);
@@ -190,7 +247,14 @@ impl Proxy {
             }
             Err(why) => caller.unavailable(why).await,
         }
-        reply.await
+        let mut reply = reply.await;
+        if let Body::Events(events) = reply.body {
+            let events = events.inspect(move |_| {
+                let _lives_as_long_as_the_stream = &connected;
+            });
+            reply.body = Body::Events(events.boxed());
+        }
+        reply
     }
 
     async fn read(&self, mut request: Request, tool: &str) -> Reply {

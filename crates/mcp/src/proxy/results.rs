@@ -8,13 +8,16 @@ use calls::{Intent, Phase};
 use client::Error;
 use serde_json::{Value, json};
 
+use super::caller::Caller;
+use super::identity::Source;
 use super::state::State;
 
 /// The member of `_meta` that names the intent for programs.
 const META_INTENT: &str = "quorum-gate/intent";
 
 /// The result of an intent's call, or why there is none.
-pub(super) async fn of(state: &State, intent: &Intent) -> Result<Object, Error> {
+pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Result<Object, Error> {
+    let intent = &state.corrected(intent.clone());
     let result = match intent.phase {
         Phase::Succeeded | Phase::Failed | Phase::InDoubt => {
             let kept = state.kept.lock().get(&intent.id);
@@ -23,9 +26,20 @@ pub(super) async fn of(state: &State, intent: &Intent) -> Result<Object, Error> 
                 None => reported(intent, &state.gate.result(intent).await?),
             }
         }
-        _ => failure(&status(state, intent)),
+        _ => failure(&status(state, caller, intent)),
     };
-    Ok(naming(result, &intent.id, intent.phase))
+    // After a failure, a late success may still have to answer a repeat.
+    if matches!(intent.phase, Phase::Succeeded | Phase::Undone) {
+        state.deliveries.deliver(caller, &intent.id);
+    }
+    let result = naming(result, &intent.id, intent.phase);
+    Ok(if !intent.is_new && caller.params.is("name", &intent.tool) {
+        repeated(result, intent)
+    } else if state.recent.lock().has_joined(caller.client, &intent.id) {
+        replayed(result, intent)
+    } else {
+        result
+    })
 }
 
 /// A result that names its intent for programs.
@@ -35,7 +49,7 @@ pub(super) fn naming(result: Object, intent: &str, phase: Phase) -> Object {
 }
 
 /// An intent's state for a model, and what to do while it is pending.
-pub(super) fn status(state: &State, intent: &Intent) -> String {
+fn status(state: &State, caller: &Caller, intent: &Intent) -> String {
     let (text, tool, id) = (intent.described(), &state.settings.result_tool, &intent.id);
     let withdraw = match intent.phase {
         Phase::Held | Phase::Allowed => " With withdraw set to true, it withdraws the call.",
@@ -48,6 +62,16 @@ pub(super) fn status(state: &State, intent: &Intent) -> String {
              runs it. If that proxy is gone, call {tool} with intent_id {id} and withdraw set to \
              true, and then make the call again."
         );
+    }
+    if state.is_misplaced(intent, &caller.peer) {
+        let advice = match Source::from_metadata(&intent.origin) {
+            Some(_) => "It was made for other roots, and runs only for a client that offers them.",
+            None => {
+                "Its roots were not recorded. If it is meant for the present ones, repeat it \
+                     with exactly the same arguments; its approval then applies."
+            }
+        };
+        return format!("{text} {advice} {tool} with intent_id {id} returns its state.{withdraw}");
     }
     if state.runs_on_repeat() && intent.phase != Phase::Claimed {
         let when = if intent.phase == Phase::Held { "Once it is approved, check" } else { "Check" };
@@ -68,17 +92,29 @@ pub(super) fn status(state: &State, intent: &Intent) -> String {
     )
 }
 
-/// The result for a call that repeats this intent's, which did not run a second time.
-pub(super) fn replayed(result: Object, intent: &Intent) -> Object {
+/// The result for a call that repeats this intent's, and has no write of its own.
+fn repeated(result: Object, intent: &Intent) -> Object {
+    let id = &intent.id;
+    let note = match intent.phase {
+        Phase::Succeeded | Phase::Failed => format!(
+            "This is the recorded result of the equal call {id}. The tool was not called again. \
+             If you mean to write a second time, make the call once more."
+        ),
+        phase if phase.is_pending() => {
+            format!("{id} is an earlier, equal call. This call adds no second write.")
+        }
+        _ => return result,
+    };
+    replayed(noting(result, &note), intent)
+}
+
+/// Tells programs that an outcome is that of an earlier call.
+fn replayed(result: Object, intent: &Intent) -> Object {
     if !matches!(intent.phase, Phase::Succeeded | Phase::Failed) {
         return result;
     }
-    let note = format!(
-        "This is the recorded result of the equal call {}. The tool was not called again.",
-        intent.id
-    );
     let marked = |named: Object| named.with("replayed", &true);
-    noting(result, &note).editing("_meta", |meta| meta.editing(META_INTENT, marked))
+    result.editing("_meta", |meta| meta.editing(META_INTENT, marked))
 }
 
 /// Only the phase of a call that was made elsewhere, so that a model does not simply repeat it.

@@ -16,14 +16,15 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use traces::{TRACEPARENT, TraceContext};
 
-use super::call::{INPUT_RESPONSES, REQUEST_STATE};
+use super::call::{INPUT_REQUESTS, INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
 use super::end::End;
 use super::exchange::{Exchange, Step};
+use super::roots::{self, Roots};
 use super::spans::{self, CallSpan};
 use super::state::{Stage, State, Suspended};
 use super::tools;
-use crate::limits::{CALLS_MAX, EXIT_WAIT, INPUT_WAIT};
+use crate::limits::{EXIT_WAIT, INPUT_WAIT, TOOLS_MAX};
 use crate::upstream::{Peer, Request, SendError, Sender, Upstream};
 use crate::wire::headers::{self, PARAM};
 use crate::wire::message::{
@@ -40,6 +41,8 @@ struct Run<'r> {
     order: &'r Order,
     tool: &'r str,
     arguments: Raw,
+    /// `None` if the call was allowed at once, and its client has not been asked for them.
+    roots: Option<Roots>,
     /// The context that the server is sent.
     trace: Option<TraceContext>,
     /// Who is waiting for the response, if anybody is.
@@ -58,14 +61,12 @@ pub(super) async fn carry_out(state: &Arc<State>, order: Order, tool: &str, call
         !caller.peer.is_stateless() || matches!(state.upstream, Upstream::Child(_));
     let resource = resource_of(&state.gate.prefix, tool);
     let mut span = CallSpan::run(resource, caller.trace().or(order.trace));
+    let (peer, roots) = (caller.peer.clone(), caller.peer.roots.clone());
     let (caller, trace) = (Some(caller), span.context());
     let mut run =
-        Run { state, order: &order, tool, arguments, trace, caller, stop: None, open: None };
-    let end = tokio::select! {
-        end = run.rounds() => end,
-        () = order.over() => End::unknown("its order ended before the server answered"),
-        () = state.reached(Stage::Aborting) => End::unknown("the proxy stopped during the call"),
-    };
+        Run { state, order: &order, tool, arguments, roots, trace, caller, stop: None, open: None };
+    let end = roots::pinned(state, &peer, run.until_over()).await;
+    let end = end.unwrap_or_else(|| End::of(Outcome::not_done("the client's roots have changed")));
     span.note(&order.intent, end.phase());
     drop(span);
     state.suspended.lock().remove(&order.intent);
@@ -78,6 +79,9 @@ pub(super) async fn carry_out(state: &Arc<State>, order: Order, tool: &str, call
     if let Some(mut caller) = run.caller {
         caller.note(&order.intent, end.phase());
         let response = end.for_client(&order);
+        if end.phase() != Phase::InDoubt {
+            state.deliveries.deliver(&caller, &order.intent);
+        }
         caller.respond(end.status, end.event, response).await;
     }
     match open {
@@ -86,6 +90,12 @@ pub(super) async fn carry_out(state: &Arc<State>, order: Order, tool: &str, call
         None if !is_reported => order.report_again(&end.outcome).await,
         None => {}
     }
+}
+
+/// Whether a client's answers name no other roots than those of the call that waits for them.
+pub(super) fn accepts(state: &State, intent: &str, params: &Object) -> bool {
+    let own = state.suspended.lock().get(intent).and_then(|call| call.roots.clone());
+    own.is_none_or(|own| roots::in_answers(params).iter().all(|given| *given == own))
 }
 
 /// Hands a client's answers to the call that waits for them; returns the caller if none does.
@@ -98,13 +108,24 @@ pub(super) fn resume(state: &State, intent: &str, caller: Caller) -> Option<Call
 }
 
 impl Run<'_> {
+    async fn until_over(&mut self) -> End {
+        let (state, order) = (self.state, self.order);
+        tokio::select! {
+            end = self.rounds() => end,
+            () = order.over() => End::unknown("its order ended before the server answered"),
+            () = state.reached(Stage::Aborting) => {
+                End::unknown("the proxy stopped during the call")
+            }
+        }
+    }
+
     async fn rounds(&mut self) -> End {
         if !self.order.arguments.is_object() {
             return End::of(Outcome::not_done(
                 "the approved payload is not an object of arguments",
             ));
         }
-        let mut is_first = true;
+        let (mut is_first, mut has_told_roots) = (true, false);
         loop {
             let peer = self.caller().peer.clone();
             let mut end = self.round().await;
@@ -116,6 +137,9 @@ impl Run<'_> {
             };
             if let Some(task) = task {
                 let is_attended = self.caller().sender != Sender::Proxy;
+                // The client gets the result from the server's task.
+                let (state, order) = (self.state, self.order);
+                state.deliveries.deliver(self.caller(), &order.intent);
                 self.answer_early(end).await;
                 return self.await_task(&peer, task, is_attended).await;
             }
@@ -127,12 +151,38 @@ impl Run<'_> {
                 return end;
             }
             is_first = false;
+            // A server that asks again is not satisfied with the answer, so the client is asked.
+            has_told_roots = !has_told_roots && self.tell_roots(&result);
+            if has_told_roots {
+                continue;
+            }
             self.caller = self.suspend(peer, result, end).await;
             if self.caller.is_none() {
                 let effect = if self.is_atomic() { Outcome::not_done } else { Outcome::unknown };
                 return End::of(effect("the server asked for input, and no client answered"));
             }
+            if self.roots.is_none() {
+                self.roots = roots::in_answers(&self.caller().params).pop();
+                if let Some(roots) = &self.roots {
+                    self.state.deliveries.set_roots(&self.order.intent, roots);
+                }
+            }
         }
+    }
+
+    /// Answers a question for the roots if the call has its own, and returns whether it did.
+    fn tell_roots(&mut self, question: &Object) -> bool {
+        if !roots::is_asked(question) {
+            return false;
+        }
+        let mut tools = self.state.rooted_tools.lock();
+        if tools.len() < TOOLS_MAX {
+            tools.insert(self.tool.to_owned());
+        }
+        drop(tools);
+        let (own, caller) = (self.roots.clone(), self.caller());
+        let own = own.filter(|_| caller.peer.declares_roots());
+        own.inspect(|own| roots::answer(caller, question, own)).is_some()
     }
 
     /// One request and its response, unless the client cancels it.
@@ -155,25 +205,10 @@ impl Run<'_> {
             // The call must be on its way before its cancellation is.
             biased;
             end = self.exchange() => end,
-            () = cancellation => return self.abandon(),
+            () = cancellation => return End::unknown("the client cancelled it while it ran"),
         };
         (self.stop, self.open) = (None, None);
         end
-    }
-
-    /// Notes that the client will not see the answer, so that its repeat does not write again.
-    fn abandon(&mut self) -> End {
-        let (state, client) = (self.state, self.caller().client);
-        let (tool, caller) = (self.tool, self.caller());
-        let fingerprint =
-            state.fingerprint(caller.peer.user_id(), tool, caller.params.get("arguments"));
-        let mut abandoned = state.abandoned.lock();
-        // Clients that have left never take their entry.
-        if abandoned.len() >= CALLS_MAX {
-            abandoned.clear();
-        }
-        abandoned.insert(client, (self.order.intent.clone(), fingerprint));
-        End::unknown("the client cancelled it while it ran")
     }
 
     async fn request(&mut self) -> Request {
@@ -268,13 +303,12 @@ impl Run<'_> {
 
     /// Keeps the order until a client brings the answers that the server has asked for.
     async fn suspend(&mut self, peer: Peer, question: Object, end: End) -> Option<Caller> {
-        if self.caller().sender == Sender::Proxy && question.object("inputRequests").is_empty() {
+        if self.caller().sender == Sender::Proxy && question.object(INPUT_REQUESTS).is_empty() {
             sleep(POLL_MAX / 5).await;
             return Some(Caller::absent(peer, question.only(&[REQUEST_STATE])));
         }
         let (resume, resumed) = oneshot::channel();
-        let user = peer.user_id().cloned();
-        let call = Suspended { tool: self.tool.to_owned(), user, question, resume };
+        let call = Suspended { roots: self.roots.clone(), question, resume };
         self.state.suspended.lock().insert(self.order.intent.clone(), call);
         self.answer_early(end).await;
         tokio::select! {

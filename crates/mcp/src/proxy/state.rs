@@ -1,7 +1,7 @@
 //! What the tasks of a proxy share. The gate decides what runs; this is what the proxy knows
 //! besides.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,13 +10,18 @@ use calls::{Cursor, Fingerprint, Gate, Intent, Phase};
 use client::Error;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
-use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore, oneshot, watch};
+use tokio::sync::{Notify, OnceCell, OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::Instant;
 
 use super::backlog::Backlog;
-use super::caller::{Caller, Cancels, ClientId};
-use super::identity::{Identity, Relation};
+use super::caller::{Caller, Cancels};
+use super::deliveries::Deliveries;
+use super::identity::{Identity, Relation, Source};
 use super::kept::Kept;
+use super::notes::{Kind, Notes};
+use super::recent::Recent;
+use super::roots::{self, Roots};
+use super::sessions::Sessions;
 use super::settings::{ProxySettings, RunOn};
 use super::turns::Turns;
 use crate::limits::{CALLS_MAX, LATE_ANSWERS_MAX, TAKEOVER_WAIT, WATCHED_MAX};
@@ -58,8 +63,14 @@ pub(super) struct State {
     /// The cursor of changes at which the backlog was first read.
     pub(super) loaded: OnceCell<Cursor>,
     pub(super) turns: Turns,
-    /// By client: its last call, if it cancelled that while it ran.
-    pub(super) abandoned: Mutex<HashMap<ClientId, (String, Fingerprint)>>,
+    pub(super) notes: Arc<Notes>,
+    pub(super) deliveries: Arc<Deliveries>,
+    pub(super) recent: Mutex<Recent>,
+    pub(super) sessions: Sessions,
+    /// The tools that have asked a client without a session for its roots.
+    pub(super) rooted_tools: Mutex<HashSet<String>>,
+    /// The way to the client on standard input.
+    pub(super) output: Option<mpsc::WeakSender<String>>,
     pub(super) kept: Mutex<Kept>,
     /// The tasks that wait for late answers, and the places for them.
     pub(super) late: (Tasks, Arc<Semaphore>),
@@ -89,8 +100,8 @@ pub(super) struct Due {
 
 /// A call that keeps its order until the client answers the server's question.
 pub(super) struct Suspended {
-    pub(super) tool: String,
-    pub(super) user: Option<UserId>,
+    /// `None` if it was allowed at once, and its client has not been asked for them.
+    pub(super) roots: Option<Roots>,
     /// The server's result of type `input_required`.
     pub(super) question: Object,
     pub(super) resume: oneshot::Sender<Caller>,
@@ -102,8 +113,14 @@ impl State {
         gate: Gate,
         identity: Identity,
         upstream: Upstream,
+        output: Option<mpsc::WeakSender<String>>,
     ) -> Self {
+        let notes = Notes::open(&settings.name);
         Self {
+            deliveries: Deliveries::new(notes.clone(), &identity.unkeyed, output.is_some()),
+            notes,
+            sessions: Sessions::new(output.is_some()),
+            output,
             settings,
             gate,
             identity,
@@ -119,7 +136,8 @@ impl State {
             backlog: Mutex::default(),
             loaded: OnceCell::new(),
             turns: Turns::default(),
-            abandoned: Mutex::default(),
+            recent: Mutex::default(),
+            rooted_tools: Mutex::default(),
             kept: Mutex::default(),
             late: (Tasks::default(), Arc::new(Semaphore::new(LATE_ANSWERS_MAX))),
             permits: Arc::new(Semaphore::new(CALLS_MAX)),
@@ -146,10 +164,39 @@ impl State {
     }
 
     pub(super) fn relation(&self, intent: &Intent) -> Relation {
+        let is_similar = self.identity.relation(&intent.origin) == Relation::Similar;
+        if is_similar && self.deliveries.was_made_here(&intent.id) {
+            self.learn_identity(intent);
+        }
         self.identity.relation(&intent.origin)
     }
 
-    pub(super) fn fingerprint(
+    /// Takes all calls with an intent's identity for this proxy's: they differ only in the API key.
+    pub(super) fn learn_identity(&self, intent: &Intent) {
+        if self.identity.learn(&intent.origin) {
+            self.backlog.lock().relate(|origin| self.identity.relation(origin));
+        }
+    }
+
+    /// Whether a client that knows an intent's id may read and withdraw it here.
+    pub(super) fn may_show(&self, intent: &Intent) -> bool {
+        self.relation(intent).is_own() || self.identity.has_server(&intent.origin)
+    }
+
+    /// An intent as its server saw it: a person may have resolved it as not done before its success
+    /// arrived.
+    pub(super) fn corrected(&self, mut intent: Intent) -> Intent {
+        if intent.phase == Phase::Failed && self.notes.has(Kind::SucceededLate, &intent.id) {
+            intent.phase = Phase::Succeeded;
+        }
+        intent
+    }
+
+    pub(super) fn fingerprint_of(&self, caller: &Caller, tool: &str) -> Fingerprint {
+        self.fingerprint(caller.peer.user_id(), tool, caller.params.get("arguments"))
+    }
+
+    fn fingerprint(
         &self,
         user: Option<&UserId>,
         tool: &str,
@@ -245,10 +292,33 @@ impl State {
         }
     }
 
+    /// Has the calls that could not start tried again, because a client's roots have changed.
+    pub(super) fn retry_all(&self) {
+        for due in self.allowed.lock().values_mut().filter(|due| due.attempts > 0) {
+            due.at = due.at.map(|_| Instant::now());
+            self.wake.notify_one();
+        }
+    }
+
+    /// Whether an intent waits for a client with other roots than this one and its own.
+    pub(super) fn is_misplaced(&self, intent: &Intent, peer: &Peer) -> bool {
+        let origin = self.origins.lock().get(&intent.id).cloned();
+        let mut peers = origin.iter().chain([peer]);
+        intent.phase.is_waiting() && peers.all(|it| roots::for_intent(self, intent, it).is_none())
+    }
+
     /// Has an intent carried out as soon as it is allowed, for a client that asks for it.
     pub(super) fn adopt(&self, intent: &Intent, peer: &Peer) {
-        if intent.phase.is_waiting() && !self.origins.lock().contains_key(&intent.id) {
+        if !intent.phase.is_waiting() || roots::for_intent(self, intent, peer).is_none() {
+            return;
+        }
+        // A call with roots needs a session of a client, and the one that made it may have ended.
+        let has_roots =
+            Source::from_metadata(&intent.origin).is_some_and(|it| !it.roots.is_empty());
+        let origin = self.origins.lock().get(&intent.id).cloned();
+        if origin.is_none_or(|origin| has_roots && origin.headers != peer.headers) {
             self.remember(&intent.id, peer);
+            self.retry_all();
         }
         if intent.phase == Phase::Allowed {
             self.schedule(&intent.id, Duration::ZERO);

@@ -10,7 +10,7 @@ use calls::{Intent, Phase};
 use client::Error;
 use serde_json::json;
 
-use super::call::{self, INPUT_RESPONSES, REQUEST_STATE};
+use super::call::{self, INPUT_REQUESTS, INPUT_RESPONSES, OTHER_ROOTS, REQUEST_STATE};
 use super::caller::Caller;
 use super::state::{Stage, State};
 use super::{results, run, withdraw};
@@ -51,16 +51,13 @@ async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'stati
     let (id, peer) = (caller.params.text("taskId").unwrap_or_default(), &caller.peer);
     let intent = state.gate.read(&id, Duration::ZERO).await?;
     let intent = intent.filter(|intent| caller.owns(intent));
-    let Some(intent) = intent.filter(|intent| state.identity.may_show(&intent.origin)) else {
+    let Some(intent) = intent.filter(|intent| state.may_show(intent)) else {
         return Ok(Err("no task of this server has this taskId"));
     };
     match caller.method.as_str() {
-        "tasks/get" => detailed(state, &intent, peer).await.map(Ok),
+        "tasks/get" => detailed(state, caller, &intent).await.map(Ok),
         "tasks/result" => awaited(state, caller, intent).await,
-        "tasks/update" => {
-            update(state, &id, caller);
-            Ok(Ok(Object::default()))
-        }
+        "tasks/update" => Ok(update(state, &id, caller).map(|()| Object::default())),
         _ => {
             state.gate.cancel(&id, withdraw::REASON).await?;
             // A call that waits for input ends when nobody can bring it any more.
@@ -75,19 +72,20 @@ async fn result(state: &State, caller: &Caller) -> Result<Result<Object, &'stati
     }
 }
 
-async fn detailed(state: &State, intent: &Intent, peer: &Peer) -> Result<Object, Error> {
+async fn detailed(state: &State, caller: &Caller, intent: &Intent) -> Result<Object, Error> {
+    let peer = &caller.peer;
     state.adopt(intent, peer);
     let task = task(state, intent, peer);
     if !peer.is_stateless() {
         return Ok(task);
     }
     if task.is("status", "completed") {
-        let result = results::of(state, intent).await?.with("resultType", "complete");
+        let result = results::of(state, caller, intent).await?.with("resultType", "complete");
         return Ok(task.with("result", &result));
     }
     let suspended = state.suspended.lock();
-    Ok(match suspended.get(&intent.id).and_then(|call| call.question.raw("inputRequests")) {
-        Some(requests) => task.with("status", "input_required").with("inputRequests", requests),
+    Ok(match suspended.get(&intent.id).and_then(|call| call.question.raw(INPUT_REQUESTS)) {
+        Some(requests) => task.with("status", "input_required").with(INPUT_REQUESTS, requests),
         None => task,
     })
 }
@@ -107,20 +105,23 @@ async fn awaited(
         intent = call::followed(state, caller, intent, RESULT_WAIT_MAX).await?;
     }
     let related = json!({"taskId": intent.id});
-    let result = results::of(state, &intent).await?;
+    let result = results::of(state, caller, &intent).await?;
     Ok(Ok(result.editing("_meta", |meta| meta.with(RELATED_TASK, &related))))
 }
 
 /// Answers to questions that are not open are ignored, as the extension says.
-fn update(state: &State, intent: &str, caller: &Caller) {
+fn update(state: &State, intent: &str, caller: &Caller) -> Result<(), &'static str> {
     let question = state.suspended.lock().get(intent).map(|call| call.question.clone());
-    let Some(question) = question else { return };
-    let (asked, answers) =
-        (question.object("inputRequests"), caller.params.object(INPUT_RESPONSES));
+    let Some(question) = question else { return Ok(()) };
+    let (asked, answers) = (question.object(INPUT_REQUESTS), caller.params.object(INPUT_RESPONSES));
     if answers.keys().any(|key| asked.has(key)) {
         let params = question.only(&[REQUEST_STATE]).with(INPUT_RESPONSES, &answers);
+        if !run::accepts(state, intent, &params) {
+            return Err(OTHER_ROOTS);
+        }
         run::resume(state, intent, Caller::absent(caller.peer.clone(), params));
     }
+    Ok(())
 }
 
 fn task(state: &State, intent: &Intent, peer: &Peer) -> Object {

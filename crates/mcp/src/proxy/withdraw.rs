@@ -1,6 +1,6 @@
 //! Withdraws calls that have not started: on request, or because their client cancelled them.
 //!
-//! Invariant: this proxy does not start a withdrawn call, even if the gate has not heard of that.
+//! Invariant: no proxy of this host starts a withdrawn call, even if the gate has not heard of it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +11,7 @@ use client::{Backoff, Error};
 use tokio::time::{Instant, sleep};
 
 use super::caller::ClientId;
+use super::notes::{Kind, Note};
 use super::results;
 use super::state::{Stage, State};
 use crate::limits::ORDER_LIFE;
@@ -40,7 +41,7 @@ pub(super) async fn asked(state: &State, intent: &Intent) -> Object {
 /// Withdraws a call whose request was cancelled after it was submitted, before the client's next
 /// call can join it.
 pub(super) fn in_turn(state: Arc<State>, client: ClientId, id: String) -> impl Future<Output = ()> {
-    state.backlog.lock().withdraw(&id);
+    note(&state, &id);
     let (mut turn, permit) = (state.turns.take(client), state.admit());
     async move {
         turn.wait().await;
@@ -52,7 +53,7 @@ pub(super) fn in_turn(state: Arc<State>, client: ClientId, id: String) -> impl F
 /// Withdraws a call whose request was cancelled. Nobody is left to tell of a failure, so it tries
 /// until the gate answers.
 pub(super) async fn cancelled(state: &State, id: &str) {
-    state.backlog.lock().withdraw(id);
+    note(state, id);
     let (mut backoff, ends) = (Backoff::default(), Instant::now() + ORDER_LIFE);
     while let Err(error) = state.gate.cancel(id, REASON).await {
         let is_final = matches!(&error, Error::Refused(refusal) if refusal.status < 429);
@@ -61,4 +62,18 @@ pub(super) async fn cancelled(state: &State, id: &str) {
         }
         sleep(backoff.pause()).await;
     }
+    state.notes.remove_all(Kind::Withdrawn, id);
+}
+
+/// Tells the gate of a withdrawal that it has not confirmed, and returns whether there is one.
+pub(super) async fn finish(state: &State, id: &str) -> bool {
+    let is_withdrawn = state.notes.has(Kind::Withdrawn, id);
+    if is_withdrawn && state.gate.cancel(id, REASON).await.is_ok() {
+        state.notes.remove_all(Kind::Withdrawn, id);
+    }
+    is_withdrawn
+}
+
+fn note(state: &State, id: &str) {
+    state.notes.add(&Note::new(Kind::Withdrawn, vec![id.to_owned()]));
 }

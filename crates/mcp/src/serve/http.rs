@@ -14,7 +14,7 @@ use crate::error::Error;
 use crate::listener::{Admission, Listener, response};
 use crate::proxy::{Proxy, ProxySettings};
 use crate::refused::Refused;
-use crate::upstream::{Request, Sender, Server, Upstream};
+use crate::upstream::{Request, Sender, Server};
 use crate::users::User;
 use crate::wire::headers;
 use crate::wire::ids::RequestIds;
@@ -47,7 +47,7 @@ async fn serve_until_stopped(
     stop: LocalBoxFuture<'static, ()>,
 ) -> Result<(), Error> {
     let isolation = Isolation::new(settings.key.clone());
-    let proxy = Proxy::start(settings, listener.users(), server, Upstream::for_many)?;
+    let proxy = Proxy::start(settings, listener.users(), server, None)?;
     let endpoint = Endpoint { proxy: proxy.clone(), isolation };
     let answer = move |admission, request| {
         let endpoint = endpoint.clone();

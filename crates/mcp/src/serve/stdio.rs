@@ -20,9 +20,11 @@ use tokio::time::{sleep, timeout};
 
 use super::streams;
 use crate::error::Error;
-use crate::limits::{CLIENT_MESSAGE_BYTES_MAX, DRAIN_WAIT, EXIT_WAIT, REQUEST_WAIT, REQUESTS_MAX};
+use crate::limits::{
+    CLIENT_MESSAGE_BYTES_MAX, DRAIN_WAIT, EXIT_WAIT, QUEUE_MESSAGES_MAX, REQUEST_WAIT, REQUESTS_MAX,
+};
 use crate::proxy::{Proxy, ProxySettings};
-use crate::upstream::{Peer, Request, Sender, Server, Upstream};
+use crate::upstream::{Peer, Request, Sender, Server};
 use crate::wire::headers::{self, SESSION};
 use crate::wire::ids::RequestIds;
 use crate::wire::lines::Line;
@@ -71,9 +73,9 @@ async fn serve_until_stopped(
     server: Server,
     stop: LocalBoxFuture<'static, ()>,
 ) -> Result<(), Error> {
-    let (output, written) = streams::output();
-    let proxy =
-        Proxy::start(settings, None, server, |server| Upstream::for_one(server, output.clone()))?;
+    let (output, lines) = mpsc::channel(QUEUE_MESSAGES_MAX);
+    let proxy = Proxy::start(settings, None, server, Some(&output))?;
+    let written = streams::output(lines, proxy.on_lost_output());
     let (session, handshake, renewed) = Default::default();
     let connection = Arc::new(Connection { proxy, output, session, handshake, renewed });
     let (requests, streams, by_id) = Default::default();
@@ -122,6 +124,7 @@ impl Reader {
                 self.connection.write(&refusal.to_string()).await;
             }
         }
+        self.connection.proxy.end_input();
         let _ = timeout(DRAIN_WAIT, self.finish()).await;
     }
 

@@ -6,7 +6,7 @@ use std::thread;
 
 use tokio::sync::{mpsc, oneshot};
 
-use crate::limits::{CLIENT_MESSAGE_BYTES_MAX, QUEUE_MESSAGES_MAX};
+use crate::limits::CLIENT_MESSAGE_BYTES_MAX;
 use crate::wire::lines::{Line, Lines};
 
 /// The lines of standard input, until its end.
@@ -31,19 +31,22 @@ pub(super) fn input() -> mpsc::Receiver<Line> {
     lines
 }
 
-/// A queue for standard output, and what completes when all its senders are gone and all is
-/// written.
-pub(super) fn output() -> (mpsc::Sender<String>, oneshot::Receiver<()>) {
-    let (queue, mut lines) = mpsc::channel::<String>(QUEUE_MESSAGES_MAX);
+/// Writes a queue to standard output, and hands back each line that nobody can read. The result
+/// completes when all senders are gone and all is written.
+pub(super) fn output(
+    mut lines: mpsc::Receiver<String>,
+    lost: impl Fn(&str) + Send + 'static,
+) -> oneshot::Receiver<()> {
     let (done, written) = oneshot::channel();
     thread::spawn(move || {
         let mut stdout = io::stdout();
-        while let Some(line) = lines.blocking_recv() {
-            if stdout.write_all((line + "\n").as_bytes()).and_then(|()| stdout.flush()).is_err() {
-                break;
+        while let Some(mut line) = lines.blocking_recv() {
+            line.push('\n');
+            if stdout.write_all(line.as_bytes()).and_then(|()| stdout.flush()).is_err() {
+                lost(&line);
             }
         }
         let _ = done.send(());
     });
-    (queue, written)
+    written
 }

@@ -23,6 +23,10 @@ const WITHOUT_HANDSHAKE: &str = "2026-07-28";
 pub(crate) struct Peer {
     pub(crate) headers: HeaderMap,
     pub(crate) user: Option<User>,
+    /// The URIs of the roots in which its call is made, if they are known.
+    pub(crate) roots: Option<Vec<String>>,
+    /// Whether the proxy has opened it, and not a client.
+    pub(crate) is_own: bool,
     meta: Option<Object>,
 }
 
@@ -36,7 +40,7 @@ impl Peer {
             0..=CAPABILITIES_BYTES_MAX => meta,
             _ => own_meta(),
         });
-        Self { headers, user: request.user.clone(), meta }
+        Self { headers, user: request.user.clone(), meta, ..Self::default() }
     }
 
     /// That of the session which this answer to `initialize` began.
@@ -45,7 +49,7 @@ impl Peer {
         if let Some(version) = result.text("protocolVersion") {
             headers::set(&mut headers, VERSION, &version);
         }
-        Self { headers, user: None, meta: None }
+        Self { headers, ..Self::default() }
     }
 
     /// Opens one of the proxy's own, without capabilities: there is nobody to ask.
@@ -54,7 +58,8 @@ impl Peer {
             "protocolVersion": WITH_HANDSHAKE, "capabilities": {}, "clientInfo": own_info(),
         });
         let session = Self::handshake(upstream, user.clone(), Object::of(&params)).await;
-        session.unwrap_or_else(|_| Self { user, meta: Some(own_meta()), ..Self::default() })
+        let stateless = |_| Self { user, meta: Some(own_meta()), ..Self::default() };
+        Self { is_own: true, ..session.unwrap_or_else(stateless) }
     }
 
     /// Begins a session with these params of `initialize`.
@@ -86,6 +91,16 @@ impl Peer {
     /// Whether it speaks a revision without handshake and sessions.
     pub(crate) fn is_stateless(&self) -> bool {
         self.meta.is_some()
+    }
+
+    /// The name that a client without a session gives itself.
+    pub(crate) fn name(&self) -> String {
+        self.meta.as_ref().and_then(|it| it.object(META_CLIENT).text("name")).unwrap_or_default()
+    }
+
+    /// Whether it has no session, and has declared that it can list roots.
+    pub(crate) fn declares_roots(&self) -> bool {
+        self.meta.as_ref().is_some_and(|meta| meta.object(META_CAPABILITIES).has("roots"))
     }
 
     /// Whether it has declared the Tasks extension.
