@@ -44,5 +44,9 @@ pub(crate) const TURN_WAIT: Duration = Duration::from_secs(60);
 pub(crate) const REPORT_WAIT: Duration = Duration::from_secs(2);
 /// How long running writes may take to finish at shutdown.
 pub(crate) const DRAIN_WAIT: Duration = Duration::from_secs(20);
-/// How long an idempotency key is remembered after its write, and the longest repeat window.
-pub(crate) const KEY_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
+/// The longest time for which an equal request without a key is refused.
+pub(crate) const REPEAT_WINDOW_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+/// How long an idempotency key is remembered after its write, unless its service says otherwise.
+pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
+/// The longest lifetime that a service can give its keys.
+pub(crate) const KEY_LIFETIME_MAX: Duration = Duration::from_secs(90 * 24 * 60 * 60);

@@ -20,7 +20,6 @@ use types::Digest;
 
 use crate::answer::Refusal;
 use crate::body::Body;
-use crate::limits::KEY_LIFE;
 use crate::path::Path;
 use crate::route::{self, Matched, Params};
 use crate::service::Service;
@@ -121,7 +120,7 @@ impl Service {
         }
         if let Some(key) = header(request.headers(), &self.idempotency_header)? {
             write.key_digest = Some(Digest::of(key.as_bytes()).to_string());
-            write.repeat_window = KEY_LIFE;
+            write.repeat_window = self.key_lifetime;
             write.outgoing.headers.insert(self.idempotency_header.clone(), key);
         }
         Ok(Plan::Write(Box::new(write)))

@@ -12,7 +12,7 @@ use serde_json::Value;
 use url::Url;
 
 use crate::config::{Host, duration, is_plain};
-use crate::limits::KEY_LIFE;
+use crate::limits::{KEY_LIFETIME, KEY_LIFETIME_MAX, REPEAT_WINDOW_MAX};
 use crate::route::Route;
 
 const SHIPPED: [(&str, &str); 5] = [
@@ -52,6 +52,7 @@ pub(crate) struct ServiceEntry {
     strip_prefixes: Option<Vec<String>>,
     wait: Option<String>,
     repeat_window: Option<String>,
+    key_lifetime: Option<String>,
     timeout: Option<String>,
     failed_without_effect: Option<Vec<u16>>,
     failed_when: Option<AnswerFields>,
@@ -73,6 +74,7 @@ pub struct Service {
     pub(crate) strip_prefixes: Vec<String>,
     pub(crate) wait: Duration,
     pub(crate) repeat_window: Duration,
+    pub(crate) key_lifetime: Duration,
     pub(crate) timeout: Duration,
     pub(crate) routes: Vec<Route>,
     failed_without_effect: Option<Vec<u16>>,
@@ -132,7 +134,13 @@ impl Service {
             formats: own.formats.or(base.formats).unwrap_or(vec![Format::Json, Format::Form]),
             strip_prefixes: own.strip_prefixes.or(base.strip_prefixes).unwrap_or_default(),
             wait: duration("wait", own.wait.or(base.wait), 10, 0..=3_600)?,
-            repeat_window: duration("repeat_window", window, 600, 1..=KEY_LIFE.as_secs())?,
+            repeat_window: duration("repeat_window", window, 600, 1..=REPEAT_WINDOW_MAX.as_secs())?,
+            key_lifetime: duration(
+                "key_lifetime",
+                own.key_lifetime.or(base.key_lifetime),
+                KEY_LIFETIME.as_secs(),
+                1..=KEY_LIFETIME_MAX.as_secs(),
+            )?,
             timeout: duration("timeout", own.timeout.or(base.timeout), 120, 1..=600)?,
             routes: own.routes.into_iter().chain(base.routes).collect(),
             failed_without_effect: own.failed_without_effect.or(base.failed_without_effect),

@@ -69,6 +69,7 @@ impl Call {
                 arguments: &write.payload,
                 key: client::fresh_key(),
                 origin: &write.metadata,
+                origin_digest: None,
                 context: None,
                 claims: true,
                 user: None,
@@ -209,6 +210,10 @@ impl Call {
     /// The answer that the first request with this idempotency key got.
     async fn replay(&self, duplicate: &Intent, first: &Intent) -> Option<Response> {
         let (gate, key_digest) = (&self.caller.agent.gate, self.write.key_digest.as_ref()?);
+        // A rule of the policy may take requests to different URLs or accounts for duplicates.
+        if !duplicate.is_in_repeat_window && first.origin != self.write.metadata {
+            return None;
+        }
         let result = gate.result(first).await.ok()?;
         if let Ok(stored) = StoredAnswer::deserialize(&result["answer"]) {
             return stored.replay(key_digest);

@@ -22,6 +22,7 @@ services:
     strip_prefixes: [/api]
     wait: 0s
     repeat_window: 10m
+    key_lifetime: 30d
     timeout: 2m
     failed_without_effect: [400]
     failed_when: {ok: [false]}
