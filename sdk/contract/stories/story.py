@@ -143,6 +143,7 @@ def generate(entrance: str, seed: int, variants: tuple[Abilities, ...]) -> Story
     for number in range(first, last + 1):
         scenes = chance.randint(2, 4) if first == last else chance.randint(1, 2)
         acts[number] = author.act(scenes, may_crash=number < last)
+    acts[last] += author.epilogue([step for act in acts[:last] for step in act])
     return Story(entrance, seed, author.abilities, tuple(acts))
 
 
@@ -165,6 +166,17 @@ class _Author:
             self.due.append(call := self._next_call())
             steps.append(Send(call, Trouble.SLOW))
         return tuple(steps)
+
+    def epilogue(self, earlier: list[Step]) -> tuple[Step, ...]:
+        """A call in the other place, which a doubt from before an interlude must not stop."""
+        troubles = (Trouble.TARGET_ANSWER_LOST, Trouble.SLOW)
+        calls = [
+            step.call for step in earlier if isinstance(step, Send) and step.trouble in troubles
+        ]
+        if not calls or self._odds(0.4):
+            return ()
+        like = calls[-1]
+        return (Send(replace(like, number=len(self.calls) + 1, place=_other(PLACES, like.place))),)
 
     def _scene(self) -> list[Step]:
         call = self._next_call()
