@@ -11,7 +11,7 @@ use qgate_commands::Sources;
 use qgate_terminal::failure::{Exit, Failure};
 use qgate_terminal::output::note;
 
-use crate::dev::policies::Checked;
+use crate::dev::policies::{Checked, describe};
 use crate::dev::state::DevDir;
 
 /// Polling also works on network and container mounts, which send no file events.
@@ -64,7 +64,8 @@ async fn apply(dir: &DevDir, admin: &Client, content: Content) -> Result<String,
     if replaces_others {
         note("This edit replaces policies that were not applied by `qgate dev`");
     }
-    dir.policies_in_force(admin).await
+    let active = admin.get(&["v1", "policies"]).await.and_then(|answer| answer.read());
+    Ok(active.map_or_else(|_| "The edited policies are in force".into(), |list| describe(&list)))
 }
 
 impl Content {

@@ -78,12 +78,15 @@ impl DevDir {
     /// Applies policies, and records that.
     ///
     /// # Errors
-    /// Errors of the gate, and I/O errors.
+    /// Errors of the gate. Once the policies are in force, nothing is an error.
     pub(crate) async fn apply(&self, admin: &Client, policies: &Checked) -> Result<(), Failure> {
         let Checked { sources, compiled } = policies;
         raise_level_for(admin, compiled).await?;
         apply_set(admin, sources, &compiled.warnings, None).await?;
-        self.keep_applied(&sources.directory, &compiled.set.digest)
+        if let Err(failure) = self.keep_applied(&sources.directory, &compiled.set.digest) {
+            note(&format!("warning: {}; the next start applies the policies again", failure.what));
+        }
+        Ok(())
     }
 
     /// Whether the policies in force are neither these nor the ones that `dev` applied last.
@@ -107,11 +110,7 @@ impl DevDir {
     /// Errors of the gate, and a file that cannot be read.
     pub(crate) async fn policies_in_force(&self, admin: &Client) -> Result<String, Failure> {
         let active: api::PolicyList = admin.get(&["v1", "policies"]).await?.read()?;
-        let ids = harmless(&active.policies.join(", "));
-        let in_force = match active.version {
-            0 => "No policies are in force; name a directory with --policies".into(),
-            version => format!("Policies in force: version {version} ({ids})"),
-        };
+        let in_force = describe(&active);
         let Some(Applied { directory, .. }) = read_json(&self.applied_file())? else {
             return Ok(in_force);
         };
@@ -138,6 +137,15 @@ impl DevDir {
 
     fn applied_file(&self) -> PathBuf {
         self.path().join("applied-policies.json")
+    }
+}
+
+/// For people: the version and the names of the policies in force.
+pub(crate) fn describe(active: &api::PolicyList) -> String {
+    let ids = harmless(&active.policies.join(", "));
+    match active.version {
+        0 => "No policies are in force; name a directory with --policies".into(),
+        version => format!("Policies in force: version {version} ({ids})"),
     }
 }
 
