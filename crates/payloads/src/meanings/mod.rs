@@ -69,6 +69,16 @@ impl MeaningReader {
     }
 }
 
+/// An id in the form that equal ids share; `None` if the value cannot be such an id.
+#[must_use]
+pub fn compared_id(id: &Value, compare: Comparison) -> Option<String> {
+    match (id, compare) {
+        (Value::String(text), Comparison::Exact) => Some(text.clone()),
+        (Value::String(text), Comparison::IgnoreCase) => Some(text.to_lowercase()),
+        _ => number(id).map(|number| number.to_string()),
+    }
+}
+
 fn named<T>(name: &str, meaning: Meaning<T>) -> Meaning<T> {
     Some(meaning?.map_err(|why| format!("`{name}` cannot be computed: {why}")))
 }
@@ -81,16 +91,15 @@ fn subject_ids(
     if is_missing(&value) {
         return Ok(None);
     }
-    let normalised = |id: &Value| match (id, subject.compare) {
-        (Value::String(text), Comparison::Exact) => Ok(text.clone()),
-        (Value::String(text), Comparison::IgnoreCase) => Ok(text.to_lowercase()),
-        (_, compare) => number(id).map(|number| number.to_string()).ok_or_else(|| {
+    let (name, compare) = (subject.name.clone(), subject.compare);
+    let normalised = |id: &Value| {
+        compared_id(id, compare).ok_or_else(|| {
             let or_string = if compare == Comparison::Numeric { "" } else { " or a string" };
-            format!("the id of `{}` is not a number{or_string}", subject.name)
-        }),
+            format!("the id of `{name}` is not a number{or_string}")
+        })
     };
     let ids = leaves(&value).into_iter().map(normalised).collect::<Result<_, _>>()?;
-    Ok(Some(SubjectIds { name: subject.name.clone(), ids, is_list: value.is_array() }))
+    Ok(Some(SubjectIds { name, compare, ids, is_list: value.is_array() }))
 }
 
 fn operation(source: &str, evaluation: &Evaluation<'_>) -> Result<&'static str, String> {

@@ -1,6 +1,7 @@
 //! The meanings of a payload as plain values, apart from the code that computes them.
 
 use expression::Number;
+use policy::resources::Comparison;
 
 use crate::sql::Database;
 use crate::text::mailbox::Address;
@@ -32,6 +33,8 @@ pub struct Meanings {
 pub struct SubjectIds {
     /// The subject's name, such as `customer`.
     pub name: String,
+    /// Which ids are equal.
+    pub compare: Comparison,
     /// Each in the form that equal ids share.
     pub ids: Vec<String>,
     /// Whether the expression gave a list. If not, there is exactly one id.

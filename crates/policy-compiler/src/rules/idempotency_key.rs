@@ -1,6 +1,7 @@
 //! Parses [`IdempotencyKey`] and extracts its facts.
 
 mod fingerprints;
+mod subjects;
 
 pub(super) use fingerprints::facts;
 

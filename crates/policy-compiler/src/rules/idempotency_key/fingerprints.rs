@@ -2,7 +2,7 @@
 //!
 //! A key has the fingerprint of its canonical form. The first release took the value at the literal
 //! path, in the payload or in each item of its longest list, as it was written; where that gives
-//! another fingerprint, the intent has both.
+//! another fingerprint, the intent has both. So it has if a declared subject changes the form.
 //! Invariant: every window that the first release opened for a payload is found by that payload,
 //! unless its key is blank.
 
@@ -19,6 +19,7 @@ use serde_json::Value;
 use types::Digest;
 use types::limits::WINDOWS_PER_INTENT_MAX;
 
+use super::subjects::Subjects;
 use crate::rules::RuleScope;
 
 /// The value of each path of the rule.
@@ -29,8 +30,18 @@ type Lookup<'l, 'v> = &'l dyn Fn(&str) -> Option<Cow<'v, Value>>;
 struct Key {
     /// Paths and the forms of their values, in turn.
     parts: Vec<String>,
+    /// The same without regard to declared subjects, if that differs.
+    undeclared: Option<Vec<String>>,
     path: String,
     shown: String,
+}
+
+/// In which form the values of a key are compared.
+#[derive(Clone, Copy)]
+enum Form<'s> {
+    Current(&'s Subjects<'s>),
+    /// That of the first release.
+    Former,
 }
 
 /// The keys of one reading of a payload.
@@ -42,6 +53,12 @@ struct Keys {
 }
 
 impl Key {
+    /// The key as earlier releases had it, which ignored declared subjects.
+    fn take_undeclared(&mut self) -> Option<Self> {
+        let parts = self.undeclared.take()?;
+        Some(Self { parts, undeclared: None, path: self.path.clone(), shown: self.shown.clone() })
+    }
+
     /// Writes its UUIDs in lower case. If that changes the key, returns it as it was.
     fn lower_uuids(&mut self) -> Option<Self> {
         let mut before = None;
@@ -77,7 +94,7 @@ pub(in crate::rules) fn facts(
 }
 
 fn whole(rule: &IdempotencyKey, view: &View<'_>, scope: RuleScope<'_>) -> Finding {
-    let originals = view.originals();
+    let (originals, subjects) = (view.originals(), Subjects::new(view));
     let literal = sent::literal(view.sent);
     let as_written = |name: &str| {
         let is_there = |value: &&Value| !value.is_null() && *value != "";
@@ -85,15 +102,17 @@ fn whole(rule: &IdempotencyKey, view: &View<'_>, scope: RuleScope<'_>) -> Findin
         own.filter(is_there).or_else(|| path::lookup(view.metadata?, name)).map(Cow::Borrowed)
     };
     let current = |name: &str| {
-        view.lookup(name).map(|value| originals.restored(value)).or_else(|| as_written(name))
+        let found = view.lookup(name).map(|value| originals.restored(value));
+        found.or_else(|| as_written(name)).or_else(|| subjects.named(name).map(Cow::Owned))
     };
-    match key(rule, &Path::Root, &current, false) {
+    match key(rule, &Path::Root, &current, Form::Current(&subjects)) {
         Ok(current) => {
             // Most keys have one form, and this runs for every intent.
             let differs = current.parts.chunks_exact(2).any(|part| {
                 as_written(&part[0]).is_some_and(|value| path::canonical_key(&value) != part[1])
             });
-            let former = differs.then(|| key(rule, &Path::Root, &as_written, true).ok()).flatten();
+            let former =
+                differs.then(|| key(rule, &Path::Root, &as_written, Form::Former).ok()).flatten();
             Finding::Keys(hashed(view, scope, vec![current], former), None)
         }
         Err(name) => Finding::Failed(format!("Key '{name}' is missing, so no window can open")),
@@ -108,33 +127,33 @@ fn per_record(rule: &IdempotencyKey, view: &View<'_>, scope: RuleScope<'_>) -> F
     if view.count.unwrap_or(1) > WINDOWS_PER_INTENT_MAX as u64 {
         return Finding::Failed(format!("more than {WINDOWS_PER_INTENT_MAX} records need keys"));
     }
-    let originals = view.originals();
+    let (originals, subjects) = (view.originals(), Subjects::new(view));
+    let form = Form::Current(&subjects);
     let mut current = Keys::default();
     view.visit_records((value, &originals), &mut |record, path| {
         let lookup = |name: &str| Some(originals.restored(fields::first(record, name)?));
-        current.add(key(rule, path, &lookup, false), path);
+        current.add(key(rule, path, &lookup, form), path);
     });
     let literal = sent::literal(view.sent);
-    let of_list =
-        |is_former| literal.as_ref().map(|literal| of_longest_list(rule, literal, is_former));
+    let of_list = |form| literal.as_ref().map(|literal| of_longest_list(rule, literal, form));
     if current.found.is_empty() {
         // The keys may be in the parts of one thing, such as the lines of an order.
         let is_complete = |keys: &Keys| keys.missing.is_none() && !keys.found.is_empty();
-        current = of_list(false).filter(is_complete).unwrap_or(current);
+        current = of_list(form).filter(is_complete).unwrap_or(current);
     }
     if current.found.is_empty() && current.missing.is_none() {
         return Finding::Failed("no record has a key".into());
     }
-    let former = of_list(true).unwrap_or_default().found;
+    let former = of_list(Form::Former).unwrap_or_default().found;
     Finding::Keys(hashed(view, scope, current.found, former), current.missing)
 }
 
 /// The keys of the records that the first release saw.
-fn of_longest_list(rule: &IdempotencyKey, literal: &Value, is_former: bool) -> Keys {
+fn of_longest_list(rule: &IdempotencyKey, literal: &Value, form: Form<'_>) -> Keys {
     let mut keys = Keys::default();
     let mut see = |record: &Value, path: &Path<'_>| {
         let lookup = |name: &str| path::lookup(record, name).map(Cow::Borrowed);
-        keys.add(key(rule, path, &lookup, is_former), path);
+        keys.add(key(rule, path, &lookup, form), path);
     };
     match longest_list(literal) {
         None => see(literal, &Path::Root),
@@ -150,9 +169,9 @@ fn key<'r>(
     rule: &'r IdempotencyKey,
     place: &Path<'_>,
     lookup: Lookup<'_, '_>,
-    is_former: bool,
+    form: Form<'_>,
 ) -> Result<Key, &'r str> {
-    let mut shown = String::new();
+    let (mut shown, mut declared_forms) = (String::new(), Vec::new());
     let mut parts = Vec::with_capacity(2 * rule.keys.len());
     for name in &rule.keys {
         let value = lookup(name).filter(|value| !key::is_empty(value)).ok_or(name.as_str())?;
@@ -160,13 +179,22 @@ fn key<'r>(
             shown.push_str(", ");
         }
         shown.push_str(&path::shown(&value));
-        let form = match is_former {
-            true => path::canonical_key(&value),
-            false => key::canonical(&value, &rule.normalize),
+        let (plain, declared) = match form {
+            Form::Former => (path::canonical_key(&value), None),
+            Form::Current(subjects) => {
+                (key::canonical(&value, &rule.normalize), subjects.declared_form(&value))
+            }
         };
-        parts.extend([name.clone(), form]);
+        parts.extend([name.clone(), plain]);
+        let declared = declared.map(|id| key::canonical(&id, &rule.normalize));
+        declared_forms.extend(declared.map(|form| (parts.len() - 1, form)));
     }
-    Ok(Key { parts, path: place.shown(), shown })
+    declared_forms.retain(|(at, form)| parts[*at] != *form);
+    let undeclared = (!declared_forms.is_empty()).then(|| parts.clone());
+    for (at, form) in declared_forms {
+        parts[at] = form;
+    }
+    Ok(Key { parts, undeclared, path: place.shown(), shown })
 }
 
 /// All current keys, and each other former one once: a key that comes again is a record that comes
@@ -180,9 +208,11 @@ fn hashed(
     let differs = |(at, key): &(usize, Key)| current.get(*at).is_none_or(|c| c.parts != key.parts);
     let former = former.into_iter().enumerate().filter(differs);
     let mut former: Vec<_> = former.map(|(_, key)| key).collect();
+    let mut undeclared: Vec<_> = current.iter_mut().filter_map(Key::take_undeclared).collect();
     // Earlier releases kept the letter case of a UUID.
-    former.extend(current.iter_mut().filter_map(Key::lower_uuids));
-    let fact = |Key { parts, path, shown }| KeyFact {
+    former.extend(current.iter_mut().chain(&mut undeclared).filter_map(Key::lower_uuids));
+    former.append(&mut undeclared);
+    let fact = |Key { parts, path, shown, .. }| KeyFact {
         fingerprint: fingerprint(view, scope, &parts),
         path,
         shown: excerpt(&shown),
