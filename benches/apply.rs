@@ -190,6 +190,7 @@ impl Node {
             shadow: None,
             trace: None,
             labels: None,
+            identity: None,
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));

@@ -168,6 +168,10 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub twins: Option<Vec<String>>,
+    /// Those in `twins` that were submitted with another API key of the agent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub twins_of_other_keys: Option<Vec<String>>,
     /// Whether the list in `twins` is complete.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

@@ -146,6 +146,10 @@ pub struct Submitted {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub message: Option<String>,
+    /// Present if the request repeats a write that this rollback has undone, or may have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undone_by: Option<String>,
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
@@ -343,6 +347,10 @@ pub struct Duplicate {
     pub window_ends_at: Option<String>,
     /// Why the submission is a duplicate.
     pub block_reason: String,
+    /// Present if the request repeats a write that this rollback has undone, or may have.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub undone_by: Option<String>,
     /// Problems that the gate found in the request, although it accepted the request.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<FieldWarning>,

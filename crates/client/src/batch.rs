@@ -22,7 +22,20 @@ use crate::send::Client;
 const PATIENCE: Duration = Duration::from_secs(30);
 /// The field that holds a line's idempotency key.
 const KEY: &str = field!(IntentFields, request_key).name();
+/// Asks the gate to look for the numbered keys too.
+const FORMER_KEY: &str = "former_key";
 const KEY_SPELLINGS: [&str; 2] = [KEY, REQUEST_KEY_ALIAS.name()];
+
+/// How the lines of a batch get their keys.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct BatchKeys<'k> {
+    /// The key of the whole batch.
+    pub key: &'k str,
+    /// A key for each line. Without them, a line gets `key` and its number.
+    pub of_lines: Option<&'k [String]>,
+    /// How long the keys last, such as `30d`.
+    pub lifetime: Option<&'k str>,
+}
 
 /// The result of one line.
 #[derive(Debug, Clone)]
@@ -78,14 +91,40 @@ impl Client {
         lines: &'a str,
         key: &'a str,
     ) -> BoxFuture<'a, Result<Vec<BatchLine>, Error>> {
-        Box::pin(self.send_batch(lines, key))
+        self.submit_keyed_batch(lines, BatchKeys { key, ..BatchKeys::default() })
     }
 
-    async fn send_batch(&self, lines: &str, key: &str) -> Result<Vec<BatchLine>, Error> {
-        let numbered = lines.trim_end().split('\n').zip(1_u64..);
-        let text: Vec<_> = numbered.map(|(line, at)| keyed(line, &format!("{key}-{at}"))).collect();
+    /// The same with a choice of keys. A gate below feature level 17 gets numbered keys in any
+    /// case, because it could not recognise a batch that was first sent with those.
+    ///
+    /// # Errors
+    /// As [`Client::submit_batch`].
+    pub fn submit_keyed_batch<'a>(
+        &'a self,
+        lines: &'a str,
+        keys: BatchKeys<'a>,
+    ) -> BoxFuture<'a, Result<Vec<BatchLine>, Error>> {
+        Box::pin(async move {
+            match self.send_batch(lines, keys).await {
+                Err(Error::Refused(refusal)) if keys.of_lines.is_some() && is_old(&refusal) => {
+                    self.send_batch(lines, BatchKeys { of_lines: None, ..keys }).await
+                }
+                answered => answered,
+            }
+        })
+    }
+
+    async fn send_batch(&self, lines: &str, keys: BatchKeys<'_>) -> Result<Vec<BatchLine>, Error> {
+        let BatchKeys { key, of_lines, lifetime } = keys;
+        let with_key = |(at, line): (usize, &str)| match of_lines.and_then(|keys| keys.get(at)) {
+            Some(own) => keyed(line, own),
+            None => keyed(line, &format!("{key}-{}", at + 1)),
+        };
+        let text: Vec<_> = lines.trim_end().split('\n').enumerate().map(with_key).collect();
         let sent = text.len();
-        let request = Request::new(Method::Post, &["v1", "intents", "batch"]);
+        let request = Request::new(Method::Post, &["v1", "intents", "batch"])
+            .query_if(FORMER_KEY, of_lines.map(|_| key))
+            .query_if("key_lifetime", lifetime);
         let request = request.lines(text.join("\n").into_bytes()).patience(PATIENCE);
         let answer: ApiResponse = self.send_under(&request, Some(key)).await?;
         if !answer.is_success() {
@@ -101,6 +140,11 @@ impl Client {
         let lines = found.into_iter().map(BatchLine::of).collect::<Option<_>>();
         lines.ok_or_else(|| not_a_gate("a line without an intent and a known status".to_owned()))
     }
+}
+
+/// Whether the gate has refused a batch because it does not support `former_key`.
+fn is_old(refusal: &Refusal) -> bool {
+    refusal.code.as_deref() == Some("feature_level_too_low") || refusal.body["field"] == FORMER_KEY
 }
 
 /// The line with this key unless it has one, inserted as text so that the rest keeps its bytes.

@@ -21,7 +21,7 @@ mod undo;
 
 pub use answer::{ApiResponse, TypedBody, decode};
 pub use backoff::Backoff;
-pub use batch::BatchLine;
+pub use batch::{BatchKeys, BatchLine};
 pub use endpoint::{Endpoint, EndpointError};
 pub use error::{Error, FailedAttempt, Refusal};
 pub use events::{Event, Events};

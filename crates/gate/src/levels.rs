@@ -38,11 +38,10 @@ impl Gate {
     }
 
     /// Refuses a feature that older nodes would not apply alike.
-    pub(crate) async fn need_level(
-        &self,
-        needed: u32,
-        what: &'static str,
-    ) -> Result<(), GateError> {
+    ///
+    /// # Errors
+    /// [`GateError::LevelTooLow`], and those of [`Gate::level_for`].
+    pub async fn need_level(&self, needed: u32, what: &'static str) -> Result<(), GateError> {
         check_level(self.level_for(needed).await?, needed, what)
     }
 }

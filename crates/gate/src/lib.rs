@@ -68,7 +68,7 @@ pub use intents::previews::{Read, count_changes};
 pub use intents::retries::RetryReading;
 pub use intents::retry_schedule::run_lookup_retries;
 pub use intents::revise::ReviseRequest;
-pub use intents::sameness::Sameness;
+pub use intents::sameness::review_sameness;
 pub use intents::submit::DecideRequest;
 pub use intents::watch::Until;
 pub use ledger::{SigningKey, WitnessKey};

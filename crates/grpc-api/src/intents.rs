@@ -33,6 +33,7 @@ impl Intents for IntentsService {
         let body = bodies::submit(&message)?;
         let question = Question::post(&["v1", "intents"], &body);
         let question = question.with("proof", if message.prove { "1" } else { "" });
+        let question = question.with("key_lifetime", &message.key_lifetime);
         submitted(&self.0.ask(question, &caller).await?)
     }
 
@@ -91,6 +92,7 @@ fn submitted(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
         required_approvals: intent.required_approvals,
         joined: intent.joined,
         held_back: intent.held_back.unwrap_or_default(),
+        undone_by: intent.undone_by.unwrap_or_default(),
         expires_at: Some(time(&intent.expires_at)?),
         document: answer.document(),
         equal_intents: notes.equal_intents.into_iter().map(equal_intent).collect(),
@@ -109,7 +111,7 @@ fn submitted(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
 
 /// Converts the answer to a read.
 fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
-    let api::Intent { summary, held_back, equal_intents, .. } = answer.read()?;
+    let api::Intent { summary, held_back, equal_intents, undone_by, .. } = answer.read()?;
     Ok(answer.reply(Intent {
         id: summary.id,
         phase: summary.phase.to_string(),
@@ -123,6 +125,7 @@ fn intent(answer: &JsonResponse) -> Result<Response<Intent>, Status> {
         created_at: Some(time(&summary.created_at)?),
         joined: false,
         held_back: held_back.unwrap_or_default(),
+        undone_by: undone_by.unwrap_or_default(),
         expires_at: Some(time(&summary.expires_at)?),
         document: answer.document(),
         equal_intents: equal_intents.into_iter().map(equal_intent).collect(),

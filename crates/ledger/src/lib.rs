@@ -33,6 +33,7 @@ mod retention;
 mod retries;
 mod rows;
 mod rules;
+pub mod sameness;
 mod secrets;
 mod session;
 pub mod table;
@@ -88,7 +89,7 @@ pub use command::worker::{ClaimOrder, Heartbeat, Starter, SubmitClaim};
 pub use command::{
     ApplyPolicies, Approve, Bootstrap, BoundKey, Cancel, Command, CreateNamespace, Envelope,
     FirstKey, RegisterAgent, Reject, Repeats, ReportOrder, RequestKey, Resolve, RotateKey,
-    SetAgentStatus, SetRole, Submit,
+    SetAgentStatus, SetRole, Submit, SubmitIdentity,
 };
 pub use decoded::DecodedRows;
 pub use dispatch::transition;
@@ -115,7 +116,6 @@ pub use people::events::{LeafPeople, PeopleEvent};
 pub use people::kind::KindOf;
 pub use people::many::NO_KEY;
 pub use people::refusals::{HiddenBy, PeopleRefusal};
-pub use people::rejections::{RejectedRequests, RequestDigests};
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
     DelegationRow, FormerNames, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow,
@@ -158,6 +158,7 @@ pub use rules::evidence::LookupsRow;
 pub use rules::grounds::{Grounds, Stake, answers_digest};
 pub use rules::queries::{BudgetPage, BudgetState};
 pub use rules::refusal::{RuleCause, RuleRefusal};
+pub use sameness::rejections::{RejectedRequests, RequestDigests};
 pub use secrets::forms::{
     ChangeTokens, ReportSecrets, SecretEvent, TokenChange, TokenLease, TokenRow,
 };

@@ -7,25 +7,23 @@ use alloc::vec::Vec;
 
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::{Digest, LogIndex, LogTime, NamespaceId, Stamp, limits};
+use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 
-use crate::archive::catalog::may_be_archived;
 use crate::command::cluster::ChangeCluster;
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
-use crate::command::{BoundKey, Command, Envelope, RequestKey};
+use crate::command::{BoundKey, Command, Envelope};
 use crate::credential::shared_principal;
 use crate::dispatch::decide;
 use crate::event::parts::namespace_of;
 use crate::execution::submit_claim::after_submit;
-use crate::intents::request_keys;
 use crate::intents::submit_reply::{filled_in, final_reply};
-use crate::query::state;
 use crate::read::{Fault, Overlay, Read};
 use crate::record::Recorder;
-use crate::reply::{Effect, Refusal, Reply};
+use crate::reply::{Effect, Reply};
 use crate::retention::pause;
 use crate::rows::{ReplyRow, RequestKeyRow, StoredAnswer};
+use crate::sameness::keys::{self, Keys};
 use crate::table::inline;
 use crate::table::{DueKind, Meta};
 use crate::transition::{Stop, Transition};
@@ -181,76 +179,12 @@ impl<R: Read> Session<R> {
             let row: ReplyRow = decode(&bytes, "kept reply")?;
             return Ok(Some(decode(&row.reply, "reply")?));
         }
-        match &envelope.request_key {
-            Some(key) => self.replayed(stamp, envelope, key),
-            None => Ok(None),
-        }
-    }
-
-    /// The first reply under an `Idempotency-Key` header, for a caller that is still authorised.
-    fn replayed(
-        &self,
-        stamp: Stamp,
-        envelope: &Envelope,
-        key: &RequestKey,
-    ) -> Result<Option<Reply>, Fault> {
-        let ledger = &self.recorder.ledger;
+        let Some(keys) = Keys::from_envelope(ledger, envelope)? else { return Ok(None) };
+        // Only a caller that is still authorised gets the first reply.
         match shared_principal(ledger, envelope, stamp.time) {
-            Ok(_) => {}
-            Err(Stop::Refused(refusal)) => return Ok(Some(Reply::Refused(refusal))),
-            Err(Stop::Fault(fault)) => return Err(fault),
-        }
-        let mut needs_room = false;
-        for BoundKey { digest, body } in key.bindings() {
-            let Some(bytes) = ledger.get(&inline::request_key(envelope.namespace, &digest))? else {
-                needs_room = true;
-                continue;
-            };
-            let row = decode(&bytes, "request key")?;
-            if let Some(reply) = self.replay_row(stamp, envelope, row, body)? {
-                return Ok(Some(reply));
-            }
-        }
-        let is_full = needs_room && self.request_keys()? >= limits::REQUEST_KEYS_MAX;
-        Ok(is_full.then_some(Reply::Refused(Refusal::RequestKeysFull)))
-    }
-
-    /// The reply to a request whose key has this row, unless the row has expired.
-    fn replay_row(
-        &self,
-        stamp: Stamp,
-        envelope: &Envelope,
-        row: RequestKeyRow,
-        body: Digest,
-    ) -> Result<Option<Reply>, Fault> {
-        let ledger = &self.recorder.ledger;
-        if stamp.time >= request_keys::kept_until(ledger, stamp.time, envelope.namespace, &row)? {
-            return Ok(None);
-        }
-        if row.body != body {
-            return Ok(Some(Reply::Refused(Refusal::RequestKeyReused)));
-        }
-        let first = match row.answer {
-            StoredAnswer::Submitted(intent) => {
-                // Only a command that was resent after its key had expired can outlast the pin.
-                if may_be_archived(ledger, envelope.namespace, intent)? {
-                    return Ok(None);
-                }
-                let first = state::submitted(ledger, envelope.namespace, intent)?;
-                if matches!(&envelope.command, Command::Submit(again) if again.intent == intent) {
-                    return Ok(Some(first));
-                }
-                first
-            }
-            StoredAnswer::Reply(bytes) => decode(&bytes, "reply")?,
-        };
-        Ok(Some(Reply::Replayed(first.into())))
-    }
-
-    fn request_keys(&self) -> Result<u64, Fault> {
-        match self.recorder.ledger.get_borrowed(&inline::meta(Meta::RequestKeyCount))? {
-            Some(bytes) => Ok(decode(&bytes, "request key count")?),
-            None => Ok(0),
+            Ok(_) => keys::replay(ledger, stamp.time, envelope, keys),
+            Err(Stop::Refused(refusal)) => Ok(Some(Reply::Refused(refusal))),
+            Err(Stop::Fault(fault)) => Err(fault),
         }
     }
 
@@ -267,16 +201,18 @@ impl<R: Read> Session<R> {
             let (cluster, kind) = (NamespaceId::CLUSTER, DueKind::Reply);
             self.recorder.schedule.add(kept_until, cluster, kind, &envelope.request);
         }
-        let Some(key) = envelope.request_key.filter(|_| is_final(reply)) else { return Ok(()) };
+        let keys = Keys::from_envelope(&self.recorder.ledger, envelope)?;
+        let Some(keys) = keys.filter(|_| is_final(reply)) else { return Ok(()) };
         if let Reply::Joined(open) = reply {
-            self.recorder.bind_request_key(envelope.namespace, open.id)?;
+            self.recorder.bind_request_key(envelope.namespace, open.id, keys.lifetime_ms())?;
         }
-        key.bindings().try_for_each(|binding| self.bind(stamp, envelope.namespace, binding, reply))
+        let kept_until = stamp.time.plus_ms(keys.lifetime_ms());
+        keys.bound().try_for_each(|key| self.bind(kept_until, envelope.namespace, key, reply))
     }
 
     fn bind(
         &mut self,
-        stamp: Stamp,
+        kept_until: LogTime,
         namespace: NamespaceId,
         BoundKey { digest, body }: BoundKey,
         reply: &Reply,
@@ -285,11 +221,10 @@ impl<R: Read> Session<R> {
             Reply::Submitted(head, _) => StoredAnswer::Submitted(head.id),
             other => StoredAnswer::Reply(encode(other)),
         };
-        let kept_until = stamp.time.plus_ms(limits::REQUEST_KEY_KEPT_MS);
         let row = RequestKeyRow { body, kept_until, answer };
         let key_row = inline::request_key(namespace, &digest);
         if self.recorder.ledger.get(&key_row)?.is_none() {
-            let count = self.request_keys()?.saturating_add(1);
+            let count = keys::count(&self.recorder.ledger)?.saturating_add(1);
             self.recorder.ledger.put_encoded(inline::meta(Meta::RequestKeyCount), &count);
         } else {
             self.recorder.unlist_reply(&key_row)?;

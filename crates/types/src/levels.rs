@@ -4,7 +4,7 @@
 //! Invariant: a released number never changes, because old logs must replay to the same state.
 
 /// The newest feature level that this build knows.
-pub const FEATURE_LEVEL: u32 = 16;
+pub const FEATURE_LEVEL: u32 = 17;
 
 /// The level of a cluster whose first command names none, as older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
@@ -102,3 +102,5 @@ pub const DECLARATIONS_LEVEL: u32 = 16;
 pub const ARCHIVE_LEVEL: u32 = 16;
 /// A submit can have a call key, which outlasts a rotation of the agent's API key.
 pub const CALL_KEYS_LEVEL: u32 = 16;
+/// The keys and joins of a submit outlast its API key, a key has a lifetime, and a write a place.
+pub const AGENT_KEYS_LEVEL: u32 = 17;

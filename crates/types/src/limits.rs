@@ -107,7 +107,7 @@ pub const HIT_EXCERPT_CHARS_MAX: usize = 120;
 pub const PATH_BYTES_MAX: usize = 256;
 /// Records of one intent that may have a key of a dedup window each (`per_record`).
 pub const WINDOWS_PER_INTENT_MAX: usize = 100_000;
-/// The longest dedup window, in milliseconds: 90 days.
+/// The longest dedup window, and the longest lifetime of a key, in milliseconds: 90 days.
 pub const WINDOW_MS_MAX: u64 = 90 * 24 * 60 * 60 * 1_000;
 /// How long a reply is kept under its request id, in milliseconds of log time.
 pub const REPLY_KEPT_MS: u64 = 10 * 60 * 1_000;

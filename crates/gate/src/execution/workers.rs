@@ -67,7 +67,9 @@ impl Gate {
         let lease = Holder::Worker { lease_ms: request.lease_ms };
         let claim = |intent| self.hand_out(caller, (intent, mode.into()), lease, request_key);
         if let Some(key) = &request_key
-            && self.look(|state, _| Ok(query::knows_request(state, caller.namespace, key)?))?.0
+            && self
+                .look(|state, _| Ok(query::knows_request(state, caller.namespace, key, None)?))?
+                .0
         {
             // A retry: returns the order that it claimed before, whatever it names now.
             let first = claim(IntentId(0)).await?;

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, query};
+use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, SubmitIdentity, query};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::levels::QUOTAS_LEVEL;
@@ -109,6 +109,7 @@ impl Gate {
         &self,
         caller: &Caller,
         request_key: Option<&RequestKey>,
+        identity: Option<&SubmitIdentity>,
     ) -> Result<(), GateError> {
         if !caller.quotas.iter().any(|(_, quota)| quota.is_daily()) {
             return Ok(());
@@ -116,7 +117,7 @@ impl Gate {
         let now = self.now();
         let (exhausted, _) = self.look(|state, _| {
             if let Some(key) = request_key
-                && query::knows_request(state, caller.namespace, key)?
+                && query::knows_request(state, caller.namespace, key, identity)?
             {
                 return Ok(None);
             }

@@ -184,7 +184,8 @@ impl Gate {
                 checked.map_err(NotJudged::Failed)?;
             }
             let request_key = candidate.envelope().request_key.as_ref();
-            self.check_daily_quotas(caller, request_key).map_err(NotJudged::Failed)?;
+            let identity = candidate.submit().identity.as_deref();
+            self.check_daily_quotas(caller, request_key, identity).map_err(NotJudged::Failed)?;
             let queued = self.queue(candidate.envelope(), || bytes);
             Ok((candidate, queued))
         };

@@ -7,7 +7,9 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use cluster_keys::random;
-use ledger::{AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, encode_command};
+use ledger::{
+    AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, SubmitIdentity, encode_command,
+};
 use payloads::{AgentView, Inputs, Payload, Subject};
 use policy::Facts;
 use serde_json::Value;
@@ -20,7 +22,7 @@ use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::labels::labels;
-use crate::intents::sameness::by_value;
+use crate::intents::sameness::{by_value, place};
 use crate::people::caller::Caller;
 
 /// An agent as expressions see it.
@@ -100,6 +102,8 @@ impl Candidate {
         let labels = in_force
             .keeps_labels
             .then(|| labels(in_force.engine.set(), &proposal, &payload, size, run));
+        let identity =
+            SubmitIdentity { place: metadata.as_ref().and_then(place), ..request.identity };
         let submit = Submit {
             intent,
             request_digest,
@@ -116,6 +120,7 @@ impl Candidate {
             repeats: request.repeats,
             trace,
             labels,
+            identity: (identity != SubmitIdentity::default()).then(|| Box::new(identity)),
         };
         let envelope = Envelope {
             request: random(),
@@ -356,6 +361,8 @@ pub struct SubmitRequest {
     pub repeats: Option<ledger::Repeats>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
+    /// What else later submits recognise it by; the gate sets its place.
+    pub identity: SubmitIdentity,
     /// Digest of the body as it was sent, if it differs from that in `request_key`: older builds
     /// stored this one.
     pub body_as_sent: Option<Digest>,

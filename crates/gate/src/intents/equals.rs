@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use ledger::archived::live;
 use ledger::query::{self, LeafSearch};
+use ledger::sameness::Sameness;
 use ledger::{Content, Direction, Head, LeafBody, Read, Term};
 use parking_lot::Mutex;
 use types::{AgentId, Effect, IntentId, NamespaceId, Outcome, Phase};
@@ -17,7 +18,7 @@ use types::{AgentId, Effect, IntentId, NamespaceId, Outcome, Phase};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::newest_held::NewestHeld;
-use crate::intents::sameness::Sameness;
+use crate::intents::sameness::review_sameness;
 
 /// How many of the agent's newest intents are searched, whatever became of them.
 const NEWEST: u64 = 100;
@@ -191,7 +192,7 @@ impl Equals {
             }
             if own.is_none() {
                 let payload = query::payload(state, namespace, head.id, head.revision)?;
-                own = Some(Sameness::of(agent, &content.proposal, payload.as_deref()));
+                own = Some(review_sameness(agent, content, payload.as_deref()));
                 learned.push((head.id, Mark { agent, sameness: own }));
             }
             let is_read = known.is_none() && bytes < COMPARED_BYTES_MAX;
@@ -202,7 +203,7 @@ impl Equals {
             };
             bytes += payload.as_ref().map_or(0, Vec::len);
             let sameness =
-                known.unwrap_or_else(|| Sameness::of(agent, &asked.proposal, payload.as_deref()));
+                known.unwrap_or_else(|| review_sameness(agent, &asked, payload.as_deref()));
             learned.extend(is_read.then_some((id, Mark { agent, sameness: Some(sameness) })));
             let was_held = asked.decision.outcome == Outcome::Hold || other.standing.is_some();
             if was_held && asked.redacted.is_none() && own.is_some_and(|own| own.matches(&sameness))

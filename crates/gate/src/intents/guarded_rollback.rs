@@ -72,6 +72,7 @@ pub(crate) fn request(
         continues: None,
         repeats: None,
         request_key: None,
+        identity: ledger::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: bytes.len() + kept.before.len() + kept.after.len(),
     }))

@@ -15,7 +15,7 @@ use crate::intents::candidate::SubmitRequest;
 use crate::intents::guarded_rollback;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
-use crate::restore::{History, Unrestorable, succeeded_rollback};
+use crate::restore::{History, Unrestorable};
 use crate::undo::earlier::erased_rollback;
 
 /// What the rollback of an intent is made from.
@@ -56,7 +56,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let read = |state: &dyn Read, _| {
             let is_retry = match &request_key {
-                Some(key) => query::knows_request(state, caller.namespace, key)?,
+                Some(key) => query::knows_request(state, caller.namespace, key, None)?,
                 None => false,
             };
             Source::read(state, caller, id, reason.as_deref(), is_retry)
@@ -105,7 +105,8 @@ impl Source {
         Ok(match history.add(state, namespace, &head)? {
             None => {
                 let may_repeat = query::feature_level(state)? >= UNDO_LEVEL;
-                let earlier = succeeded_rollback(state, namespace, &head)?.filter(|_| may_repeat);
+                let earlier =
+                    query::succeeded_rollback(state, namespace, &head)?.filter(|_| may_repeat);
                 // The ledger does not know that a failed step may have restored all of this write.
                 let last = head.undone_by.filter(|_| may_repeat && !is_retry);
                 match last.and(erased_rollback(state, namespace, &head)?) {
@@ -195,6 +196,7 @@ pub(crate) fn rollback_request(
         continues: None,
         repeats: None,
         request_key: None,
+        identity: ledger::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: 0,
     }

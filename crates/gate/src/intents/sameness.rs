@@ -1,50 +1,46 @@
-//! When two intents are equal: an agent that retries while people decide submits several, and
-//! approving each of them would write the same several times.
+//! The parts of a write's identity that need JSON, which the ledger does not read.
+//!
+//! [`ledger::sameness`] compares writes by them.
 
-use payloads::json::{digest_with_plain_numbers, text_with_plain_numbers};
-use types::codec::encode;
+use std::borrow::Cow;
+
+use ledger::Content;
+use ledger::sameness::{Comparison, Sameness, Write};
+use payloads::json::{canonical, digest_with_plain_numbers, text_with_plain_numbers};
+use serde_json::Value;
 use types::{AgentId, Digest, PayloadKind, Proposal};
 
-/// What equal intents have in common. They are of one agent, and differ at most in their expiry, in
-/// the spelling of numbers and, if they have a payload, in metadata such as a run number. Intents
-/// with different idempotency keys are different.
-#[derive(Debug, Clone, Copy)]
-pub struct Sameness {
-    /// With the payload as it was sent.
-    pub as_sent: Digest,
-    /// With its numbers in their canonical spelling, if it was read.
-    pub by_value: Digest,
-}
+/// The members of the metadata in which the proxies say where a write goes.
+const PLACE_MEMBERS: [&str; 5] =
+    ["/http/origin", "/http/method", "/http/path", "/http/query", "/mcp_roots"];
 
-impl Sameness {
-    /// That of a stored proposal; `payload` is its bytes, if they were read.
-    #[must_use]
-    pub fn of(agent: AgentId, proposal: &Proposal, payload: Option<&[u8]>) -> Self {
-        let plain = |text: &String| {
-            let plain = text_with_plain_numbers(text.as_bytes());
-            plain.and_then(|bytes| String::from_utf8(bytes).ok()).unwrap_or_else(|| text.clone())
-        };
-        let metadata = proposal.metadata.as_ref().filter(|_| proposal.payload_digest.is_none());
-        let mut alike =
-            Proposal { expires_in_ms: 0, metadata: metadata.map(plain), ..proposal.clone() };
-        let as_sent = Digest::of(&encode(&(agent, &alike)));
-        let by_value = by_value(proposal, payload).map_or(as_sent, |plain| {
-            alike.payload_digest = Some(plain);
-            Digest::of(&encode(&(agent, &alike)))
-        });
-        Self { as_sent, by_value }
+/// What intents have in common of which people should approve only one. An agent that retries
+/// while they decide submits several. `payload` is the intent's bytes, if they were read.
+#[must_use]
+pub fn review_sameness(agent: AgentId, content: &Content, payload: Option<&[u8]>) -> Sameness {
+    let mut proposal = Cow::Borrowed(&content.proposal);
+    if proposal.payload_digest.is_none()
+        && let Some(metadata) = &proposal.metadata
+        && let Some(plain) = text_with_plain_numbers(metadata.as_bytes())
+    {
+        proposal.to_mut().metadata = Some(String::from_utf8_lossy(&plain).into_owned());
     }
-
-    /// Whether the two intents are equal.
-    #[must_use]
-    pub fn matches(&self, other: &Self) -> bool {
-        self.as_sent == other.as_sent || self.by_value == other.by_value
-    }
+    let by_value = by_value(&proposal, payload);
+    Write { agent, proposal: &proposal, by_value, place: content.place }
+        .sameness(Comparison::Review)
 }
 
 /// The value of [`policy::Facts::by_value`] for the bytes of a payload.
 pub(crate) fn by_value(proposal: &Proposal, payload: Option<&[u8]>) -> Option<Digest> {
     payload.filter(|bytes| is_json(proposal, bytes)).and_then(digest_with_plain_numbers)
+}
+
+/// The value of [`ledger::SubmitIdentity::place`] for the metadata of a submit.
+pub(crate) fn place(metadata: &Value) -> Option<Digest> {
+    let members = PLACE_MEMBERS.map(|member| metadata.pointer(member));
+    let texts = || members.map(|member| member.map(canonical).unwrap_or_default());
+    let texts = members.iter().any(Option::is_some).then(texts)?;
+    Some(Digest::of_parts(&texts.each_ref().map(String::as_bytes)))
 }
 
 /// Older clients send JSON as a text.

@@ -4,7 +4,8 @@
 use std::sync::Arc;
 
 use failpoints::Bug;
-use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey};
+use ledger::sameness::{self, Answer};
+use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey, query};
 use traces::logs::note_intent;
 use types::levels::{CONTEXT_LEVEL, GUARDED_CALLS_LEVEL, TRACES_LEVEL};
 use types::{Digest, IntentId, NamespaceId, TraceContext};
@@ -87,7 +88,7 @@ impl Gate {
             request.request_key = None;
         }
         let now = self.known_time().await?;
-        self.check_daily_quotas(caller, request.request_key.as_ref())?;
+        self.check_daily_quotas(caller, request.request_key.as_ref(), Some(&request.identity))?;
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), caller.clone(), request.body_bytes);
         let trace = self.trace_to_store()?;
@@ -120,6 +121,42 @@ impl Gate {
         }
         candidate.end();
         Err(GateError::PolicyMoving)
+    }
+
+    /// What the reply to a submit means for its caller now.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn answer_to_submit(
+        &self,
+        namespace: NamespaceId,
+        reply: &Reply,
+    ) -> Result<Answer, GateError> {
+        // Most submits are new, and need no view of the state.
+        if matches!(reply, Reply::Submitted(..)) {
+            return Ok(Answer::New);
+        }
+        Ok(self.look(|state, _| Ok(sameness::answer(state, namespace, reply)?))?.0)
+    }
+
+    /// Those of these intents that were not submitted with the caller's API key.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn submitted_with_other_keys(
+        &self,
+        caller: &Caller,
+        ids: &[IntentId],
+    ) -> Result<Vec<IntentId>, GateError> {
+        let (others, _) = self.look(|state, _| {
+            let mut others = Vec::new();
+            for id in ids {
+                let head = query::head(state, caller.namespace, *id)?;
+                others.extend(head.is_none_or(|head| head.credential != caller.key).then_some(*id));
+            }
+            Ok(others)
+        })?;
+        Ok(others)
     }
 
     /// The compiled policies that judge submits in a view of the state.

@@ -13,7 +13,7 @@ use types::{Digest, NamespaceId, Proposal, Reason};
 
 use crate::errors::GateError;
 use crate::intents::describe::{describe, judging_policies};
-use crate::intents::sameness::Sameness;
+use crate::intents::sameness::review_sameness;
 
 /// Bytes of the largest payload that is parsed for the queue.
 const OUTLINE_BYTES_MAX: usize = 1024 * 1024;
@@ -161,7 +161,7 @@ impl Summary {
             impact,
             is_blocked: content.decision.outcome == types::Outcome::Block
                 || (content.decision.unchecked().is_some() && !content.decision.retries_lookups()),
-            sameness: Sameness::of(head.agent, &content.proposal, stored.as_deref()).by_value,
+            sameness: review_sameness(head.agent, &content, stored.as_deref()).by_value,
             request: RequestDigests::new(head.agent, &content),
             preview,
             is_user_verified: content.proposal.verified_user().is_some(),

@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::{Head, LeafBody, Read, query};
 use serde_json::{Map, Value};
 use templates::members::MembersRead;
-use types::{
-    Connector, Effect, IntentId, LogIndex, NamespaceId, Phase, PostgresTarget, RestTarget,
-};
+use types::{Connector, IntentId, LogIndex, NamespaceId, PostgresTarget, RestTarget};
 
 use super::account::Report;
 use super::aliases::Aliases;
@@ -47,12 +45,6 @@ struct Turn {
     first_leaf: u64,
 }
 
-/// What the audit log says about the execution of an intent.
-struct Trail {
-    turn: Turn,
-    rollbacks: Vec<IntentId>,
-}
-
 impl Unrestorable {
     /// The reason as people read it.
     #[must_use]
@@ -81,15 +73,14 @@ impl History {
             Ok(write) => write,
             Err(why) => return Ok(Some(why)),
         };
-        let trail = Trail::read(state, namespace, head)?;
-        self.insert(trail.turn, write);
-        for id in trail.rollbacks {
+        self.insert(Turn::read(state, namespace, head)?, write);
+        for id in query::rollbacks_of(state, namespace, head)? {
             if !self.writes.contains_key(&id)
                 && let Some(rollback) = query::head(state, namespace, id)?
-                && succeeded_rollback(state, namespace, &rollback)?.is_none()
+                && query::succeeded_rollback(state, namespace, &rollback)?.is_none()
                 && let Ok(write) = read_write(state, namespace, &rollback)?
             {
-                let turn = Trail::read(state, namespace, &rollback)?.turn;
+                let turn = Turn::read(state, namespace, &rollback)?;
                 self.insert(turn, Write { is_selected: false, ..write });
             }
         }
@@ -131,104 +122,26 @@ impl History {
     }
 }
 
-impl Trail {
+impl Turn {
     fn read(state: &dyn Read, namespace: NamespaceId, head: &Head) -> Result<Self, GateError> {
-        let mut turn = Turn { claimed: head.changed_index, first_leaf: head.first_leaf };
-        let mut rollbacks = Vec::from_iter(head.undone_by);
+        let mut turn = Self { claimed: head.changed_index, first_leaf: head.first_leaf };
         let mut after = None;
         loop {
             let page = query::trail_of(state, namespace, head, after, TRAIL_PAGE)?;
             for (leaf, _) in &page.entries {
-                match leaf.body {
-                    // An attempt that was given back or has drifted does not count.
-                    LeafBody::OrderIssued { attempt: 1, .. }
-                    | LeafBody::ExecutionClaimed { .. } => turn.claimed = leaf.index,
-                    LeafBody::RollbackBegan(rollback) => rollbacks.push(rollback),
-                    _ => {}
+                // An attempt that was given back or has drifted does not count.
+                if let LeafBody::OrderIssued { attempt: 1, .. }
+                | LeafBody::ExecutionClaimed { .. } = leaf.body
+                {
+                    turn.claimed = leaf.index;
                 }
             }
             after = page.next;
             if after.is_none() {
-                return Ok(Self { turn, rollbacks });
+                return Ok(turn);
             }
         }
     }
-}
-
-/// The newest rollback that may have changed an intent's write, and was not rolled back itself.
-/// If there is none, an undo that may have done so before the cluster was restored.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
-pub fn undone_by(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    head: &Head,
-) -> Result<Option<IntentId>, GateError> {
-    let rollback = started_rollback(state, namespace, head)?;
-    if rollback.is_some() || !head.has_written() {
-        return Ok(rollback);
-    }
-    for id in query::undos_of(state, namespace, head.id)? {
-        if let Some(undo) = query::head(state, namespace, id)?
-            && may_have_lost_steps(state, namespace, &undo)?
-        {
-            return Ok(Some(id));
-        }
-    }
-    Ok(None)
-}
-
-/// Whether an undo may have run steps that this cluster has no record of. Only a restore puts an
-/// undo in doubt, and only a reviewer can then say that it had no effect.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
-pub fn may_have_lost_steps(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    undo: &Head,
-) -> Result<bool, GateError> {
-    Ok(match undo.phase {
-        Phase::InDoubt => true,
-        Phase::Succeeded | Phase::Failed if undo.effect != Some(Effect::None) => {
-            let trail = query::trail_of(state, namespace, undo, None, usize::MAX)?;
-            trail.entries.iter().any(|(leaf, _)| matches!(leaf.body, LeafBody::Resolved { .. }))
-        }
-        _ => false,
-    })
-}
-
-fn started_rollback(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    head: &Head,
-) -> Result<Option<IntentId>, GateError> {
-    if head.undone_by.is_none() {
-        return Ok(None);
-    }
-    for id in Trail::read(state, namespace, head)?.rollbacks.into_iter().rev() {
-        let Some(rollback) = query::head(state, namespace, id)? else { continue };
-        let may_have_written = match rollback.phase {
-            Phase::Claimed | Phase::InDoubt | Phase::Succeeded => true,
-            Phase::Failed => rollback.effect != Some(Effect::None),
-            _ => false,
-        };
-        if may_have_written && succeeded_rollback(state, namespace, &rollback)?.is_none() {
-            return Ok(Some(id));
-        }
-    }
-    Ok(None)
-}
-
-/// The newest rollback of an intent, if it has succeeded and was not rolled back itself.
-pub(crate) fn succeeded_rollback(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    head: &Head,
-) -> Result<Option<IntentId>, GateError> {
-    let Some(id) = query::rolled_back_by(state, namespace, head)? else { return Ok(None) };
-    Ok(query::head(state, namespace, id)?.filter(|by| by.phase == Phase::Succeeded).map(|by| by.id))
 }
 
 fn read_write(

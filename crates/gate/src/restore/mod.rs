@@ -18,8 +18,7 @@ mod write;
 pub use crate::intents::lookups::{CurrentRows, RecordsToRead, TableFacts};
 pub use account::listed_fields;
 pub use hints::Hints;
-pub(crate) use history::succeeded_rollback;
-pub use history::{History, Unrestorable, may_have_lost_steps, undone_by};
+pub use history::{History, Unrestorable};
 pub use net::NetChange;
 pub use results::{
     FieldResult, RecordResult, RecordState, RollbackOutcome, has_left_everything, rollback_results,

@@ -134,7 +134,7 @@ impl Gate {
         let is_confirmed = refusal.is_none();
         // A retry finds another plan, because the first attempt has withdrawn intents.
         let known = self.read(Freshness::LOCAL, |state, _| match &request_key {
-            Some(key) => Ok(query::knows_request(state, caller.namespace, key)?),
+            Some(key) => Ok(query::knows_request(state, caller.namespace, key, None)?),
             None => Ok(false),
         });
         let (is_retry, point) = known.await?;

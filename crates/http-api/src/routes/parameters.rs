@@ -123,6 +123,16 @@ fn in_query(name: &str, operation: &str) -> Meaning {
             String::schema(),
             "With `repeat_window`, only requests with the same value repeat each other.",
         ),
+        ("key_lifetime", _) => (
+            String::schema(),
+            "How long the request's key lasts after its intent has ended, from `24h` (the \
+             default) to `90d`.",
+        ),
+        ("former_key", _) => (
+            String::schema(),
+            "A line also counts as a retry of a request whose key was this value, a hyphen and \
+             the line's number. Earlier releases of `qgate` sent such keys.",
+        ),
         ("twins", _) => (
             one_of(&["refuse"]),
             "Refuses the request if the agent already has an open intent with the same content.",
@@ -283,12 +293,12 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
         (
             submits,
             "Gate-Call-Key",
-            "A second idempotency key, which all API keys of the agent share.",
+            "Identifies a retry whose `Idempotency-Key` has changed with the API key.",
         ),
         (
             submits,
             "Gate-Call-Metadata",
-            "Is compared instead of `metadata` when a `Gate-Call-Key` is repeated.",
+            "Is compared instead of `metadata` by `join`, and when a `Gate-Call-Key` is repeated.",
         ),
         (
             submits,

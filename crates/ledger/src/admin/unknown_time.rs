@@ -9,7 +9,7 @@ use alloc::vec::Vec;
 use policy::budgets::shown_time;
 use policy::{PolicySet, RuleKind};
 use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
-use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, PRUNING_REST_MS, REQUEST_KEY_KEPT_MS};
+use types::limits::PRUNING_REST_MS;
 use types::{LogTime, Outcome, Reason};
 
 use crate::decoded;
@@ -60,8 +60,8 @@ pub(crate) fn payloads_stay_until(ledger: &impl Read) -> Result<Option<LogTime>,
 /// Why an intent is being judged.
 #[derive(Clone, Copy)]
 pub(crate) enum Occasion<'o> {
-    /// It is new. A key can be in the request's header and in its body.
-    Submit { has_header_key: bool, has_body_key: bool },
+    /// It is new, and has a key that lasts this long, or none.
+    Submit { key_lifetime_ms: Option<u64> },
     /// A reviewer has replaced its payload.
     Revision,
     /// Its preview or its look-ups have arrived, so policy may allow it now.
@@ -139,8 +139,7 @@ pub(crate) fn take_precaution(
 impl Occasion<'_> {
     fn key_lifetime_ms(self) -> Option<u64> {
         match self {
-            Self::Submit { has_body_key: true, .. } => Some(IDEMPOTENCY_KEY_KEPT_MS),
-            Self::Submit { has_header_key: true, .. } => Some(REQUEST_KEY_KEPT_MS),
+            Self::Submit { key_lifetime_ms } => key_lifetime_ms,
             _ => None,
         }
     }

@@ -24,7 +24,8 @@ pub(crate) fn mark_accepted(
     if let Some(Event::Submitted { head, windows, bound_key, .. }) = submitted
         && state::feature_level(ledger)? >= ARCHIVE_LEVEL
     {
-        let header = envelope.request_key.is_some().then_some(REQUEST_KEY_KEPT_MS);
+        let lifetime_ms = head.key_lifetime_ms.unwrap_or(REQUEST_KEY_KEPT_MS);
+        let header = envelope.request_key.is_some().then_some(lifetime_ms);
         let body = bound_key.is_some().then_some(IDEMPOTENCY_KEY_KEPT_MS);
         let lifetimes = windows.iter().map(|window| window.window_ms).chain(header).chain(body);
         head.binds_ms = Some(lifetimes.max().unwrap_or(0));

@@ -18,7 +18,6 @@ use crate::archive::scans::{dense_ranges, scan_numbers};
 use crate::execution::deliveries::of_leaf;
 use crate::intents::judge::policy_in_force;
 use crate::people::queries::standing_approvals;
-use crate::people::rejections;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
@@ -27,6 +26,7 @@ use crate::retention::prune::DAY_MS;
 use crate::rows::Head;
 use crate::rows::outward::DeliveryRow;
 use crate::rules::accounts::Accounts;
+use crate::sameness::rejections;
 use crate::table::{self, DueKind, Table};
 use crate::undo::queries::unfinished_undos;
 

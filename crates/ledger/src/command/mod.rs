@@ -45,7 +45,7 @@ pub use crate::command::request_key::{BoundKey, RequestKey};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::command::revise::Revise;
-pub use crate::command::submit::{Repeats, Submit};
+pub use crate::command::submit::{Repeats, Submit, SubmitIdentity};
 pub use crate::command::worker::ReportOrder;
 use crate::command::worker::{ClaimOrder, Heartbeat, IssueOrder};
 use crate::identities::Identities;

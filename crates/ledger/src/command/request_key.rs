@@ -3,7 +3,8 @@
 use minicbor::{Decode, Encode};
 use types::Digest;
 
-/// An `Idempotency-Key` header: per credential and route; same body means same canonical JSON.
+/// An `Idempotency-Key` header: per credential and route; same body means same canonical JSON. A
+/// submit also has the keys of its [`crate::SubmitIdentity`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct RequestKey {
     /// Digest over credential, route and the header's value.
@@ -26,11 +27,4 @@ pub struct BoundKey {
     /// Digest of what must be equal in a repeat.
     #[n(1)]
     pub body: Digest,
-}
-
-impl RequestKey {
-    /// Both keys. The first one that has an answer decides.
-    pub(crate) fn bindings(self) -> impl Iterator<Item = BoundKey> {
-        core::iter::once(BoundKey { digest: self.digest, body: self.body }).chain(self.call)
-    }
 }

@@ -22,6 +22,27 @@ pub struct Repeats {
     pub key: Option<Digest>,
 }
 
+/// What else a later submit recognises this one by. The ledger ignores it below feature level 17.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct SubmitIdentity {
+    /// Digest of the agent, the route and the `Idempotency-Key`, which all its API keys share.
+    #[n(0)]
+    pub agent_key: Option<Digest>,
+    /// The keys that the same request has on the other route, or had in an earlier release. They
+    /// may also be those of unrelated requests.
+    #[n(1)]
+    pub other_keys: Vec<Digest>,
+    /// How long the keys last after the intent's end, if that is longer than usual.
+    #[n(2)]
+    pub key_lifetime_ms: Option<u64>,
+    /// Digest of `Gate-Call-Metadata`, which a join compares if the metadata differs.
+    #[n(3)]
+    pub stated_metadata: Option<Digest>,
+    /// Digest of the metadata that says where the write goes, such as a proxied request's URL.
+    #[n(4)]
+    pub place: Option<Digest>,
+}
+
 /// See [`crate::Command::Submit`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct Submit {
@@ -70,4 +91,7 @@ pub struct Submit {
     /// The succeeded rollback whose rest this one restores; from feature level 16 on.
     #[n(15)]
     pub continues: Option<IntentId>,
+    /// Absent if it would be empty.
+    #[n(16)]
+    pub identity: Option<Box<SubmitIdentity>>,
 }

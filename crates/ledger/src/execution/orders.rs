@@ -22,7 +22,6 @@ use crate::event::parts::elsewhere;
 use crate::execution::{claim, doubt};
 use crate::intents::expired::too_late;
 use crate::intents::guarded_rollback::{self, RESTORE_MODE};
-use crate::intents::repeats::started_by;
 use crate::people::viewer::head_for;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
@@ -31,6 +30,7 @@ use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::order::{Lease, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
 use crate::rows::{AgentRow, Decided, Head};
+use crate::sameness::repeats::started_by;
 use crate::transition::{Stop, Transition};
 
 /// Hands an allowed intent to a caller that names its id.

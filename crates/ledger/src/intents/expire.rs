@@ -19,9 +19,7 @@ use crate::event::parts::elsewhere;
 use crate::execution::deliveries;
 use crate::execution::orders;
 use crate::intents::expired::expired;
-use crate::intents::windows::is_open;
-use crate::intents::{repeats, request_keys};
-use crate::people::{escalation, rejections};
+use crate::people::escalation;
 use crate::query::state;
 use crate::query::windows;
 use crate::read::{Direction, Fault, Read};
@@ -31,6 +29,8 @@ use crate::retention::redact;
 use crate::rows::link::LinkRow;
 use crate::rows::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, WindowRow};
 use crate::rules::events::RulesEvent;
+use crate::sameness::windows::is_open;
+use crate::sameness::{keys, rejections, repeats};
 use crate::table;
 use crate::table::DueKind;
 use crate::transition::{Stop, Transition};
@@ -192,7 +192,7 @@ fn answer_over(
     };
     let Some(bytes) = ledger.get(&key)? else { return Ok(None) };
     let until = if kind == DueKind::FirstAnswer {
-        request_keys::needed_until(ledger, now, namespace, intent)?
+        keys::needed_until(ledger, now, namespace, intent)?
     } else if kind == DueKind::IdempotencyKey {
         let row: IdempotencyKeyRow = decode(&bytes, "idempotency key")?;
         if now < row.bound_until {
@@ -208,7 +208,7 @@ fn answer_over(
             // The key was used again, and is on the schedule for that.
             return Ok(None);
         }
-        request_keys::kept_until(ledger, now, namespace, &row)?
+        keys::kept_until(ledger, now, namespace, &row)?
     };
     if now >= until {
         return Ok(Some(key));

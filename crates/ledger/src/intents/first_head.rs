@@ -60,5 +60,7 @@ pub(super) fn first_head(
         binds_ms: None,
         undo: None,
         repeat_binding: None,
+        stated_join_key: None,
+        key_lifetime_ms: None,
     }
 }

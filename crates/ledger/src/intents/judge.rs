@@ -12,13 +12,13 @@ use types::codec::{decode, encode};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::decoded;
-use crate::intents::windows;
 use crate::query::{intents, state};
 use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
 use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead, WindowRow};
 use crate::rules::check::check_accounts;
 use crate::rules::grounds::Grounds;
+use crate::sameness::windows;
 use crate::table::inline;
 
 /// The policies that commands are judged by now.

@@ -1,7 +1,6 @@
 //! The life cycle of an intent: submission, judgement, preview, decision, expiry, rollback.
 
 pub(crate) mod approve;
-pub(crate) mod duplicates;
 pub(crate) mod end;
 pub(crate) mod exclusions;
 pub(crate) mod expire;
@@ -11,17 +10,12 @@ pub(crate) mod guard;
 pub(crate) mod guarded_rollback;
 pub(crate) mod invalid_statement;
 pub(crate) mod involved;
-pub(crate) mod join;
 pub(crate) mod judge;
 pub(crate) mod link;
 pub(crate) mod origin;
 pub(crate) mod preview;
-pub(crate) mod repeats;
-pub(crate) mod request_keys;
 pub(crate) mod revise;
 pub(crate) mod rollback;
 pub(crate) mod submit;
 pub(crate) mod submit_reply;
 pub(crate) mod turn;
-pub(crate) mod twins;
-pub(crate) mod windows;

@@ -26,7 +26,6 @@ use crate::intents::judge::{Judged, approval_digest, judge_revision, policy_in_f
 use crate::intents::preview;
 use crate::intents::submit::how_counted;
 use crate::people::refusals::PeopleRefusal;
-use crate::people::rejections;
 use crate::people::viewer::{Sight, Viewer, head_for};
 use crate::query::state;
 use crate::read::Read;
@@ -34,6 +33,7 @@ use crate::release::Context;
 use crate::reply::{Effect, OpenIntent, Refusal, Reply};
 use crate::rows::{ApprovalState, Content, Decision, Head};
 use crate::rules::verdict;
+use crate::sameness::rejections;
 use crate::transition::{Stop, Transition};
 
 /// Replaces the payload of a held intent.

@@ -12,6 +12,7 @@ use policy::Facts;
 use policy::visibility::Restriction;
 use types::codec::encode;
 use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL, UNDO_LEVEL};
+use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS};
 use types::{
     Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
     SourceLocation, Stamp, StandingId, glob,
@@ -23,19 +24,14 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
-use crate::intents::duplicates::{bound_key_digest, key_used, window_open};
 use crate::intents::first_head::first_head;
 use crate::intents::guarded_rollback::explain_blocked_rollback;
-use crate::intents::join::join;
 use crate::intents::judge::{
     Judged, PolicyInForce, approval_digest_with, judge, judge_again, policy_in_force,
 };
 use crate::intents::preview;
-use crate::intents::repeats::unless_repeated;
 use crate::intents::rollback;
-use crate::intents::twins;
 use crate::people::kind::KindOf;
-use crate::people::rejections;
 use crate::people::standing_use::{self, Cover};
 use crate::query::state;
 use crate::quota;
@@ -45,8 +41,11 @@ use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
-use crate::rows::{AgentRow, Content, Decision, HELD_BEFORE_RESTORE, Head, KeyRow};
+use crate::rows::{AgentRow, Content, Decision, HELD_BEFORE_RESTORE, Head};
 use crate::rules::events::RulesEvent;
+use crate::sameness::duplicates::{bound_key_digest, window_open};
+use crate::sameness::keys::Keys;
+use crate::sameness::{self, Recognition, Submission, rejections};
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
 
@@ -90,49 +89,56 @@ pub(crate) fn submit(
     if let Some(exhausted) = quota::exhausted(ledger, namespace, &quotas, stamp.time)? {
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
-    twins::unless_refused(ledger, stamp.time, (namespace, agent.id), command, || {
-        let mut done =
-            unless_repeated(&Context { ledger, namespace, stamp }, &agent, command, || {
-                admitted(ledger, stamp, (envelope, command), (&agent, &key), &policy)
-            })?;
-        quota::set::charge(&mut done, quotas, command);
-        Ok(done)
-    })
+    let context = Context { ledger, namespace, stamp };
+    let identity = sameness::identity_of(ledger, command)?;
+    let submission = Submission { command, agent: &agent, credential: key.id, identity };
+    let Recognition { settled, twins } =
+        sameness::recognise(&context, &submission, || check_facts(&context, command, &policy))?;
+    let mut done = match settled {
+        Some(done) => done,
+        None => judge_new(&context, envelope, &submission, &policy)?,
+    };
+    sameness::bind(&submission, &mut done);
+    quota::set::charge(&mut done, quotas, command);
+    twins.update(&mut done);
+    Ok(done)
 }
 
-/// The submit of a principal that may send it.
-fn admitted(
-    ledger: &impl Read,
-    stamp: Stamp,
-    (envelope, command): (&Envelope, &Submit),
-    (agent, key): (&AgentRow, &KeyRow),
+/// Asks for other facts if these were made for other policies or destinations.
+///
+/// # Errors
+/// Refused if the facts say that the submit is invalid.
+fn check_facts(
+    context: &Context<'_, impl Read>,
+    command: &Submit,
     policy: &PolicyInForce,
-) -> Result<Transition, Stop> {
-    let (namespace, proposal) = (envelope.namespace, &command.proposal);
-    let undoes = proposal.undoes;
-    if command.joins == Some(true)
-        && let Some(done) = join(ledger, stamp.time, (namespace, key.id), agent.id, proposal)?
-    {
-        return Ok(done);
-    }
-    let destinations = settings::destinations_version(ledger, namespace)?;
+) -> Result<Option<Reply>, Stop> {
+    let destinations = settings::destinations_version(context.ledger, context.namespace)?;
     let made_for_now = command.facts.policy_version == policy.version
         && command.facts.destinations_version == destinations;
     if !made_for_now {
-        return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
+        return Ok(Some(Reply::FactsNeeded { version: policy.version }));
     }
     if command.facts.peer_uncovered {
         return Err(Refusal::NothingCovers.into());
     }
-    if let Some(fault) = &command.facts.profile_fault {
-        return Err(Refusal::Profile(fault.clone()).into());
+    match &command.facts.profile_fault {
+        Some(fault) => Err(Refusal::Profile(fault.clone()).into()),
+        None => Ok(None),
     }
-    let bound_key = bound_key_digest(agent.id, proposal);
-    if let Some(digest) = bound_key
-        && let Some(done) = key_used(ledger, stamp, envelope, command, agent, digest)?
-    {
-        return Ok(done);
-    }
+}
+
+/// Judges a submit whose facts are current, and that repeats no earlier one by its own settings.
+fn judge_new(
+    context: &Context<'_, impl Read>,
+    envelope: &Envelope,
+    submission: &Submission<'_>,
+    policy: &PolicyInForce,
+) -> Result<Transition, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
+    let Submission { command, agent, credential, identity } = *submission;
+    let (proposal, destinations) = (&command.proposal, command.facts.destinations_version);
+    let (undoes, bound_key) = (proposal.undoes, bound_key_digest(agent.id, proposal));
     let facts = &command.facts;
     let mut judged = judgement(ledger, stamp, envelope, (command, agent), policy)?;
     if judged.outcome == Outcome::Duplicate
@@ -147,13 +153,13 @@ fn admitted(
     let scopes = core::mem::take(&mut judged.counted_in);
     let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
     let (mut content, reads_rows) = content(stamp, command, &mut judged, serving.as_deref());
+    content.place = identity.and_then(|identity| identity.place);
     if content.decision.outcome == Outcome::Hold {
         content.by_value = rejections::by_value(ledger, facts)?;
     }
     let kind = KindOf::stored(agent.id, &content, None);
-    let context = Context { ledger, namespace, stamp };
-    let is_allowed = release::decide(&context, Request::Policy(&content.decision))?.is_released();
-    let used = match standing_use::cover(&context, kind, &content, facts, &judged.approvals)? {
+    let is_allowed = release::decide(context, Request::Policy(&content.decision))?.is_released();
+    let used = match standing_use::cover(context, kind, &content, facts, &judged.approvals)? {
         Cover::FactsNeeded => {
             return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
         }
@@ -173,7 +179,7 @@ fn admitted(
         _ => Phase::Held,
     };
     let new = NewIntent { content, phase, reads_rows, bound_key, runs_by, standing };
-    let mut done = accepted(stamp, namespace, command, (agent, key.id), judged, new);
+    let mut done = accepted(stamp, namespace, command, (agent, credential), judged, new);
     done.events.extend(evidence(command));
     done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(command.intent)));
@@ -229,11 +235,7 @@ pub(crate) fn judgement(
         let gates = policy.set.restricting_gates(&command.proposal.destination, None);
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
-    let occasion = Occasion::Submit {
-        // A repeat window lasts no longer than such a key.
-        has_header_key: envelope.request_key.is_some() || command.repeats.is_some(),
-        has_body_key: command.proposal.idempotency_key.is_some(),
-    };
+    let occasion = Occasion::Submit { key_lifetime_ms: longest_key_ms(ledger, envelope, command)? };
     take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
     judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
     let has_patterns = agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
@@ -244,6 +246,18 @@ pub(crate) fn judgement(
         judged.outcome = Outcome::Block;
     }
     Ok(judged)
+}
+
+/// How long a key or the repeat window of a submit lasts at most, if it has one.
+fn longest_key_ms(
+    ledger: &impl Read,
+    envelope: &Envelope,
+    command: &Submit,
+) -> Result<Option<u64>, Fault> {
+    let header = Keys::from_envelope(ledger, envelope)?.map(Keys::lifetime_ms);
+    let repeats = command.repeats.map(|repeats| repeats.window_ms.max(REQUEST_KEY_KEPT_MS));
+    let body = command.proposal.idempotency_key.as_ref().map(|_| IDEMPOTENCY_KEY_KEPT_MS);
+    Ok(header.max(repeats).max(body))
 }
 
 /// The first reply to the same request, or a request for another id.
@@ -346,6 +360,7 @@ pub(crate) fn content(
         by_value: None,
         trace: command.trace,
         labels: command.labels.clone(),
+        place: None,
     };
     (content, reads_rows)
 }

@@ -13,7 +13,6 @@ pub(crate) mod many;
 pub(crate) mod queries;
 mod record;
 pub(crate) mod refusals;
-pub(crate) mod rejections;
 pub(crate) mod roster;
 pub(crate) mod rows;
 pub(crate) mod sessions;

@@ -12,13 +12,13 @@ use crate::execution::deliveries::Attribution;
 use crate::people::commands::ChangeGroup;
 use crate::people::events::{Actor, LeafPeople, PeopleEvent};
 use crate::people::keys::{group_key, identity_key};
-use crate::people::rejections;
 use crate::people::rows::DelegationRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::rows::Head;
 use crate::rows::link::Factor;
+use crate::sameness::rejections;
 use crate::table;
 use crate::table::DueKind;
 

@@ -15,12 +15,12 @@ use crate::intents::preview;
 use crate::people::events::PeopleEvent;
 use crate::people::kind::KindOf;
 use crate::people::queries::standing_approvals;
-use crate::people::rejections::{RequestDigests, rejected_before, rejected_requests};
 use crate::people::rows::StandingRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
 use crate::rows::{Content, Decision};
+use crate::sameness::rejections::{RequestDigests, rejected_before, rejected_requests};
 use crate::transition::Stop;
 
 /// The rule of the reason that names a standing approval.
@@ -105,7 +105,7 @@ fn was_rejected(
     // Their own samples may have been rejected before rejections were remembered.
     for row in candidates.iter().filter(|row| !row.knows_operations) {
         let sample = state::expect_head(ledger, namespace, row.like)?;
-        if rejected_requests(ledger, namespace, &sample)?.iter().any(|one| one.matches(&request)) {
+        if rejected_requests(ledger, namespace, &sample)?.iter().any(|one| one.covers(&request)) {
             return Ok(true);
         }
     }

@@ -21,6 +21,7 @@ pub(crate) mod state;
 pub(crate) mod submits;
 mod texts;
 pub(crate) mod tree;
+mod undone;
 pub(crate) mod windows;
 pub(crate) mod workers;
 
@@ -35,12 +36,10 @@ pub use crate::execution::breaker::{breaker, paused_destinations};
 pub use crate::intents::approve::{approval_objection, void_votes};
 pub use crate::intents::guarded_rollback::{explain_blocked_rollback, kept_states};
 pub use crate::intents::judge::policy_set;
-pub use crate::intents::request_keys::is_known as knows_request;
 pub use crate::intents::turn::before_it;
 pub use crate::people::queries::{
     delegations, group, groups, principal_of, standing_approval, standing_approvals,
 };
-pub use crate::people::rejections::{rejected_before, rejected_requests};
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
@@ -76,6 +75,7 @@ pub use crate::query::texts::{TextReach, has_text};
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,
 };
+pub use crate::query::undone::{may_have_lost_steps, rollbacks_of, succeeded_rollback, undone_by};
 pub use crate::query::workers::{ClaimFilter, Offer, offer};
 pub use crate::quota::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use crate::release::undo::step_objection;
@@ -86,6 +86,8 @@ pub use crate::retries::queries::{is_retry_over, lookup_retries, lookup_retry, r
 pub use crate::rules::check::check_accounts;
 pub use crate::rules::evidence::{lookups, lookups_of_leaf, lookups_until};
 pub use crate::rules::queries::{budget_page, budgets_of};
+pub use crate::sameness::keys::is_known as knows_request;
+pub use crate::sameness::rejections::{rejected_before, rejected_requests};
 pub use crate::secrets::tokens::oauth_tokens;
 pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};
 pub use crate::trial::shadow::shadow_verdict;

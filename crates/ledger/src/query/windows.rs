@@ -5,10 +5,10 @@ use alloc::vec::Vec;
 use types::codec::decode;
 use types::{Digest, IntentId, LogTime, NamespaceId};
 
-use crate::intents::windows::is_open;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::{Head, WindowRow};
+use crate::sameness::windows::is_open;
 use crate::table;
 use crate::trial::shadow;
 

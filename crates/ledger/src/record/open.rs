@@ -12,15 +12,15 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRevision};
 use crate::event::intent::{OpenEvent, Revision};
 use crate::execution::deliveries::Attribution;
-use crate::intents::join::join_key;
-use crate::intents::twins::{IndexRow, index_key, twin_key};
-use crate::intents::windows;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::submit::lists;
 use crate::record::{Recorder, commit_reason, mark};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{Content, Head, IdempotencyKeyRow, WindowRow};
+use crate::sameness::join::join_key;
+use crate::sameness::twins::{IndexRow, index_key, twin_key};
+use crate::sameness::windows;
 use crate::table::{self, DueKind};
 
 impl<R: Read> Recorder<R> {
@@ -92,10 +92,15 @@ impl<R: Read> Recorder<R> {
         &mut self,
         namespace: NamespaceId,
         intent: IntentId,
+        lifetime_ms: u64,
     ) -> Result<(), Fault> {
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
-        if head.binds_ms.is_some_and(|longest| longest < REQUEST_KEY_KEPT_MS) {
-            head.bind_for(REQUEST_KEY_KEPT_MS);
+        let before = (head.binds_ms, head.key_lifetime_ms);
+        head.bind_for(lifetime_ms);
+        if lifetime_ms > head.key_lifetime_ms.unwrap_or(REQUEST_KEY_KEPT_MS) {
+            head.key_lifetime_ms = Some(lifetime_ms);
+        }
+        if (head.binds_ms, head.key_lifetime_ms) != before {
             self.ledger.put_encoded(table::intent(namespace, intent), &head);
         }
         Ok(())
@@ -113,6 +118,9 @@ impl<R: Read> Recorder<R> {
             self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
             head.join_key = Some(key);
         }
+        if let Some(key) = &head.stated_join_key {
+            self.ledger.put(table::joinable(namespace, key, Some(head.id)), []);
+        }
         Ok(())
     }
 
@@ -123,6 +131,9 @@ impl<R: Read> Recorder<R> {
         head: &mut Head,
     ) -> Result<(), Fault> {
         head.repeat_binding = None;
+        if let Some(key) = head.stated_join_key.take() {
+            self.ledger.delete(table::joinable(namespace, &key, Some(head.id)));
+        }
         let Some(key) = head.join_key.take() else { return Ok(()) };
         let joinable = table::joinable(namespace, &key, Some(head.id));
         if let Some(twin) = self.ledger.get(&joinable)?.filter(|twin| !twin.is_empty()) {

@@ -14,7 +14,7 @@ use crate::event::Event;
 use crate::event::parts::Judgement;
 use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
-use crate::intents::{invalid_statement, preview, request_keys};
+use crate::intents::{invalid_statement, preview};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, mark};
@@ -22,6 +22,7 @@ use crate::reply::Effect;
 use crate::rows::Head;
 use crate::rows::order::OrderStatus;
 use crate::rows::preview::{PreviewRow, RowsWanted};
+use crate::sameness::keys::needed_until;
 use crate::table;
 use crate::table::DueKind;
 
@@ -197,7 +198,7 @@ impl<R: Read> Recorder<R> {
         head: &Head,
     ) -> Result<(), Fault> {
         let first = table::first_answer(namespace, head.id);
-        let needed_until = request_keys::needed_until(&self.ledger, now, namespace, head.id)?;
+        let needed_until = needed_until(&self.ledger, now, namespace, head.id)?;
         let kept_until = head.submitted_at.plus_ms(REQUEST_KEY_KEPT_MS).max(needed_until);
         if now < kept_until && self.ledger.get(&first)?.is_none() {
             let subject = head.id.0.to_be_bytes();

@@ -14,7 +14,6 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail, LeafRetention};
 use crate::event::retention::{Justification, RetentionEvent};
 use crate::execution::deliveries;
-use crate::people::rejections;
 use crate::query::audit;
 use crate::query::outward;
 use crate::query::state;
@@ -27,6 +26,7 @@ use crate::retention::redact::{
 use crate::rows::outward::DeliveryRow;
 use crate::rows::retention::{Ends, PruningRow, Redaction};
 use crate::rows::{Content, ContentRow, Head};
+use crate::sameness::rejections;
 use crate::table;
 use crate::table::DueKind;
 

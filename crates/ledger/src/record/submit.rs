@@ -51,6 +51,8 @@ impl<R: Read> Recorder<R> {
         head.number = self.count_submit(stamp.time, namespace, &head)?;
         if head.phase == Phase::Held || (*is_joinable && head.phase == Phase::Allowed) {
             self.list_joinable(namespace, &mut head, content)?;
+        } else {
+            head.stated_join_key = None;
         }
         if head.phase == Phase::Allowed {
             self.book(stamp.time, namespace, &mut head, content.decision.grounds.as_deref())?;

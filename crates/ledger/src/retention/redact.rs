@@ -191,6 +191,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         by_value: None,
         trace,
         labels: None,
+        place: None,
     }
 }
 
@@ -206,6 +207,7 @@ pub(crate) fn strip_head(head: &mut Head) {
     }
     head.order_key = None;
     head.join_key = None;
+    head.stated_join_key = None;
     head.repeat_binding = None;
     head.has_windows = false;
 }

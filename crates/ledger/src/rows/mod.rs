@@ -240,6 +240,12 @@ pub struct Head {
     /// The digest that its repeat window is bound to, while it is open; from feature level 16 on.
     #[n(41)]
     pub repeat_binding: Option<Box<Digest>>,
+    /// Like `join_key`, with what its submit stated for its metadata; from feature level 17 on.
+    #[n(42)]
+    pub stated_join_key: Option<Box<Digest>>,
+    /// The longest lifetime that a submit has asked for its key; from feature level 17 on.
+    #[n(43)]
+    pub key_lifetime_ms: Option<u64>,
 }
 
 impl Head {
@@ -308,6 +314,9 @@ pub struct Content {
     /// What it was indexed by when it was submitted, if anything; from feature level 16 on.
     #[n(11)]
     pub labels: Option<Box<Labels>>,
+    /// See [`crate::SubmitIdentity::place`]; from feature level 17 on.
+    #[n(12)]
+    pub place: Option<Digest>,
 }
 
 impl Content {

@@ -49,6 +49,8 @@ pub(crate) struct NewContent<'c> {
     trace: Option<&'c TraceContext>,
     #[n(11)]
     labels: Option<&'c Labels>,
+    #[n(12)]
+    place: Option<&'c Digest>,
 }
 
 /// Bytes that are copied to the output as they are.
@@ -71,6 +73,7 @@ impl<'c> NewContent<'c> {
             by_value,
             trace,
             labels,
+            place,
         } = content;
         Self {
             proposal: Encoded(proposal),
@@ -85,6 +88,7 @@ impl<'c> NewContent<'c> {
             by_value: by_value.as_ref(),
             trace: trace.as_ref(),
             labels: labels.as_deref(),
+            place: place.as_ref(),
         }
     }
 }
@@ -118,8 +122,8 @@ mod tests {
         let decision = (Outcome::Allow, [0_u8; 0], 1, none, digest, at);
         let decision: Decision = decode(&encode(&decision), "decision").unwrap();
         let trace = TraceContext { trace_id: [3; 16], span_id: [4; 8], is_sampled: true };
-        for present in 0..=u8::MAX {
-            let has = |field: u8| present & (1_u8 << field) != 0;
+        for present in 0..1_u16 << 9 {
+            let has = |field: u8| present & (1_u16 << field) != 0;
             let content = Content {
                 proposal: proposal.clone(),
                 salt: Salt([2; 32]),
@@ -133,6 +137,7 @@ mod tests {
                 by_value: has(5).then_some(digest),
                 trace: has(6).then_some(trace),
                 labels: has(7).then(Default::default),
+                place: has(8).then_some(digest),
             };
             assert_eq!(encode(&NewContent::new(&content, &encode(&proposal))), encode(&content));
         }

@@ -17,12 +17,12 @@ use types::{AgentId, Digest, LogTime, NamespaceId, Outcome, Phase, Reason};
 
 use crate::intents::judge::Judged;
 use crate::intents::preview;
-use crate::intents::windows::{self, Change};
 use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::reply::Refusal;
 use crate::rows::Head;
+use crate::sameness::windows::{self, Change};
 use crate::trial::forms::{Share, TrialVerdict};
 
 impl TrialVerdict {

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
-use client::{BatchLine, Verdict};
+use client::{BatchKeys, BatchLine, Verdict};
 use qgate_terminal::failure::{Exit, Failure, Outcome, key_flag};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, json_line, line, note, table_of};
 use types::limits::INTENT_BATCH_BYTES_MAX;
 
 use crate::common::read_bytes;
-use crate::intent::held_back::exit_of_allowed;
+use crate::intent::held_back::{exit_of_allowed, unless_undone};
+use crate::intent::line_keys::line_keys;
 
 const LINES: &[Column<(usize, api::BatchLine)>] = &[
     ("line", |(number, _)| cell(number)),
@@ -18,6 +19,8 @@ const LINES: &[Column<(usize, api::BatchLine)>] = &[
         cell(&line.intent.as_ref().map(|intent| &intent.intent_id).or(first))
     }),
     ("answer", |(_, line)| match (&line.intent, &line.duplicate) {
+        (Some(api::Submitted { undone_by: Some(by), .. }), _)
+        | (_, Some(api::Duplicate { undone_by: Some(by), .. })) => cell(&format!("undone by {by}")),
         (Some(intent), _) => cell(&intent.phase),
         (_, Some(duplicate)) => cell(&format!("duplicate ({})", duplicate.phase)),
         _ => line.problem.as_ref().and_then(|one| cell(one.code.as_ref().unwrap_or(&one.error))),
@@ -33,7 +36,12 @@ const LINES: &[Column<(usize, api::BatchLine)>] = &[
 ];
 
 /// Submits the lines of a file and prints what each was answered.
-pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Outcome {
+pub(crate) async fn run(
+    global: &Global,
+    file: &Path,
+    key_lifetime: Option<&str>,
+    exit_decision: bool,
+) -> Outcome {
     let (name, bytes) = read_bytes(file, INTENT_BATCH_BYTES_MAX)?;
     let text = String::from_utf8(bytes)
         .map_err(|error| Failure::usage(format!("{name}: not UTF-8: {error}")))?;
@@ -42,7 +50,9 @@ pub(crate) async fn run(global: &Global, file: &Path, exit_decision: bool) -> Ou
     }
     let client = global.client()?;
     let key = global.idempotency_key.clone().unwrap_or_else(client::fresh_key);
-    let answers = client.submit_batch(&text, &key).await?;
+    let of_lines = line_keys(&key, &text);
+    let keys = BatchKeys { key: &key, of_lines: Some(&of_lines), lifetime: key_lifetime };
+    let answers = client.submit_keyed_batch(&text, keys).await?;
     if global.output().is_json() {
         answers.iter().for_each(|found| json_line(&found.answer));
     } else {
@@ -78,7 +88,10 @@ fn exit_of(answers: &[BatchLine], exit_decision: bool) -> Exit {
         let undecided = refused.any(|found| found.status() == 503);
         return if undecided { Exit::NoQuorum } else { Exit::Refused };
     }
-    let is = |verdict| answers.iter().any(|found| found.verdict == Some(verdict));
+    let is = |verdict| {
+        let of = |line: &BatchLine| line.verdict.map(|it| unless_undone(it, &line.answer));
+        answers.iter().any(|line| of(line) == Some(verdict))
+    };
     let worst = [Verdict::Blocked, Verdict::Held, Verdict::Duplicate].into_iter().find(|v| is(*v));
     Exit::of_verdict(worst.unwrap_or(Verdict::Allowed), exit_decision)
 }

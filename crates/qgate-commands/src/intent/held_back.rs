@@ -1,6 +1,6 @@
 //! `--exit-decision` of an allowed intent: 0 only if nothing holds it back.
 
-use client::{Client, NewerMember};
+use client::{Client, NewerMember, Verdict};
 use qgate_terminal::failure::{Exit, Outcome};
 use serde_json::Value;
 
@@ -18,4 +18,13 @@ pub(crate) async fn exit_of_allowed(
         client.intent(id).await?.read::<api::Intent>()?.held_back.is_some()
     };
     Ok(if is_held_back { Exit::HeldBack } else { Exit::Done })
+}
+
+/// The replay of a write that was undone allows no further one, so it counts as a duplicate.
+pub(crate) fn unless_undone(verdict: Verdict, body: &Value) -> Verdict {
+    if body[api::field!(api::Submitted, undone_by).name()].is_null() {
+        verdict
+    } else {
+        Verdict::Duplicate
+    }
 }

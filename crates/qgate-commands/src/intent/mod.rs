@@ -27,6 +27,7 @@ mod grounds;
 
 mod held_back;
 
+mod line_keys;
 mod list;
 
 mod many;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use client::{ReleasedForm, Submission, Verdict};
+use client::{ReleasedForm, Request, Submission, Verdict};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, harmless, note};
@@ -12,7 +12,7 @@ use serde_json::{Map, Value};
 
 use crate::common::{read_json, reasons};
 use crate::intent::batch;
-use crate::intent::held_back::exit_of_allowed;
+use crate::intent::held_back::{exit_of_allowed, unless_undone};
 use crate::intent::view::{equal, rejected_before, too_few};
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
@@ -22,6 +22,8 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     }),
     ("intent", |row| cell(&row.intent.intent_id)),
     ("phase", |row| cell(&row.intent.phase)),
+    ("undone by", |row| cell(&row.intent.undone_by)),
+    ("note", |row| cell(&row.intent.message).filter(|_| !row.intent.joined)),
     ("held back", |row| cell(&row.intent.held_back)),
     ("frozen by", |row| cell(&row.intent.frozen_by)),
     ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
@@ -42,6 +44,7 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
     }),
     ("intent", |row| cell(&row.duplicate.legacy.ids.intent_id)),
     ("phase", |row| cell(&row.duplicate.phase)),
+    ("undone by", |row| cell(&row.duplicate.undone_by)),
     ("reason", |row| cell(&row.duplicate.block_reason)),
     ("window ends", |row| cell(&row.duplicate.window_ends_at)),
 ];
@@ -115,21 +118,26 @@ pub(crate) struct SubmitArgs {
     /// creating another. That intent must have been held, or submitted with `--join`
     #[arg(long)]
     join: bool,
-    /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate, or 13 if
-    /// it is allowed but cannot run yet, as during a freeze
+    /// How long --idempotency-key, or the `request_key` of a request, lasts after its intent has
+    /// ended, e.g. 30d. The default is 24h, and the limit 90d
+    #[arg(long, value_name = "TIME")]
+    key_lifetime: Option<String>,
+    /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate or repeats
+    /// a write that was undone, or 13 if it is allowed but cannot run yet, as during a freeze
     #[arg(long)]
     exit_decision: bool,
 }
 
 /// Runs `qgate intent submit`.
 pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
-    let exit_decision = args.exit_decision;
+    let (exit_decision, key_lifetime) = (args.exit_decision, args.key_lifetime.clone());
     if let Some(file) = &args.batch {
-        return batch::run(global, file, exit_decision).await;
+        return batch::run(global, file, key_lifetime.as_deref(), exit_decision).await;
     }
     let intent = intent_of(args)?;
     let client = global.client()?;
-    let submitted = client.submit(&intent, None).await?;
+    let request = Request::post(&["v1", "intents"], &intent).query_if("key_lifetime", key_lifetime);
+    let submitted = client.submit_request(request).await?;
     let output = global.output();
     let body = &submitted.answer.body;
     let (warnings, held_back) = match submitted.read()? {
@@ -148,10 +156,11 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     for api::FieldWarning { field, message } in warnings {
         note(&harmless(&format!("warning: {field}: {message}")));
     }
-    if exit_decision && submitted.verdict == Verdict::Allowed {
+    let verdict = unless_undone(submitted.verdict, body);
+    if exit_decision && verdict == Verdict::Allowed {
         return exit_of_allowed(&client, &submitted.id, held_back.as_deref(), body).await;
     }
-    Ok(Exit::of_verdict(submitted.verdict, exit_decision))
+    Ok(Exit::of_verdict(verdict, exit_decision))
 }
 
 /// The answer, if the submit created an intent that is held.

@@ -17,7 +17,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         post("propose", "/v1/propose", SUBMIT, submit::propose)
             .summary("Submit an intent (legacy route)")
             .or::<api::DuplicateAnswer>(409)
-            .query(&["proof"])
+            .query(&["proof", "key_lifetime"])
             .deprecated(),
         get("listProposals", "/v1/proposals", Permission::ANY_KEY, listing::proposals)
             .summary("List intents (legacy route)")

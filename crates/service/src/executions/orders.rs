@@ -66,7 +66,7 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let lease_ms = read_lease(&mut fields, field!(ExecuteRequest, lease))?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
     fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
-    let starter = Starter { run: header_run(&call.headers), repeats: read_repeats(&call)? };
+    let starter = Starter { run: header_run(&call.headers), repeats: read_repeats(&call).await? };
     let issued = call
         .app
         .gate

@@ -11,25 +11,23 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::stream;
-use gate::{Charge, Gate, NotJudged, Piece, SubmitRequest};
+use gate::{Caller, Charge, Gate, NotJudged, Piece, SubmitRequest};
 use http::StatusCode;
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use types::NamespaceId;
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 
-use crate::intents::submit::{
-    SUBMIT, Spelling, header_run, keeps_context, read_named, told, warning,
-};
+use crate::intents::submit::{SUBMIT, Spelling, header_run, keeps_context, read_named, warning};
 use crate::intents::submitted::AnswerForm;
+use crate::intents::told::told;
 use crate::operation::content::Lines;
 use crate::operation::{Operation, post};
 use crate::request::admission::charge;
 use crate::request::attempt::{Attempt, is_refusal};
 use crate::request::body::{JsonBody, malformed, plain};
 use crate::request::call::Authed;
-use crate::request::request_key::KeyScope;
+use crate::request::submit_keys::KeySettings;
 use crate::request::{LOG_TARGET, trace};
 use crate::response::answer::{Answer, AnswerBody, Answered, append_json};
 use crate::response::damage;
@@ -39,7 +37,8 @@ pub(crate) fn operations() -> Vec<Operation> {
     vec![
         post("submitBatch", "/v1/intents/batch", SUBMIT, batch)
             .summary("Submit up to 1,000 intents as NDJSON")
-            .or::<Lines<api::MinimalLine>>(200),
+            .or::<Lines<api::MinimalLine>>(200)
+            .query(&["key_lifetime", "former_key"]),
     ]
 }
 
@@ -64,6 +63,7 @@ async fn batch(
         let message = "not supported for a batch; give each item a `request_key`";
         return Err(Problem::field("Idempotency-Key", message));
     }
+    let keys = Arc::new(KeySettings::read_batch(&call).await?);
     let (length, form) = (bytes.len(), AnswerForm::preferred(&call.headers));
     let together = app.gate.turns().piece_lines(call.caller.who());
     let pieces = app.gate.pool().run(length, move || cut(&bytes, together)).await??;
@@ -72,7 +72,7 @@ async fn batch(
     charge(&app, &call.caller, Charge::Lines(lines as u64 - 1)).await?;
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
-    let (scope, namespace, gate) = (KeyScope::of(&call), call.namespace(), app.gate.clone());
+    let (caller, gate) = (call.caller.clone(), app.gate.clone());
     let keeps_context = keeps_context(&gate).await?;
     let attempt = call.attempt.clone();
     let mut task = JoinSet::new();
@@ -83,7 +83,7 @@ async fn batch(
     let work = async move {
         let run = header_run(&call.headers);
         let read = move |lines| {
-            let mut requests = read(scope, &lines, keeps_context, &noted);
+            let mut requests = read(&keys, &lines, keeps_context, &noted);
             for request in requests.iter_mut().flatten().filter(|one| one.run.is_none()) {
                 request.run.clone_from(&run);
             }
@@ -97,7 +97,7 @@ async fn batch(
     task.spawn(attempt.scope(work));
     let (buffer, next) = (VecDeque::new(), 1);
     let answers =
-        Answers { gate, namespace, judged, buffer, next, lines, task, form, warnings, attempt };
+        Answers { gate, caller, judged, buffer, next, lines, task, form, warnings, attempt };
     let pages = Box::pin(stream::unfold(answers, Answers::step));
     Ok(Answer::with_body(StatusCode::OK, AnswerBody::Lines(pages)))
 }
@@ -161,18 +161,18 @@ fn piece(bytes: Bytes, items: usize, first: usize) -> Piece<Chunk> {
 
 /// Reads the lines of a piece, each as if it were the body of a request.
 fn read(
-    scope: KeyScope,
+    keys: &KeySettings,
     lines: &Chunk,
     keeps_context: bool,
     noted: &Warnings,
 ) -> Vec<Result<SubmitRequest, Problem>> {
     let text = lines.bytes.strip_suffix(b"\n").unwrap_or(&lines.bytes);
     let numbered = lines_of(text).zip(lines.first..);
-    numbered.map(|(line, number)| read_line(scope, line, number, keeps_context, noted)).collect()
+    numbered.map(|(line, number)| read_line(keys, line, number, keeps_context, noted)).collect()
 }
 
 fn read_line(
-    scope: KeyScope,
+    keys: &KeySettings,
     line: &[u8],
     number: usize,
     keeps_context: bool,
@@ -191,13 +191,13 @@ fn read_line(
     if let Some(warning) = warning(&body.value) {
         noted.lock().insert(number, warning);
     }
-    read_named(scope, None, None, body, Spelling::Intents, keeps_context)
+    read_named(keys, Some(number), body, Spelling::Intents, keeps_context)
 }
 
 /// The source of the response's body.
 struct Answers {
     gate: Arc<Gate>,
-    namespace: NamespaceId,
+    caller: Caller,
     judged: mpsc::Receiver<Judged>,
     /// Judged and not sent yet.
     buffer: VecDeque<Judged>,
@@ -252,7 +252,7 @@ impl Answers {
         {
             let warning = self.warnings.lock().remove(&self.next);
             let printed = match judged {
-                Ok(answer) => told(&self.gate, self.namespace, &answer, self.form)
+                Ok(answer) => told(&self.gate, &self.caller, &answer, self.form)
                     .map(|outcome| outcome.with_warning(warning).append_line(&answer, &mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
                 Err(NotJudged::Failed(error)) => Err(error.into()),

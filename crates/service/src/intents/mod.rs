@@ -19,5 +19,6 @@ pub(crate) mod simulate;
 pub(crate) mod status;
 pub(crate) mod submit;
 pub(crate) mod submitted;
+mod told;
 pub(crate) mod undo;
 pub(crate) mod view;

@@ -179,7 +179,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             )?,
             judged_by: gate::judging_policies(state, namespace, &content)?,
             rolled_back_by: query::rolled_back_by(state, namespace, &head)?,
-            undone_by: gate::restore::undone_by(state, namespace, &head)?,
+            undone_by: query::undone_by(state, namespace, &head)?,
             head,
             content,
             payload,

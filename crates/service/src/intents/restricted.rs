@@ -76,5 +76,6 @@ fn empty_content(head: &Head, resource: String) -> Content {
         by_value: None,
         trace: None,
         labels: None,
+        place: None,
     }
 }

@@ -6,9 +6,8 @@ use api::legacy::aliases::{DESTINATION, EXPIRES_IN, OF_INTENTS, OF_SUBMITS, RECO
 use api::{Field, IntentFields, field};
 use bytes::Bytes;
 use gate::{Gate, SubmitRequest};
-use http::{HeaderMap, HeaderValue};
+use http::HeaderMap;
 use ledger::Reply;
-use ledger::query::Holdup;
 use payloads::Payload;
 use percent_encoding::percent_decode;
 use serde_json::Value;
@@ -16,7 +15,7 @@ use types::levels::CONTEXT_LEVEL;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
-use types::{IntentId, NamespaceId, PayloadKind, Phase, Proposal, Role};
+use types::{PayloadKind, Phase, Proposal, Role};
 
 use crate::access::permission::Permission;
 use crate::audit::proofs::proof_of;
@@ -25,22 +24,21 @@ use crate::compat::spellings::{refuse_misspelled, respell_by};
 use crate::executions::submit_claim::ClaimHeaders;
 use crate::executions::work::Work;
 use crate::intents::equals::notes_at;
-use crate::intents::submitted::{
-    AnswerForm, SubmitOutcome, accepted, duplicate, joined, twins_open,
-};
+use crate::intents::submitted::{AnswerForm, SubmitOutcome};
+use crate::intents::told::told;
 use crate::operation::{Operation, post};
 use crate::request::admission::delayed;
 use crate::request::body::{JsonBody, LateJson};
 use crate::request::call::Authed;
-use crate::request::call_key::CallHeaders;
 use crate::request::fields::{Fields, check_name};
 use crate::request::money::micros;
-use crate::request::request_key::{CONTEXT, KeyScope, RUN, check, submit_key};
 use crate::request::spans::expires_in_ms;
-use crate::request::{LOG_TARGET, trace};
+use crate::request::submit_keys::{
+    CONTEXT, INTENTS_ROUTE, KeySettings, PROPOSE_ROUTE, RUN, SubmitKeys, read_lifetime_ms,
+};
+use crate::request::trace;
 use crate::response::answer::Answered;
 use crate::response::problem::{Problem, uncovered};
-use crate::response::refusals::not_accepted;
 
 pub(crate) const SUBMIT: Permission =
     Permission::role(Role::may_submit, "submitting needs a key of role agent or admin");
@@ -51,7 +49,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("Submit an intent")
             .or::<api::MinimalAnswer>(200)
             .or::<api::DuplicateAnswer>(409)
-            .query(&["proof", "twins", "repeat_window", "repeat_key"]),
+            .query(&["proof", "twins", "repeat_window", "repeat_key", "key_lifetime"]),
     ]
 }
 
@@ -68,8 +66,8 @@ impl Spelling {
     /// The route, as it is part of what an `Idempotency-Key` is bound to.
     pub(crate) fn route(self) -> &'static str {
         match self {
-            Self::Intents => "/v1/intents",
-            Self::Propose => "/v1/propose",
+            Self::Intents => INTENTS_ROUTE,
+            Self::Propose => PROPOSE_ROUTE,
         }
     }
 }
@@ -118,8 +116,7 @@ async fn submit(
     trace::describe_reply(span, answer.unwrapped().0);
     let is_full = extras.wants_proof || spelling == Spelling::Propose;
     let form = if is_full { AnswerForm::Full } else { AnswerForm::preferred(&call.headers) };
-    let outcome =
-        told(&call.app.gate, call.namespace(), &answer, form)?.with_warning(extras.warning);
+    let outcome = told(&call.app.gate, &call.caller, &answer, form)?.with_warning(extras.warning);
     let work = headers.work(&call.app, call.namespace(), answer.unwrapped().0)?;
     let is_held = matches!(&answer.reply, Reply::Submitted(head, _) if head.phase == Phase::Held);
     if work.is_none() && !is_held && !extras.wants_proof {
@@ -159,33 +156,26 @@ async fn read_request(
         Some("refuse") => true,
         Some(_) => return Err(Problem::field("twins", "expected refuse")),
     };
-    let repeats = read_repeats(call)?;
-    let (scope, header) = (KeyScope::of(call), call.idempotency_key.clone());
-    if let Some(header) = &header {
-        check(header.as_bytes(), "Idempotency-Key")?;
-    }
-    let call_key = CallHeaders::read(call).await?;
+    let repeats = read_repeats(call).await?;
+    let keys = KeySettings::read(call, spelling.route()).await?;
     let keeps_context =
         CONTEXT.value_in(&body.value).is_some() && keeps_context(&call.app.gate).await?;
     let extras = AnswerExtras { wants_proof, warning: warning(&body.value) };
     let reading = move || {
-        let header = header.as_ref().map(HeaderValue::as_bytes);
-        let request = read_named(scope, header, call_key, body, spelling, keeps_context)?;
+        let request = read_named(&keys, None, body, spelling, keeps_context)?;
         let joins = request.joins || repeats.is_some();
         Ok::<_, Problem>(Box::new(SubmitRequest { refuses_twins, repeats, joins, ..request }))
     };
     Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
 }
 
-pub(crate) fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
-    let (window, key) = (call.query("repeat_window")?, call.query("repeat_key")?);
-    if window.is_none() && key.is_none() {
-        return Ok(None);
-    }
-    let window_ms = window
-        .and_then(yaml_reader::duration::parse_ms)
-        .filter(|ms| *ms <= types::limits::REQUEST_KEY_KEPT_MS)
-        .ok_or_else(|| Problem::field("repeat_window", "expected a duration of at most 24h"))?;
+pub(crate) async fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
+    let key = call.query("repeat_key")?;
+    let Some(window_ms) = read_lifetime_ms(call, "repeat_window").await? else {
+        let missing =
+            || Problem::field("repeat_window", "expected a duration, as `repeat_key` is sent");
+        return key.map_or(Ok(None), |_| Err(missing()));
+    };
     Ok(Some(ledger::Repeats { window_ms, key: key.map(|key| types::Digest::of(key.as_bytes())) }))
 }
 
@@ -213,32 +203,6 @@ async fn with_extras(
     Ok(gate.pool().run(bytes, print).await?)
 }
 
-/// The ledger's answer to a submit.
-///
-/// # Errors
-/// Its refusals.
-pub(crate) fn told(
-    gate: &Gate,
-    namespace: NamespaceId,
-    answer: &gate::CommandReply,
-    form: AnswerForm,
-) -> Result<SubmitOutcome, Problem> {
-    let (reply, replayed) = answer.unwrapped();
-    Ok(match reply {
-        Reply::Submitted(head, content) => {
-            let was_allowed = replayed && head.phase == Phase::Allowed;
-            let holdup = holdup(gate, namespace, head.id, was_allowed);
-            accepted(head, content, form).with_holdup(&holdup)
-        }
-        Reply::Duplicate(found) => SubmitOutcome::Duplicate(Box::new(duplicate(found))),
-        Reply::Joined(open) => joined(open).with_holdup(&holdup(gate, namespace, open.id, false)),
-        Reply::Twins { twins, is_complete } => {
-            return Err(twins_open(twins, *is_complete).committed(answer));
-        }
-        _ => return Err(not_accepted(answer)),
-    })
-}
-
 /// What is wrong with a request that is accepted nevertheless.
 pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     let sent = |field: Field<_>| Some((field, field.value_in(body)?.as_str()?));
@@ -247,42 +211,28 @@ pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
     Some(api::FieldWarning { field: field.path(), message: message.into() })
 }
 
-/// What holds an intent back now, also for a replay. The intent is stored, so a failed read is no
-/// error; but it must not say that nothing holds it back.
-fn holdup(gate: &Gate, namespace: NamespaceId, id: IntentId, was_allowed: bool) -> Holdup {
-    gate.holdup_of_submit(namespace, id, was_allowed).unwrap_or_else(|error| {
-        tracing::warn!(
-            target: LOG_TARGET, %error, intent = %id,
-            "cannot read whether an intent is held back"
-        );
-        Holdup { reason: Some("unknown"), frozen_by: None }
-    })
-}
-
 /// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are
 /// upgraded it is ignored and not refused.
 pub(crate) async fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
     Ok(gate.level_for(CONTEXT_LEVEL).await? >= CONTEXT_LEVEL)
 }
 
-/// Reads a proposal and its request key.
+/// Reads a proposal and its keys. `line` is its number in a batch.
 ///
 /// # Errors
 /// As [`read`], and 400 for an invalid request key.
 pub(crate) fn read_named(
-    scope: KeyScope,
-    header: Option<&[u8]>,
-    call_key: Option<CallHeaders>,
+    keys: &KeySettings,
+    line: Option<usize>,
     mut body: JsonBody,
     spelling: Spelling,
     keeps_context: bool,
 ) -> Result<SubmitRequest, Problem> {
-    let (request_key, body_as_sent) =
-        submit_key(scope, spelling.route(), header, call_key, &mut body)?;
+    let SubmitKeys { request_key, body_as_sent, identity } = keys.take_keys(&mut body, line)?;
     if !keeps_context {
         body.take(CONTEXT);
     }
-    Ok(SubmitRequest { request_key, body_as_sent, ..read(body, spelling)? })
+    Ok(SubmitRequest { request_key, identity, body_as_sent, ..read(body, spelling)? })
 }
 
 /// Reads the fields of a proposal.
@@ -353,6 +303,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         continues: None,
         repeats: None,
         request_key,
+        identity: ledger::SubmitIdentity::default(),
         body_as_sent,
         body_bytes,
     })

@@ -1,11 +1,13 @@
 //! The response to a submit: the format of existing clients, with additional precise members.
 //!
-//! Invariant: built from the state at which the intent was accepted, so that a replay is identical.
+//! Invariant: built from the state at which the intent was accepted, so that a replay is identical
+//! except for what holds the intent back, and a note if its write is in doubt or undone.
 
 use api::legacy::{LegacyCreated, LegacyDuplicate, LegacyIds};
 use gate::ErrorCode;
 use http::{HeaderMap, HeaderName, StatusCode};
 use ledger::query::Holdup;
+use ledger::sameness;
 use ledger::{Content, Duplicate, Head, OpenIntent};
 use types::{IntentId, Phase, Proposal};
 
@@ -42,6 +44,11 @@ impl AnswerForm {
         });
         if preferred == Some("minimal") { Self::Minimal } else { Self::Full }
     }
+
+    /// A minimal answer has no room to say that a write is in doubt or undone.
+    pub(crate) fn for_answer(self, meaning: sameness::Answer) -> Self {
+        if caveat(meaning).is_some() { Self::Full } else { self }
+    }
 }
 
 /// The answer to a submit, before it becomes a response or a line of a batch.
@@ -70,6 +77,23 @@ impl SubmitOutcome {
             Self::Intent(body) => (body.intent.held_back, body.intent.frozen_by) = shown,
             Self::Minimal(body) => (body.intent.held_back, body.intent.frozen_by) = shown,
             Self::Duplicate(_) => {}
+        }
+        self
+    }
+
+    /// Says so if the submit repeats a write that is in doubt or undone.
+    pub(crate) fn with_meaning(mut self, meaning: sameness::Answer) -> Self {
+        let undone_by = match meaning {
+            sameness::Answer::Undone(rollback) => Some(rollback.to_string()),
+            _ => None,
+        };
+        match &mut self {
+            Self::Intent(body) => {
+                body.intent.message = caveat(meaning).or(body.intent.message.take());
+                body.intent.undone_by = undone_by;
+            }
+            Self::Duplicate(body) => body.duplicate.undone_by = undone_by,
+            Self::Minimal(_) => {}
         }
         self
     }
@@ -127,6 +151,15 @@ impl SubmitOutcome {
         };
         append_json(text, &line);
     }
+}
+
+fn caveat(meaning: sameness::Answer) -> Option<String> {
+    let state = match meaning {
+        sameness::Answer::InDoubt => "whose outcome is unknown until a reviewer resolves it".into(),
+        sameness::Answer::Undone(rollback) => format!("that {rollback} has undone, or may have"),
+        _ => return None,
+    };
+    Some(format!("this repeats a write {state}; no new intent was created"))
 }
 
 /// 200: the intent was created, whatever was decided.
@@ -214,6 +247,7 @@ pub(crate) fn duplicate(found: &Duplicate) -> api::DuplicateAnswer {
         rule: found.rule.clone(),
         window_ends_at: found.window_ends_at.map(iso),
         block_reason: found.message.clone(),
+        undone_by: None,
         warnings: Vec::new(),
         legacy: LegacyDuplicate {
             ids: LegacyIds { proposal_id: id.clone(), intent_id: id },
@@ -234,7 +268,11 @@ pub(crate) fn joined(open: &OpenIntent) -> SubmitOutcome {
 }
 
 /// 409: no intent was created, since the submit refuses twins and may have some.
-pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
+pub(crate) fn twins_open(
+    twins: &[IntentId],
+    of_other_keys: &[IntentId],
+    is_complete: bool,
+) -> Problem {
     let cause = match twins.first() {
         Some(first) => format!("{first} is open, and has the same resource, action and payload"),
         None => {
@@ -242,8 +280,10 @@ pub(crate) fn twins_open(twins: &[IntentId], is_complete: bool) -> Problem {
         }
     };
     let message = format!("{cause}; if this call is not a retry, submit it again without `twins`");
+    let texts = |ids: &[IntentId]| ids.iter().map(ToString::to_string).collect::<Vec<_>>();
     Problem::new(ErrorCode::TwinsOpen, message)
-        .with(|body| &mut body.twins, twins.iter().map(ToString::to_string).collect::<Vec<_>>())
+        .with(|body| &mut body.twins, texts(twins))
+        .with(|body| &mut body.twins_of_other_keys, texts(of_other_keys))
         .with(|body| &mut body.complete, is_complete)
 }
 
@@ -262,6 +302,7 @@ fn answer_about(open: &OpenIntent) -> Box<api::SubmitAnswer> {
             created: None,
             joined: false,
             message: None,
+            undone_by: None,
             held_back: None,
             frozen_by: None,
             warnings: Vec::new(),

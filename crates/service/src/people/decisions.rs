@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use api::{DecideManyRequest, Field, SelectedIntent, field};
-use gate::{DecideRequest, ErrorCode, GateError, Sameness, approved_since, has_effect};
+use gate::{DecideRequest, ErrorCode, GateError, approved_since, has_effect, review_sameness};
 use ledger::{Counted, Head, Read, Refusal, Reply, query};
 use serde_json::Value;
 use types::limits::SELECTION_MAX;
@@ -218,7 +218,7 @@ fn repeats(
             _ => (query::content(state, namespace, id, revision)?, None),
         };
         bytes += payload.as_ref().map_or(0, Vec::len);
-        let same = Sameness::of(head.agent, &content.proposal, payload.as_deref());
+        let same = review_sameness(head.agent, &content, payload.as_deref());
         Ok((content.proposal.destination, [same.as_sent, same.by_value]))
     };
     let (mut held, mut oldest) = (Vec::new(), HashMap::<_, Head>::new());

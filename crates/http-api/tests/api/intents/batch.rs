@@ -284,13 +284,13 @@ async fn a_key_means_the_same_in_a_batch_and_alone() {
     other["request_key"] = json!("c");
     assert_eq!(statuses(&send(&api, ndjson(&[other.clone()])).await), [422]);
     api.post(single, &api.agent, other).await.is(422);
-    // With another credential, or on the legacy route, it is another request.
+    // From another agent, it is another request.
     let named = ndjson(&[with("request_key", json!("c"))]);
     let admins = lines_of(begin(&api, &api.admin, named).await).await.remove(0);
     assert_eq!(admins.get("idempotency_replayed"), None);
     let older = api.post_once("/v1/propose", &api.agent, "c", &basic(5)).await.is(200);
-    assert_eq!(older.header("idempotency-replayed"), "");
-    assert_ne!(older.body["intentId"], alone.body["intentId"]);
+    assert_eq!(older.header("idempotency-replayed"), "true");
+    assert_eq!(older.body["intentId"], alone.body["intentId"]);
 }
 
 #[tokio::test]

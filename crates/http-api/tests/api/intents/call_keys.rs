@@ -24,7 +24,7 @@ async fn only_the_api_keys_of_one_agent_share_a_call_key() {
         (&new, &[KEY, CALL], true),
         (&old, &[KEY], true),
         (&api.agent, &[KEY, CALL], false),
-        (&new, &[KEY], false),
+        (&new, &[KEY], true),
     ];
     for (key, headers, is_replay) in repeats {
         let again = api.submit_with(key, headers, &basic(5)).await.is(200);

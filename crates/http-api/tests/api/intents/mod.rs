@@ -17,6 +17,7 @@ pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replays;
 pub(crate) mod rules;
+pub(crate) mod sameness;
 pub(crate) mod search;
 pub(crate) mod selections;
 pub(crate) mod titles;

@@ -99,16 +99,17 @@ async fn a_replay_of_a_decided_intent_is_still_the_first_answer() {
 }
 
 #[tokio::test]
-async fn keys_are_per_credential_and_route() {
+async fn a_key_belongs_to_one_agent_and_is_found_on_both_routes() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
-    let mut ids = std::collections::BTreeSet::new();
-    for (path, key) in
-        [("/v1/intents", &api.agent), ("/v1/propose", &api.agent), ("/v1/intents", &api.admin)]
-    {
-        let got = api.post_once(path, key, "same", &basic(5)).await.is(200);
-        ids.insert(got.text("intentId").to_owned());
+    let send = async |path, key, once, records| {
+        api.post_once(path, key, once, &basic(records)).await.is(200).body["intentId"].take()
+    };
+    for (route, other) in [("/v1/intents", "/v1/propose"), ("/v1/propose", "/v1/intents")] {
+        let first = send(route, &api.agent, route, 5).await;
+        assert_eq!(send(other, &api.agent, route, 5).await, first);
+        assert_ne!(send(other, &api.agent, route, 6).await, first, "each route has its own keys");
+        assert_ne!(send(route, &api.admin, route, 5).await, first);
     }
-    assert_eq!(ids.len(), 3);
 }
 
 #[tokio::test]

@@ -193,6 +193,7 @@ impl<'a> Runner<'a> {
             shadow: None,
             trace: None,
             labels: None,
+            identity: None,
             context: sent.request.context.as_ref().map(payloads::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;

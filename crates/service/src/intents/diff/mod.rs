@@ -24,8 +24,8 @@ use self::version::Version;
 pub(crate) use self::version::revision_of;
 use crate::access::permission::{Permission, Scope};
 use crate::intents::read::intent_id;
-use crate::intents::submit::told;
 use crate::intents::submitted::AnswerForm;
+use crate::intents::told::told;
 use crate::operation::{Operation, get, post};
 use crate::request::body::{Json, NoFields};
 use crate::request::call::Authed;
@@ -110,7 +110,7 @@ async fn roll_back(call: Authed, body: Json<OptionalReason>) -> Answered<api::Su
     let id = intent_id(&call, UNKNOWN)?;
     let request_key = request_key(&call, &body.0)?;
     let answer = call.app.gate.roll_back(&call.caller, id, body.reason()?, request_key).await?;
-    Ok(told(&call.app.gate, call.namespace(), &answer, AnswerForm::Full)?.response(&answer))
+    Ok(told(&call.app.gate, &call.caller, &answer, AnswerForm::Full)?.response(&answer))
 }
 
 async fn refresh(call: Authed, NoFields(body): NoFields) -> Answered<api::PreviewRequested> {

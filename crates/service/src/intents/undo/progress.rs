@@ -2,7 +2,7 @@
 
 use api::UndoState;
 use gate::GateError;
-use gate::restore::{may_have_lost_steps, rollback_results};
+use gate::restore::rollback_results;
 use gate::undo::{Plan, Step, Work, awaited};
 use ledger::{Head, Read, query};
 use serde_json::Value;
@@ -126,7 +126,7 @@ fn missing_step(
 ) -> Result<(UndoState, String), GateError> {
     Ok(if undo.phase == Phase::InDoubt {
         (UndoState::InDoubt, format!("{MAY_HAVE_RUN}; resolve the undo {}, and repeat it", undo.id))
-    } else if may_have_lost_steps(state, namespace, undo)? {
+    } else if query::may_have_lost_steps(state, namespace, undo)? {
         (UndoState::Deferred, format!("{MAY_HAVE_RUN}; repeat the undo"))
     } else {
         (UndoState::Deferred, NOT_RUN.into())

@@ -134,6 +134,7 @@ fn body(request: Request) -> SubmitRequest {
         run: None,
         repeats: None,
         request_key: None,
+        identity: ledger::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: 0,
     }

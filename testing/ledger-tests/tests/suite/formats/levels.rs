@@ -11,7 +11,7 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 17] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 18] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),
@@ -30,6 +30,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 17] {
         ("shadowed.", crate::rules::shadow::golden_log()),
         ("verified.", crate::intents::users::golden_log()),
         ("bound.", crate::rules::release::golden_log()),
+        ("identified.", crate::intents::repeats::golden_log()),
     ]
 }
 

@@ -1,7 +1,7 @@
 //! An agent repeats a call: under its key however late, or without it while the first is open.
 
 use ledger::table::Table;
-use ledger::{Command, Reply, table};
+use ledger::{Command, Reply, RequestKey, Submit, SubmitIdentity, table};
 use serde_json::{Value, json};
 use types::*;
 
@@ -34,6 +34,25 @@ pub(super) fn call(records: u64, join: bool) -> Value {
 pub(super) fn rows(node: &Node, of: Table) -> usize {
     let prefix = table::prefix(NS, of);
     node.state.0.keys().filter(|key| key.starts_with(&prefix)).count()
+}
+
+/// A held intent with every part of a submit's identity.
+pub(crate) fn golden_log() -> Node {
+    let (mut node, agent, _) = cluster(17);
+    let identity = SubmitIdentity {
+        agent_key: Some(Digest([1; 32])),
+        other_keys: vec![Digest([2; 32])],
+        key_lifetime_ms: Some(30 * DAY),
+        stated_metadata: Some(Digest([3; 32])),
+        place: Some(Digest([4; 32])),
+    };
+    let submit = Submit { identity: Some(Box::new(identity)), ..node.submission(&call(2, true)) };
+    let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(submit)));
+    let (digest, body) = (Digest([5; 32]), Digest([6; 32]));
+    envelope.request_key = Some(RequestKey { digest, body, call: None });
+    node.commit(&[envelope]);
+    assert_eq!([Table::RequestKeys, Table::Joinable].map(|of| rows(&node, of)), [1, 2]);
+    node
 }
 
 #[test]

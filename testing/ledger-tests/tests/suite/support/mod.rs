@@ -211,6 +211,7 @@ impl Node {
             refuses_twins: request["refuses_twins"].as_bool(),
             continues: None,
             labels: None,
+            identity: None,
             repeats: None,
             context: request.get("context").map(Value::to_string),
             trace: request["traceparent"].as_str().and_then(TraceContext::parse),

@@ -1,4 +1,5 @@
-//! Twins: open intents with the same agent, verified user, resource, action, trigger and payload.
+//! Twins: open intents with the same agent, verified user, resource, action, trigger, payload and
+//! place.
 //!
 //! Twins do not join if their metadata differs, yet one may be a retry of the other, for example
 //! from a process that was restarted. A submit can therefore ask to be refused while it has twins.
@@ -8,22 +9,22 @@
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::codec::encode;
 use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
-use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Proposal};
+use types::{Digest, IntentId, NamespaceId};
 
-use crate::command::Submit;
+use super::join::joinable;
+use super::{Comparison, Submission, Write};
 use crate::decoded;
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
-use crate::intents::join::joinable;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::Context;
 use crate::reply::Reply;
 use crate::table::inline::InlineKey;
 use crate::table::{self, Table};
-use crate::transition::{Stop, Transition};
+use crate::transition::Transition;
 
 /// How far the intents from before the index have been added to it.
 #[derive(Encode, Decode)]
@@ -33,57 +34,60 @@ pub(crate) struct IndexRow {
     pub(crate) next: Option<Vec<u8>>,
 }
 
-/// Runs `submit` unless the command refuses its twins and may have one that it does not join, and
-/// keeps the index.
-pub(crate) fn unless_refused(
-    ledger: &impl Read,
-    now: LogTime,
-    (namespace, agent): (NamespaceId, AgentId),
-    command: &Submit,
-    submit: impl FnOnce() -> Result<Transition, Stop>,
-) -> Result<Transition, Stop> {
+/// What a submit adds to the index.
+#[derive(Default)]
+pub(crate) struct TwinIndex {
+    /// For the older intents that it has looked at.
+    events: Vec<Event>,
+    /// The digest of its own intent, if the namespace has an index.
+    own: Option<Digest>,
+}
+
+impl TwinIndex {
+    /// Adds the events that keep the index to the result of the submit.
+    pub(crate) fn update(mut self, done: &mut Transition) {
+        done.events.append(&mut self.events);
+        if let Some((intent, digest)) = done.accepted().map(|head| head.id).zip(self.own) {
+            done.events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest }));
+        }
+    }
+}
+
+/// Returns a refusal if the submit refuses its twins, and may have one that it does not join.
+pub(super) fn look(
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
+) -> Result<(Option<Reply>, TwinIndex), Fault> {
+    let Context { ledger, namespace, .. } = *context;
     let stored = decoded::row::<IndexRow>(ledger, &index_key(namespace), "index of twins")?;
-    let refuses = command.refuses_twins == Some(true);
-    if stored.is_none() && !refuses {
-        return submit();
+    let write = submission.write();
+    if submission.command.refuses_twins != Some(true) {
+        let own = stored.map(|_| write.stored_digest(Comparison::Twin));
+        return Ok((None, TwinIndex { own, ..TwinIndex::default() }));
     }
-    let own = twin_digest(agent, &command.proposal, command.facts.by_value);
+    let wanted = write.known_digests(Comparison::Twin);
+    let (mut twins, mut is_complete) = (indexed(ledger, namespace, &wanted)?, true);
     let mut events = Vec::new();
-    if refuses {
-        // An older intent may be listed by the spelling of its numbers, and not by their values.
-        let as_sent = command.facts.by_value.map(|_| twin_digest(agent, &command.proposal, None));
-        let wanted: Vec<Digest> = [own].into_iter().chain(as_sent).collect();
-        let (mut twins, mut is_complete) = (indexed(ledger, namespace, &wanted)?, true);
-        let from = match stored {
-            Some(row) => row.next.clone(),
-            None => Some(table::prefix(namespace, Table::Joinable)),
-        };
-        if let Some(from) = from {
-            let Backlog { intents, next } = backlog(ledger, namespace, &from)?;
-            for (intent, digest) in intents {
-                twins.extend(wanted.contains(&digest).then_some(intent));
-                events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest }));
-            }
-            is_complete = next.is_none();
-            events.push(Event::Open(OpenEvent::TwinIndexAdvanced { next }));
+    let from = match stored {
+        Some(row) => row.next.clone(),
+        None => Some(table::prefix(namespace, Table::Joinable)),
+    };
+    if let Some(from) = from {
+        let Backlog { intents, next } = backlog(ledger, namespace, &from)?;
+        for (intent, digest) in intents {
+            twins.extend(wanted.contains(&digest).then_some(intent));
+            events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest }));
         }
-        // The intent that this submit joins is no reason to refuse it. That intent might end before
-        // the caller submits again, and two equal calls that overlap would then both write.
-        let joined = if command.joins == Some(true) && !twins.is_empty() {
-            joinable(ledger, now, (namespace, agent), &command.proposal)?.map(|head| head.id)
-        } else {
-            None
-        };
-        if twins.iter().any(|twin| Some(*twin) != joined) || !is_complete {
-            return Ok(Transition { events, ..Transition::reply(refusal(twins, is_complete)) });
-        }
+        is_complete = next.is_none();
+        events.push(Event::Open(OpenEvent::TwinIndexAdvanced { next }));
     }
-    let mut done = submit()?;
-    done.events.append(&mut events);
-    if let Some(intent) = done.accepted().map(|head| head.id) {
-        done.events.push(Event::Open(OpenEvent::TwinIndexed { intent, digest: own }));
-    }
-    Ok(done)
+    // The intent that this submit joins is no reason to refuse it. That intent might end before
+    // the caller submits again, and two equal calls that overlap would then both write.
+    let joined = if twins.is_empty() { None } else { joinable(context, submission)? };
+    let joined = joined.map(|head| head.id);
+    let is_refused = twins.iter().any(|twin| Some(*twin) != joined) || !is_complete;
+    let index = TwinIndex { events, own: wanted.first().copied() };
+    Ok((is_refused.then(|| refusal(twins, is_complete)), index))
 }
 
 /// The key of a namespace's [`IndexRow`].
@@ -96,14 +100,6 @@ pub(crate) fn twin_key(namespace: NamespaceId, digest: &Digest, intent: IntentId
     let mut key = table::with_digest(namespace, Table::Twins, digest);
     key.extend_from_slice(&intent.0.to_be_bytes());
     key
-}
-
-/// What twins have in common. `by_value` is [`policy::Facts::by_value`].
-fn twin_digest(agent: AgentId, proposal: &Proposal, by_value: Option<Digest>) -> Digest {
-    let Proposal { destination, action, trigger, payload_digest, .. } = proposal;
-    let mut call = encode(&(agent, destination, action, trigger, by_value.or(*payload_digest)));
-    call.extend(proposal.verified_user().into_iter().flat_map(|user| encode(&user)));
-    Digest::of(&call)
 }
 
 /// The intents under these digests, with one more than a reply lists if there are that many.
@@ -136,7 +132,7 @@ fn backlog(ledger: &impl Read, namespace: NamespaceId, from: &[u8]) -> Result<Ba
         let agent = state::expect_head(ledger, namespace, id)?.agent;
         // An agent repeats what it sent, also after a revision.
         let content = state::content(ledger, namespace, id, 1)?;
-        intents.push((id, twin_digest(agent, &content.proposal, content.by_value)));
+        intents.push((id, Write::from_content(agent, &content).stored_digest(Comparison::Twin)));
     }
     Ok(Backlog { intents, next: listed.next() })
 }

@@ -10,11 +10,11 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use types::codec::encode;
 use types::levels::REVIEW_LEVEL;
 use types::limits::REJECTION_KEPT_MS;
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Phase};
 
+use super::{Comparison, Sameness, Write};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::people::events::PeopleEvent;
@@ -23,33 +23,26 @@ use crate::read::{Direction, Fault, Read};
 use crate::rows::{Content, Head};
 use crate::table::{self, Table, last_u64, with_digest};
 
-/// What equal requests have in common: the agent, the resource and the payload. A new idempotency
-/// key, label or estimate does not make a rejected request another one.
-#[derive(Debug, Clone, Copy)]
+/// What a request has in common with those that are equal under [`Comparison::Rejection`].
+#[derive(Debug, Clone)]
 pub struct RequestDigests {
-    as_sent: Digest,
-    /// With the numbers of the payload in their canonical spelling.
-    by_value: Digest,
+    own: Sameness,
+    /// The digests under which the rejection of an equal request may be stored.
+    known: Vec<Digest>,
 }
 
 impl RequestDigests {
     /// Computes the digests of an intent that is stored, or about to be.
     #[must_use]
     pub fn new(agent: AgentId, content: &Content) -> Self {
-        let proposal = &content.proposal;
-        // Without a payload, only these say what is asked.
-        let described = (&proposal.action, &proposal.trigger, &proposal.metadata);
-        let described = proposal.payload_digest.is_none().then_some(described);
-        let with = |payload: Option<Digest>| {
-            Digest::of(&encode(&(agent, &proposal.destination, payload, described)))
-        };
-        let as_sent = with(proposal.payload_digest);
-        Self { as_sent, by_value: content.by_value.map_or(as_sent, |plain| with(Some(plain))) }
+        let write = Write::from_content(agent, content);
+        let known = write.known_digests(Comparison::Rejection);
+        Self { own: write.sameness(Comparison::Rejection), known }
     }
 
-    /// Whether the two requests are equal.
-    pub(crate) fn matches(&self, other: &Self) -> bool {
-        self.as_sent == other.as_sent || self.by_value == other.by_value
+    /// Whether the rejection of this request covers another one.
+    pub(crate) fn covers(&self, other: &Self) -> bool {
+        self.own.matches(&other.own) || other.known.contains(&self.own.by_value)
     }
 }
 
@@ -76,13 +69,13 @@ impl RejectedRequests {
 
     /// Adds one.
     pub fn insert(&mut self, request: &RequestDigests) {
-        self.0.extend([request.as_sent, request.by_value]);
+        self.0.extend([request.own.as_sent, request.own.by_value]);
     }
 
     /// Whether one of them is equal to this request.
     #[must_use]
     pub fn contains(&self, request: &RequestDigests) -> bool {
-        self.0.contains(&request.as_sent) || self.0.contains(&request.by_value)
+        request.known.iter().any(|digest| self.0.contains(digest))
     }
 }
 
@@ -99,9 +92,7 @@ pub fn rejected_before(
 ) -> Result<Option<IntentId>, Fault> {
     let since = LogTime(time.0.saturating_sub(REJECTION_KEPT_MS));
     let mut newest = None;
-    // An intent that was held before the feature level was raised has only the digest as sent.
-    let as_sent = (request.as_sent != request.by_value).then_some(&request.as_sent);
-    for digest in [&request.by_value].into_iter().chain(as_sent) {
+    for digest in &request.known {
         let from = key(namespace, digest, since, IntentId(u64::MAX));
         let to = key(namespace, digest, time.plus_ms(1), IntentId(0));
         ledger.scan(&from, &to, Direction::Descending, &mut |key, _| {
@@ -152,7 +143,7 @@ pub(crate) fn keys(
         return Ok(Vec::new());
     }
     let requests = rejected_requests(ledger, namespace, head)?;
-    Ok(requests.iter().map(|one| key(namespace, &one.by_value, decided.at, head.id)).collect())
+    Ok(requests.iter().map(|one| key(namespace, &one.own.by_value, decided.at, head.id)).collect())
 }
 
 /// The event that forgets a rejection whose time is over.

@@ -8,14 +8,15 @@
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use types::codec::encode;
-use types::{AgentId, Digest, IntentId, KeyId, LogTime, NamespaceId, Phase, Proposal};
+use types::{AgentId, Digest, IntentId, Phase, Proposal};
 
+use super::{Comparison, Submission, Write};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::Context;
 use crate::reply::{OpenIntent, Reply};
 use crate::rows::Head;
 use crate::table;
@@ -26,19 +27,24 @@ const CANDIDATES_MAX: usize = 16;
 
 /// The same for all submits of an agent that differ in nothing but their time limit.
 pub(crate) fn join_key(agent: AgentId, proposal: &Proposal) -> Digest {
-    let timeless = encode(&Proposal { expires_in_ms: 0, ..proposal.clone() });
-    Digest::of_parts(&[b"join", &agent.0.to_be_bytes(), &timeless])
+    Write { agent, proposal, by_value: None, place: None }.stored_digest(Comparison::Request)
 }
 
-/// Joins the oldest open intent that is equal, if there is one.
-pub(crate) fn join(
-    ledger: &impl Read,
-    now: LogTime,
-    (namespace, credential): (NamespaceId, KeyId),
-    agent: AgentId,
-    proposal: &Proposal,
+/// The second key of a submit that states what stands for its metadata.
+pub(super) fn stated_key(submission: &Submission<'_>) -> Option<Digest> {
+    let stated = submission.identity?.stated_metadata?;
+    let rest = Proposal { metadata: None, ..submission.command.proposal.clone() };
+    let rest = join_key(submission.agent.id, &rest);
+    Some(Digest::of_parts(&[b"join with stated metadata", &rest.0, &stated.0]))
+}
+
+/// Joins the oldest open intent that is equal, if the submit asks for that and there is one.
+pub(super) fn join(
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
 ) -> Result<Option<Transition>, Fault> {
-    Ok(joinable(ledger, now, (namespace, agent), proposal)?.map(|head| Transition {
+    let credential = submission.credential;
+    Ok(joinable(context, submission)?.map(|head| Transition {
         reply: Reply::Joined(OpenIntent::of(&head)),
         events: alloc::vec![Event::Open(OpenEvent::Joined { intent: head.id, credential })],
         effects: Vec::new(),
@@ -46,18 +52,29 @@ pub(crate) fn join(
 }
 
 /// The intent that [`join`] would join.
-pub(crate) fn joinable(
-    ledger: &impl Read,
-    now: LogTime,
-    (namespace, agent): (NamespaceId, AgentId),
-    proposal: &Proposal,
+pub(super) fn joinable(
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
 ) -> Result<Option<Head>, Fault> {
-    let list = table::joinable(namespace, &join_key(agent, proposal), None);
+    let Submission { command, agent, .. } = submission;
+    if command.joins != Some(true) {
+        return Ok(None);
+    }
+    let as_sent = oldest_open(context, &join_key(agent.id, &command.proposal))?;
+    match stated_key(submission) {
+        Some(key) if as_sent.is_none() => oldest_open(context, &key),
+        _ => Ok(as_sent),
+    }
+}
+
+fn oldest_open(context: &Context<'_, impl Read>, key: &Digest) -> Result<Option<Head>, Fault> {
+    let Context { ledger, namespace, stamp } = *context;
+    let list = table::joinable(namespace, key, None);
     for key in keys(ledger, &list, &table::end_of(&list), CANDIDATES_MAX)? {
         let id = IntentId(table::last_u64(&key).unwrap_or_default());
         let head = state::expect_head(ledger, namespace, id)?;
         // A tick may not have recorded the expiry yet.
-        if matches!(head.phase, Phase::Held | Phase::Allowed) && now >= head.expires_at {
+        if matches!(head.phase, Phase::Held | Phase::Allowed) && stamp.time >= head.expires_at {
             continue;
         }
         if Bug::JoinMissesClaimed.is_planted() && head.phase == Phase::Claimed {

@@ -5,21 +5,23 @@ use alloc::format;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::{AgentId, Digest, NamespaceId, Proposal, Stamp};
+use types::{AgentId, Digest, NamespaceId, Proposal};
 
-use crate::command::{Envelope, Submit};
+use super::Submission;
+use crate::command::Submit;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::intents::judge::Judged;
 use crate::query::state;
 use crate::read::Read;
+use crate::release::Context;
 use crate::reply::{Duplicate, Reply};
 use crate::rows::{AgentRow, IdempotencyKeyRow};
 use crate::table;
 use crate::transition::{Stop, Transition};
 
 /// The digest under which a body's `idempotency_key` is bound: per agent, and per verified user.
-pub(super) fn bound_key_digest(agent: AgentId, proposal: &Proposal) -> Option<Digest> {
+pub(crate) fn bound_key_digest(agent: AgentId, proposal: &Proposal) -> Option<Digest> {
     let (agent, key) = (agent.0.to_be_bytes(), proposal.idempotency_key.as_ref()?.as_bytes());
     Some(match proposal.verified_user() {
         None => Digest::of_parts(&[b"idempotency_key", &agent, key]),
@@ -28,14 +30,12 @@ pub(super) fn bound_key_digest(agent: AgentId, proposal: &Proposal) -> Option<Di
 }
 
 pub(super) fn key_used(
-    ledger: &impl Read,
-    stamp: Stamp,
-    envelope: &Envelope,
-    command: &Submit,
-    agent: &AgentRow,
-    digest: Digest,
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
 ) -> Result<Option<Transition>, Stop> {
-    let namespace = envelope.namespace;
+    let Context { ledger, namespace, stamp } = *context;
+    let Submission { command, agent, .. } = submission;
+    let Some(digest) = bound_key_digest(agent.id, &command.proposal) else { return Ok(None) };
     let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? else {
         return Ok(None);
     };
@@ -56,7 +56,7 @@ pub(super) fn key_used(
     Ok(Some(refused(command, agent, duplicate, RefusedBy::Key { digest })))
 }
 
-pub(super) fn window_open(
+pub(crate) fn window_open(
     ledger: &impl Read,
     namespace: NamespaceId,
     command: &Submit,

@@ -10,65 +10,71 @@
 use types::codec::decode;
 use types::{Digest, Effect, LogTime, Phase};
 
+use super::Submission;
+use super::duplicates::refused;
+use super::join::join_key;
+use crate::command::Repeats;
 use crate::command::worker::Starter;
-use crate::command::{Repeats, Submit};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::event::parts::RefusedBy;
-use crate::intents::duplicates::refused;
-use crate::intents::join::join_key;
 use crate::query::state;
-use crate::read::Read;
+use crate::read::{Fault, Read};
 use crate::release::Context;
 use crate::reply::Duplicate;
-use crate::rows::{AgentRow, Head, IdempotencyKeyRow};
+use crate::rows::{Head, IdempotencyKeyRow};
 use crate::table;
-use crate::transition::{Stop, Transition};
+use crate::transition::Transition;
 
 /// The shortest time between two checks of a binding whose intent is open.
 const RECHECK_MS_MIN: u64 = 60_000;
 
-/// Runs `submit` unless the command repeats an intent that has run, and binds it to its intent.
-pub(crate) fn unless_repeated(
+/// Refuses a submit that repeats an intent that has run.
+pub(super) fn refusal(
     context: &Context<'_, impl Read>,
-    agent: &AgentRow,
-    command: &Submit,
-    submit: impl FnOnce() -> Result<Transition, Stop>,
-) -> Result<Transition, Stop> {
-    let Some(repeats) = command.repeats.filter(|repeats| repeats.window_ms > 0) else {
-        return submit();
-    };
+    submission: &Submission<'_>,
+) -> Result<Option<Transition>, Fault> {
     let Context { ledger, namespace, stamp } = *context;
-    let digest = binding(&join_key(agent.id, &command.proposal), &repeats);
+    let Some((digest, _)) = wanted(submission) else { return Ok(None) };
+    let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? else {
+        return Ok(None);
+    };
+    let row = decode::<IdempotencyKeyRow>(&bytes, "idempotency key")?;
     // If the intent of a binding is archived, its window has passed.
-    if let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))?
-        && let row = decode::<IdempotencyKeyRow>(&bytes, "idempotency key")?
-        && let Some(first) = state::head(ledger, namespace, row.first)?
-    {
-        let ends_at = kept_until(&first, row.window_ms.unwrap_or_default(), stamp.time);
-        if first.phase.is_terminal() && stamp.time < ends_at {
-            let duplicate = Duplicate {
-                first: first.id,
-                phase: first.phase,
-                message: alloc::format!(
-                    "An equal request has already run ({}), and repeats are refused until {}",
-                    first.phase.name(),
-                    policy::budgets::shown_time(ends_at)
-                ),
-                gate: None,
-                rule: "repeat_window".into(),
-                window_ends_at: Some(ends_at),
-            };
-            return Ok(refused(command, agent, duplicate, RefusedBy::Key { digest }));
-        }
+    let Some(first) = state::head(ledger, namespace, row.first)? else { return Ok(None) };
+    let ends_at = kept_until(&first, row.window_ms.unwrap_or_default(), stamp.time);
+    if !first.phase.is_terminal() || stamp.time >= ends_at {
+        return Ok(None);
     }
-    let mut done = submit()?;
+    let duplicate = Duplicate {
+        first: first.id,
+        phase: first.phase,
+        message: alloc::format!(
+            "An equal request has already run ({}), and repeats are refused until {}",
+            first.phase.name(),
+            policy::budgets::shown_time(ends_at)
+        ),
+        gate: None,
+        rule: "repeat_window".into(),
+        window_ends_at: Some(ends_at),
+    };
+    Ok(Some(refused(submission.command, submission.agent, duplicate, RefusedBy::Key { digest })))
+}
+
+/// Binds a submit to the intent that it has created, if it asks to refuse its repeats.
+pub(super) fn bind(submission: &Submission<'_>, done: &mut Transition) {
     let intent = done.accepted().filter(|head| !head.phase.is_terminal()).map(|head| head.id);
-    if let Some(intent) = intent {
-        let window_ms = repeats.window_ms;
+    if let Some(intent) = intent
+        && let Some((digest, window_ms)) = wanted(submission)
+    {
         done.events.push(Event::Open(OpenEvent::RepeatBound { intent, digest, window_ms }));
     }
-    Ok(done)
+}
+
+/// The binding of a submit, and its window in milliseconds.
+fn wanted(Submission { command, agent, .. }: &Submission<'_>) -> Option<(Digest, u64)> {
+    let repeats = command.repeats.filter(|repeats| repeats.window_ms > 0)?;
+    Some((binding(&join_key(agent.id, &command.proposal), &repeats), repeats.window_ms))
 }
 
 /// The events that give an intent the key and the run of the call that starts it.

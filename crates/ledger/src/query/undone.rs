@@ -1,0 +1,117 @@
+//! Whether the write of an intent has been undone.
+
+use alloc::vec::Vec;
+
+use types::{Effect, IntentId, NamespaceId, Phase};
+
+use crate::audit::LeafBody;
+use crate::query::audit::trail_of;
+use crate::query::previews::rolled_back_by;
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::rows::Head;
+use crate::undo::queries::undos_of;
+
+/// The audit entries of an intent that are read at a time.
+const TRAIL_PAGE: usize = 1_000;
+
+/// The newest rollback that may have changed an intent's write, and was not rolled back itself.
+/// If there is none, an undo that may have done so before the cluster was restored.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn undone_by(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, Fault> {
+    let rollback = started_rollback(ledger, namespace, head)?;
+    if rollback.is_some() || !head.has_written() {
+        return Ok(rollback);
+    }
+    for id in undos_of(ledger, namespace, head.id)? {
+        if let Some(undo) = state::head(ledger, namespace, id)?
+            && may_have_lost_steps(ledger, namespace, &undo)?
+        {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether an undo may have run steps that this cluster has no record of. Only a restore puts an
+/// undo in doubt, and only a reviewer can then say that it had no effect.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn may_have_lost_steps(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    undo: &Head,
+) -> Result<bool, Fault> {
+    Ok(match undo.phase {
+        Phase::InDoubt => true,
+        Phase::Succeeded | Phase::Failed if undo.effect != Some(Effect::None) => {
+            let trail = trail_of(ledger, namespace, undo, None, usize::MAX)?;
+            trail.entries.iter().any(|(leaf, _)| matches!(leaf.body, LeafBody::Resolved { .. }))
+        }
+        _ => false,
+    })
+}
+
+/// The newest rollback of an intent, if it has succeeded and was not rolled back itself.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn succeeded_rollback(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, Fault> {
+    let Some(id) = rolled_back_by(ledger, namespace, head)? else { return Ok(None) };
+    let rollback = state::head(ledger, namespace, id)?;
+    Ok(rollback.filter(|by| by.phase == Phase::Succeeded).map(|by| by.id))
+}
+
+/// Every rollback of an intent that was ever requested, the newest last. It can occur twice.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn rollbacks_of(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Vec<IntentId>, Fault> {
+    let Some(newest) = head.undone_by else { return Ok(Vec::new()) };
+    let (mut rollbacks, mut after) = (alloc::vec![newest], None);
+    loop {
+        let page = trail_of(ledger, namespace, head, after, TRAIL_PAGE)?;
+        rollbacks.extend(page.entries.iter().filter_map(|(leaf, _)| match leaf.body {
+            LeafBody::RollbackBegan(rollback) => Some(rollback),
+            _ => None,
+        }));
+        after = page.next;
+        if after.is_none() {
+            return Ok(rollbacks);
+        }
+    }
+}
+
+fn started_rollback(
+    ledger: &dyn Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, Fault> {
+    for id in rollbacks_of(ledger, namespace, head)?.into_iter().rev() {
+        let Some(rollback) = state::head(ledger, namespace, id)? else { continue };
+        let may_have_written = match rollback.phase {
+            Phase::Claimed | Phase::InDoubt | Phase::Succeeded => true,
+            Phase::Failed => rollback.effect != Some(Effect::None),
+            _ => false,
+        };
+        if may_have_written && succeeded_rollback(ledger, namespace, &rollback)?.is_none() {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
+}
