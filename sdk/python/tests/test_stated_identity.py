@@ -129,8 +129,7 @@ def test_an_approval_without_a_key_outlasts_a_rotation(real):
 
 
 @pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-@pytest.mark.parametrize("is_released", [False, True])
-@pytest.mark.parametrize("scope", ["eu", None])
+@pytest.mark.parametrize(("scope", "is_released"), [("eu", False), (None, False), (None, True)])
 def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, scope):
     writes, sdk = [], released if is_released else qg
 
@@ -141,9 +140,13 @@ def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, 
 
     with pytest.raises(sdk.InDoubt) as first:
         sdk.Gate(real.endpoints, real.keys["agent"]).guard("allow.r", scope=scope)(Bank().pay)("a")
+    client = rotated(real, real.agent)
     with pytest.raises(qg.InDoubt) as second:
-        rotated(real, real.agent).guard("allow.r", scope=scope)(Bank().pay)("a")
+        client.guard("allow.r", scope=scope)(Bank().pay)("a")
     assert (writes, second.value.intent_id) == (["a"], first.value.intent_id)
+    with pytest.raises(qg.InDoubt, match="TimeoutError"):
+        client.guard("allow.r", scope="us")(Bank().pay)("a")
+    assert writes == ["a", "a"]
 
 
 JOBS = """

@@ -173,8 +173,7 @@ class _Run:
 
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
-        self._step = steps.take_step(self._call)
-        self._steps_before = steps.steps_before(self._call, self._step)
+        self._step, self._steps_before = steps.take_step(self._call)
         if self._step is not None:
             origin = changed(self._call.origin, step=self._step.name)
             self._call = changed(self._call, origin=origin)
@@ -219,7 +218,8 @@ class _Run:
             steps.refuse_stale_replay(self._step, self._call, self.attempt.intent)
 
     def warn_if_unconfirmed(self) -> None:
-        uncompared.warn(self._call.action, self.attempt.unconfirmed)
+        if self.attempt.unconfirmed:
+            uncompared.warn(self._call.action, self.attempt.unconfirmed)
 
     def attributes(self) -> dict[str, str | None]:
         """What the call's span says about it."""
@@ -333,25 +333,26 @@ class _Run:
 
     def finish(self, lease: Lease) -> concurrent.futures.Future[None] | None:
         """Starts the report, unless the caller's transaction has to end first."""
-        if self.final_report().status == "succeeded":
-            self._note_change(lease)
         call, report = self._call, self.final_report()
+        if report.status == "succeeded" and (change := self._find_change()):
+            self._note_change(change, lease)
+            report = self.final_report()
         has_succeeded = report.status == "succeeded"
         self._give_back(report)
         if has_succeeded and defer(Uncommitted(call, lease, report, self._value, self._failures())):
             return None
         return _io.start(lease.finish_call(call, report))
 
-    def _note_change(self, lease: Lease) -> None:
-        """After a write that has succeeded."""
+    def _find_change(self) -> Change | None:
         try:
-            change = self._write.find_change()
+            return self._write.find_change()
         except Exception:
             # The write has happened, so its outcome must still be reported and returned.
             log.exception("the arguments cannot be compared after the write")
-            change = Change.SHARED
-        if change is None:
-            return
+            return Change.SHARED
+
+    def _note_change(self, change: Change, lease: Lease) -> None:
+        """After a write that has succeeded."""
         lease.remarks[ARGUMENTS_CHANGED] = True
         if change is Change.CONFLICT:
             advice = "To let it share them, pass copy_arguments=False to the guard"

@@ -86,6 +86,9 @@ class BaseGate:
         not_done, atomic, not_done_if: as in `Call`, for every write that this client runs.
     """
 
+    # A client that an earlier release has pickled lacks it.
+    _requires_scope = False
+
     def __init__(
         self,
         endpoint: str | Sequence[str] | None = None,

@@ -40,44 +40,18 @@ _lock = threading.Lock()
 _task_runs: weakref.WeakKeyDictionary[object, dict[str, list[Step]]] = weakref.WeakKeyDictionary()
 
 
-def take_step(call: Call) -> Step | None:
-    """None unless a resume could repeat the call. Call it in the caller's thread or task."""
-    origin, config = call.origin, _configurable()
-    if (run := _task_run(config)) is None:
-        return None
-    # A resume skips the calls inside another write, so they must not be counted.
-    if call.key is not None or call.dry_run or origin.intent_id or current_scope().running:
-        return None
-    # Reviewers can read a step's name. The task's random id in `checkpoint_ns` salts it.
-    parts = [
-        [str(config.get("thread_id")), config.get("checkpoint_ns")],
-        [call.resource, call.trigger, call.action, call.arguments, call.metadata],
-        [call.policy, call.record_count, call.expires_in, call.join],
-        [call.scope, origin.secrets, without_objects(origin.presumed)],
-    ]
-    digest = hashlib.sha256(canonical(parts).encode()).hexdigest()
-    with _lock:
-        steps = _task_runs.setdefault(run, {}).setdefault(digest, [])
-        for step in steps:
-            if not step.is_taken and step.settings == origin.settings:
-                step.is_taken = True
-                return step
-        steps.append(Step(f"{digest}-{len(steps)}", call.resource, origin.settings))
-        return steps[-1]
+def take_step(call: Call) -> tuple[Step | None, list[Step]]:
+    """The call's step, if a resume could repeat it, and the earlier steps that it may reverse.
 
-
-def steps_before(call: Call, own: Step | None) -> list[Step]:
-    """The steps that the call may reverse: other calls of its task that wrote to its resource."""
-    if (run := _task_run(_configurable())) is None:
-        return []
-    with _lock:
-        return [
-            step
-            for equal in _task_runs.get(run, {}).values()
-            if not any(step is own for step in equal)
-            for step in equal
-            if step.is_made and not step.is_followed and step.resource == call.resource
-        ]
+    Call it in the caller's thread or task.
+    """
+    config = _configurable()
+    # This function is new in each run of a task. The scratchpad allows no weak reference.
+    run = getattr(config.get("__pregel_scratchpad"), "get_null_resume", None)
+    if run is None or not config.get("__pregel_checkpointer"):
+        return None, []
+    step = _own_step(call, config, run)
+    return step, _steps_before(call, step, run)
 
 
 def note_followed(steps: list[Step]) -> None:
@@ -105,12 +79,39 @@ def current_thread() -> object:
     return _configurable().get("thread_id")
 
 
-def _task_run(config: Mapping[str, Any]) -> object:
-    """An object that is new in each run of a task, or None if no resume can repeat the task."""
-    if not config.get("__pregel_checkpointer"):
+def _own_step(call: Call, config: Mapping[str, Any], run: object) -> Step | None:
+    origin = call.origin
+    # A resume skips the calls inside another write, so they must not be counted.
+    if call.key is not None or call.dry_run or origin.intent_id or current_scope().running:
         return None
-    # The scratchpad itself allows no weak reference.
-    return getattr(config.get("__pregel_scratchpad"), "get_null_resume", None)
+    # Reviewers can read a step's name. The task's random id in `checkpoint_ns` salts it.
+    parts = [
+        [str(config.get("thread_id")), config.get("checkpoint_ns")],
+        [call.resource, call.trigger, call.action, call.arguments, call.metadata],
+        [call.policy, call.record_count, call.expires_in, call.join],
+        [call.scope, origin.secrets, without_objects(origin.presumed)],
+    ]
+    digest = hashlib.sha256(canonical(parts).encode()).hexdigest()
+    with _lock:
+        steps = _task_runs.setdefault(run, {}).setdefault(digest, [])
+        for step in steps:
+            if not step.is_taken and step.settings == origin.settings:
+                step.is_taken = True
+                return step
+        steps.append(Step(f"{digest}-{len(steps)}", call.resource, origin.settings))
+        return steps[-1]
+
+
+def _steps_before(call: Call, own: Step | None, run: object) -> list[Step]:
+    """The other calls of the task that have written to the call's resource."""
+    with _lock:
+        return [
+            step
+            for equal in _task_runs.get(run, {}).values()
+            if not any(step is own for step in equal)
+            for step in equal
+            if step.is_made and not step.is_followed and step.resource == call.resource
+        ]
 
 
 def _configurable() -> Mapping[str, Any]:

@@ -166,7 +166,7 @@ class _Submit:
         # With generated defaults, a repeat has another payload and so is no twin.
         if call.join is False or call.has_own_key or repeated_phases(call):
             return False
-        may_be_retry = bool(call.origin.presumed or call.scope) or may_miss_join(call)
+        may_be_retry = bool(call.origin.presumed) or may_miss_join(call)
         return may_be_retry and self.api.twins.are_known_to_gate()
 
     async def _unless_twins(self, form: Form) -> Submitted:
@@ -194,6 +194,10 @@ class _Submit:
 
     async def _refuse_doubt_of_other_key(self, twin_ids: Sequence[str]) -> None:
         """Digests that were made with another API key do not say whether it is another call."""
+        origin = self.call.origin
+        # Unless something may differ in a retry, the gate joins it by `Gate-Call-Metadata`.
+        if not (origin.presumed or origin.settings or origin.secrets or origin.owner):
+            return
         for twin_id in twin_ids:
             twin = await self.api.intent(twin_id)
             if digests_in(twin.raw.get("metadata")):

@@ -92,7 +92,8 @@ class Inference:
             # A lazy client has some settings at only one of the two times.
             if value is not None and now.settings.get(name) not in (None, value):
                 return name
-        uncompared.warn(action, uncompared.differing(read.uncompared, now.uncompared))
+        if names := uncompared.differing(read.uncompared, now.uncompared):
+            uncompared.warn(action, names)
         return None
 
 

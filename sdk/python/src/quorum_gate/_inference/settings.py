@@ -165,7 +165,7 @@ class SettingsReader:
             if not uses.assigns(name, path.split(".")[1]):
                 yield path, setting
         # The numbers in a library's connection are ids and states, which a new one does not share.
-        only_texts = _is_library(kind, self._package) and is_connection(kind)
+        only_texts = bool(named) and _is_library(kind, self._package) and is_connection(kind)
         for member, item in named.items():
             if uses.assigns(name, member):
                 continue

@@ -37,8 +37,6 @@ def differing(before: Mapping[str, str], now: Mapping[str, str]) -> list[str]:
 
 def warn(action: str | None, names: Sequence[str]) -> None:
     """In the caller's thread, so that the warning points to its line."""
-    if not names:
-        return
     frame, level = inspect.currentframe(), 1
     while frame is not None and str(frame.f_globals.get("__name__")).partition(".")[0] == SDK:
         frame, level = frame.f_back, level + 1
