@@ -46,12 +46,19 @@ def bearer(key: str) -> dict[str, str]:
 
 async def listen(connected: Connected) -> asyncio.Server:
     """Serves connections on a free port. Peers get killed, so a broken connection is no error."""
+    # Once its peer is gone, nothing else keeps a task from the garbage collector.
+    tasks: set[asyncio.Task[None]] = set()
 
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        with closing(writer), suppress(ConnectionError, EOFError, asyncio.CancelledError):
+        with closing(writer), suppress(ConnectionError, EOFError):
             await connected(reader, writer)
 
-    return await asyncio.start_server(serve, HOST, 0, backlog=1024)
+    def accept(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        task = asyncio.create_task(serve(reader, writer))
+        tasks.add(task)
+        task.add_done_callback(tasks.discard)
+
+    return await asyncio.start_server(accept, HOST, 0, backlog=1024)
 
 
 async def serve_json(answer: Callable[[Message], Awaitable[object]]) -> asyncio.Server:
