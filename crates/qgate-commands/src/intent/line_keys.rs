@@ -4,13 +4,19 @@
 
 use std::collections::HashMap;
 
-use api::legacy::aliases::REQUEST_KEY_ALIAS;
+use api::legacy::aliases::{EXPIRES_IN, REQUEST_KEY_ALIAS};
 use api::{IntentFields, field};
 use payloads::json::{canonical, digest_with_plain_numbers, parse_str};
 use types::Digest;
 
-/// The members that never make two requests different.
-const IGNORED: [&str; 2] = [field!(IntentFields, run).name(), field!(IntentFields, context).name()];
+/// The members that do not say what is written, or where.
+const IGNORED: [&str; 5] = [
+    field!(IntentFields, run).name(),
+    field!(IntentFields, context).name(),
+    field!(IntentFields, join).name(),
+    field!(IntentFields, expires_in).name(),
+    EXPIRES_IN.name(),
+];
 const KEY_SPELLINGS: [&str; 2] =
     [field!(IntentFields, request_key).name(), REQUEST_KEY_ALIAS.name()];
 
@@ -26,7 +32,7 @@ pub(super) fn line_keys(batch_key: &str, text: &str) -> Vec<String> {
     text.trim_end().split('\n').map(key).collect()
 }
 
-/// The same for lines that the gate takes for the same request.
+/// The same for lines that ask for the same write.
 fn content(line: &str) -> Digest {
     let Ok(mut value) = parse_str(line) else { return Digest::of(line.as_bytes()) };
     if let Some(members) = value.as_object_mut() {
@@ -59,6 +65,7 @@ mod tests {
         for line in [
             "{ \"b\": 2, \"a\": 1e1 }\r\n",
             r#"{"a":10,"b":2,"run":"second","context":{"reason":"again"}}"#,
+            r#"{"a":10,"b":2,"join":true,"expires_in":"2h"}"#,
             r#"{"a":10,"b":2,"request_key":null}"#,
         ] {
             assert_eq!(line_keys("k", line), plain, "{line}");
