@@ -78,7 +78,7 @@ def test_a_restarted_client_gets_the_result_that_it_missed(shop: Any, gate: Gate
         kill(client.process)
         gate.reaches(intent, "in_doubt")
         gate.ask(f"/v1/intents/{intent}/resolve", {"outcome": "succeeded", "reason": "checked"})
-    release(shop)
+    bystander.call("read_release")
     gate.reaches(intent, "succeeded")
     if how == "end of input":
         client.process.wait(DEADLINE)

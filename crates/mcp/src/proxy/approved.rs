@@ -238,7 +238,7 @@ async fn start(
     for peer in peers.filter(|peer| peer.user_id() == intent.user.as_ref()) {
         roots::of_session(state, &mut Caller::absent(peer.clone(), Object::default())).await;
         match tools::look_up(state, &peer, &intent.tool).await {
-            Ok(definition) if roots::for_intent(state, intent, &peer).is_some() => {
+            Ok(definition) if state.sessions.roots_for(intent, &peer).is_some() => {
                 return claim(state, intent, peer, &definition).await;
             }
             Ok(_) => {}
@@ -290,7 +290,7 @@ async fn claim(
     if let Some(waiting) = awaited_user(state, intent) {
         return Ok(waiting);
     }
-    peer.roots = Some(roots::for_intent(state, intent, &peer).ok_or("its roots have changed")?);
+    peer.roots = Some(state.sessions.roots_for(intent, &peer).ok_or("its roots have changed")?);
     let claim = state.gate.claim(&intent.id, None, None).await;
     let order = match claim.map_err(|error| error.to_string())? {
         Claim::Granted(order) => *order,

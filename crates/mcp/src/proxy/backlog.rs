@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::caller::{ClientId, RequestKey};
 use super::identity::{Relation, Source};
-use super::roots::Roots;
 use crate::limits::{CALL_CLIENTS_MAX, CALL_REQUESTS_MAX, WATCHED_MAX};
+use crate::upstream::Roots;
 use crate::users::UserId;
 use calls::{Fingerprint, Intent, Phase};
 

@@ -15,16 +15,10 @@ use super::submit::{NotSubmitted, run_of, submit};
 use super::turns::Turn;
 use super::{approved, results, roots, run, tasks, withdraw};
 use crate::limits::{RESULT_WAIT_MAX, RUNNING_POLL, RUNNING_WAIT, SETTLE_WAIT};
-use crate::wire::message::INVALID_PARAMS;
+use crate::wire::message::{INPUT_RESPONSES, INVALID_PARAMS, REQUEST_STATE};
 
 /// How often a doubt that the gate may settle is read again.
 const SETTLE_POLL: Duration = Duration::from_millis(100);
-
-/// What a client's retry carries of a server's `input_required`.
-pub(super) const REQUEST_STATE: &str = "requestState";
-pub(super) const INPUT_RESPONSES: &str = "inputResponses";
-/// The questions in a server's `input_required`.
-pub(super) const INPUT_REQUESTS: &str = "inputRequests";
 
 pub(super) const OTHER_ROOTS: &str = "the call was allowed for other roots than those in \
     inputResponses; nothing was sent, so answer with the roots in which it was made";

@@ -16,8 +16,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use traces::TraceContext;
 
 use super::identity::short_digest;
+use super::sessions::Sessions;
 use super::spans::CallSpan;
-use super::state::State;
 use crate::limits::{CLIENT_NAME_CHARS_MAX, QUEUE_MESSAGES_MAX, READER_WAIT};
 use crate::upstream::{Peer, Request, Sender};
 use crate::users::UserId;
@@ -77,13 +77,13 @@ impl Caller {
     /// With the reply that it will get.
     pub(super) fn new(
         request: Request,
-        state: &State,
+        cancels: &Cancels,
+        sessions: &Sessions,
     ) -> (Self, impl Future<Output = Reply> + use<>) {
         let id = request.message.id.clone().unwrap_or_default();
         let (client, key) = (ClientId::new(&request), RequestKey::new(&request, &id));
-        let (peer, cancelled) =
-            (Peer::of(&request), key.clone().map(|key| state.cancels.register(key)));
-        let (name, connected_at_ms) = state.sessions.client(&peer);
+        let (peer, cancelled) = (Peer::of(&request), key.clone().map(|key| cancels.register(key)));
+        let (name, connected_at_ms) = sessions.client(&peer);
         let name = full_name(&name, &request.message.params.object("_meta"));
         let (head, reply) = oneshot::channel();
         let Request { sender, headers, message, .. } = request;

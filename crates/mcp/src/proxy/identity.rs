@@ -13,11 +13,10 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use sha2::Sha256;
 
-use super::roots::Roots;
 use super::settings::{ProxySettings, RunOn};
 use crate::listener::is_loopback;
 use crate::names::Patterns;
-use crate::upstream::{Server, ServerUrl};
+use crate::upstream::{Roots, Server, ServerUrl};
 use crate::users::UserSettings;
 
 /// The directory of a command, the origin of a URL, or `--scope`.

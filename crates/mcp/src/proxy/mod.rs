@@ -234,7 +234,7 @@ impl Proxy {
     where
         F: Future<Output = ()> + Send + 'static,
     {
-        let (caller, reply) = Caller::new(request, &self.state);
+        let (caller, reply) = Caller::new(request, &self.state.cancels, &self.state.sessions);
         let is_in_session = caller.sender == Sender::Http && caller.key.is_some();
         let connected = is_in_session.then(|| self.state.deliveries.connected(caller.client));
         match self.state.admit() {

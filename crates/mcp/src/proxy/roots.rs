@@ -6,19 +6,18 @@
 
 use std::time::Duration;
 
-use calls::Intent;
 use calls::json::{Object, raw};
 use hyper::HeaderMap;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use super::call::{INPUT_REQUESTS, INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
-use super::identity::Source;
 use super::state::State;
 use crate::limits::{EXIT_WAIT, ROOTS_WAIT};
-use crate::upstream::{Peer, Request};
-use crate::wire::message::{self, INTERNAL_ERROR, Message};
+use crate::upstream::{Peer, Request, Roots};
+use crate::wire::message::{
+    self, INPUT_REQUESTS, INPUT_RESPONSES, INTERNAL_ERROR, Message, REQUEST_STATE,
+};
 use crate::wire::sse::Event;
 
 pub(super) const CHANGED: &str = "notifications/roots/list_changed";
@@ -27,9 +26,6 @@ const LIST: &str = "roots/list";
 const OWN_QUESTION: &str = "quorum-gate/roots";
 /// How often a wait for the roots checks whether the client is still there.
 const CLIENT_POLL: Duration = Duration::from_millis(200);
-
-/// Their URIs. The order counts, because many servers resolve paths against the first.
-pub(super) type Roots = Vec<String>;
 
 /// The roots of a caller's session, for which the client is asked if necessary.
 pub(super) async fn of_session(state: &State, caller: &mut Caller) -> Option<Roots> {
@@ -59,9 +55,9 @@ pub(super) async fn of_session(state: &State, caller: &mut Caller) -> Option<Roo
             return None;
         }
         if Instant::now() >= ends {
-            tracing::warn!("the MCP client has not listed its roots, so its calls get none");
-            sessions.set_roots(&id, Some(Roots::new()));
-            return Some(Roots::new());
+            tracing::warn!("the MCP client has not listed its roots; keeping the earlier ones");
+            sessions.keep_roots(&id);
+            break;
         }
         let _ = timeout(CLIENT_POLL, told.changed()).await;
     }
@@ -74,7 +70,10 @@ pub(super) fn observed(state: &State, mut request: Request) -> Option<Request> {
     let id = request.message.id.clone().unwrap_or_default();
     let roots = listed(&Object::parse(&request.message.text).unwrap_or_default().object("result"));
     if id.as_str().is_some_and(|id| id.starts_with(OWN_QUESTION)) {
-        state.sessions.set_roots(&session, Some(roots.unwrap_or_default()));
+        match roots {
+            Some(roots) => state.sessions.set_roots(&session, Some(roots)),
+            None => state.sessions.keep_roots(&session),
+        }
         state.retry_all();
         return None;
     }
@@ -104,19 +103,6 @@ pub(super) async fn pinned<T>(
         let _ = timeout(EXIT_WAIT, state.upstream.post(changed)).await;
     }
     Some(end)
-}
-
-/// The roots in which an intent would run in this client's context, or `None` if it must not.
-pub(super) fn for_intent(state: &State, intent: &Intent, peer: &Peer) -> Option<Roots> {
-    // An earlier release recorded no roots, so only a repeat shows in which the call is wanted.
-    let stated = Source::from_metadata(&intent.origin).map(|source| source.roots);
-    let stated = stated.or_else(|| peer.roots.clone());
-    let fits = match (state.sessions.id(peer), &stated) {
-        (Some(id), _) => state.sessions.roots(&id)? == stated.clone().unwrap_or_default(),
-        (None, Some(roots)) => roots.is_empty() || peer.declares_roots(),
-        (None, None) => !peer.declares_roots(),
-    };
-    fits.then(|| stated.unwrap_or_default())
 }
 
 /// The result that asks a client without a session for its roots, before its call is submitted.

@@ -16,19 +16,18 @@ use tokio::sync::oneshot;
 use tokio::time::{sleep, timeout};
 use traces::{TRACEPARENT, TraceContext};
 
-use super::call::{INPUT_REQUESTS, INPUT_RESPONSES, REQUEST_STATE};
 use super::caller::Caller;
 use super::end::End;
 use super::exchange::{Exchange, Step};
-use super::roots::{self, Roots};
 use super::spans::{self, CallSpan};
 use super::state::{Stage, State, Suspended};
-use super::tools;
+use super::{roots, tools};
 use crate::limits::{EXIT_WAIT, INPUT_WAIT, TOOLS_MAX};
-use crate::upstream::{Peer, Request, SendError, Sender, Upstream};
+use crate::upstream::{Peer, Request, Roots, SendError, Sender, Upstream};
 use crate::wire::headers::{self, PARAM};
 use crate::wire::message::{
-    self, CALL, CANCELLED, INTERNAL_ERROR, METHOD_NOT_FOUND, Message, own_id,
+    self, CALL, CANCELLED, INPUT_REQUESTS, INPUT_RESPONSES, INTERNAL_ERROR, METHOD_NOT_FOUND,
+    Message, REQUEST_STATE, own_id,
 };
 use crate::wire::sse::{Event, JsonEvent as _};
 

@@ -4,16 +4,16 @@
 
 use std::collections::HashMap;
 
+use calls::Intent;
 use calls::json::Object;
 use hyper::HeaderMap;
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::identity::UNKNOWN_CLIENT;
+use super::identity::{Source, UNKNOWN_CLIENT};
 use super::notes::now_ms;
-use super::roots::Roots;
 use crate::limits::WATCHED_MAX;
-use crate::upstream::Peer;
+use crate::upstream::{Peer, Roots};
 use crate::wire::headers::{self, SESSION};
 
 pub(super) struct Sessions {
@@ -30,6 +30,8 @@ struct Session {
     connected_at_ms: u64,
     /// `None` until the client has told them, and again once it has announced a change.
     roots: Option<Roots>,
+    /// Those that the server was last told.
+    at_server: Roots,
     /// The roots of the gated calls that are running.
     pinned: Vec<Roots>,
     /// Whether the server has asked for the roots in vain.
@@ -91,11 +93,30 @@ impl Sessions {
         }
     }
 
+    /// The roots in which an intent would run in this client's context, or `None` if it must not.
+    pub(super) fn roots_for(&self, intent: &Intent, peer: &Peer) -> Option<Roots> {
+        // An earlier release recorded no roots, so only a repeat shows in which the call is wanted.
+        let stated = Source::from_metadata(&intent.origin).map(|source| source.roots);
+        let stated = stated.or_else(|| peer.roots.clone());
+        let fits = match (self.id(peer), &stated) {
+            (Some(id), _) => self.roots(&id)? == stated.clone().unwrap_or_default(),
+            (None, Some(roots)) => roots.is_empty() || peer.declares_roots(),
+            (None, None) => !peer.declares_roots(),
+        };
+        fits.then(|| stated.unwrap_or_default())
+    }
+
     pub(super) fn set_roots(&self, id: &str, roots: Option<Roots>) {
         if let Some(session) = self.all.lock().get_mut(id) {
             session.roots = roots;
         }
         self.told.send_replace(());
+    }
+
+    /// Goes by the roots that the server has, because the client does not list them.
+    pub(super) fn keep_roots(&self, id: &str) {
+        let at_server = self.all.lock().get(id).map(|session| session.at_server.clone());
+        self.set_roots(id, at_server);
     }
 
     /// Records the roots in an answer to the server, and returns whether the server may get it.
@@ -104,6 +125,9 @@ impl Sessions {
         let may_tell = self.all.lock().get_mut(id).is_none_or(|session| {
             let may_tell = session.pinned.iter().all(|pinned| pinned == roots);
             (session.roots, session.has_withheld) = (Some(roots.clone()), !may_tell);
+            if may_tell {
+                session.at_server.clone_from(roots);
+            }
             may_tell
         });
         self.told.send_replace(());
@@ -138,7 +162,7 @@ impl Sessions {
             let oldest = oldest.map(|(id, _)| id.clone()).unwrap_or_default();
             all.remove(&oldest);
         }
-        let (connected_at_ms, pinned) = (now_ms(), Vec::new());
-        all.insert(id, Session { name, connected_at_ms, roots, pinned, has_withheld: false });
+        let (connected_at_ms, (at_server, pinned, has_withheld)) = (now_ms(), Default::default());
+        all.insert(id, Session { name, connected_at_ms, roots, at_server, pinned, has_withheld });
     }
 }

@@ -20,13 +20,12 @@ use super::identity::{Identity, Relation, Source};
 use super::kept::Kept;
 use super::notes::{Kind, Notes};
 use super::recent::Recent;
-use super::roots::{self, Roots};
 use super::sessions::Sessions;
 use super::settings::{ProxySettings, RunOn};
 use super::turns::Turns;
 use crate::limits::{CALLS_MAX, LATE_ANSWERS_MAX, TAKEOVER_WAIT, WATCHED_MAX};
 use crate::tasks::Tasks;
-use crate::upstream::{Peer, Upstream};
+use crate::upstream::{Peer, Roots, Upstream};
 use crate::users::UserId;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -304,12 +303,12 @@ impl State {
     pub(super) fn is_misplaced(&self, intent: &Intent, peer: &Peer) -> bool {
         let origin = self.origins.lock().get(&intent.id).cloned();
         let mut peers = origin.iter().chain([peer]);
-        intent.phase.is_waiting() && peers.all(|it| roots::for_intent(self, intent, it).is_none())
+        intent.phase.is_waiting() && peers.all(|it| self.sessions.roots_for(intent, it).is_none())
     }
 
     /// Has an intent carried out as soon as it is allowed, for a client that asks for it.
     pub(super) fn adopt(&self, intent: &Intent, peer: &Peer) {
-        if !intent.phase.is_waiting() || roots::for_intent(self, intent, peer).is_none() {
+        if !intent.phase.is_waiting() || self.sessions.roots_for(intent, peer).is_none() {
             return;
         }
         // A call with roots needs a session of a client, and the one that made it may have ended.

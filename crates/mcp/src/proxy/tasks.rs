@@ -10,13 +10,16 @@ use calls::{Intent, Phase};
 use client::Error;
 use serde_json::json;
 
-use super::call::{self, INPUT_REQUESTS, INPUT_RESPONSES, OTHER_ROOTS, REQUEST_STATE};
+use super::call::{self, OTHER_ROOTS};
 use super::caller::Caller;
 use super::state::{Stage, State};
 use super::{results, run, withdraw};
 use crate::limits::RESULT_WAIT_MAX;
 use crate::upstream::Peer;
-use crate::wire::message::{INTERNAL_ERROR, INVALID_PARAMS, METHOD_NOT_FOUND};
+use crate::wire::message::{
+    INPUT_REQUESTS, INPUT_RESPONSES, INTERNAL_ERROR, INVALID_PARAMS, METHOD_NOT_FOUND,
+    REQUEST_STATE,
+};
 
 /// How often clients are asked to poll, in milliseconds.
 const POLL_MS: u64 = 2_000;

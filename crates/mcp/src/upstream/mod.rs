@@ -20,7 +20,7 @@ use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
 pub use http::ServerUrl;
-pub(crate) use peer::Peer;
+pub(crate) use peer::{Peer, Roots};
 pub use process::ChildCommand;
 
 use crate::credentials::Credentials;

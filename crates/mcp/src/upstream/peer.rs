@@ -18,13 +18,16 @@ use crate::wire::message::{
 const WITH_HANDSHAKE: &str = "2025-11-25";
 const WITHOUT_HANDSHAKE: &str = "2026-07-28";
 
+/// The URIs of a client's roots. The order counts: many servers resolve paths against the first.
+pub(crate) type Roots = Vec<String>;
+
 /// A session, or from revision 2026-07-28 on what every request says about its client.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Peer {
     pub(crate) headers: HeaderMap,
     pub(crate) user: Option<User>,
-    /// The URIs of the roots in which its call is made, if they are known.
-    pub(crate) roots: Option<Vec<String>>,
+    /// The roots in which its call is made, if they are known.
+    pub(crate) roots: Option<Roots>,
     /// Whether the proxy has opened it, and not a client.
     pub(crate) is_own: bool,
     meta: Option<Object>,

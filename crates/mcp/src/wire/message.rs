@@ -31,6 +31,12 @@ pub(crate) const META_CAPABILITIES: &str = "io.modelcontextprotocol/clientCapabi
 pub(crate) const META_CLIENT: &str = "io.modelcontextprotocol/clientInfo";
 pub(crate) const TASKS_EXTENSION: &str = "io.modelcontextprotocol/tasks";
 
+/// The questions in a server's `input_required`.
+pub(crate) const INPUT_REQUESTS: &str = "inputRequests";
+/// What a client's retry carries of it.
+pub(crate) const REQUEST_STATE: &str = "requestState";
+pub(crate) const INPUT_RESPONSES: &str = "inputResponses";
+
 /// How the ids of the proxy's own requests begin.
 const OWN_ID: &str = "qgate-";
 

@@ -39,9 +39,9 @@ pub(crate) struct McpArgs {
     /// for all its proxies
     #[arg(long, value_name = "NAME", value_parser = plain_name)]
     name: String,
-    /// Label for the system and account that the MCP server writes to, e.g. production. Proxies with
-    /// the same name and scope recognise and run each other's calls. The default is derived from
-    /// the server's start command and environment variables, or from its URL
+    /// Label for the system and account that the MCP server writes to, e.g. production. Proxies
+    /// with the same name and scope recognise and run each other's calls. The default is derived
+    /// from the server's start command and environment variables, or from its URL
     #[arg(long, value_name = "TEXT", value_parser = NonEmptyStringValueParser::new())]
     scope: Option<String>,
     /// Run by which the calls can be found and undone, e.g. ticket-4711. The default is a new run
