@@ -16,6 +16,7 @@ import sys
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
 HERE = Path(__file__).parent
@@ -181,3 +182,17 @@ class Gate:
     def reaches(self, intent_id, phase):
         until(lambda: self.intent(intent_id)["phase"] == phase, f"{intent_id} to be {phase}")
         return self.intent(intent_id)
+
+    def work(self, intent: str, restores: list[str] | None = None, **report: Any) -> None:
+        """Approves an intent if it is held, and carries it out as a worker."""
+        if (found := self.intent(intent))["phase"] == "held":
+            self.approve(intent)
+        claim = {"destinations": [found["resource"]]} | ({"restores": restores} if restores else {})
+        order = self.ask("/v1/executions/claim", claim, key=self.admin_key)
+        path = f"/v1/executions/{order['execution_id']}/report"
+        self.ask(path, {"status": "succeeded", **report}, key=order["execution_token"])
+
+    def write_and_undo(self, intent: str) -> None:
+        self.work(intent, undo={"function": "write", "before": 0, "after": 1})
+        rollback = self.ask(f"/v1/intents/{intent}/rollback", {}, key=self.admin_key)["intentId"]
+        self.work(rollback, ["write"])

@@ -87,3 +87,9 @@ def test_keys_approvals_and_doubts_outlast_a_rotation(processes: Processes, vend
     outcomes = [shop.outcome("POST /orders", text) for text in texts]
     assert outcomes == ["replayed", "sent", "in_doubt"]
     assert [vendor.writes(text) for text in texts] == [1, 1, 1]
+
+
+def test_repeat_of_an_undone_write_says_so(processes: Processes, vendor: Vendor) -> None:
+    shop = Shop(processes, vendor)
+    shop.gate.write_and_undo(shop.write("POST /orders", "large").headers["Qgate-Intent"])
+    assert shop.outcome("POST /orders", "large") == "undone"
