@@ -192,7 +192,7 @@ class Gate:
         path = f"/v1/executions/{order['execution_id']}/report"
         self.ask(path, {"status": "succeeded", **report}, key=order["execution_token"])
 
-    def write_and_undo(self, intent: str) -> None:
+    def write_and_undo(self, intent: str, agent_key: str | None = None) -> None:
         self.work(intent, undo={"function": "write", "before": 0, "after": 1})
-        rollback = self.ask(f"/v1/intents/{intent}/rollback", {}, key=self.admin_key)["intentId"]
-        self.work(rollback, ["write"])
+        rollback = self.ask(f"/v1/intents/{intent}/rollback", {}, key=agent_key or self.agent_key)
+        self.work(rollback["intentId"], ["write"])

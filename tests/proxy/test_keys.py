@@ -91,5 +91,6 @@ def test_keys_approvals_and_doubts_outlast_a_rotation(processes: Processes, vend
 
 def test_repeat_of_an_undone_write_says_so(processes: Processes, vendor: Vendor) -> None:
     shop = Shop(processes, vendor)
-    shop.gate.write_and_undo(shop.write("POST /orders", "large").headers["Qgate-Intent"])
+    intent = shop.write("POST /orders", "large").headers["Qgate-Intent"]
+    shop.gate.write_and_undo(intent, shop.proxy.env["QGATE_API_KEY"])
     assert shop.outcome("POST /orders", "large") == "undone"
