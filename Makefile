@@ -33,7 +33,7 @@ demo: build ## replay four incidents on a real gate with real targets, and check
 	$(BUILT)/qgate demo
 
 # Each has a script in scripts/. The longest come first, so that the others run alongside them.
-SUITES := $(addprefix test-,browser adapters mcp sdk typescript proxy audit traces examples schemas)
+SUITES := $(addprefix test-,browser adapters mcp sdk typescript stories proxy audit traces examples schemas)
 # The suites mostly wait, so they run beside the Rust tests, which count as one job.
 TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
@@ -42,11 +42,12 @@ ANSWERS := $(abspath $(TARGET))/answers.jsonl
 CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
 # LONG=1 adds repetitions, long fault runs and the other agent frameworks.
 LONG ?= $(QGATE_LONG)
+override LONG := $(filter-out 0,$(LONG))
 export QGATE_LONG := $(LONG)
 RUST_TESTS = $(NEXTEST) $(if $(LONG),--profile long) $(NEXTEST_FLAGS)
 SUBMAKE_FLAGS := --no-print-directory --keep-going
 
-.PHONY: test test-rust test-crashes test-contract build-tests beside-suites rust-tests $(SUITES)
+.PHONY: test test-rust test-crashes test-contract build-tests beside-suites light-tests $(SUITES)
 test: tools-test build ## test every feature once; LONG=1 adds repetitions, long fault runs and all agent frameworks
 	@echo 'the SDK, MCP and browser suites run beside the Rust tests; each prints its output when it ends'
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line --assume-old=build \
@@ -56,10 +57,11 @@ test: tools-test build ## test every feature once; LONG=1 adds repetitions, long
 
 # The output of another make is not held back, so this shows its progress.
 beside-suites:
-	@$(MAKE) $(SUBMAKE_FLAGS) --output-sync=none --assume-old=build rust-tests \
+	@$(MAKE) $(SUBMAKE_FLAGS) --output-sync=none --assume-old=build light-tests \
 		$(if $(LONG),test-crashes)
 
-rust-tests: build-tests
+# The Rust tests that can share the machine, and the contract tests of their answers.
+light-tests: build-tests
 	@rm -f $(ANSWERS)
 	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(RUST_TESTS) --status-level slow \
 		--filterset 'not ($(CLUSTER_TESTS))'
@@ -71,6 +73,7 @@ build-tests: tools-test-rust
 
 test-rust: build-tests ## run only the Rust tests; NEXTEST_FLAGS adds to cargo-nextest's options
 	@$(STAGE) rust-tests $(RUST_TESTS)
+	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
 
 # This compiles the ledger and the store again, with crash points.
 test-crashes: tools-test-rust
@@ -105,9 +108,15 @@ release-clusters: ## check the packages, and inject faults and planted bugs into
 	@$(call checks,PROFILE=release test-packages moments faults planted-faults)
 
 release-clients: ## check upgrades from older releases, their SDK tests, and other versions of frameworks and clients
-	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients)
+	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients stories)
 
-.PHONY: test-released-sdks test-frameworks test-proxy-clients
+.PHONY: stories test-released-sdks test-frameworks test-proxy-clients
+STORIES ?= 200
+stories: FIRST_SEED ?= $(shell date +%s)
+stories: tools-agents build ## play 200 stories through each entrance, from new seeds that are printed; STORIES=1000 FIRST_SEED=1 changes a run
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) stories scripts/test-stories \
+		--stories $(STORIES) --seed $(FIRST_SEED)
+
 test-proxy-clients: tools-proxy-clients build ## test the HTTP proxy with all eight clients
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) proxy-clients scripts/test-proxy --all-clients
 

@@ -52,7 +52,8 @@ class Staff:
             await self.approve(rollback["intent_id"])
         rollback = await self._ask(self._admin, f"/v1/intents/{rollback['intent_id']}")
         function = rollback["payload"]["function"]
-        claim = {"destinations": [rollback["resource"]], "restores": [function]}
+        # The search for it may take a while in a long run.
+        claim = {"destinations": [rollback["resource"]], "restores": [function], "wait": "60s"}
         order = await self._ask(self._admin, "/v1/executions/claim", claim)
         await self._report(order["execution_id"], "succeeded")
 
