@@ -61,6 +61,7 @@ nav:
   - Concepts:
       - concepts/README.md
       - concepts/guarantees.md
+      - concepts/retries.md
   - Guides:
       - Write agents:
           - guides/agents/python.md
