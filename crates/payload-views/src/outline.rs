@@ -28,6 +28,9 @@ use crate::operations::Operations;
 
 /// The path of the metadata.
 const METADATA: &str = "(metadata)";
+/// Metadata that the MCP proxy of earlier releases did not send. It is no part of the shape, so
+/// that their standing approvals still apply.
+const NEWER_METADATA: [&str; 2] = ["mcp_client", "mcp_roots"];
 const FIELDS_SHOWN: usize = 20;
 const OPERATIONS_SHOWN: usize = 8;
 /// The path of the sample that stands for all fields which are not shown.
@@ -219,7 +222,7 @@ impl Outline {
             && !matches!(payload, Payload::Reference(_) | Payload::Absent);
         // A broken mail is not decided with the good ones, nor covered by their standing approval.
         let placeholders = Placeholders::default().find(value).len();
-        let digest = fields.digest();
+        let digest = fields.digest(&[]);
         let digest = if placeholders == 0 { digest } else { Digest::of_parts(&[b"?", &digest.0]) };
         let operations = Operations::find(&reading, metadata);
         let shape = Shape { fields: digest, is_counted, operations: operations.digest() };
@@ -341,15 +344,16 @@ impl<'v> Fields<'v> {
         }
     }
 
-    fn digest(&self) -> Digest {
+    fn digest(&self, ignored: &[&str]) -> Digest {
         let mut bytes = Vec::new();
         for (step, within) in &self.within {
-            let (kind, name) = match step {
-                Step::Member(name) => (0, *name),
-                Step::Item => (1, ""),
-                Step::Metadata => (2, ""),
+            let (kind, name, within) = match step {
+                Step::Member(name) if ignored.contains(name) => continue,
+                Step::Member(name) => (0, *name, within.digest(&[])),
+                Step::Item => (1, "", within.digest(&[])),
+                Step::Metadata => (2, "", within.digest(&NEWER_METADATA)),
             };
-            bytes.extend(Digest::of_parts(&[&[kind], name.as_bytes(), &within.digest().0]).0);
+            bytes.extend(Digest::of_parts(&[&[kind], name.as_bytes(), &within.0]).0);
         }
         Digest::of(&bytes)
     }
@@ -479,6 +483,8 @@ mod tests {
         let with = |metadata| Outline::of(&Payload::Absent, Some(&metadata));
         assert_eq!(with(json!({ "to": 1 })).fields, ["(metadata).to"]);
         assert_ne!(with(json!({ "to": 1 })).shape, with(json!({ "cc": 1 })).shape);
+        let newer = with(json!({ "to": 1, "mcp_client": "editor", "mcp_roots": ["file:///a"] }));
+        assert_eq!((newer.shape, newer.fields_total), (with(json!({ "to": 1 })).shape, 3));
         let wide = of((0..50).map(|n| (format!("f{n}"), Value::from("é".repeat(99)))).collect());
         assert_eq!((wide.fields.len(), wide.fields_total, wide.values.len()), (20, 50, 21));
         assert_eq!(wide.values[0].first.text.chars().count(), CHARS_SHOWN + 1);
