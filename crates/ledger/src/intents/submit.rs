@@ -45,7 +45,9 @@ use crate::rows::{AgentRow, Content, Decision, HELD_BEFORE_RESTORE, Head};
 use crate::rules::events::RulesEvent;
 use crate::sameness::duplicates::{bound_key_digest, window_open};
 use crate::sameness::keys::Keys;
-use crate::sameness::{self, Recognition, Submission, rejections};
+use crate::sameness::recognise::{self, Recognition, recognise};
+use crate::sameness::rejections;
+use crate::sameness::submission::{Submission, identity_of};
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
 
@@ -90,15 +92,15 @@ pub(crate) fn submit(
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
     let context = Context { ledger, namespace, stamp };
-    let identity = sameness::identity_of(ledger, command)?;
+    let identity = identity_of(ledger, command)?;
     let submission = Submission { command, agent: &agent, credential: key.id, identity };
     let Recognition { settled, twins } =
-        sameness::recognise(&context, &submission, || check_facts(&context, command, &policy))?;
+        recognise(&context, &submission, || check_facts(&context, command, &policy))?;
     let mut done = match settled {
         Some(done) => done,
         None => judge_new(&context, envelope, &submission, &policy)?,
     };
-    sameness::bind(&submission, &mut done);
+    recognise::bind(&submission, &mut done);
     quota::set::charge(&mut done, quotas, command);
     twins.update(&mut done);
     Ok(done)

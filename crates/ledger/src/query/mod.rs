@@ -21,7 +21,7 @@ pub(crate) mod state;
 pub(crate) mod submits;
 mod texts;
 pub(crate) mod tree;
-mod undone;
+pub(crate) mod undone;
 pub(crate) mod windows;
 pub(crate) mod workers;
 

@@ -8,7 +8,7 @@
 //! released only by votes that meet the intent's own rule, or that of its undo.
 
 mod changes;
-mod context;
+pub(crate) mod context;
 mod rejudge;
 pub(crate) mod undo;
 

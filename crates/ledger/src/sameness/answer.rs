@@ -5,7 +5,8 @@
 
 use types::{IntentId, NamespaceId, Phase};
 
-use crate::query::{state, undone_by};
+use crate::query::state;
+use crate::query::undone::undone_by;
 use crate::read::{Fault, Read};
 use crate::reply::Reply;
 

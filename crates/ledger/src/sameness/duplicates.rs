@@ -7,14 +7,14 @@ use alloc::vec::Vec;
 use types::codec::decode;
 use types::{AgentId, Digest, NamespaceId, Proposal};
 
-use super::Submission;
+use super::submission::Submission;
 use crate::command::Submit;
 use crate::event::Event;
 use crate::event::parts::RefusedBy;
 use crate::intents::judge::Judged;
 use crate::query::state;
 use crate::read::Read;
-use crate::release::Context;
+use crate::release::context::Context;
 use crate::reply::{Duplicate, Reply};
 use crate::rows::{AgentRow, IdempotencyKeyRow};
 use crate::table;

@@ -10,13 +10,14 @@ use alloc::vec::Vec;
 use failpoints::Bug;
 use types::{AgentId, Digest, IntentId, Phase, Proposal};
 
-use super::{Comparison, Submission, Write};
+use super::submission::Submission;
+use super::write::{Comparison, Write};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::release::Context;
+use crate::release::context::Context;
 use crate::reply::{OpenIntent, Reply};
 use crate::rows::Head;
 use crate::table;

@@ -10,7 +10,7 @@ use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::{REQUEST_KEY_KEPT_MS, REQUEST_KEYS_MAX};
 use types::{Digest, IntentId, LogTime, NamespaceId};
 
-use super::identity_of;
+use super::submission::identity_of;
 use crate::archive::catalog::may_be_archived;
 use crate::command::{BoundKey, Command, Envelope, RequestKey, SubmitIdentity};
 use crate::query::state;

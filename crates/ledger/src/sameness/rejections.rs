@@ -14,7 +14,7 @@ use types::levels::REVIEW_LEVEL;
 use types::limits::REJECTION_KEPT_MS;
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Phase};
 
-use super::{Comparison, Sameness, Write};
+use super::write::{Comparison, Sameness, Write};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::people::events::PeopleEvent;

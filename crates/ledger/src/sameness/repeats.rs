@@ -10,9 +10,9 @@
 use types::codec::decode;
 use types::{Digest, Effect, LogTime, Phase};
 
-use super::Submission;
 use super::duplicates::refused;
 use super::join::join_key;
+use super::submission::Submission;
 use crate::command::Repeats;
 use crate::command::worker::Starter;
 use crate::event::Event;
@@ -20,7 +20,7 @@ use crate::event::intent::OpenEvent;
 use crate::event::parts::RefusedBy;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::release::Context;
+use crate::release::context::Context;
 use crate::reply::Duplicate;
 use crate::rows::{Head, IdempotencyKeyRow};
 use crate::table;

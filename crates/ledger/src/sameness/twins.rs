@@ -13,14 +13,15 @@ use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
 use types::{Digest, IntentId, NamespaceId};
 
 use super::join::joinable;
-use super::{Comparison, Submission, Write};
+use super::submission::Submission;
+use super::write::{Comparison, Write};
 use crate::decoded;
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::release::Context;
+use crate::release::context::Context;
 use crate::reply::Reply;
 use crate::table::inline::InlineKey;
 use crate::table::{self, Table};

@@ -1,6 +1,6 @@
 //! Dedup keys that are the ids of declared subjects, and so are compared as declared.
 
-use std::collections::HashSet;
+use std::collections::BTreeSet;
 
 use payloads::View;
 use payloads::meanings::{SubjectIds, compared_id};
@@ -11,7 +11,7 @@ use serde_json::Value;
 pub(super) struct Subjects<'v> {
     all: &'v [SubjectIds],
     /// The ids of those that are not compared exactly.
-    inexact: Vec<(Comparison, HashSet<&'v str>)>,
+    inexact: Vec<(Comparison, BTreeSet<&'v str>)>,
 }
 
 impl<'v> Subjects<'v> {
