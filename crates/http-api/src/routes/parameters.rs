@@ -130,7 +130,7 @@ fn in_query(name: &str, operation: &str) -> Meaning {
         ),
         ("former_key", _) => (
             String::schema(),
-            "A line also counts as a retry of a request whose key was this value, a hyphen and \
+            "Each line is also compared with the request whose key was this value, a hyphen and \
              the line's number. Earlier releases of `qgate` sent such keys.",
         ),
         ("twins", _) => (

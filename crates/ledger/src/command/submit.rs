@@ -41,6 +41,9 @@ pub struct SubmitIdentity {
     /// Digest of the metadata that says where the write goes, such as a proxied request's URL.
     #[n(4)]
     pub place: Option<Digest>,
+    /// The keys that an earlier release gave the line with this number in the same batch.
+    #[n(5)]
+    pub numbered_keys: Vec<Digest>,
 }
 
 /// See [`crate::Command::Submit`].

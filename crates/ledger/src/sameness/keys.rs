@@ -58,9 +58,12 @@ impl<'k> Keys<'k> {
     /// Those that no other request may have. The first one that has a reply decides.
     fn own(self) -> impl Iterator<Item = BoundKey> {
         let RequestKey { digest, body, call } = self.key;
-        let of_agent = self.identity.and_then(|it| it.agent_key);
+        let further = self
+            .identity
+            .into_iter()
+            .flat_map(|identity| identity.agent_key.iter().chain(&identity.numbered_keys).copied());
         let with_body = move |digest| BoundKey { digest, body };
-        [with_body(digest)].into_iter().chain(call).chain(of_agent.map(with_body))
+        [with_body(digest)].into_iter().chain(call).chain(further.map(with_body))
     }
 
     /// See [`SubmitIdentity::other_keys`].

@@ -4,21 +4,25 @@
 
 use std::collections::HashMap;
 
-use api::legacy::aliases::{EXPIRES_IN, REQUEST_KEY_ALIAS};
-use api::{IntentFields, field};
+use api::legacy::aliases::{DESTINATION, OF_SUBMITS};
+use api::{IntentFields, SubmitRequest, field};
 use payloads::json::{canonical, digest_with_plain_numbers, parse_str};
+use serde_json::{Map, Value};
 use types::Digest;
 
-/// The members that do not say what is written, or where.
-const IGNORED: [&str; 5] = [
-    field!(IntentFields, run).name(),
-    field!(IntentFields, context).name(),
-    field!(IntentFields, join).name(),
-    field!(IntentFields, expires_in).name(),
-    EXPIRES_IN.name(),
+const RESOURCE: &str = field!(IntentFields, resource).name();
+/// The members that say what is written and where, and the line's own keys. A line that changes in
+/// any other keeps its key, so the gate refuses it instead of writing again.
+const CONTENT: [&str; 8] = [
+    RESOURCE,
+    field!(IntentFields, action).name(),
+    field!(IntentFields, trigger).name(),
+    field!(SubmitRequest, payload).name(),
+    field!(IntentFields, metadata).name(),
+    field!(IntentFields, on_behalf_of).name(),
+    field!(IntentFields, idempotency_key).name(),
+    field!(IntentFields, request_key).name(),
 ];
-const KEY_SPELLINGS: [&str; 2] =
-    [field!(IntentFields, request_key).name(), REQUEST_KEY_ALIAS.name()];
 
 /// A key for each line, from the batch's key, the line's content and its count among equal lines.
 pub(super) fn line_keys(batch_key: &str, text: &str) -> Vec<String> {
@@ -34,41 +38,54 @@ pub(super) fn line_keys(batch_key: &str, text: &str) -> Vec<String> {
 
 /// The same for lines that ask for the same write.
 fn content(line: &str) -> Digest {
-    let Ok(mut value) = parse_str(line) else { return Digest::of(line.as_bytes()) };
-    if let Some(members) = value.as_object_mut() {
-        members.retain(|name, value| {
-            let is_no_key = value.is_null() && KEY_SPELLINGS.contains(&name.as_str());
-            !is_no_key && !IGNORED.contains(&name.as_str())
-        });
-    }
-    let text = canonical(&value);
+    let Ok(Value::Object(members)) = parse_str(line) else { return Digest::of(line.as_bytes()) };
+    let is_empty = |value: &Value| value.is_null() || value.as_object().is_some_and(Map::is_empty);
+    let members = members.into_iter().filter(|(_, value)| !is_empty(value));
+    let content = members.filter_map(|(name, value)| Some((content_name(&name)?.into(), value)));
+    let text = canonical(&Value::Object(content.collect()));
     digest_with_plain_numbers(text.as_bytes()).unwrap_or_else(|| Digest::of(text.as_bytes()))
+}
+
+/// The usual name of a member in any of its spellings, if it is content.
+fn content_name(name: &str) -> Option<&'static str> {
+    let usual =
+        OF_SUBMITS.iter().find(|(_, alias)| *alias == name).map_or(name, |(usual, _)| usual);
+    let usual = if usual == DESTINATION.name() { RESOURCE } else { usual };
+    CONTENT.into_iter().find(|content| *content == usual)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_line_keeps_its_key_wherever_it_is() {
-        let before = line_keys("monday", "{\"a\":1}\n{\"a\":3}\n{\"a\":3}\n");
-        let after = line_keys("monday", "{\"a\":3}\n{\"a\":2}\n{\"a\":1}\n{\"a\":3}");
-        assert_eq!([&after[2], &after[0], &after[3]], [&before[0], &before[1], &before[2]]);
-        assert_ne!(before[1], before[2], "equal lines are two writes");
-        assert!(!before.contains(&after[1]));
-        assert_ne!(line_keys("tuesday", "{\"a\":1}")[0], before[0]);
+    /// The keys of lines with these payloads.
+    fn keys(batch_key: &str, payloads: &[u32]) -> Vec<String> {
+        let lines: Vec<_> = payloads.iter().map(|one| format!("{{\"payload\":{one}}}")).collect();
+        line_keys(batch_key, &lines.join("\n"))
     }
 
     #[test]
-    fn a_line_keeps_its_key_however_it_is_written() {
-        let plain = line_keys("k", r#"{"a":10,"b":2}"#);
-        for line in [
-            "{ \"b\": 2, \"a\": 1e1 }\r\n",
-            r#"{"a":10,"b":2,"run":"second","context":{"reason":"again"}}"#,
-            r#"{"a":10,"b":2,"join":true,"expires_in":"2h"}"#,
-            r#"{"a":10,"b":2,"request_key":null}"#,
+    fn a_line_keeps_its_key_wherever_it_is() {
+        let (before, after) = (keys("monday", &[1, 3, 3]), keys("monday", &[3, 2, 1, 3]));
+        assert_eq!([&after[2], &after[0], &after[3]], [&before[0], &before[1], &before[2]]);
+        assert_ne!(before[1], before[2], "equal lines are two writes");
+        assert!(!before.contains(&after[1]));
+        assert_ne!(keys("tuesday", &[1])[0], before[0]);
+    }
+
+    #[test]
+    fn only_what_is_written_and_where_changes_the_key_of_a_line() {
+        let plain = line_keys("k", r#"{"resource":"r","payload":10}"#);
+        for (line, is_same) in [
+            ("{ \"payload\": 1e1, \"destination\": \"r\" }\r\n", true),
+            (r#"{"resource":"r","payload":10,"run":"second","context":{"reason":"again"}}"#, true),
+            (r#"{"resource":"r","payload":10,"join":true,"exported_at":"today"}"#, true),
+            (r#"{"resource":"r","payload":10,"metadata":{},"request_key":null}"#, true),
+            (r#"{"resource":"s","payload":10}"#, false),
+            (r#"{"resource":"r","payload":10,"metadata":{"tenant":"a"}}"#, false),
+            (r#"{"resource":"r","payload":10,"onBehalfOf":"ann"}"#, false),
         ] {
-            assert_eq!(line_keys("k", line), plain, "{line}");
+            assert_eq!(line_keys("k", line) == plain, is_same, "{line}");
         }
     }
 }

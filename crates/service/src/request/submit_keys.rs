@@ -122,7 +122,8 @@ impl KeySettings {
         };
         let identity = SubmitIdentity {
             agent_key: Some(self.agent_key(self.route, sent)),
-            other_keys: self.other_keys(sent, line),
+            other_keys: self.other_keys(sent),
+            numbered_keys: line.map(|line| self.numbered_keys(line)).unwrap_or_default(),
             key_lifetime_ms: self.lifetime_ms.filter(|ms| *ms > REQUEST_KEY_KEPT_MS),
             stated_metadata,
             place: None,
@@ -182,18 +183,18 @@ impl KeySettings {
         Digest::of_parts(&[b"Idempotency-Key of an agent", &agent, route.as_bytes(), sent])
     }
 
-    fn other_keys(&self, sent: &[u8], line: Option<usize>) -> Vec<Digest> {
+    fn other_keys(&self, sent: &[u8]) -> Vec<Digest> {
         let other_route = if self.route == INTENTS_ROUTE { PROPOSE_ROUTE } else { INTENTS_ROUTE };
-        let scoped = |scope: &KeyScope, sent: &[u8]| digest(*scope, self.route, sent);
-        let mut keys = vec![self.agent_key(other_route, sent)];
-        keys.extend(self.other_scopes.iter().map(|scope| scoped(scope, sent)));
-        if let Some((batch, line)) = self.former_batch_key.as_ref().zip(line) {
-            let numbered = format!("{batch}-{line}").into_bytes();
-            let scopes = self.other_scopes.iter().chain([&self.scope]);
-            keys.extend(scopes.map(|scope| scoped(scope, &numbered)));
-            keys.push(self.agent_key(self.route, &numbered));
-        }
-        keys
+        let scoped = self.other_scopes.iter().map(|scope| digest(*scope, self.route, sent));
+        scoped.chain([self.agent_key(other_route, sent)]).collect()
+    }
+
+    fn numbered_keys(&self, line: usize) -> Vec<Digest> {
+        let Some(batch) = &self.former_batch_key else { return Vec::new() };
+        let sent = format!("{batch}-{line}").into_bytes();
+        let scopes = self.other_scopes.iter().chain([&self.scope]);
+        let scoped = scopes.map(|scope| digest(*scope, self.route, &sent));
+        scoped.chain([self.agent_key(self.route, &sent)]).collect()
     }
 
     /// Binds `Gate-Call-Key` to a body, whose digest is `whole`.

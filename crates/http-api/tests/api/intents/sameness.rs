@@ -94,6 +94,8 @@ async fn a_batch_with_numbered_keys_is_recognised_under_its_former_key() {
     for at in [0, 1] {
         assert_eq!(again.body[at]["intent_id"], first.body[at]["intent_id"]);
     }
+    let [_, moved] = lines(["a", "b"]);
+    assert_eq!(batch(&api, "former_key=monday", &[moved]).await.body[0]["status"], 422);
 }
 
 #[tokio::test]
