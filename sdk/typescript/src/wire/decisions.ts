@@ -177,6 +177,7 @@ interface components {
             status: string;
             too_few_approvers?: components["schemas"]["TooFewApprovers"];
             trigger?: string | null;
+            undone_by?: string;
             warnings?: components["schemas"]["FieldWarning"][];
         };
         TooFewApprovers: {
