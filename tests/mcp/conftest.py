@@ -142,7 +142,7 @@ def relay(gate):
             True,
             False,
         )
-        server.refuses = None
+        server.refuses, server.has_feed = None, True
         server.env = {"QGATE_ENDPOINT": f"http://127.0.0.1:{server.server_port}"}
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield server

@@ -15,6 +15,8 @@ class Relay(BaseHTTPRequestHandler):
         server = self.server
         if not self.path.startswith("/v1/changes"):
             server.routes.append(f"{self.command} {self.path}")
+        elif "after=" in self.path and not server.has_feed:
+            return self.send_error(503)
         if server.refuses and self.path.endswith(server.refuses):
             return self.send_error(503)
         if not server.claims:

@@ -116,20 +116,30 @@ def test_an_answer_that_crosses_its_cancellation_is_kept(shop: Any, state: Json)
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
-def test_an_approved_result_answers_a_repeat_until_the_client_moves_on(
-    shop: Any, gate: Gate
-) -> None:
-    client = shop.connect()
-
-    def approve(value: str) -> None:
-        intent = intent_in(client.call("held_write", {"set": value}))
+@pytest.mark.parametrize("restarts", [False, True])
+def test_each_unfetched_result_answers_one_repeat(shop: Any, gate: Gate, restarts: bool) -> None:
+    client, calls = shop.connect(), [{"set": "a"}, {"set": "b"}]
+    for intent in [intent_in(client.call("held_write", call)) for call in calls]:
         gate.approve(intent)
         gate.reaches(intent, "succeeded")
+    client.call("write")
+    if restarts:
+        kill(client.process)
+        client = shop.connect()
+    assert all(is_replayed(client.call("held_write", call)) for call in calls)
+    assert writes(shop) == len(shop.intents()) == 3
+    assert "Held" in text_of(client.call("held_write", calls[0]))
 
-    approve("on")
-    approve("off")
-    assert is_replayed(client.call("held_write", {"set": "off"}))
-    assert "Held" in text_of(client.call("held_write", {"set": "on"}))
+
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_doubt_bars_another_client_before_the_feed_announces_it(shop: Any, relay: Any) -> None:
+    relay.has_feed = False
+    other = shop.connect(env=relay.env, name="other")
+    # A proxy lists the open calls once, before its first one.
+    other.call("write")
+    doubt = intent_in(shop.connect().call("crash"))
+    assert f"{doubt} is in doubt" in text_of(other.call("crash"))
+    assert shop.calls() == [("write", {}), ("crash", {})]
 
 
 @pytest.mark.routes("stdio", "child", "handshake")

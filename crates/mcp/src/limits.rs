@@ -111,7 +111,7 @@ pub(crate) const RUNNING_POLL: Duration = Duration::from_secs(1);
 pub(crate) const ROOTS_WAIT: Duration = Duration::from_secs(10);
 /// How long after its call's end a result that was not delivered answers a repeat.
 pub(crate) const RESULT_LIFE: Duration = Duration::from_secs(24 * 60 * 60);
-/// The same for an approved call, whose client need not ask for the result at all.
-pub(crate) const APPROVED_RESULT_LIFE: Duration = Duration::from_secs(10 * 60);
+/// How long after its submit a call that started at once can become a doubt, with a wide margin.
+pub(crate) const NEW_DOUBT_AGE_MAX: Duration = ORDER_LIFE.saturating_mul(2);
 /// How long a note is kept: longer than a call can be held.
 pub(crate) const NOTE_LIFE: Duration = Duration::from_secs(32 * 24 * 60 * 60);

@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
 use calls::Fingerprint;
 use parking_lot::Mutex;
@@ -12,8 +13,8 @@ use serde_json::json;
 
 use super::caller::{Caller, ClientId, RequestKey};
 use super::identity::{UNKNOWN_CLIENT, short_digest};
-use super::notes::{Kind, Lock, Note, Notes};
-use crate::limits::CALLS_MAX;
+use super::notes::{Kind, Lock, Note, Notes, now_ms};
+use crate::limits::{CALLS_MAX, WATCHED_MAX};
 use crate::upstream::Sender;
 
 // The fields of a note.
@@ -31,6 +32,8 @@ pub(super) struct Deliveries {
     identity: String,
     /// The newest requests that got an outcome, each with the notes that this removed.
     answered: Mutex<VecDeque<(RequestKey, Vec<Note>)>>,
+    /// The newest intents that clients got for calls that did not create them.
+    joined: Mutex<VecDeque<(ClientId, String)>>,
     /// It lasts until the client on standard input has left.
     input: Mutex<Option<Lock>>,
 }
@@ -39,7 +42,13 @@ impl Deliveries {
     pub(super) fn new(notes: Arc<Notes>, identity: &str, is_on_stdio: bool) -> Arc<Self> {
         let input = is_on_stdio.then(|| notes.lock(ClientId::on_stdio().to_string()));
         let (identity, answered) = (short_digest(identity), Mutex::default());
-        Arc::new(Self { notes, identity, answered, input: Mutex::new(input) })
+        Arc::new(Self {
+            notes,
+            identity,
+            answered,
+            joined: Mutex::default(),
+            input: Mutex::new(input),
+        })
     }
 
     /// Shows that a client is still there, so that no other is taken for its successor.
@@ -68,6 +77,19 @@ impl Deliveries {
         self.notes.add(&Note::new(Kind::Undelivered, fields.into()));
     }
 
+    /// Notes that a client got an intent for a call that did not create it.
+    pub(super) fn join(&self, client: ClientId, intent: &str) {
+        let mut joined = self.joined.lock();
+        if joined.len() >= WATCHED_MAX {
+            joined.pop_front();
+        }
+        joined.push_back((client, intent.to_owned()));
+    }
+
+    pub(super) fn has_joined(&self, client: ClientId, intent: &str) -> bool {
+        self.joined.lock().iter().any(|(other, id)| *other == client && id == intent)
+    }
+
     /// Records roots that became known only while the call ran.
     pub(super) fn set_roots(&self, intent: &str, roots: &[String]) {
         for mut note in self.about(intent) {
@@ -82,6 +104,18 @@ impl Deliveries {
         let roots = roots_digest(caller.roots());
         let own = self.of_call(caller, call).filter(|note| note.fields[ROOTS] == roots);
         own.map(|note| note.fields[INTENT].clone()).collect()
+    }
+
+    /// The intents of this call, up to an age, whose outcome a client of any proxy has yet to
+    /// receive.
+    pub(super) fn expected_by_any(&self, call: Fingerprint, age_max: Duration) -> Vec<String> {
+        let (call, now_ms) = (short_digest(call.as_bytes()), now_ms());
+        let is_wanted = |note: &Note| {
+            note.fields.get(CALL) == Some(&call)
+                && Duration::from_millis(now_ms.saturating_sub(note.at_ms)) <= age_max
+        };
+        let notes = self.notes.all(Kind::Undelivered).into_iter().filter(is_wanted);
+        notes.map(|note| note.fields[INTENT].clone()).collect()
     }
 
     /// Whether the caller may be repeating a call that was made in roots.

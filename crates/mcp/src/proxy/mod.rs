@@ -13,7 +13,6 @@ mod exchange;
 mod identity;
 mod kept;
 mod notes;
-mod recent;
 mod results;
 mod roots;
 mod run;

@@ -35,7 +35,7 @@ pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Resul
     let result = naming(result, &intent.id, intent.phase);
     Ok(if !intent.is_new && caller.params.is("name", &intent.tool) {
         repeated(result, intent)
-    } else if state.recent.lock().has_joined(caller.client, &intent.id) {
+    } else if state.deliveries.has_joined(caller.client, &intent.id) {
         replayed(result, intent)
     } else {
         result
@@ -121,8 +121,9 @@ fn replayed(result: Object, intent: &Intent) -> Object {
 pub(super) fn foreign(intent: &Intent) -> Object {
     failure(&format!(
         "No call of this server has this intent_id. The call {} was made through a proxy with \
-         another server, directory or credentials, and only such a proxy runs it or \
-         returns its result. Its phase is {}. Tell the user before you make it again.",
+         another server, directory or credentials, or with another API key for Quorum Gate, as \
+         before a rotation, and only such a proxy runs it or returns its result. Its phase is \
+         {}. Tell the user before you make it again.",
         intent.id,
         intent.phase.name()
     ))

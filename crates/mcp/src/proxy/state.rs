@@ -19,7 +19,6 @@ use super::deliveries::Deliveries;
 use super::identity::{Identity, Relation, Source};
 use super::kept::Kept;
 use super::notes::{Kind, Notes};
-use super::recent::Recent;
 use super::sessions::Sessions;
 use super::settings::{ProxySettings, RunOn};
 use super::turns::Turns;
@@ -64,7 +63,6 @@ pub(super) struct State {
     pub(super) turns: Turns,
     pub(super) notes: Arc<Notes>,
     pub(super) deliveries: Arc<Deliveries>,
-    pub(super) recent: Mutex<Recent>,
     pub(super) sessions: Sessions,
     /// The tools that have asked a client without a session for its roots.
     pub(super) rooted_tools: Mutex<HashSet<String>>,
@@ -135,7 +133,6 @@ impl State {
             backlog: Mutex::default(),
             loaded: OnceCell::new(),
             turns: Turns::default(),
-            recent: Mutex::default(),
             rooted_tools: Mutex::default(),
             kept: Mutex::default(),
             late: (Tasks::default(), Arc::new(Semaphore::new(LATE_ANSWERS_MAX))),

@@ -18,7 +18,7 @@ use super::state::{Stage, State};
 use super::turns::Turn;
 use super::{approved, roots, withdraw};
 use crate::limits::{
-    APPROVED_RESULT_LIFE, BACKLOG_WAIT, RESULT_LIFE, RESULT_WAIT_MAX, RUNNING_POLL, SUBMITS_MAX,
+    BACKLOG_WAIT, NEW_DOUBT_AGE_MAX, RESULT_LIFE, RESULT_WAIT_MAX, RUNNING_POLL, SUBMITS_MAX,
 };
 
 /// The member of `_meta` in which a client sends the context of a call.
@@ -151,11 +151,6 @@ impl<'c> Call<'c> {
             let is_repeated = match intent.phase {
                 // The gate records a join, which moves the call behind the client's others.
                 Phase::Held | Phase::Allowed if self.joins(&intent.origin) => continue,
-                Phase::Succeeded | Phase::Undone if intent.is_reviewed => {
-                    // Its client was told not to repeat it, and a new call is reviewed again.
-                    intent.age() < APPROVED_RESULT_LIFE
-                        && state.recent.lock().is_latest(caller.client, &id)
-                }
                 Phase::Succeeded | Phase::Undone => intent.age() < RESULT_LIFE,
                 phase => phase.is_open(),
             };
@@ -168,6 +163,7 @@ impl<'c> Call<'c> {
     }
 
     async fn open_or_new(&self) -> Result<Submitted, Error> {
+        self.load_new_doubts().await?;
         if let Some(intent) = self.unjoinable().await? {
             return Ok((intent, None));
         }
@@ -176,6 +172,22 @@ impl<'c> Call<'c> {
             self.state.learn_identity(&intent);
         }
         Ok((intent, order))
+    }
+
+    /// Adds the equal doubts of other proxies to the backlog. The gate does not join the calls of
+    /// different clients, and its feed may announce a doubt later than that call's client is told.
+    async fn load_new_doubts(&self) -> Result<(), Error> {
+        let state = self.state;
+        for id in state.deliveries.expected_by_any(self.fingerprint, NEW_DOUBT_AGE_MAX) {
+            if state.backlog.lock().contains(&id) {
+                continue;
+            }
+            let intent = state.gate.read(&id, Duration::ZERO).await?;
+            if intent.is_some_and(|intent| intent.phase == Phase::InDoubt) {
+                state.refreshed(&id).await?;
+            }
+        }
+        Ok(())
     }
 
     /// The open call that this one repeats or that bars it, among those that the gate cannot join.
@@ -270,7 +282,9 @@ impl<'c> Call<'c> {
         if intent.phase.is_pending() {
             state.deliveries.expect(caller, self.fingerprint, &intent.id);
         }
-        state.recent.lock().insert(caller.client, intent);
+        if !intent.is_new {
+            state.deliveries.join(caller.client, &intent.id);
+        }
         let mut backlog = state.backlog.lock();
         backlog.insert(intent, relation, self.fingerprint);
         backlog.made(intent, caller.client, caller.key.clone());
