@@ -268,3 +268,14 @@ def test_concurrent_calls_each_get_the_id_of_their_own_intent(real):
         return await asyncio.gather(*map(write, range(10)))
 
     assert asyncio.run(main()) == list(range(10))
+
+
+def test_a_refusal_names_its_field_once(real):
+    with pytest.raises(qg.Refused, match="invalid_request: key_lifetime: expected"):
+        real.agent.submit("allow.r", {}, key="k", key_lifetime="91d")
+
+
+def test_a_reused_key_names_the_options_that_must_not_change(real):
+    real.agent.run(qg.Call("allow.r", {}, key="options"), len)
+    with pytest.raises(qg.KeyReused, match="expires_in and join"):
+        real.agent.run(qg.Call("allow.r", {}, key="options", expires_in="7d"), len)

@@ -3,6 +3,7 @@
 import asyncio
 import copy
 import threading
+from contextlib import nullcontext
 
 import pytest
 from support import DEADLINE, background
@@ -118,8 +119,18 @@ def test_a_replay_and_a_revision_are_recorded_and_told(gate):
     with qg.record_outcomes() as outcomes:
         first, second = write("a", 900), write("a", 900)
     assert [(o.is_replay, o.revised["amount"]) for o in outcomes] == [(False, 90), (True, 90)]
-    assert first.startswith("90\n") and "90 instead of 900" in first
-    assert second == 90
+    assert all(told.startswith("90\n") and "90 instead of 900" in told for told in (first, second))
+    assert writes == [("a", 90)]
+
+
+def test_a_repeat_in_the_same_transaction_is_told_of_a_revision(gate):
+    write, writes = recorder(gate, "hold.notes", key="k", hold="tell")
+    write("a", 900)
+    revised = gate.reviewer.revise(gate.held()[0].id, {"text": "a", "amount": 90})
+    gate.reviewer.approve(revised.id, digest=revised.approval_digest)
+    with qg.Transaction(nullcontext(), "hold.*"):
+        write("a", 900)
+        assert "90 instead of 900" in write("a", 900)
     assert writes == [("a", 90)]
 
 

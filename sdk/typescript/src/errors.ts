@@ -65,7 +65,7 @@ export class GateError extends Error {
   intentId: string | undefined;
   /** The intent on the review page. */
   url: string | undefined;
-  readonly #wording: Wording;
+  #wording: Wording;
 
   constructor(detail = "", details: ErrorDetails = {}) {
     const isUnchecked = details.reasons?.some(({ rule }) => rule === BLOCK_UNCHECKED);
@@ -89,6 +89,11 @@ export class GateError extends Error {
     // Addresses of nodes are of no use to a model.
     const detail = this instanceof Unavailable ? "" : this.detail;
     return `${summaryOf(this.#wording, detail, this.intentId)} ${this.#wording.nextForModel}`;
+  }
+
+  /** @internal */
+  addForModel(note: string): void {
+    this.#wording = { ...this.#wording, nextForModel: `${this.#wording.nextForModel} ${note}` };
   }
 
   /** @internal */
@@ -309,8 +314,9 @@ export class KeyReused extends Refused {
     name: "KeyReused",
     what: "The key belongs to another call",
     next:
-      "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged. " +
-      "If the first intent is in phase blocked, use another key.",
+      "This call wrote nothing, and the first one stands. To retry it, repeat it unchanged, with " +
+      "the same options, such as expiresIn and join. If the first intent is in phase blocked, " +
+      "use another key.",
   };
 }
 

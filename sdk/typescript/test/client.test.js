@@ -8,6 +8,7 @@ import {
   Gate,
   Held,
   InDoubt,
+  KeyReused,
   Misconfigured,
   NotDone,
   Refused,
@@ -179,4 +180,18 @@ test("a webhook of the gate is verified, and a changed or old one is not", async
   ]) {
     assert.throws(() => verifyWebhook(...args), { name: "InvalidSignature" });
   }
+});
+
+test("a refusal names its field once", async () => {
+  const { gate } = await newAgent(dev);
+  const refused = gate.submit("allow.notes", {}, { key: "k", keyLifetime: "91d" });
+  assert.match((await thrown(Refused, refused)).message, /invalid_request: key_lifetime: expected/);
+});
+
+test("a reused key names the options that must not change", async () => {
+  const { gate } = await newAgent(dev);
+  const options = { resource: "allow.notes", action: "write", key: "k" };
+  await gate.run(options, {}, () => 1);
+  const refused = gate.run({ ...options, expiresIn: "7d" }, {}, never);
+  assert.match((await thrown(KeyReused, refused)).message, /expiresIn and join/);
 });

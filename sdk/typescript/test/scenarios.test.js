@@ -153,7 +153,7 @@ class Player {
   async #invoke(step, args) {
     const { options, write } = this.#guarded(step);
     const call = async () =>
-      options.hold === "tell" ? { value: await write(args) } : write.run(args);
+      options.hold?.endsWith("tell") ? { value: await write(args) } : write.run(args);
     return sdk
       .callContext(step.surrounding ?? {}, () => sdk.inRun(step.run, call))
       .catch((error) => ({ error }));

@@ -23,6 +23,7 @@ from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
 from ._inference import uncompared
+from ._json import same
 from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._runs import in_run
 from .call import WAITING, Call, Cancellation
@@ -38,6 +39,7 @@ from .errors import (
     Undone,
 )
 from .models import Intent, Order, Simulation
+from .outcomes import revision_note
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
 _CLAIMS_MAX = 8
@@ -279,8 +281,8 @@ class Attempt:
             order_id = intent.raw.get("execution_id")
             order = await api.execution(order_id) if order_id else {}
         except Unavailable as unavailable:
-            raise error or intent.explain(
-                AlreadyDone, "its result cannot be read now"
+            raise error or self._already_done(
+                intent, "its result cannot be read now"
             ) from unavailable
         result = order.get("result")
         members = result if isinstance(result, dict) else {}
@@ -290,18 +292,24 @@ class Attempt:
             raise intent.explain(type(error), str(members.get("error") or error.detail))
         if order.get("status") == "in_doubt":
             # Its result is the error that caused the doubt.
-            raise intent.explain(AlreadyDone, "a reviewer found that the write had happened")
+            raise self._already_done(intent, "a reviewer found that the write had happened")
         names = members.keys() - {ownership.WRITER, ARGUMENTS_CHANGED}
         if names == {"value"}:
             return Recorded(members["value"], is_returned=True, intent=intent)
         if result is None or names == {"omitted"}:
-            raise intent.explain(
-                AlreadyDone, str(members.get("omitted") or "no result was recorded")
+            raise self._already_done(
+                intent, str(members.get("omitted") or "no result was recorded")
             )
         # A connector writes as soon as it may, so even the first call can find its result there.
         is_replay = api.was_returned.get(intent.id, not intent.was_held)
         api.was_returned[intent.id] = True
         return Recorded(result, is_returned=False, intent=intent, is_replay=is_replay)
+
+    def _already_done(self, intent: Intent, why: str) -> GateError:
+        error, payload = intent.explain(AlreadyDone, why), intent.raw.get("payload")
+        if intent.revision > 1 and payload is not None and not same(payload, self.submitted):
+            error._next_for_model += f" {revision_note(self.submitted, payload)}"
+        return error
 
     async def _wait_while(self, api: Api, intent: Intent, *phases: str) -> Intent:
         return await api.watcher.wait(intent, phases, self._left(), claims="held" in phases)

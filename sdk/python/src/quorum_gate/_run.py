@@ -98,7 +98,7 @@ def run_span(order: Order) -> AbstractContextManager[None]:
 
 def _carry_out(run: _Run, write: Write) -> Any:
     if earlier := run.find_uncommitted():
-        return earlier.value
+        return run.repeat_of(earlier)
     try:
         begun = _io.block_on(run.attempt.begin())
         if not isinstance(begun, Lease):
@@ -121,7 +121,7 @@ def _carry_out(run: _Run, write: Write) -> Any:
 
 async def _carry_out_async(run: _Run, write: Write) -> Any:
     if earlier := run.find_uncommitted():
-        return earlier.value
+        return run.repeat_of(earlier)
     try:
         begun = await _io.wait_on(run.attempt.begin())
         if not isinstance(begun, Lease):
@@ -240,9 +240,15 @@ class _Run:
                     or write.call.origin != call.origin
                 ):
                     raise KeyReused("it has been used in this transaction")
-                record(Outcome(write.lease.order.intent_id, True, True, call.arguments))
                 return write
         return None
+
+    def repeat_of(self, earlier: Uncommitted) -> Any:
+        order = earlier.lease.order
+        self._note_revision(order.payload)
+        outcome = Outcome(order.intent_id, True, True, self._call.arguments, self._revised)
+        record(outcome)
+        return self._told(earlier.value, outcome)
 
     def without_write(self, begun: Recorded | Simulation) -> Any:
         if isinstance(begun, Simulation):
@@ -268,7 +274,8 @@ class _Run:
         return outcome
 
     def _told(self, value: Any, outcome: Outcome) -> Any:
-        is_told = self._call.hold in TELLING and not outcome.is_replay
+        # Programs read results too, so a replay becomes text only if the first result did.
+        is_told = self._call.hold in TELLING and outcome.revised is not None
         return with_note(value, outcome.for_model) if is_told else value
 
     def approved(self, lease: Lease) -> dict[str, Any]:

@@ -115,7 +115,7 @@ def refusal(status: int, body: dict[str, Any]) -> Refused:
     if kind is KeyReused:
         # The gate advises a new key, which would make a retry write twice.
         message = "this Idempotency-Key was used with another body"
-    error = kind(f"{status} {code}: {place}{message}")
+    error = kind(f"{status} {code}: {place}{str(message).removeprefix(place)}")
     error.status, error.code, error.body = status, code, body
     return error
 

@@ -265,9 +265,10 @@ class KeyReused(Refused):
     _what = "The key belongs to another call"
     _next = (
         "This call wrote nothing, and the first one stands. To retry that call, repeat it "
-        "unchanged. If the two differ outside their arguments, set scope= for future calls to "
-        "say where each one writes. After a rotation of the API key, a repeat must also have the "
-        "same generated values. If the first intent is in phase blocked, use another key."
+        "unchanged, with the same options, such as expires_in and join. If the two write to "
+        "different places, set scope= for future calls to say where each one writes. After a "
+        "rotation of the API key, a repeat must also have the same generated values. If the first "
+        "intent is in phase blocked, use another key."
     )
 
 

@@ -45,11 +45,7 @@ class Outcome:
                 "not run again, and nothing was changed now."
             )
         if self.revised is not None:
-            changes = "; ".join(_changes(self.asked, self.revised, ""))
-            notes.append(
-                "A reviewer revised this call before it ran: "
-                f"{one_line(changes, _CHANGES_CHARS_MAX)}. Do not repeat it to undo the revision."
-            )
+            notes.append(revision_note(self.asked, self.revised))
         return " ".join(notes)
 
 
@@ -74,6 +70,14 @@ def record_outcomes() -> Iterator[list[Outcome]]:
 def record(outcome: Outcome) -> None:
     for outcomes in _recorders.get():
         outcomes.append(outcome)
+
+
+def revision_note(asked: Any, revised: Any) -> str:
+    changes = one_line("; ".join(_changes(asked, revised, "")), _CHANGES_CHARS_MAX)
+    return (
+        f"A reviewer revised this call before it ran: {changes}. "
+        "Do not repeat it to undo the revision."
+    )
 
 
 def with_note(result: Any, note: str) -> Any:

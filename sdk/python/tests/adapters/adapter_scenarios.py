@@ -297,6 +297,15 @@ class SuspendScenarios(AdapterScenarios):
         assert crm.agent(self.driver).resume(paused) == "written"
         assert crm.writes == [contacts(3)]
 
+    def test_a_state_that_is_resumed_twice_tells_of_a_revision_twice(self, crm):
+        agent = crm.agent(self.driver)
+        paused = agent.call(contacts(3))
+        revised = crm.dev.reviewer.revise(*paused.intent_ids, contacts(3) | {"notify": False})
+        crm.dev.reviewer.approve(revised.id, digest=revised.approval_digest)
+        for _ in range(2):
+            assert "notify is false instead of true" in agent.resume(paused)
+        assert len(crm.writes) == 1
+
     def test_a_state_that_is_resumed_twice_gets_the_recorded_result(self, crm):
         agent = crm.agent(self.driver)
         paused = agent.call(contacts(3))

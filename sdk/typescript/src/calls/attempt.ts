@@ -19,12 +19,13 @@ import {
   Undone,
   undoneBy,
 } from "../errors.js";
-import { isPlainObject } from "../json.js";
+import { isPlainObject, same } from "../json.js";
 import { inRun } from "../runs.js";
 import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
 import { ARGUMENTS_CHANGED, declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
+import { revisionNote } from "./outcome.js";
 import { belongsToAnother, signature, WRITER } from "./ownership.js";
 import { noteSubmit, refuseIfReversed } from "./reversals.js";
 import { ABANDONED, DENIED } from "./send.js";
@@ -221,7 +222,7 @@ export class Attempt {
     }
     const order = await this.#order(intent).catch((cause: unknown) => {
       if (!(cause instanceof Unavailable)) throw cause;
-      throw error ?? intent.explain(AlreadyDone, "its result cannot be read now", { cause });
+      throw error ?? this.#alreadyDone(intent, "its result cannot be read now", { cause });
     });
     const result = order?.result;
     const members = isPlainObject(result) ? result : {};
@@ -234,19 +235,28 @@ export class Attempt {
     }
     if (order?.status === "in_doubt") {
       // Its result is the error that caused the doubt.
-      throw intent.explain(AlreadyDone, "a reviewer found that the write had happened");
+      throw this.#alreadyDone(intent, "a reviewer found that the write had happened");
     }
     const names = Object.keys(members)
       .filter((name) => name !== WRITER && name !== ARGUMENTS_CHANGED)
       .join();
     if (names === "value") return { value: members.value, isReplay: true };
     if (result === null || result === undefined || names === "omitted") {
-      throw intent.explain(AlreadyDone, firstText(members.omitted, "no result was recorded"));
+      throw this.#alreadyDone(intent, firstText(members.omitted, "no result was recorded"));
     }
     // A connector writes as soon as it may, so even the first call can find its result there.
     const isReplay = this.#memory.wasReturned.get(intent.id) ?? !intent.wasHeld;
     this.#memory.wasReturned.set(intent.id, true);
     return { value: result, isReplay };
+  }
+
+  #alreadyDone(intent: Intent, why: string, options?: ErrorOptions): GateError {
+    const error = intent.explain(AlreadyDone, why, options);
+    const asked = this.#call.payload;
+    if (intent.revision > 1 && intent.payload && !same(intent.payload, asked)) {
+      error.addForModel(revisionNote(asked, intent.payload));
+    }
+    return error;
   }
 
   async #order({ raw: { execution_id } }: Intent) {

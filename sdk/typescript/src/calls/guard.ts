@@ -91,8 +91,9 @@ export function guard<Args extends object, Result>(
   async function guarded(args: Args): Promise<Result | string> {
     if (!tells) return (await methods.run(args)).value;
     try {
-      const { value, forModel, isReplay } = await methods.run(args);
-      return isReplay ? value : withNote(value, forModel);
+      const { value, forModel, revised } = await methods.run(args);
+      // Programs read results too, so a replay becomes text only if the first result did.
+      return revised === undefined ? value : withNote(value, forModel);
     } catch (error) {
       if (!(error instanceof GateError)) throw error;
       // The application never sees the error, so it goes to the log.

@@ -29,13 +29,13 @@ export function outcomeOf<Result>(
         "run again, and nothing was changed now.",
     );
   }
-  if (outcome.revised !== undefined) {
-    const changed = oneLine(changes(asked, outcome.revised, "").join("; "), CHANGES_CHARS_MAX);
-    notes.push(
-      `A reviewer revised this call before it ran: ${changed}. Do not repeat it to undo the revision.`,
-    );
-  }
+  if (outcome.revised !== undefined) notes.push(revisionNote(asked, outcome.revised));
   return { ...outcome, forModel: notes.join(" ") };
+}
+
+export function revisionNote(asked: Json, revised: Json): string {
+  const changed = oneLine(changes(asked, revised, "").join("; "), CHANGES_CHARS_MAX);
+  return `A reviewer revised this call before it ran: ${changed}. Do not repeat it to undo the revision.`;
 }
 
 /** The value as text that ends with the note. Without a note it is unchanged. */

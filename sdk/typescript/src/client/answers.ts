@@ -61,6 +61,7 @@ export function refusal(status: number, body: Body): Refused {
   const field = firstText(body.field);
   const message = firstText(body.message, body.block_reason);
   const Kind = code === "idempotency_key_reused" ? KeyReused : Refused;
-  const error = new Kind(`${status} ${code}: ${field && `${field}: `}${message}`);
+  const place = field && !message.startsWith(`${field}: `) ? `${field}: ` : "";
+  const error = new Kind(`${status} ${code}: ${place}${message}`);
   return Object.assign(error, { status, code, body });
 }

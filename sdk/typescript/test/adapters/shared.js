@@ -117,6 +117,16 @@ export function testAdapter(dev, framework) {
     );
   });
 
+  test("a replay under a key tells of the revision too", async () => {
+    const { start, resume, writes } = await setUp({ ...HOLD, key: () => "k" });
+    const paused = await start("c1");
+    const revised = await dev.reviewer.revise(paused.held[0], { ...ARGS, amount: 80 });
+    await dev.reviewer.approve(revised.id, { digest: revised.approvalDigest });
+    await resume(paused);
+    assert.match((await start("c2")).told, /80 instead of 900/);
+    assert.equal(writes.length, 1);
+  });
+
   test("another conversation cannot use an approval", async () => {
     const { start } = await setUp(HOLD, never);
     const [first] = (await start("c1")).held;
