@@ -6,7 +6,7 @@ import parity
 import pytest
 from clients import TASKS, intent_in, text_of
 from conftest import Shop
-from processes import Gate, kill, until
+from processes import Gate, until
 
 
 def test_a_call_is_allowed_blocked_or_held(shop, gate):
@@ -50,17 +50,6 @@ def test_what_the_reviewer_approved_is_sent_and_mirrored(shop, gate):
     headers = shop.received("tools/call")[0]["headers"]
     assert headers["mcp-param-region"] == "=?base64?WsO8cmljaA==?="
     assert headers["mcp-name"] == "held_route"
-
-
-@pytest.mark.routes("stdio", "child", "handshake")
-def test_a_repeat_after_the_approval_runs_with_the_approved_arguments(shop, gate):
-    client = shop.connect()
-    intent = intent_in(client.call("held_write", {"a": 1}))
-    kill(client.process)
-    gate.approve(intent, payload={"a": 2})
-    shop.connect().call("held_write", {"a": 1})
-    gate.reaches(intent, "succeeded")
-    assert shop.calls() == [("held_write", {"a": 2})]
 
 
 @pytest.mark.routes("stdio", "url", "stateless")

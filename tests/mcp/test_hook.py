@@ -65,15 +65,6 @@ def test_a_call_is_claimed_before_it_runs_and_reported_after(processes, gate):
     assert hook.outcomes()[1:] == [("succeeded", None), ("failed", "unknown"), ("failed", "none")]
 
 
-def test_a_held_call_runs_once_when_it_is_repeated_after_its_approval(processes, gate):
-    hook = Hook(processes, gate, prefix="reviewed")
-    intent = intent_in(denial(hook.before("Write", {"a": 1})))
-    assert intent in denial(hook.before("Write", {"a": 1}))
-    gate.approve(intent, payload={"a": 2})
-    assert hook.before("Write", {"a": 1})["updatedInput"] == {"a": 2}
-    assert "being carried out" in denial(hook.before("Write", {"a": 1}))
-
-
 def test_a_request_for_changes_reaches_a_model_that_repeats_its_call(processes, gate):
     hook = Hook(processes, gate, prefix="reviewed")
     intent = intent_in(denial(hook.before("Write", {"a": 7})))

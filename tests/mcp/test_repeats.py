@@ -63,6 +63,19 @@ def test_an_approval_is_for_one_clients_write(shop: Any, gate: Gate) -> None:
     assert writes(shop) == 1
 
 
+@pytest.mark.routes("stdio", "child", "handshake")
+def test_a_shared_result_is_marked_after_a_restart(shop: Any, gate: Gate) -> None:
+    client = shop.connect()
+    shared = intent_in(client.call("held_write", {"a": 1}))
+    assert intent_in(client.call("held_write", {"a": 1})) == shared
+    single = intent_in(client.call("held_write", {"a": 2}))
+    kill(client.process)
+    restarted = shop.connect()
+    for intent, is_marked in [(shared, True), (single, False)]:
+        gate.approve(intent)
+        assert is_replayed(restarted.result(intent)) == is_marked
+
+
 @pytest.mark.routes("stdio", "url", "handshake")
 @pytest.mark.parametrize("how", ["end of input", "killed after a cancellation", "killed proxy"])
 def test_a_restarted_client_gets_the_result_that_it_missed(shop: Any, gate: Gate, how: str) -> None:

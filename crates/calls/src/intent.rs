@@ -13,6 +13,8 @@ use crate::user::UserId;
 
 /// Reasons of a decision that a model is told.
 const REASONS_SHOWN: usize = 20;
+/// The type of the audit event that records a join.
+const JOINED: &str = "intent_joined";
 /// `int_` and 16 digits.
 const INTENT_ID_BYTES: usize = 20;
 
@@ -116,6 +118,8 @@ pub struct Intent {
     pub is_new: bool,
     /// Its phase at the moment when that submit joined it, if it did.
     pub joined_in: Option<Phase>,
+    /// Whether the gate has ever joined an equal call to it.
+    pub was_joined: bool,
     /// Why it cannot start though it is allowed.
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
@@ -154,6 +158,7 @@ impl Intent {
             position: 0,
             is_new: false,
             joined_in: None,
+            was_joined: false,
             held_back: None,
             awaits_preview: false,
             was_requested: false,
@@ -210,6 +215,7 @@ impl Intent {
             revision: (summary.revision > 1).then(|| revision(&intent.payload)),
             origin,
             position: position(&intent.audit_trail),
+            was_joined: intent.audit_trail.iter().any(|event| event.event_type == JOINED),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
             awaits_preview: awaits_preview(&intent.reasons),
             was_requested: intent
@@ -348,7 +354,7 @@ fn without_ids(text: &str) -> String {
 }
 
 fn position(trail: &[api::AuditEvent]) -> u64 {
-    let last = trail.iter().rfind(|event| event.event_type == "intent_joined").or(trail.first());
+    let last = trail.iter().rfind(|event| event.event_type == JOINED).or(trail.first());
     last.map_or(0, |event| event.sequence)
 }
 

@@ -35,7 +35,8 @@ pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Resul
     let result = naming(result, &intent.id, intent.phase);
     Ok(if !intent.is_new && caller.params.is("name", &intent.tool) {
         repeated(result, intent)
-    } else if state.deliveries.has_joined(caller.client, &intent.id) {
+    } else if intent.was_joined || state.deliveries.has_joined(caller.client, &intent.id) {
+        // After a restart, the caller that made the call cannot be told from one that joined it.
         replayed(result, intent)
     } else {
         result
