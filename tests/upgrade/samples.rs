@@ -161,7 +161,8 @@ async fn a_released_cluster_gets_a_new_data_key_and_a_new_admin() {
     assert!(output.status.success(), "{output:?}");
     let created: Value = serde_json::from_slice(&output.stdout).unwrap();
     sample.admin_key = created["api_key"].as_str().unwrap().to_owned();
-    assert_eq!(get(&admin, "/v1/cluster").await["feature_level"], ledger::FEATURE_LEVEL);
+    let level = get(&admin, "/v1/cluster").await["feature_level"].take();
+    assert_eq!(level, types::levels::ADMIN_RECOVERY_LEVEL);
     sample.run(&["cluster", "rotate-storage-keys"]);
     sample.verify_audit_log("trusted.txt");
 }
