@@ -108,7 +108,12 @@ def _could_spend(history: History, write: Write) -> set[Hashable]:
 
 def _retries_doubt(history: History, attempt: Attempt) -> bool:
     lost = [write for write in history.writes if write.is_answer_lost and write.at < attempt.began]
-    makers = [{one.call for one in _in_flight(history, write)} for write in lost]
+    # An approved call may write in the background, while only an equal one is being sent.
+    makers = [
+        {one.call for one in _in_flight(history, write)}
+        | {review.call for review in _approvals_for(history, write)}
+        for write in lost
+    ]
     return attempt.call.if_equal is not IfEqual.IGNORE and {attempt.call} in makers
 
 

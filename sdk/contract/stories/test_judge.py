@@ -87,7 +87,10 @@ HISTORIES = {
         Script().writes_itself(keyed(ANN)).undoes().gets_first_result(keyed(ANN)),
     ],
     "key or attempt wrote twice": [Script().writes_itself(keyed(ANN)).writes_itself(keyed(BOB))],
-    "write in doubt repeated": [Script().gets_no_answer(ANN).writes_itself(ANN)],
+    "write in doubt repeated": [
+        Script().gets_no_answer(ANN).writes_itself(ANN),
+        Script().approves().gets_no_answer(HELD).approves().writes_itself(HELD),
+    ],
     "approval used twice": [Script().approves().writes_itself(HELD).writes_itself(HELD)],
     "write not allowed": [
         Script().writes_itself(HELD),
