@@ -215,7 +215,8 @@ impl State {
             self.backlog.lock().insert(&intent, relation, fingerprint);
         }
         let has_moved = self.backlog.lock().refresh(&intent);
-        if has_moved {
+        // The feed may have announced its end while an older read was still on its way.
+        if has_moved || !intent.phase.is_pending() {
             self.release(id, false);
         }
         Ok(Some(intent))
