@@ -130,8 +130,8 @@ fn in_query(name: &str, operation: &str) -> Meaning {
         ),
         ("former_key", _) => (
             String::schema(),
-            "Each line is also compared with the request whose key was this value, a hyphen and \
-             the line's number. Earlier releases of `qgate` sent such keys.",
+            "The lines are also compared with the requests whose key was this value, a hyphen and \
+             a line number. Earlier releases of `qgate` sent such keys.",
         ),
         ("twins", _) => (
             one_of(&["refuse"]),

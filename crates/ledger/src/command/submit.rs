@@ -41,7 +41,7 @@ pub struct SubmitIdentity {
     /// Digest of the metadata that says where the write goes, such as a proxied request's URL.
     #[n(4)]
     pub place: Option<Digest>,
-    /// The keys that an earlier release gave the line with this number in the same batch.
+    /// The keys that an earlier release may have given this line of a batch.
     #[n(5)]
     pub numbered_keys: Vec<Digest>,
 }

@@ -86,7 +86,7 @@ pub use crate::retries::queries::{is_retry_over, lookup_retries, lookup_retry, r
 pub use crate::rules::check::check_accounts;
 pub use crate::rules::evidence::{lookups, lookups_of_leaf, lookups_until};
 pub use crate::rules::queries::{budget_page, budgets_of};
-pub use crate::sameness::keys::is_known as knows_request;
+pub use crate::sameness::keys::{is_known as knows_request, request_body};
 pub use crate::sameness::rejections::{rejected_before, rejected_requests};
 pub use crate::secrets::tokens::oauth_tokens;
 pub use crate::secrets::waits::{secret_unavailable_at, waits_for_secret};

@@ -79,10 +79,7 @@ pub(crate) fn replay(
     envelope: &Envelope,
     keys: Keys<'_>,
 ) -> Result<Option<Reply>, Fault> {
-    let stored = |digest: &Digest| -> Result<Option<RequestKeyRow>, Fault> {
-        let bytes = ledger.get(&inline::request_key(envelope.namespace, digest))?;
-        Ok(bytes.map(|bytes| decode(&bytes, "request key")).transpose()?)
-    };
+    let stored = |digest: &Digest| stored_row(ledger, envelope.namespace, digest);
     let mut needs_room = false;
     for BoundKey { digest, body } in keys.own() {
         let Some(row) = stored(&digest)? else {
@@ -145,7 +142,7 @@ pub(crate) fn count(ledger: &impl Read) -> Result<u64, Fault> {
 
 /// Until when a key is kept at least, as far as is known now.
 pub(crate) fn kept_until(
-    ledger: &impl Read,
+    ledger: &(impl Read + ?Sized),
     now: LogTime,
     namespace: NamespaceId,
     row: &RequestKeyRow,
@@ -165,7 +162,7 @@ pub(crate) fn kept_until(
 
 /// Until when answers about an intent are needed at least, as far as is known now.
 pub(crate) fn needed_until(
-    ledger: &impl Read,
+    ledger: &(impl Read + ?Sized),
     now: LogTime,
     namespace: NamespaceId,
     intent: IntentId,
@@ -196,4 +193,27 @@ pub fn is_known(
         }
     }
     Ok(false)
+}
+
+/// The digest of the body that a key was used with, unless the key has expired.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn request_body(
+    ledger: &(impl Read + ?Sized),
+    now: LogTime,
+    namespace: NamespaceId,
+    key: &Digest,
+) -> Result<Option<Digest>, Fault> {
+    let Some(row) = stored_row(ledger, namespace, key)? else { return Ok(None) };
+    Ok((now < kept_until(ledger, now, namespace, &row)?).then_some(row.body))
+}
+
+fn stored_row(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    key: &Digest,
+) -> Result<Option<RequestKeyRow>, Fault> {
+    let bytes = ledger.get(&inline::request_key(namespace, key))?;
+    Ok(bytes.map(|bytes| decode(&bytes, "request key")).transpose()?)
 }

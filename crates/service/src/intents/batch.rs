@@ -10,14 +10,17 @@ use std::io;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use cluster_log::Consistency;
 use futures::stream;
-use gate::{Caller, Charge, Gate, NotJudged, Piece, SubmitRequest};
+use gate::{Caller, Charge, ErrorCode, Freshness, Gate, NotJudged, Piece, SubmitRequest};
 use http::StatusCode;
+use ledger::{Refusal, Reply};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use types::limits::{INLINE_BYTES_MAX, INTENT_BATCH_LINES_MAX, INTENT_PIECE_LINES_MAX};
 
+use crate::intents::former_numbers::FormerNumbers;
 use crate::intents::submit::{SUBMIT, Spelling, header_run, keeps_context, read_named, warning};
 use crate::intents::submitted::AnswerForm;
 use crate::intents::told::told;
@@ -42,12 +45,17 @@ pub(crate) fn operations() -> Vec<Operation> {
     ]
 }
 
+const CHANGED_BATCH: &str = "a line was changed or removed since this batch was sent with keys by \
+    line number, so this line may have been submitted before; nothing was done. Repeat the batch \
+    unchanged, and send only new lines under a new key";
+
 type Judged = gate::Judged<Problem>;
 
 /// The warnings of lines that were read and are not answered yet, by their numbers.
 type Warnings = Arc<Mutex<BTreeMap<usize, api::FieldWarning>>>;
 
 /// Consecutive lines.
+#[derive(Clone)]
 struct Chunk {
     bytes: Bytes,
     /// Number of the first one, from 1.
@@ -70,6 +78,8 @@ async fn batch(
     let lines: usize = pieces.iter().map(|piece| piece.items).sum();
     call.counts_as(lines)?;
     charge(&app, &call.caller, Charge::Lines(lines as u64 - 1)).await?;
+    let former = Arc::new(former_numbers(&call, &keys, &pieces).await?);
+    let is_changed = former.refuses_new_lines();
     // Buffers answers for slow readers, so that they hold no other resources.
     let (out, judged) = mpsc::channel(lines);
     let (caller, gate) = (call.caller.clone(), app.gate.clone());
@@ -83,7 +93,7 @@ async fn batch(
     let work = async move {
         let run = header_run(&call.headers);
         let read = move |lines| {
-            let mut requests = read(&keys, &lines, keeps_context, &noted);
+            let mut requests = read(&keys, &former, &lines, keeps_context, &noted);
             for request in requests.iter_mut().flatten().filter(|one| one.run.is_none()) {
                 request.run.clone_from(&run);
             }
@@ -96,8 +106,19 @@ async fn batch(
     };
     task.spawn(attempt.scope(work));
     let (buffer, next) = (VecDeque::new(), 1);
-    let answers =
-        Answers { gate, caller, judged, buffer, next, lines, task, form, warnings, attempt };
+    let answers = Answers {
+        gate,
+        caller,
+        judged,
+        buffer,
+        next,
+        lines,
+        task,
+        form,
+        warnings,
+        attempt,
+        is_changed,
+    };
     let pages = Box::pin(stream::unfold(answers, Answers::step));
     Ok(Answer::with_body(StatusCode::OK, AnswerBody::Lines(pages)))
 }
@@ -159,25 +180,53 @@ fn piece(bytes: Bytes, items: usize, first: usize) -> Piece<Chunk> {
     Piece { items, bytes: bytes.len(), content: Chunk { bytes, first } }
 }
 
+impl Chunk {
+    /// The lines, each with its number.
+    fn lines(&self) -> impl Iterator<Item = (&[u8], usize)> {
+        lines_of(self.bytes.strip_suffix(b"\n").unwrap_or(&self.bytes)).zip(self.first..)
+    }
+}
+
+/// Finds the lines that an earlier release of `qgate` has sent, through whichever node.
+async fn former_numbers(
+    call: &Authed,
+    keys: &Arc<KeySettings>,
+    pieces: &[Piece<Chunk>],
+) -> Result<FormerNumbers, Problem> {
+    if !keys.has_former_key() {
+        return Ok(FormerNumbers::default());
+    }
+    call.read_point(Freshness { consistency: Consistency::Linearizable, ..Freshness::LOCAL })
+        .await?;
+    let (gate, namespace) = (call.app.gate.clone(), call.caller.namespace);
+    let (keys, pieces) = (keys.clone(), pieces.to_vec());
+    let find = move || {
+        let lines = pieces.iter().flat_map(|piece| piece.content.lines());
+        let lines = lines.map(|(line, number)| parse_line(line, number).ok());
+        FormerNumbers::find(&gate, namespace, &keys, lines)
+    };
+    Ok(call.app.gate.pool().run(usize::MAX, find).await??)
+}
+
 /// Reads the lines of a piece, each as if it were the body of a request.
 fn read(
     keys: &KeySettings,
+    former: &FormerNumbers,
     lines: &Chunk,
     keeps_context: bool,
     noted: &Warnings,
 ) -> Vec<Result<SubmitRequest, Problem>> {
-    let text = lines.bytes.strip_suffix(b"\n").unwrap_or(&lines.bytes);
-    let numbered = lines_of(text).zip(lines.first..);
-    numbered.map(|(line, number)| read_line(keys, line, number, keeps_context, noted)).collect()
+    let read_line = |(line, number): (&[u8], usize)| {
+        let body = parse_line(line, number)?;
+        if let Some(warning) = warning(&body.value) {
+            noted.lock().insert(number, warning);
+        }
+        read_named(keys, former.of_line(number), body, Spelling::Intents, keeps_context)
+    };
+    lines.lines().map(read_line).collect()
 }
 
-fn read_line(
-    keys: &KeySettings,
-    line: &[u8],
-    number: usize,
-    keeps_context: bool,
-    noted: &Warnings,
-) -> Result<SubmitRequest, Problem> {
+fn parse_line(line: &[u8], number: usize) -> Result<JsonBody, Problem> {
     if line.trim_ascii().is_empty() {
         return Err(Problem::field("$", "an empty line; only the end of the body may have some"));
     }
@@ -188,10 +237,7 @@ fn read_line(
     if !body.value.is_object() {
         return Err(Problem::field("$", "expected an object"));
     }
-    if let Some(warning) = warning(&body.value) {
-        noted.lock().insert(number, warning);
-    }
-    read_named(keys, Some(number), body, Spelling::Intents, keeps_context)
+    Ok(body)
 }
 
 /// The source of the response's body.
@@ -209,6 +255,8 @@ struct Answers {
     form: AnswerForm,
     warnings: Warnings,
     attempt: Attempt,
+    /// See [`FormerNumbers::refuses_new_lines`].
+    is_changed: bool,
 }
 
 impl Answers {
@@ -252,6 +300,14 @@ impl Answers {
         {
             let warning = self.warnings.lock().remove(&self.next);
             let printed = match judged {
+                // The usual advice to use a new key would write the whole batch again.
+                Ok(answer)
+                    if self.is_changed
+                        && answer.reply == Reply::Refused(Refusal::RequestKeyReused) =>
+                {
+                    let problem = Problem::new(ErrorCode::IdempotencyKeyReused, CHANGED_BATCH);
+                    Err(problem.committed(&answer))
+                }
                 Ok(answer) => told(&self.gate, &self.caller, &answer, self.form)
                     .map(|outcome| outcome.with_warning(warning).append_line(&answer, &mut text)),
                 Err(NotJudged::Unread(problem)) => Err(problem),
@@ -311,8 +367,7 @@ mod tests {
             for piece in &pieces {
                 assert_eq!(piece.content.first, first);
                 first += piece.items;
-                let text = piece.content.bytes.strip_suffix(b"\n").unwrap_or(&piece.content.bytes);
-                let found: Vec<&[u8]> = text.split(|byte| *byte == b'\n').collect();
+                let found: Vec<&[u8]> = piece.content.lines().map(|(line, _)| line).collect();
                 assert_eq!(found.len(), piece.items);
                 lines.extend(found);
             }

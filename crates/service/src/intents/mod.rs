@@ -7,6 +7,7 @@ pub(crate) mod detail;
 pub(crate) mod diff;
 pub(crate) mod equals;
 pub(crate) mod feed;
+mod former_numbers;
 pub(crate) mod grounds;
 pub(crate) mod listing;
 pub(crate) mod offline;

@@ -97,8 +97,8 @@ impl KeySettings {
         Ok(Self { former_batch_key, ..Self::read_query(call, INTENTS_ROUTE).await? })
     }
 
-    /// Takes the key out of the body of a submit, which is otherwise unchanged. `line` is its
-    /// number in a batch.
+    /// Takes the key out of the body of a submit, which is otherwise unchanged. `line` is the
+    /// number that it may have had in a batch with numbered keys.
     ///
     /// The digest of the body ignores the run, the context and how numbers are written.
     ///
@@ -140,6 +140,20 @@ impl KeySettings {
                 Ok(SubmitKeys { request_key, body_as_sent, identity })
             })
         })
+    }
+
+    /// Whether an earlier release of `qgate` may have sent this batch.
+    pub(crate) fn has_former_key(&self) -> bool {
+        self.former_batch_key.is_some()
+    }
+
+    /// The keys under which that release may have sent the line with this number.
+    pub(crate) fn numbered_keys(&self, line: usize) -> Vec<Digest> {
+        let Some(batch) = &self.former_batch_key else { return Vec::new() };
+        let sent = format!("{batch}-{line}").into_bytes();
+        let scopes = self.other_scopes.iter().chain([&self.scope]);
+        let scoped = scopes.map(|scope| digest(*scope, self.route, &sent));
+        scoped.chain([self.agent_key(self.route, &sent)]).collect()
     }
 
     async fn read_query(call: &Authed, route: &'static str) -> Result<Self, Problem> {
@@ -187,14 +201,6 @@ impl KeySettings {
         let other_route = if self.route == INTENTS_ROUTE { PROPOSE_ROUTE } else { INTENTS_ROUTE };
         let scoped = self.other_scopes.iter().map(|scope| digest(*scope, self.route, sent));
         scoped.chain([self.agent_key(other_route, sent)]).collect()
-    }
-
-    fn numbered_keys(&self, line: usize) -> Vec<Digest> {
-        let Some(batch) = &self.former_batch_key else { return Vec::new() };
-        let sent = format!("{batch}-{line}").into_bytes();
-        let scopes = self.other_scopes.iter().chain([&self.scope]);
-        let scoped = scopes.map(|scope| digest(*scope, self.route, &sent));
-        scoped.chain([self.agent_key(self.route, &sent)]).collect()
     }
 
     /// Binds `Gate-Call-Key` to a body, whose digest is `whole`.

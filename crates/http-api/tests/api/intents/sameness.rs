@@ -94,8 +94,84 @@ async fn a_batch_with_numbered_keys_is_recognised_under_its_former_key() {
     for at in [0, 1] {
         assert_eq!(again.body[at]["intent_id"], first.body[at]["intent_id"]);
     }
-    let [_, moved] = lines(["a", "b"]);
-    assert_eq!(batch(&api, "former_key=monday", &[moved]).await.body[0]["status"], 422);
+}
+
+/// A letter is a line, a capital is that line with a field that is no content, `!` is an invalid
+/// line, and `k` is the line `a` with a key of its own. A digit is the answer that the line with
+/// this number first got, `+` is a new intent, and `-` is a refusal.
+#[tokio::test]
+#[rustfmt::skip]
+async fn no_line_of_a_batch_with_numbered_keys_is_submitted_twice() {
+    let long = "a".repeat(70);
+    let cases = [
+        // first, again,  answers
+        ("abc",   "abcd", "123+"),
+        ("abc",   "ab",   "12"),
+        ("abc",   "xabc", "+123"),
+        ("abc",   "cab",  "312"),
+        ("abc",   "bc",   "23"),
+        ("abc",   "xabC", "-12-"),
+        ("abc",   "bcx",  "23-"),
+        ("!b",    "b",    "2"),
+        ("!bc",   "cb!",  "32!"),
+        ("!a",    "aa",   "+2"),
+        ("aa",    "xaaa", "+21+"),
+        ("ka",    "xka",  "+12"),
+        // The lines are in different pieces.
+        ("bc",    &format!("{long}cb"), &format!("{}21", "+".repeat(70))),
+    ];
+    let api = at_level(16).await;
+    let lines = |case: usize, letters: &str, key: &dyn Fn(usize, char) -> String| {
+        let line = |(at, letter): (usize, char)| {
+            let content = if letter == 'k' { 'a' } else { letter.to_ascii_lowercase() };
+            let line = with(basic(5), "metadata", json!({ "case": case, "line": content }));
+            let key = if letter == 'k' { format!("own{case}") } else { key(at, content) };
+            let line = with(line, "request_key", json!(key));
+            match letter {
+                '!' => json!([]),
+                'A'..='Z' => with(line, "join", json!(false)),
+                _ => line,
+            }
+        };
+        letters.chars().enumerate().map(line).collect::<Vec<_>>()
+    };
+    let mut firsts = Vec::new();
+    for (case, (first, ..)) in cases.iter().enumerate() {
+        let lines = lines(case, first, &|at, _| format!("job{case}-{}", at + 1));
+        firsts.push(batch(&api, "", &lines).await.is(200).body);
+    }
+    raise_level(&api).await;
+    for (case, (first, again, expected)) in cases.into_iter().enumerate() {
+        let key = |at, content| format!("{case}{content}{}", again[..at].matches(content).count());
+        let (query, lines) = (format!("former_key=job{case}"), lines(case, again, &key));
+        let answers = batch(&api, &query, &lines).await.is(200).body;
+        let mark = |answer: &Value| match answer["status"].as_u64().unwrap() {
+            200 => {
+                let mut ids = firsts[case].as_array().unwrap().iter().map(|it| &it["intent_id"]);
+                let at = ids.position(|id| *id == answer["intent_id"]);
+                at.map_or("+".to_owned(), |at| (at + 1).to_string())
+            }
+            422 => {
+                assert!(answer.to_string().contains("Repeat the batch unchanged"), "{answer}");
+                "-".to_owned()
+            }
+            _ => "!".to_owned(),
+        };
+        let marks: String = answers.as_array().unwrap().iter().map(mark).collect();
+        assert_eq!(marks, expected, "{first}, then {again}");
+        let retried = batch(&api, &query, &lines).await.is(200).body;
+        for at in 0..lines.len() {
+            assert_eq!(retried[at]["intent_id"], answers[at]["intent_id"], "{first}, then {again}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_key_that_only_looks_numbered_does_not_stop_a_batch() {
+    let api = at_level(ledger::FEATURE_LEVEL).await;
+    api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
+    let line = with(basic(6), "request_key", json!("a"));
+    assert_eq!(batch(&api, "former_key=order", &[line]).await.body[0]["status"], 200);
 }
 
 #[tokio::test]
