@@ -132,7 +132,8 @@ impl<R: Read> Session<R> {
     }
 
     fn step(&mut self, mut stamp: Stamp, envelope: &Envelope) -> Result<Reply, Fault> {
-        if let Some(first) = self.remembered(stamp, envelope)? {
+        let keys = Keys::from_envelope(&self.recorder.ledger, envelope)?;
+        if let Some(first) = self.remembered(stamp, envelope, keys)? {
             return Ok(first);
         }
         let done = decide(&self.recorder.ledger, stamp, envelope)?;
@@ -150,7 +151,7 @@ impl<R: Read> Session<R> {
         }
         let reply = final_reply(done.reply, done.events.into_iter());
         let reply = filled_in(reply, stamp, first_leaf);
-        self.remember(stamp, envelope, &reply)?;
+        self.remember(stamp, envelope, keys, &reply)?;
         Ok(reply)
     }
 
@@ -169,7 +170,12 @@ impl<R: Read> Session<R> {
     }
 
     /// The first reply, if this request was answered before.
-    fn remembered(&self, stamp: Stamp, envelope: &Envelope) -> Result<Option<Reply>, Fault> {
+    fn remembered(
+        &self,
+        stamp: Stamp,
+        envelope: &Envelope,
+        keys: Option<Keys<'_>>,
+    ) -> Result<Option<Reply>, Fault> {
         let ledger = &self.recorder.ledger;
         if !matches!(
             envelope.command,
@@ -179,7 +185,7 @@ impl<R: Read> Session<R> {
             let row: ReplyRow = decode(&bytes, "kept reply")?;
             return Ok(Some(decode(&row.reply, "reply")?));
         }
-        let Some(keys) = Keys::from_envelope(ledger, envelope)? else { return Ok(None) };
+        let Some(keys) = keys else { return Ok(None) };
         // Only a caller that is still authorised gets the first reply.
         match shared_principal(ledger, envelope, stamp.time) {
             Ok(_) => keys::replay(ledger, stamp.time, envelope, keys),
@@ -188,7 +194,13 @@ impl<R: Read> Session<R> {
         }
     }
 
-    fn remember(&mut self, stamp: Stamp, envelope: &Envelope, reply: &Reply) -> Result<(), Fault> {
+    fn remember(
+        &mut self,
+        stamp: Stamp,
+        envelope: &Envelope,
+        keys: Option<Keys<'_>>,
+        reply: &Reply,
+    ) -> Result<(), Fault> {
         if is_internal(reply) {
             return Ok(());
         }
@@ -201,7 +213,6 @@ impl<R: Read> Session<R> {
             let (cluster, kind) = (NamespaceId::CLUSTER, DueKind::Reply);
             self.recorder.schedule.add(kept_until, cluster, kind, &envelope.request);
         }
-        let keys = Keys::from_envelope(&self.recorder.ledger, envelope)?;
         let Some(keys) = keys.filter(|_| is_final(reply)) else { return Ok(()) };
         if let Reply::Joined(open) = reply {
             self.recorder.bind_request_key(envelope.namespace, open.id, keys.lifetime_ms())?;

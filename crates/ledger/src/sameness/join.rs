@@ -61,11 +61,10 @@ pub(super) fn joinable(
     if command.joins != Some(true) {
         return Ok(None);
     }
-    let as_sent = oldest_open(context, &join_key(agent.id, &command.proposal))?;
-    match stated_key(submission) {
-        Some(key) if as_sent.is_none() => oldest_open(context, &key),
-        _ => Ok(as_sent),
+    if let Some(head) = oldest_open(context, &join_key(agent.id, &command.proposal))? {
+        return Ok(Some(head));
     }
+    stated_key(submission).map_or(Ok(None), |key| oldest_open(context, &key))
 }
 
 fn oldest_open(context: &Context<'_, impl Read>, key: &Digest) -> Result<Option<Head>, Fault> {
