@@ -262,9 +262,17 @@ async fn start(
 
 /// The earlier call that an allowed one has to wait for, as the gate confirms it.
 pub(super) async fn predecessor(state: &State, id: &str) -> Result<Option<String>, Error> {
+    confirmed(state, || state.backlog.lock().predecessor(id)).await
+}
+
+/// The call that `find` names once the gate has confirmed its phase. The backlog may lag behind.
+pub(super) async fn confirmed(
+    state: &State,
+    find: impl Fn() -> Option<String>,
+) -> Result<Option<String>, Error> {
     let mut confirmed = None;
     loop {
-        let earlier = state.backlog.lock().predecessor(id);
+        let earlier = find();
         match &earlier {
             Some(id) if earlier != confirmed => drop(state.refreshed(id).await?),
             _ => return Ok(earlier),

@@ -129,7 +129,7 @@ pub(super) async fn followed(
         let is_stuck = intent.phase == Phase::Held
             || intent.held_back.is_some()
             || state.is_misplaced(&intent, &caller.peer)
-            || waits_for_held(state, &intent).await?;
+            || approved::confirmed(state, || state.held_before(&intent.id)).await?.is_some();
         let left = if is_stuck { wait } else { wait.max(RUNNING_WAIT) };
         let left = left.saturating_sub(began.elapsed());
         let is_over = left.is_zero() || !caller.is_listening() || caller.is_cancelled();
@@ -143,19 +143,6 @@ pub(super) async fn followed(
             () = state.reached(Stage::Draining) => return Ok(intent),
         }
     }
-}
-
-/// Whether an earlier call is still held. The backlog may not have seen its decision yet.
-async fn waits_for_held(state: &State, intent: &Intent) -> Result<bool, Error> {
-    let mut checked = None;
-    while let Some(earlier) = state.held_before(&intent.id) {
-        if checked.as_ref() == Some(&earlier) {
-            return Ok(true);
-        }
-        state.refreshed(&earlier).await?;
-        checked = Some(earlier);
-    }
-    Ok(false)
 }
 
 /// Gives the gate a moment to settle a doubt about its own write, as after a change of leader.
