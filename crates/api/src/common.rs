@@ -172,6 +172,10 @@ pub struct ProblemDetails {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub twins_of_other_keys: Option<Vec<String>>,
+    /// Those in `twins` for which the gate has no `Gate-Call-Metadata`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub twins_without_call_metadata: Option<Vec<String>>,
     /// Whether the list in `twins` is complete.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

@@ -148,15 +148,37 @@ impl Gate {
         caller: &Caller,
         ids: &[IntentId],
     ) -> Result<Vec<IntentId>, GateError> {
-        let (others, _) = self.look(|state, _| {
-            let mut others = Vec::new();
+        self.select_intents(caller.namespace, ids, |head| head.credential != caller.key)
+    }
+
+    /// Those of these open intents for which no `Gate-Call-Metadata` is stored.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn submitted_without_call_metadata(
+        &self,
+        namespace: NamespaceId,
+        ids: &[IntentId],
+    ) -> Result<Vec<IntentId>, GateError> {
+        self.select_intents(namespace, ids, |head| head.stated_join_key.is_none())
+    }
+
+    /// Those of these intents that pass the test, or can no longer be read.
+    fn select_intents(
+        &self,
+        namespace: NamespaceId,
+        ids: &[IntentId],
+        test: impl Fn(&ledger::Head) -> bool,
+    ) -> Result<Vec<IntentId>, GateError> {
+        let (selected, _) = self.look(|state, _| {
+            let mut selected = Vec::new();
             for id in ids {
-                let head = query::head(state, caller.namespace, *id)?;
-                others.extend(head.is_none_or(|head| head.credential != caller.key).then_some(*id));
+                let head = query::head(state, namespace, *id)?;
+                selected.extend(head.is_none_or(|head| test(&head)).then_some(*id));
             }
-            Ok(others)
+            Ok(selected)
         })?;
-        Ok(others)
+        Ok(selected)
     }
 
     /// The compiled policies that judge submits in a view of the state.

@@ -271,6 +271,7 @@ pub(crate) fn joined(open: &OpenIntent) -> SubmitOutcome {
 pub(crate) fn twins_open(
     twins: &[IntentId],
     of_other_keys: &[IntentId],
+    without_call_metadata: &[IntentId],
     is_complete: bool,
 ) -> Problem {
     let cause = match twins.first() {
@@ -284,6 +285,7 @@ pub(crate) fn twins_open(
     Problem::new(ErrorCode::TwinsOpen, message)
         .with(|body| &mut body.twins, texts(twins))
         .with(|body| &mut body.twins_of_other_keys, texts(of_other_keys))
+        .with(|body| &mut body.twins_without_call_metadata, texts(without_call_metadata))
         .with(|body| &mut body.complete, is_complete)
 }
 

@@ -42,7 +42,9 @@ pub(crate) fn told(
         }
         Reply::Twins { twins, is_complete } => {
             let of_other_keys = gate.submitted_with_other_keys(caller, twins)?;
-            return Err(twins_open(twins, &of_other_keys, *is_complete).committed(answer));
+            let unstated = gate.submitted_without_call_metadata(namespace, twins)?;
+            let problem = twins_open(twins, &of_other_keys, &unstated, *is_complete);
+            return Err(problem.committed(answer));
         }
         _ => return Err(not_accepted(answer)),
     })
