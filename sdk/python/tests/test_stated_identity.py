@@ -9,7 +9,7 @@ import uuid
 from types import SimpleNamespace
 
 import pytest
-from support import DEADLINE, ROOT, Server, background, rotate_key
+from support import DEADLINE, POLICIES, ROOT, Server, background, rotate_key
 
 import quorum_gate as qg
 
@@ -129,7 +129,8 @@ def test_an_approval_without_a_key_outlasts_a_rotation(real):
 
 
 @pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-@pytest.mark.parametrize(("scope", "is_released"), [("eu", False), (None, False), (None, True)])
+@pytest.mark.parametrize("scope", ["eu", None])
+@pytest.mark.parametrize("is_released", [False, True])
 def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, scope):
     writes, sdk = [], released if is_released else qg
 
@@ -144,9 +145,26 @@ def test_a_doubt_without_a_key_outlasts_a_rotation(real, released, is_released, 
     with pytest.raises(qg.InDoubt) as second:
         client.guard("allow.r", scope=scope)(Bank().pay)("a")
     assert (writes, second.value.intent_id) == (["a"], first.value.intent_id)
+    if is_released:
+        # Its scope cannot be compared, so it stops the calls of all tenants.
+        real.reviewer.resolve(first.value.intent_id, "succeeded", reason="checked")
     with pytest.raises(qg.InDoubt, match="TimeoutError"):
         client.guard("allow.r", scope="us")(Bank().pay)("a")
     assert writes == ["a", "a"]
+
+
+@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+def test_an_older_doubt_is_found_before_the_gate_has_indexed_twins(qgate_factory, released):
+    def lose(_):
+        raise TimeoutError
+
+    dev = qgate_factory(POLICIES)
+    dev.agent.batch([{"resource": "hold.r", "payload": {"n": n}} for n in range(200)])
+    with pytest.raises(released.InDoubt):
+        older = released.Gate(dev.endpoints, dev.keys["agent"])
+        older.run(released.Call("allow.r", {}, scope="eu"), lose)
+    with pytest.raises(qg.InDoubt):
+        rotated(dev, dev.agent).run(qg.Call("allow.r", {}, scope="eu"), pytest.fail)
 
 
 JOBS = """

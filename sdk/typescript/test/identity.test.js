@@ -90,6 +90,26 @@ test("without a key, an approval and a doubt outlast a rotation of the API key",
   assert.equal((await thrown(InDoubt, rotated.run(lost, {}, never))).intentId, doubt.intentId);
 });
 
+test("a doubt of an older SDK stops its repeat after a rotation of the API key", async () => {
+  const { gate, client } = await newAgent(dev);
+  const lost = { resource: "allow.payouts", scope: "eu" };
+  const lose = () => Promise.reject(new Error("lost"));
+  // Older SDKs sent the same request without this header.
+  const older = client({});
+  const sendSubmit = older.sendSubmit.bind(older);
+  older.sendSubmit = (body, options) => {
+    delete options.headers["gate-call-metadata"];
+    return sendSubmit(body, { ...options, query: {} });
+  };
+  const doubt = await thrown(InDoubt, older.run(lost, { n: 1 }, lose));
+  await thrown(InDoubt, gate.run(lost, { n: 2 }, lose));
+  assert.equal((await gate.run({ ...lost, scope: "us" }, { n: 1 }, () => 1)).value, 1);
+  const rotated = await rotateKey(dev, gate);
+  const repeat = await thrown(InDoubt, rotated.run(lost, { n: 1 }, never));
+  assert.equal(repeat.intentId, doubt.intentId);
+  assert.equal((await rotated.run({ ...lost, scope: "us" }, { n: 2 }, () => 2)).value, 2);
+});
+
 for (const key of [undefined, "k"]) {
   for (const rotates of [false, true]) {
     test(`resume refuses the guard of another scope (key: ${key}, new API key: ${rotates})`, async () => {

@@ -66,6 +66,8 @@ class Origin:
     """The action without its module, if the program did not name it. See `_calls.renamed`."""
     is_key_in_payload: bool = False
     """Whether the payload decides the key, so that an equal payload means an equal key."""
+    is_scope_stated: bool = False
+    """Whether its guard has a scope, which may be empty."""
 
 
 def changed(frozen: T, /, **members: Any) -> T:

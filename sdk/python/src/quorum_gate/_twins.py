@@ -34,16 +34,15 @@ class Twins:
         """Whether to ask the gate for twins. An older one is asked again after a while."""
         return time.monotonic() >= self._gate_is_old_until
 
-    async def named_by(self, error: Refused) -> list[Intent] | None:
-        """The twins that a refused submit has, or None if they have to be listed.
-
-        Raises the error if it is about something else.
-        """
+    def expect_refusal(self, error: Refused) -> None:
+        """Raises the error, unless it is about twins or the gate cannot look for them."""
         if error.code == "feature_level_too_low" or error.body.get("field") == "twins":
             self._gate_is_old_until = time.monotonic() + _OLD_GATE_SECONDS
-            return None
-        if error.code != "twins_open":
+        elif error.code != "twins_open":
             raise error
+
+    async def named_by(self, error: Refused) -> list[Intent] | None:
+        """The twins that a refused submit has, or None if they have to be listed."""
         if error.body.get("complete") is not True:
             return None
         return [await self._read(twin) for twin in reversed(error.body["twins"])]

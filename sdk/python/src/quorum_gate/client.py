@@ -274,8 +274,9 @@ class BaseGate:
         """Continues a call by its intent's id, without waiting for people or other processes.
 
         If the intent is approved, `perform` runs as in `run`. Otherwise this returns the recorded
-        result, or raises `Held` or the error that the call ended with. It never submits an intent,
-        and it does not check the call's scope. To withdraw a call, use `cancel`.
+        result, or raises `Held` or the error that the call ended with. It never creates an intent.
+        If `perform` calls a guarded function that states another scope, this raises `Misconfigured`
+        and the intent fails without a write. To withdraw a call, use `cancel`.
         """
         return self.run(_io.block_on(self._resumed(intent_id, resource)), perform)
 

@@ -199,6 +199,11 @@ export class Call<Args extends object = object, Result = unknown> {
     return this.hasOwnKey ? undefined : (this.#origin?.callId ?? this.step);
   }
 
+  /** Whether the gate joins it by a digest of its scope or conversation. */
+  get joinsByDigest(): boolean {
+    return this.#body.join === true && Boolean(this.#scope ?? this.#origin?.conversation);
+  }
+
   /** Whether its run says all that the digest of its conversation and scope would. */
   get isIdentifiedByRun(): boolean {
     return this.#scope === undefined && this.run === this.#origin?.conversation;

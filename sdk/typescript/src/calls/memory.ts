@@ -29,4 +29,6 @@ export class Memory {
   readonly doubts = new Recent<string>();
   /** By resource, trigger and action: the function that is guarded under them without a scope. */
   readonly unscoped = new Recent<unknown>();
+  /** Until when the gate is not asked for twins, because it was too old for that. */
+  gateIsOldUntil = -Infinity;
 }

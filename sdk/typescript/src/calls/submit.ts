@@ -14,6 +14,7 @@ import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
 import { resumedIntent } from "./paused.js";
 import { ABANDONED, send, type Sending } from "./send.js";
+import { sendUnlessInDoubt } from "./twins.js";
 
 /** How many unanswered claims of equal calls are kept. */
 const NONCES_MAX = 100;
@@ -35,7 +36,10 @@ export async function submit(
 ): Promise<Submitted> {
   if (call.resumes) return { intent: await client.intent(call.resumes), hasJoined: false };
   const hasKey = call.hasOwnKey || call.callId !== undefined;
-  const sendWith = (suffix: string) => sendKnownForm(client, call, { ...options, suffix });
+  const sendWith = (suffix: string) =>
+    call.hasOwnKey
+      ? sendKnownForm(client, call, { ...options, suffix })
+      : sendUnlessInDoubt(client, memory, call, { ...options, suffix });
   const paused = await resumedIntent(client, call);
   let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await sendWith("");
   while (

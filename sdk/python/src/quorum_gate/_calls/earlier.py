@@ -24,6 +24,7 @@ from .settling import settled
 _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
 _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
 _PART_LENGTH = 8
+_MARK_LENGTH = 2 * _PART_LENGTH
 _PARTS_MAX = 512
 _RELEASED_PARTS_MAX = 64
 
@@ -64,6 +65,11 @@ def origin_digest(secret: str, call: Call) -> str | None:
     origin = call.origin
     parts = (call.scope, None if origin.is_tool_call else call.key, origin.known, origin.presumed)
     return seal(secret, *parts) if any(parts) else None
+
+
+def scope_mark(secret: str, call: Call) -> tuple[str, str]:
+    """Short digests of the API key and of the stated scope alone, for `_calls.resumed`."""
+    return seal(secret, "API key")[:_PART_LENGTH], seal(secret, "scope", call.scope)[:_MARK_LENGTH]
 
 
 def repeated_phases(call: Call) -> list[str]:
@@ -231,7 +237,13 @@ def own_form(api: Api, call: Call) -> Form:
         settings = {n: one for n, one in origin.settings.items() if n not in origin.newer_settings}
         earlier = changed(call, origin=changed(origin, settings=settings))
         released = Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX))
-    return Form(call.arguments, origin_digests(secret, call), released)
+    digests = origin_digests(secret, call)
+    is_stated = call.scope or origin.is_scope_stated
+    # `Gate-Call-Metadata` lacks the mark, since the keys of release ed34ae8 are bound to it.
+    if call.key is not None and is_stated and "." not in digests.get("origin", "."):
+        released = Form(call.arguments, digests)
+        digests = digests | {"origin": f"{digests['origin']}.{''.join(scope_mark(secret, call))}"}
+    return Form(call.arguments, digests, released)
 
 
 def origin_digests(secret: str, call: Call, parts_max: int = _PARTS_MAX) -> dict[str, str]:

@@ -19,7 +19,7 @@ from .._origin import MEMBER, digests_in, seal
 from .._runs import run_headers
 from .._transport import header_key, random_key
 from ..call import Call
-from ..errors import InDoubt, KeyReused, Misconfigured, Refused
+from ..errors import InDoubt, KeyReused, Misconfigured, Refused, Unavailable
 from ..models import OPEN_PHASES, Intent
 from . import altered, background, kept, renamed
 from .claims import Claim
@@ -38,6 +38,11 @@ from .earlier import (
 from .ownership import belongs_to_another, call_name
 from .settling import settled
 from .withdrawal import was_abandoned
+
+# The gate names at most this many twins. With fewer, a list is incomplete only while the gate is
+# indexing a namespace's open intents, and every submit that asks for twins advances that.
+_TWINS_LISTED_MAX = 16
+_INDEXING_SUBMITS_MAX = 4_096
 
 
 @dataclass(frozen=True)
@@ -79,6 +84,12 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
     if found.intent.phase in OPEN_PHASES and not found.has_joined:
         api.was_returned[found.intent.id] = False
     return found
+
+
+async def submit_unless_twins(api: Api, call: Call, key: str | None) -> Submitted:
+    """One submit without a claim, which the gate refuses if it would add to open twins."""
+    request = _Submit.under(key, "", api, call, None)
+    return await request.send(own_form(api, call), refuse_twins=True)
 
 
 def _step_asks_again(call: Call, found: Submitted) -> bool:
@@ -131,8 +142,9 @@ class _Submit:
             except KeyReused:
                 pass
             except Refused as error:
-                twins = await api.twins.named_by(error)
-                await self._refuse_doubt_of_other_key(error.body.get("twins_of_other_keys", ()))
+                api.twins.expect_refusal(error)
+                twins = await api.twins.named_by(error) if self._may_be_retry() else None
+                await self._refuse_doubt_of_other_key(error.body)
         form = await first_form(api, call, twins)
         advice = await unused_approval(api, call, form, twins)
         try:
@@ -166,19 +178,34 @@ class _Submit:
         # With generated defaults, a repeat has another payload and so is no twin.
         if call.join is False or call.has_own_key or repeated_phases(call):
             return False
-        may_be_retry = bool(call.origin.presumed) or may_miss_join(call)
-        return may_be_retry and self.api.twins.are_known_to_gate()
+        return (self._may_be_retry() or bool(call.scope)) and self.api.twins.are_known_to_gate()
+
+    def _may_be_retry(self) -> bool:
+        """Whether it may repeat a call with the same API key and other digests."""
+        return bool(self.call.origin.presumed) or may_miss_join(self.call)
 
     async def _unless_twins(self, form: Form) -> Submitted:
-        found = await self._send(form, refuse_twins=True)
+        found = await self._send_once_indexed(form)
         # The gate replays an answer without looking for twins.
         if found.is_earlier and found.intent.phase in ("held", "allowed"):
             await self._refuse_doubtful_retry(form, None)
         return found
 
+    async def _send_once_indexed(self, form: Form) -> Submitted:
+        for _ in range(_INDEXING_SUBMITS_MAX):
+            try:
+                return await self.send(form, refuse_twins=True)
+            except Refused as error:
+                is_full = len(error.body.get("twins", ())) >= _TWINS_LISTED_MAX
+                # A list of intents cannot replace what only a newer gate says about twins.
+                says_more = "twins_without_call_metadata" in error.body
+                if error.body.get("complete") or is_full or not says_more:
+                    raise
+        raise Unavailable("it has not indexed its open intents yet")
+
     async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Submitted:
         await self._refuse_doubtful_retry(form, twins)
-        return await self._send(form, refuse_twins=False)
+        return await self.send(form, refuse_twins=False)
 
     async def _refuse_doubtful_retry(self, form: Form, twins: Sequence[Intent] | None) -> None:
         """A retry may come with a new connection, or from a new process, and so would not join."""
@@ -192,13 +219,14 @@ class _Submit:
                 continue
             await self._refuse_if_unsettled(twin)
 
-    async def _refuse_doubt_of_other_key(self, twin_ids: Sequence[str]) -> None:
+    async def _refuse_doubt_of_other_key(self, refusal: Mapping[str, Any]) -> None:
         """Digests that were made with another API key do not say whether it is another call."""
         origin = self.call.origin
-        # Unless something may differ in a retry, the gate joins it by `Gate-Call-Metadata`.
-        if not (origin.presumed or origin.settings or origin.secrets or origin.owner):
-            return
-        for twin_id in twin_ids:
+        may_differ = origin.presumed or origin.settings or origin.secrets or origin.owner
+        for twin_id in refusal.get("twins_of_other_keys", ()):
+            # Unless something may differ in a retry, the gate joins it by `Gate-Call-Metadata`.
+            if not may_differ and twin_id not in refusal.get("twins_without_call_metadata", ()):
+                continue
             twin = await self.api.intent(twin_id)
             if digests_in(twin.raw.get("metadata")):
                 await self._refuse_if_unsettled(twin)
@@ -210,7 +238,7 @@ class _Submit:
         if twin.phase in ("claimed", "in_doubt"):
             raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
-    async def _send(self, form: Form, refuse_twins: bool) -> Submitted:
+    async def send(self, form: Form, refuse_twins: bool) -> Submitted:
         call = self.call
         if self.claim is not None and not self.claim.is_wanted:
             raise asyncio.CancelledError
