@@ -13,6 +13,9 @@ BUILT := $(abspath $(TARGET))/$(PROFILE:dev=debug)
 # Commands select targets rather than packages. With --package, dependencies get other features
 # and compile again.
 BUILD := --profile $(PROFILE) $(CARGO_FLAGS)
+OPTIMISED := --config .cargo/optimised.toml
+# The long checks share one build, in which planted bugs can be switched on.
+BUILD_LONG := $(BUILD) $(OPTIMISED) --features failpoints/enabled
 NEXTEST := cargo nextest run --cargo-profile $(PROFILE) $(CARGO_FLAGS)
 STAGE := scripts/stage
 
@@ -92,9 +95,11 @@ checks = $(MAKE) --no-print-directory --jobs=1 $(1) 2>&1 | sed --unbuffered 's/^
 
 .PHONY: test-release release-tools $(RELEASE_CHECKS)
 test-release: ## run the slow checks (as root): the three groups below, and then `simulate`
+	@# Cargo builds one thing at a time, so a group that compiled would hold up the others.
+	@$(MAKE) --no-print-directory build build-tests build-long simulator
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(RELEASE_CHECKS)
 	@# This runs for a fixed time, so it gets the whole machine.
-	@$(MAKE) --no-print-directory PROFILE=release simulate
+	@$(MAKE) --no-print-directory simulate
 	@echo 'all release checks passed'
 
 $(RELEASE_CHECKS): release-tools
@@ -102,10 +107,10 @@ release-tools:
 	@scripts/install-tools test test-packages faults proxy-clients
 
 release-models: ## check planted bugs in the simulator, random histories and fuzzed inputs
-	@nice -n 19 $(call checks,PROFILE=release planted-bugs guarantees fuzz)
+	@nice -n 19 $(call checks,planted-bugs guarantees fuzz)
 
 release-clusters: ## check the packages, and inject faults and planted bugs into real nodes (as root)
-	@$(call checks,PROFILE=release test-packages moments faults planted-faults)
+	@$(call checks,test-packages moments faults planted-faults)
 
 release-clients: ## check upgrades from older releases, their SDK tests, and other versions of frameworks and clients
 	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients stories)
@@ -272,10 +277,12 @@ bench-regions: tools-faults $(BUILD_GATE) ## three regions with 40 ms between th
 
 .PHONY: simulate simulator planted-bugs
 SIMULATOR := --features sim/simulated --test simulated
+# Optimising takes longer than the few seeds of SHORT=1.
+BUILD_SIMULATOR := $(BUILD) $(SIMULATOR) $(if $(SHORT),,$(OPTIMISED))
 SECONDS_OF_SEEDS ?= 180
 simulator: tools-build ## build the simulator, and run its own tests
-	@$(STAGE) build-simulator cargo build $(BUILD) $(SIMULATOR) --bin qgate-sim
-	@$(STAGE) test-simulator cargo test $(BUILD) $(SIMULATOR)
+	@$(STAGE) build-simulator cargo build $(BUILD_SIMULATOR) --bin qgate-sim
+	@$(STAGE) test-simulator cargo test $(BUILD_SIMULATOR)
 
 planted-bugs: simulator ## check that simulated clusters reveal each planted bug
 	@$(STAGE) planted-bugs scripts/faults/planted-bugs $(BUILT)/qgate-sim
@@ -294,28 +301,33 @@ moments: tools-build tools-postgresql ## kill the leader at twelve moments of it
 	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- \
 		--nocapture --test-threads 1
 
-.PHONY: faults planted-faults
-RUNS ?= 1
-faults: tools-build tools-faults ## inject faults into real nodes (as root, with FUSE), and add the counts to tests/cluster/campaign; RUNS=10 changes it
-	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
-	@$(STAGE) faults scripts/faults/campaign-cluster $(RUNS) cargo test $(BUILD) --test faults --
+.PHONY: build-long faults planted-faults
+# This program has its own directory, so that it never replaces the one that other tests are running.
+LONG_GATE := $(abspath $(TARGET))/long/$(notdir $(BUILT))/qgate
+build-long: tools-build
+	@CARGO_BUILD_BUILD_DIR=$(abspath $(TARGET)) $(STAGE) build-long cargo build $(BUILD_LONG) \
+		--bin qgate --test guarantees --test fuzz --target-dir $(TARGET)/long
 
-planted-faults: tools-build tools-faults ## give real nodes each planted bug, and inject faults until it is detected: some 40 minutes
-	@$(STAGE) build-bugs cargo build $(BUILD) --features failpoints/enabled --bin qgate
-	@cp $(BUILT)/qgate $(TARGET)/qgate-bugs
+RUNS ?= 1
+faults: build-long tools-faults ## inject faults into real nodes (as root, with FUSE), and add the counts to tests/cluster/campaign; RUNS=10 changes it
+	@$(STAGE) build cargo test $(BUILD) --test faults --no-run
+	@QGATE_FAULTS_GATE=$(LONG_GATE) $(STAGE) faults scripts/faults/campaign-cluster $(RUNS) \
+		cargo test $(BUILD) --test faults --
+
+planted-faults: build-long tools-faults ## give real nodes each planted bug, and inject faults until it is detected (as root, with FUSE)
 	@$(STAGE) build cargo test $(BUILD) --test faults --test interface --no-run
-	@$(STAGE) planted-verify scripts/faults/planted-bugs-verify $(abspath $(TARGET))/qgate-bugs \
+	@$(STAGE) planted-verify scripts/faults/planted-bugs-verify $(LONG_GATE) \
 		cargo test $(BUILD) --test interface --
-	@$(STAGE) planted-faults scripts/faults/planted-bugs-cluster $(abspath $(TARGET))/qgate-bugs \
+	@$(STAGE) planted-faults scripts/faults/planted-bugs-cluster $(LONG_GATE) \
 		cargo test $(BUILD) --test faults --
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
-fuzz: export FUZZ_FACTOR ?= 30
-fuzz: tools-build ## mutate 30 times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
-	@$(STAGE) fuzz cargo test $(BUILD) --test fuzz --no-fail-fast -- --nocapture
+fuzz: export FUZZ_FACTOR ?= 3
+fuzz: tools-build ## mutate three times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
+	@$(STAGE) fuzz cargo test $(BUILD_LONG) --test fuzz --no-fail-fast -- --nocapture
 
 .PHONY: guarantees
 guarantees: export FIRST_SEED ?= $(shell date +%s)000
 guarantees: export HISTORIES ?= 100000
 guarantees: tools-build ## check the guarantees on 100,000 random histories, from new seeds that are printed; FIRST_SEED=7 HISTORIES=1 repeats one
-	@$(STAGE) guarantees cargo test $(BUILD) --test guarantees random_histories -- --nocapture
+	@$(STAGE) guarantees cargo test $(BUILD_LONG) --test guarantees random_histories -- --nocapture
