@@ -50,6 +50,8 @@ fn now() -> Duration {
 /// Hexadecimal digits of a payload that makes a snapshot large, and how many there are.
 const LARGE_CHARS: usize = 4 * 1024 * 1024;
 const LARGE_ONES: usize = 6;
+/// Submits between two looks at the nodes' metrics, which cost far more than a submit.
+const FILLERS_PER_LOOK: usize = 50;
 /// Rates of clocks that drift by five percent.
 const RATES: [u32; 2] = [95, 105];
 
@@ -158,7 +160,7 @@ async fn fill(world: &World) -> BTreeSet<String> {
     let client = client_of(&[world.machine(1).http()], &world.keys.agent, DEADLINE);
     let is_purged = |id: &u64| world.machine(*id).metric("gate_purged_index") > 0.0;
     let mut ids = BTreeSet::new();
-    while ids.len() < LARGE_ONES || !world.ids().iter().all(is_purged) {
+    while ids.is_empty() || ids.len() % FILLERS_PER_LOOK > 0 || !world.ids().iter().all(is_purged) {
         assert!(ids.len() < 10_000, "nothing is purged after all that");
         let chars = if ids.len() < LARGE_ONES { LARGE_CHARS } else { 8 };
         let note = digits(ids.len(), chars);
