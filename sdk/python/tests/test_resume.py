@@ -1,6 +1,8 @@
-"""`resume` gives an approval only to a guarded function with the scope of the original call."""
+"""`resume` compares the scope that it is given, before it claims or returns anything."""
 
 import asyncio
+import dataclasses
+import enum
 from contextlib import nullcontext
 
 import pytest
@@ -9,6 +11,7 @@ from support import rotate_key
 import quorum_gate as qg
 
 RESOURCE = "hold.refunds"
+KEYS = [(None, None), ("{order}", None), (None, "job-1")]
 
 
 def tenant(client, scope, writes, **options):
@@ -16,108 +19,124 @@ def tenant(client, scope, writes, **options):
         writes.append((scope, order))
         return scope
 
-    options = {"action": "refund", "hold": "raise"} | options
-    return client.guard(RESOURCE, scope=scope, **options)(refund)
+    return client.guard(RESOURCE, action="refund", hold="raise", scope=scope, **options)(refund)
 
 
-def approved(gate, refund, sdk=qg, key=None):
-    with pytest.raises(sdk.Held) as held, sdk.call_options(key=key) if key else nullcontext():
-        refund("A-1")
+def call(refund, key=None, sdk=qg):
+    with sdk.call_options(key=key) if key else nullcontext():
+        return refund("A-1")
+
+
+def approved(gate, refund, key=None, sdk=qg):
+    with pytest.raises(sdk.Held) as held:
+        call(refund, key, sdk)
     return gate.reviewer.approve(held.value.intent_id).id
 
 
-def resume(client, intent_id, refund):
-    return client.resume(intent_id, RESOURCE, lambda arguments: refund(**arguments))
+def resume(client, intent_id, refund, **options):
+    return client.resume(intent_id, RESOURCE, lambda arguments: refund(**arguments), **options)
 
 
-def rotated(real):
-    return qg.Gate(real.endpoints, rotate_key(real, real.agent))
+def strict(real):
+    return qg.Gate(real.endpoints, real.keys["agent"], require_scope=True)
 
 
-@pytest.mark.parametrize(
-    ("own_key", "callers_key", "rotates"),
-    [
-        (None, None, False),
-        (None, None, True),
-        ("{order}", None, False),
-        ("{order}", None, True),
-        (None, "job-1", False),
-    ],
-)
-@pytest.mark.parametrize("other", [{"scope": "us"}, {"scope": ""}, {"scope": "us", "action": "b"}])
-def test_another_scope_is_refused(real, own_key, callers_key, rotates, other):
-    writes = []
-    first = approved(real, tenant(real.agent, "eu", writes, key=own_key), key=callers_key)
-    client = rotated(real) if rotates else real.agent
-    with pytest.raises(qg.Misconfigured, match="another scope"):
-        resume(client, first, tenant(client, writes=writes, key=own_key, **other))
-    intent = client.intent(first)
-    assert (writes, intent.phase, intent.raw["effect"]) == ([], "failed", "none")
-    refund = tenant(client, "eu", writes, key=own_key)
-    assert resume(client, approved(real, refund, key=callers_key), refund) == "eu"
-    assert len(list(client.intents())) == 2
+def plain_refund(order):
+    return order
+
+
+@pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
+def test_another_scope_gets_neither_the_approval_nor_the_result(real, own_key, callers_key):
+    refund = tenant(real.agent, "eu", writes := [], key=own_key)
+    with qg.in_run("chat-1"):
+        intent_id = approved(real, refund, callers_key)
+    message = "with another scope" if own_key or callers_key else "scope= is wrong"
+    for phase in ("allowed", "succeeded"):
+        for other in ("us", ""):
+            with pytest.raises(qg.Misconfigured, match=message):
+                real.agent.resume(intent_id, RESOURCE, pytest.fail, scope=other)
+        with pytest.raises(qg.Misconfigured, match=message):
+            asyncio.run(real.agent.aresume(intent_id, RESOURCE, pytest.fail, scope="us"))
+        assert [intent.phase for intent in real.agent.intents()] == [phase]
+        assert resume(real.agent, intent_id, refund, scope="eu") == "eu"
+    assert writes == [("eu", "A-1")]
+
+
+@pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
+def test_require_scope_asks_for_the_scope(real, own_key, callers_key):
+    refund = tenant(client := strict(real), "eu", [], key=own_key)
+    intent_id = approved(real, refund, callers_key)
+    with pytest.raises(qg.Misconfigured, match="as scope="):
+        client.resume(intent_id, RESOURCE, pytest.fail)
+    assert resume(client, intent_id, refund, scope="eu") == "eu"
+
+
+@pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
+@pytest.mark.parametrize("scope", [None, ""])
+def test_a_call_without_a_scope_needs_none(real, scope, own_key, callers_key):
+    client = strict(real)
+    refund = client.guard(RESOURCE, hold="raise", scope=scope, key=own_key)(plain_refund)
+    intent_id = approved(real, refund, callers_key)
+    with pytest.raises(qg.Misconfigured, match="with another scope"):
+        client.resume(intent_id, RESOURCE, pytest.fail, scope="eu")
+    assert resume(client, intent_id, refund) == resume(client, intent_id, refund, scope="") == "A-1"
+
+
+def test_an_inferred_scope_is_not_taken_for_none(real):
+    intent_id = approved(real, tenant(real.agent, None, []))
+    with pytest.raises(qg.Misconfigured, match="cannot be confirmed"):
+        real.agent.resume(intent_id, RESOURCE, pytest.fail, scope="")
+
+
+@pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
+def test_after_a_rotation_the_original_call_uses_the_approval(real, own_key, callers_key):
+    intent_id = approved(real, tenant(real.agent, "eu", [], key=own_key), callers_key)
+    client = qg.Gate(real.endpoints, rotate_key(real, real.agent))
+    with pytest.raises(qg.Misconfigured, match="make the original call again"):
+        client.resume(intent_id, RESOURCE, pytest.fail, scope="eu")
+    assert call(tenant(client, "eu", [], key=own_key), callers_key) == "eu"
+    assert [intent.phase for intent in client.intents()] == ["succeeded"]
 
 
 @pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-@pytest.mark.parametrize("rotates", [False, True])
-@pytest.mark.parametrize(
-    ("is_released", "own_key", "callers_key"),
-    [
-        (False, None, None),
-        (False, "{order}", None),
-        (False, None, "job-1"),
-        (True, None, None),
-        (True, "{order}", None),
-    ],
-)
-def test_the_same_scope_is_resumed(real, released, is_released, rotates, own_key, callers_key):
-    writes, sdk = [], released if is_released else qg
-    first = tenant(sdk.Gate(real.endpoints, real.keys["agent"]), "eu", writes, key=own_key)
-    intent_id = approved(real, first, sdk, callers_key)
-    client = rotated(real) if rotates else real.agent
-    assert resume(client, intent_id, tenant(client, "eu", writes, key=own_key)) == "eu"
-    assert [intent.phase for intent in client.intents()] == ["succeeded"]
+@pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
+def test_a_call_of_an_older_sdk_is_resumed_without_a_scope(real, released, own_key, callers_key):
+    older = released.Gate(real.endpoints, real.keys["agent"])
+    intent_id = approved(real, tenant(older, "eu", [], key=own_key), callers_key, released)
+    assert resume(real.agent, intent_id, tenant(real.agent, "eu", [], key=own_key)) == "eu"
+    assert [intent.phase for intent in real.agent.intents()] == ["succeeded"]
 
 
 @pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
 @pytest.mark.parametrize("rotates", [False, True])
 def test_the_key_of_an_older_sdk_finds_its_approval_and_its_result(real, released, rotates):
     older = released.Gate(real.endpoints, real.keys["agent"])
-    approved(real, tenant(older, "eu", writes := [], key="{order}"), released)
-    refund = tenant(rotated(real) if rotates else real.agent, "eu", writes, key="{order}")
+    intent_id = approved(real, tenant(older, "eu", writes := [], key="{order}"), sdk=released)
+    client = qg.Gate(real.endpoints, rotate_key(real, real.agent)) if rotates else real.agent
+    with pytest.raises(qg.Misconfigured, match="make the original call again"):
+        client.resume(intent_id, RESOURCE, pytest.fail, scope="eu")
+    refund = tenant(client, "eu", writes, key="{order}")
     assert (refund("A-1"), refund("A-1"), writes) == ("eu", "eu", [("eu", "A-1")])
 
 
-@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
-def test_another_scope_than_that_of_an_older_key_is_refused(real, released):
-    older = released.Gate(real.endpoints, real.keys["agent"])
-    intent_id = approved(real, tenant(older, "eu", [], key="{order}"), released)
-    with pytest.raises(qg.Misconfigured):
-        resume(real.agent, intent_id, tenant(real.agent, "us", [], key="{order}"))
+class Region(str, enum.Enum):
+    EU = "eu"
 
 
-def test_a_key_is_resumed_after_a_rotation_while_another_tenant_has_an_equal_call(real):
-    ids = [approved(real, tenant(real.agent, scope, [], key="{order}")) for scope in ("eu", "us")]
-    client = rotated(real)
-    assert resume(client, ids[0], tenant(client, "eu", [], key="{order}")) == "eu"
+@dataclasses.dataclass
+class Account:
+    region: str
 
 
-def test_a_refusal_that_is_told_is_no_success(real):
-    @real.agent.guard(RESOURCE, action="refund", scope="us", hold="tell")
-    async def refund(order):
-        pytest.fail("it wrote")
+@pytest.mark.parametrize("passes_scope", [False, True])
+@pytest.mark.parametrize(
+    ("template", "place"), [("{place}", Region.EU), ("{place.region}", Account("eu"))]
+)
+def test_a_scope_may_come_from_an_argument_that_is_not_json(real, template, place, passes_scope):
+    @real.agent.guard(RESOURCE, scope=template, key="{order}", hold="raise")
+    def refund(place, order):
+        return order
 
-    intent_id = approved(real, tenant(real.agent, "eu", []))
-    with pytest.raises(qg.Misconfigured):
-        asyncio.run(real.agent.aresume(intent_id, RESOURCE, lambda given: refund(**given)))
-    assert real.agent.intent(intent_id).phase == "failed"
-
-
-def test_a_revision_may_change_what_the_scope_is_made_from(real):
-    refund = tenant(real.agent, "shop of {order}", writes := [])
-    with pytest.raises(qg.Held) as held:
-        refund("A-1")
-    revised = real.reviewer.revise(held.value.intent_id, {"order": "A-2"})
-    real.reviewer.approve(revised.id, digest=revised.approval_digest)
-    resume(real.agent, revised.id, refund)
-    assert [order for _, order in writes] == ["A-2"]
+    intent_id = approved(real, lambda order: refund(place, order))
+    scope = template.format(place=place) if passes_scope else None
+    assert resume(real.agent, intent_id, refund, scope=scope) == "A-1"

@@ -66,8 +66,8 @@ class Origin:
     """The action without its module, if the program did not name it. See `_calls.renamed`."""
     is_key_in_payload: bool = False
     """Whether the payload decides the key, so that an equal payload means an equal key."""
-    is_scope_stated: bool = False
-    """Whether its guard has a scope, which may be empty."""
+    stated_scope: str | None = None
+    """The `scope=` of its guard or else of its adapter, which may be empty."""
 
 
 def changed(frozen: T, /, **members: Any) -> T:
@@ -90,7 +90,7 @@ def digests_in(metadata: object) -> dict[str, str]:
 
 
 def main_digest(digests: Mapping[str, str], name: str) -> str | None:
-    """A digest without the settings that follow it after a dot, or in earlier versions a dash."""
+    """A digest without what follows it: a mark or older settings after a dash, or settings."""
     return re.split("[-.]", str(digests.get(name, "")))[0] or None
 
 

@@ -316,9 +316,6 @@ class _Run:
         return _scope_in_run(options, self._call.run) if self._call.run else scope(options)
 
     def returned(self, value: object) -> None:
-        if self._permit and self._permit.refusal:
-            # The program or `hold="tell"` has swallowed it, but the write was not made.
-            raise self._permit.refusal
         self._has_returned = True
         refuse_lazy(value)
         self._value = value
@@ -330,9 +327,6 @@ class _Run:
     def raised(self, error: Exception) -> None:
         failures = None if self._has_returned else self._failures()
         self._error, self._report = error, Report.of_error(error, failures)
-        if self._permit and error is self._permit.refusal:
-            result = {"error": "its scope could not be confirmed", RETRYABLE: True}
-            self._report = Report("failed", result, "none")
         capture, report = self._capture(), self._report
         if capture and capture.has_stopped_write and report.effect == "none":
             self._report = replace(report, result={**report.result, RETRYABLE: True})

@@ -36,6 +36,7 @@ class Settings:
     ssl_context: ssl.SSLContext | None
     trust_env: bool = False
     report_in_background: bool = False
+    requires_scope: bool = False
     key_digest: str = ""
     """In a worker process, it identifies the key that the client had before it was pickled."""
 

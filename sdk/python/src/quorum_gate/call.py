@@ -16,7 +16,7 @@ from ._origin import Origin, changed
 from ._settings import check_key_lifetime, check_seconds
 from ._transport import header_key
 from ._values.fields import Path, generated_paths
-from .errors import GateError, Misconfigured
+from .errors import Misconfigured
 from .undo import Capture
 
 Hold = Literal["wait", "raise", "tell", "wait_or_tell"]
@@ -207,13 +207,7 @@ class Permit:
         """What the guard that took it declares."""
         self.keep_result = True
         self.capture: Capture | None = None
-        self.refusal: GateError | None = None
-        """Why a guard has refused to write under it, unless another has taken it since."""
         self._unused = [True]
-
-    @property
-    def is_unused(self) -> bool:
-        return bool(self._unused)
 
     def take(self) -> bool:
         """True at most once, whichever threads ask."""

@@ -20,11 +20,10 @@ from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, TypedDic
 
 from . import _io, _run
 from ._api import Api
-from ._calls.earlier import submitted_payload
+from ._calls.resumed import resumed_call
 from ._calls.submit import submit as submit_call
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
-from ._origin import Origin
 from ._runs import keeping_run
 from ._settings import Settings, check_key, check_seconds, read_api_key, read_endpoints, without_key
 from ._worker import Flag, Worker
@@ -115,6 +114,7 @@ class BaseGate:
             ssl_context,
             trust_env,
             report_in_background,
+            require_scope,
         )
         self._apis: dict[tuple[int, Settings], Api] = {}
 
@@ -269,37 +269,39 @@ class BaseGate:
         return await _io.wait_on(self._check(_run.snapshot(call)))
 
     def resume(
-        self, intent_id: str, resource: str, perform: Callable[[dict[str, Any]], Any]
+        self,
+        intent_id: str,
+        resource: str,
+        perform: Callable[[dict[str, Any]], Any],
+        *,
+        scope: str | None = None,
     ) -> Any:
         """Continues a call by its intent's id, without waiting for people or other processes.
 
         If the intent is approved, `perform` runs as in `run`. Otherwise this returns the recorded
-        result, or raises `Held` or the error that the call ended with. It never creates an intent.
-        If `perform` calls a guarded function that states another scope, this raises `Misconfigured`
-        and the intent fails without a write. To withdraw a call, use `cancel`.
+        result, or raises `Held` or the error that the call ended with. It never submits an intent.
+        To withdraw a call, use `cancel`.
+
+        `scope` is the text of the call's stated scope. Unless the intent is known to have it, this
+        raises `Misconfigured` and the intent keeps its approval. `require_scope` makes it required
+        for a call that had one.
         """
-        return self.run(_io.block_on(self._resumed(intent_id, resource)), perform)
+        return self.run(_io.block_on(self._resumed(intent_id, resource, scope)), perform)
 
     async def aresume(
-        self, intent_id: str, resource: str, perform: Callable[[dict[str, Any]], Any]
+        self,
+        intent_id: str,
+        resource: str,
+        perform: Callable[[dict[str, Any]], Any],
+        *,
+        scope: str | None = None,
     ) -> Any:
         """`resume` without blocking the event loop."""
-        return await self.arun(await _io.wait_on(self._resumed(intent_id, resource)), perform)
+        call = await _io.wait_on(self._resumed(intent_id, resource, scope))
+        return await self.arun(call, perform)
 
-    async def _resumed(self, intent_id: str, resource: str) -> Call:
-        intent = await self._api().intent(intent_id)
-        if intent.raw.get("resource") != resource:
-            raise intent.explain(Misconfigured, f"the intent is not a call to {resource}")
-        return Call(
-            resource,
-            await submitted_payload(self._api(), intent) or {},
-            trigger=intent.raw.get("trigger") or "write",
-            action=intent.raw.get("action"),
-            hold="raise",
-            timeout=0,
-            join=True,
-            origin=Origin(intent_id=intent_id),
-        )
+    async def _resumed(self, intent_id: str, resource: str, scope: str | None) -> Call:
+        return await resumed_call(self._api(), intent_id, resource, scope)
 
     def _write(self, perform: Callable[[dict[str, Any]], Any]) -> _run.Write:
         failures = current_scope().failures.within(self._failures)

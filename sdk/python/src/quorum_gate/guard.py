@@ -6,19 +6,18 @@ import functools
 import hashlib
 import inspect
 import warnings
-from collections.abc import Callable, Collection, Coroutine, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, Protocol
 
-from . import _inference, _io, _run
+from . import _inference, _run
 from ._api import Api
-from ._calls import renamed, resumed
+from ._calls import renamed
 from ._calls.earlier import is_repeated_by_caller
 from ._context import Context, ContextSource, read_context
 from ._failures import Failures
 from ._json import encode, same
-from ._lease import log
 from ._origin import Origin, changed, data_of, name_of
 from ._runs import current_run
 from ._values.handover import Handover
@@ -134,10 +133,7 @@ class Guard:
         def guarded(*args: Any, **kwargs: Any) -> Any:
             hold = current_scope().hold or self.template.hold
             try:
-                invocation = _Invocation(self, args, kwargs)
-                if check := self._scope_check(invocation):
-                    _io.block_on(check)
-                call, write = self._enter(invocation)
+                call, write = self._enter(args, kwargs)
                 if call is not None:
                     return _run.run(self.gate._api, call, write)
             except GateError as error:
@@ -150,10 +146,7 @@ class Guard:
         async def guarded_async(*args: Any, **kwargs: Any) -> Any:
             hold = current_scope().hold or self.template.hold
             try:
-                invocation = _Invocation(self, args, kwargs)
-                if check := self._scope_check(invocation):
-                    await _io.wait_on(check)
-                call, write = self._enter(invocation)
+                call, write = self._enter(args, kwargs)
                 if call is not None:
                     return await _run.arun(self.gate._api, call, write)
             except GateError as error:
@@ -167,35 +160,11 @@ class Guard:
         setattr(wrapper, _ATTRIBUTE, self)
         return wrapper
 
-    def _scope_check(self, invocation: _Invocation) -> Coroutine[Any, Any, None] | None:
-        """Work for the I/O thread, if this is the write of a resumed intent and has a scope."""
-        permit = current_scope().permit
-        if permit is None or (intent_id := permit.call.origin.intent_id) is None:
-            return None
-        if not (self.has_scope and permit.is_unused and self._is_approved(permit, invocation)):
-            return None
-        call = _run.snapshot(invocation.as_submitted(permit.call.arguments))
-        # The original call was not inside a write.
-        call = changed(call, join=self.template.join)
-
-        async def check() -> None:
-            try:
-                is_compared = await resumed.check_scope(self.gate._api(), intent_id, call)
-            except GateError as error:
-                permit.refusal = error
-                raise
-            if not is_compared:
-                log.warning(
-                    "%s is resumed, although its scope cannot be compared. Make sure that the "
-                    "function belongs to the tenant that made the call.",
-                    intent_id,
-                )
-
-        return check()
-
-    def _enter(self, invocation: _Invocation) -> tuple[Call | None, _run.Write]:
+    def _enter(
+        self, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> tuple[Call | None, _run.Write]:
         """No call if an adapter above already holds the claim for it."""
-        options = current_scope()
+        invocation, options = _Invocation(self, args, kwargs), current_scope()
         write = _run.Write(
             invocation.perform,
             self._parameters.result,
@@ -206,8 +175,9 @@ class Guard:
             find_change=invocation.handover.find_change,
             capture=invocation.capture,
         )
-        if options.permit and self._is_claimed(options.permit, invocation):
-            options.permit.refusal = None
+        if options.permit and self._is_claimed(
+            options.permit, invocation.call, invocation.snapshot
+        ):
             options.permit.failures = invocation.call.failures
             options.permit.keep_result = invocation.call.keep_result
             options.permit.capture = invocation.capture
@@ -243,27 +213,22 @@ class Guard:
         call = replace(self.template, arguments=payload, key=key, key_lifetime=lifetime)
         return call, snapshot, named
 
-    def _is_claimed(self, permit: Permit, invocation: _Invocation) -> bool:
+    def _is_claimed(self, permit: Permit, call: Call, snapshot: Snapshot | None) -> bool:
         """Whether the gate has already judged exactly what this guard would ask."""
-        call, judged = invocation.call, permit.call
+        if call.dry_run or not self.gate._is_same_agent(permit.gate):
+            return False
+        judged = permit.call
+        if (call.resource, call.trigger) != (judged.resource, judged.trigger):
+            return False
         # A key of its own promises one write across calls that the adapter's key tells apart.
         # A resumed intent was submitted by this guard, with all its options.
         is_resumed = judged.origin.intent_id is not None and call.action == judged.action
         for name in () if is_resumed else ("policy", "metadata", "record_count", "key"):
             if getattr(call, name) not in (None, getattr(judged, name)):
                 return False
-        return self._is_approved(permit, invocation) and permit.take()
-
-    def _is_approved(self, permit: Permit, invocation: _Invocation) -> bool:
-        """Whether the permit is for this agent, resource, trigger and payload."""
-        call, snapshot, judged = invocation.call, invocation.snapshot, permit.call
-        if call.dry_run or not self.gate._is_same_agent(permit.gate):
-            return False
-        if (call.resource, call.trigger) != (judged.resource, judged.trigger):
-            return False
         if snapshot is None:
-            return same(call.arguments, permit.approved)
-        return self._parameters.are_approved(snapshot, permit.approved)
+            return same(call.arguments, permit.approved) and permit.take()
+        return self._parameters.are_approved(snapshot, permit.approved) and permit.take()
 
 
 class _Invocation:
@@ -297,15 +262,9 @@ class _Invocation:
             origin = changed(
                 origin, owner=(), run=(), settings={}, uncompared={}, fields=frozenset()
             )
-            self.call = replace(call, scope=text, origin=changed(origin, is_scope_stated=True))
+            origin = changed(origin, stated_scope=text or origin.stated_scope or "")
+            self.call = replace(call, scope=text, origin=origin)
         return self.call
-
-    def as_submitted(self, payload: Mapping[str, Any]) -> Call:
-        """The call before a reviewer revised it, which may have changed its scope and its key."""
-        guard, args, kwargs = self._guard, self._args, self._kwargs
-        if self.snapshot is not None and current_scope().submitted is not None:
-            args, kwargs = guard._parameters.arguments(self.snapshot, payload, None, ())
-        return changed(_Invocation(guard, args, kwargs).place(), arguments=payload)
 
     def _inferred(self, call: Call, origin: Origin, hidden: dict[str, Any]) -> Origin:
         inference, parameters = self._guard._inference, self._guard._parameters

@@ -25,6 +25,7 @@ _ALL_PHASES = ("held", "allowed", "claimed", "in_doubt", None)
 _OPEN_PHASES = ("held", "allowed", "claimed", "in_doubt")
 _PART_LENGTH = 8
 _MARK_LENGTH = 2 * _PART_LENGTH
+_NO_SCOPE = "none"
 _PARTS_MAX = 512
 _RELEASED_PARTS_MAX = 64
 
@@ -67,9 +68,19 @@ def origin_digest(secret: str, call: Call) -> str | None:
     return seal(secret, *parts) if any(parts) else None
 
 
-def scope_mark(secret: str, call: Call) -> tuple[str, str]:
-    """Short digests of the API key and of the stated scope alone, for `_calls.resumed`."""
-    return seal(secret, "API key")[:_PART_LENGTH], seal(secret, "scope", call.scope)[:_MARK_LENGTH]
+def scope_mark(secret: str, scope: str) -> str:
+    """Short digests of the API key and of the stated scope alone."""
+    if not scope:
+        return _NO_SCOPE
+    return seal(secret, "API key")[:_PART_LENGTH] + seal(secret, "scope", scope)[:_MARK_LENGTH]
+
+
+def has_marked_scope(secret: str, digests: Mapping[str, str], scope: str) -> bool | None:
+    """None if the origin has no mark, or one that was made with another API key."""
+    mark = str(digests.get("origin", "")).partition(".")[0].partition("-")[2]
+    if mark == _NO_SCOPE or mark.startswith(seal(secret, "API key")[:_PART_LENGTH]):
+        return mark == scope_mark(secret, scope)
+    return None
 
 
 def repeated_phases(call: Call) -> list[str]:
@@ -238,11 +249,12 @@ def own_form(api: Api, call: Call) -> Form:
         earlier = changed(call, origin=changed(origin, settings=settings))
         released = Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX))
     digests = origin_digests(secret, call)
-    is_stated = call.scope or origin.is_scope_stated
+    scope = call.scope or origin.stated_scope
     # `Gate-Call-Metadata` lacks the mark, since the keys of release ed34ae8 are bound to it.
-    if call.key is not None and is_stated and "." not in digests.get("origin", "."):
-        released = Form(call.arguments, digests)
-        digests = digests | {"origin": f"{digests['origin']}.{''.join(scope_mark(secret, call))}"}
+    if call.key is not None and (scope is not None or api.transport.settings.requires_scope):
+        released = released or Form(call.arguments, digests)
+        main, dot, parts = digests["origin"].partition(".")
+        digests = digests | {"origin": f"{main}-{scope_mark(secret, scope or '')}{dot}{parts}"}
     return Form(call.arguments, digests, released)
 
 

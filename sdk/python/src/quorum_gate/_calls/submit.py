@@ -86,12 +86,6 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
     return found
 
 
-async def submit_unless_twins(api: Api, call: Call, key: str | None) -> Submitted:
-    """One submit without a claim, which the gate refuses if it would add to open twins."""
-    request = _Submit.under(key, "", api, call, None)
-    return await request.send(own_form(api, call), refuse_twins=True)
-
-
 def _step_asks_again(call: Call, found: Submitted) -> bool:
     """Unlike a key, a step does not keep the outcome of an attempt that wrote nothing."""
     if call.origin.step is None or not found.is_earlier:
@@ -194,7 +188,7 @@ class _Submit:
     async def _send_once_indexed(self, form: Form) -> Submitted:
         for _ in range(_INDEXING_SUBMITS_MAX):
             try:
-                return await self.send(form, refuse_twins=True)
+                return await self._send(form, refuse_twins=True)
             except Refused as error:
                 is_full = len(error.body.get("twins", ())) >= _TWINS_LISTED_MAX
                 # A list of intents cannot replace what only a newer gate says about twins.
@@ -205,7 +199,7 @@ class _Submit:
 
     async def _after_search(self, form: Form, twins: Sequence[Intent] | None) -> Submitted:
         await self._refuse_doubtful_retry(form, twins)
-        return await self.send(form, refuse_twins=False)
+        return await self._send(form, refuse_twins=False)
 
     async def _refuse_doubtful_retry(self, form: Form, twins: Sequence[Intent] | None) -> None:
         """A retry may come with a new connection, or from a new process, and so would not join."""
@@ -238,7 +232,7 @@ class _Submit:
         if twin.phase in ("claimed", "in_doubt"):
             raise twin.explain(InDoubt, "an equal call, which this may repeat, has no outcome")
 
-    async def send(self, form: Form, refuse_twins: bool) -> Submitted:
+    async def _send(self, form: Form, refuse_twins: bool) -> Submitted:
         call = self.call
         if self.claim is not None and not self.claim.is_wanted:
             raise asyncio.CancelledError

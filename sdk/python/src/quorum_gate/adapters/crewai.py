@@ -188,7 +188,8 @@ class GuardedTool(BaseTool):
             origin = replace(origin, settings=settings, fields=fields, has_unique_key=False)
         elif self._scope is not None:
             scope = read_scope(self._scope)
-            origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
+            origin = replace(origin, known=(*origin.known, scope), stated_scope=scope)
+            identity = [*identity, scope]
         history = current_history()
         equal = canonical(
             [

@@ -311,13 +311,14 @@ class _Run:
         settings = settings_of(request) if self._infers_scope else {}
         fields = kind_fields(*bodies_of(request.tool)) if self._infers_scope else frozenset()
         if self._thread_id is not None:
-            known = (str(self._thread_id), self._nodes, scope)
-            return Origin(known, presumed, settings=settings, fields=fields)
+            known: tuple[Any, ...] = (str(self._thread_id), self._nodes, scope)
+            return Origin(known, presumed, settings=settings, fields=fields, stated_scope=scope)
         # Without a thread, only the history shows that a call is a repeat.
         asked = (m for m in turns if any(_are_equal(c, request.tool_call) for c in m.tool_calls))
         first = next((message.id for message in asked), None)
         presumed += (first or self.task_id,)
-        return Origin((self._nodes, scope), presumed, settings=settings, fields=fields - {"owner"})
+        known, fields = (self._nodes, scope), fields - {"owner"}
+        return Origin(known, presumed, settings=settings, fields=fields, stated_scope=scope)
 
     def request_for(self, revised: dict[str, Any] | None) -> ToolCallRequest:
         if not self._is_guarded:

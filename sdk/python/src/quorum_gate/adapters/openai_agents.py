@@ -399,7 +399,8 @@ class _Gated:
             origin = replace(origin, fields=self._fields)
         if self._scope is not None:
             scope = read_scope(self._scope, context)
-            origin, identity = replace(origin, known=(*origin.known, scope)), [*identity, scope]
+            origin = replace(origin, known=(*origin.known, scope), stated_scope=scope)
+            identity = [*identity, scope]
         session = next(iter(current_sessions()), token_of(context.usage))
         call = ToolCall(
             self._route,

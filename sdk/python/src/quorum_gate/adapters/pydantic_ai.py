@@ -259,7 +259,8 @@ def _origin(
     ctx: RunContext[Any], options: GateCapability, route: Route, tool: ToolsetTool[Any]
 ) -> Origin:
     if options.scope is not None:
-        return Origin(known=(ctx.conversation_id, read_scope(options.scope, ctx)))
+        scope = read_scope(options.scope, ctx)
+        return Origin(known=(ctx.conversation_id, scope), stated_scope=scope)
     owner = (ctx.user_id,) if ctx.user_id else ()
     # Another owner's call with this key is refused before it can be deferred.
     origin = Origin((ctx.conversation_id,), owner=owner, has_unique_key=ctx.tool_call_approved)
