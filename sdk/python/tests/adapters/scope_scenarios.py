@@ -27,8 +27,8 @@ class ScopeScenarios:
             assert agent.call(contacts(1)) == "written"
 
     def test_a_resume_by_id_compares_the_scope_of_the_adapter(self, crm):
-        crm.agent(self.driver, scope="eu").call(contacts(3))
-        gate, intent = crm.dev.agent, crm.dev.reviewer.approve(crm.dev.held()[0].id)
+        assert crm.agent(self.driver, scope="eu").call(contacts(1)) == "written"
+        gate, (intent,) = crm.dev.agent, crm.intents()
         with pytest.raises(Misconfigured, match="with another scope"):
             gate.resume(intent.id, crm.resource, pytest.fail, scope="us")
-        assert gate.resume(intent.id, crm.resource, lambda _: "written", scope="eu") == "written"
+        assert "written" in str(gate.resume(intent.id, crm.resource, pytest.fail, scope="eu"))
