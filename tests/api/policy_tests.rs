@@ -121,6 +121,33 @@ fn steps_pass_fail_or_are_refused_with_their_place() {
 }
 
 #[test]
+fn approvers_are_refused_as_in_a_gate() {
+    let policy = "gates:
+  - name: payments
+    resource: pay
+    policies: [require_approval_when: 'true', require_approvals: 2]";
+    let test = "agents: { bot: { owner: Carol }, helper: { owner: bot } }
+tests:
+  - name: the person for whom it was requested
+    steps:
+      - { submit: { resource: pay, on_behalf_of: alice }, expect: hold }
+      - { approve: alice, expect: refused }
+      - { approve: [bob, carol], expect: allow }
+  - name: the owner in another letter case
+    steps:
+      - { agent: bot, submit: { resource: pay }, expect: hold }
+      - { approve: carol, expect: refused }
+  - name: the owner of the owner
+    steps:
+      - { agent: helper, submit: { resource: pay }, expect: hold }
+      - { approve: Carol, expect: refused }
+      - { approve: [alice, bob], expect: allow }";
+    let files = [("p.yaml", policy), ("p.test.yaml", test)];
+    let (code, printed) = run(TempDir::new().unwrap().path(), &files, &["test", "policies"]);
+    assert!(code == 0 && printed.contains("3 passed"), "{printed}");
+}
+
+#[test]
 fn a_step_can_expect_the_path_of_a_look_up() {
     let test = "lookups: { order: { '*': { total: 5 } } }
 tests:

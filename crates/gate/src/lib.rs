@@ -79,7 +79,7 @@ pub use payloads::json::canonical;
 pub use people::access::ProviderLogout;
 pub use people::amounts::{AmountColumn, KindAmounts, Outlier};
 pub use people::approver::{Approver, Part};
-pub use people::caller::{Caller, CommandReply};
+pub use people::caller::{Acting, Caller, CommandReply};
 pub use people::count::may_approve;
 pub use people::directory::{Directory, Membership};
 pub use people::grants::GrantRequest;

@@ -268,8 +268,7 @@ impl Gate {
             if query::feature_level(state)? < APPROVER_CHECKS_LEVEL {
                 return Ok(None);
             }
-            let (same, asked) = acting.identities(state, intent.as_slice())?;
-            Ok(Some(Identities { same, asked: asked.contains(&true) }))
+            acting.who(state, intent).map(Some)
         })
         .await
     }
@@ -292,6 +291,16 @@ impl Gate {
 }
 
 impl Acting {
+    /// What a command must say about the person, so that the ledger can refuse a requester's
+    /// approval and count each person once.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn who(self, state: &dyn Read, intent: Option<IntentId>) -> Result<Identities, GateError> {
+        let (same, asked) = self.identities(state, intent.as_slice())?;
+        Ok(Identities { same, asked: asked.contains(&true) })
+    }
+
     /// The other principals of the person, and for each intent whether the person requested it.
     pub(crate) fn identities(
         self,

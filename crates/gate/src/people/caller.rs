@@ -59,11 +59,15 @@ impl Caller {
 
 /// A person who is about to approve.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Acting {
-    pub(crate) namespace: NamespaceId,
-    pub(crate) person: AgentId,
-    pub(crate) key: KeyId,
-    pub(crate) delegator: Option<AgentId>,
+pub struct Acting {
+    /// The namespace of the key.
+    pub namespace: NamespaceId,
+    /// The principal that approves.
+    pub person: AgentId,
+    /// The key that they use.
+    pub key: KeyId,
+    /// The principal in whose place they approve.
+    pub delegator: Option<AgentId>,
 }
 
 /// The ledger's answer and its position in the log.

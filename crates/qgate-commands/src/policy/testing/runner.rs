@@ -251,6 +251,7 @@ impl<'a> Runner<'a> {
                     yaml::string(name)
                 )));
             }
+            let who = self.sandbox.identities(by.id, intent)?;
             reply = self.send_with_facts(&by, intent, |facts| {
                 Command::Approve(Box::new(Approve {
                     intent,
@@ -259,7 +260,7 @@ impl<'a> Runner<'a> {
                     reason: None,
                     guard: None,
                     on_behalf_of: None,
-                    who: None,
+                    who: Some(who.clone()),
                     channel: None,
                 }))
             })?;

@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use gate::Acting;
 use ledger::{
     AgentRow, ApplyPolicies, BatchHeader, Bootstrap, ChangeGroup, Command, Envelope, FEATURE_LEVEL,
-    Fault, FirstKey, GroupRow, MapState, PolicySet, RegisterAgent, Reply, Session, encode_batch,
-    encode_command, query,
+    Fault, FirstKey, GroupRow, Identities, MapState, PolicySet, RegisterAgent, Reply, Session,
+    encode_batch, encode_command, query,
 };
 use policy_compiler::test_file::{Cast, TestAgent};
-use types::{AgentId, Digest, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Role};
+use types::{AgentId, Digest, IntentId, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Role};
 
 /// Where every test happens.
 pub(super) const NAMESPACE: NamespaceId = NamespaceId::DEFAULT;
@@ -86,6 +87,16 @@ impl Sandbox {
             Some(known) => Ok(known.clone()),
             None => self.register(name, role, TestAgent::default()),
         }
+    }
+
+    /// What a gate would tell the ledger about a person who approves an intent.
+    pub(super) fn identities(
+        &self,
+        person: AgentId,
+        intent: IntentId,
+    ) -> Result<Identities, StepError> {
+        let acting = Acting { namespace: NAMESPACE, person, key: KeyId(person.0), delegator: None };
+        acting.who(&self.state, Some(intent)).map_err(|error| StepError(error.to_string()))
     }
 
     /// Moves the clock, and processes everything at the time when it falls due.
