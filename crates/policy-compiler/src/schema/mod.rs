@@ -7,6 +7,8 @@ mod exact;
 mod messages;
 pub(crate) mod outline;
 
+use std::borrow::Cow;
+
 use expression::Number;
 use jsonschema::{PatternOptions, Retrieve, Uri, ValidationError, Validator};
 use serde_json::Value;
@@ -19,6 +21,9 @@ pub(crate) struct Schema {
     source: Value,
     validator: Validator,
     has_alternatives: bool,
+    /// The library compares two objects member by member, in their order. If the schema has such a
+    /// comparison, the keys of the schema and of each value are therefore sorted first.
+    compares_objects: bool,
 }
 
 /// A schema of a stored set. If this build cannot compile it, no value fits.
@@ -37,10 +42,13 @@ pub fn schema_fault(source: &Value) -> Option<String> {
 }
 
 impl Schema {
-    pub(crate) fn compile(source: Value) -> Result<Self, SchemaError> {
-        let has_alternatives = Outline::new(&source)?.has_alternatives;
+    pub(crate) fn compile(mut source: Value) -> Result<Self, SchemaError> {
+        let Outline { has_alternatives, compares_objects, .. } = Outline::new(&source)?;
         if !has_bounded_numbers(&source) {
             return Err(SchemaError { pointer: String::new(), message: OUT_OF_RANGE.into() });
+        }
+        if compares_objects {
+            source.sort_all_objects();
         }
         let options = exact::NAMES.into_iter().fold(jsonschema::options(), |options, name| {
             options.with_keyword(name, move |schema, _, _| Ok(exact::keyword(name, schema)))
@@ -51,7 +59,7 @@ impl Schema {
             .should_validate_formats(false)
             .build(&source)
             .map_err(|error| messages::invalid_schema(&error))?;
-        Ok(Self { source, validator, has_alternatives })
+        Ok(Self { source, validator, has_alternatives, compares_objects })
     }
 
     /// As many errors as can be found within the limit on their cost.
@@ -74,23 +82,33 @@ impl StoredSchema {
 
     /// Checks a payload. The error says what to change, and quotes field names but no values.
     pub(crate) fn check_payload(&self, payload: &Value) -> Result<(), String> {
-        self.check(payload, |schema| messages::corrections(&schema.source, &schema.errors(payload)))
+        self.check(payload, |schema, payload| {
+            messages::corrections(&schema.source, &schema.errors(payload))
+        })
     }
 
     /// Checks the answer of a look-up. Agents see the error, so it quotes only the schema.
     pub(crate) fn check_answer(&self, answer: &Value) -> Result<(), String> {
-        self.check(answer, |schema| match schema.errors(answer).first() {
+        self.check(answer, |schema, answer| match schema.errors(answer).first() {
             Some(error) => format!("see `#{}`", error.schema_path().as_str()),
             None => "it is too large to say where".into(),
         })
     }
 
-    fn check(&self, value: &Value, explain: impl FnOnce(&Schema) -> String) -> Result<(), String> {
+    fn check(
+        &self,
+        value: &Value,
+        explain: impl FnOnce(&Schema, &Value) -> String,
+    ) -> Result<(), String> {
         let schema = self.0.as_ref().ok_or(NOT_COMPILED)?;
         if !has_bounded_numbers(value) {
             return Err(OUT_OF_RANGE.into());
         }
-        if schema.validator.is_valid(value) { Ok(()) } else { Err(explain(schema)) }
+        let mut value = Cow::Borrowed(value);
+        if schema.compares_objects {
+            value.to_mut().sort_all_objects();
+        }
+        if schema.validator.is_valid(&value) { Ok(()) } else { Err(explain(schema, &value)) }
     }
 }
 

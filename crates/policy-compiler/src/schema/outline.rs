@@ -37,6 +37,8 @@ pub(crate) struct Outline {
     pub(crate) patterns: BTreeSet<String>,
     /// Whether it has `anyOf` or `oneOf`.
     pub(super) has_alternatives: bool,
+    /// Whether a `const` or an `enum` contains an object.
+    pub(super) compares_objects: bool,
     parts: usize,
     /// The subschemas that lead to the current one, each with the depth of its value.
     open: Vec<(String, usize)>,
@@ -86,6 +88,7 @@ impl Outline {
                     return Err(error(&place, &why));
                 }
                 "anyOf" | "oneOf" => self.has_alternatives = true,
+                "const" | "enum" => self.compares_objects |= contains_object(value),
                 "pattern" => _ = self.patterns.insert(place.clone()),
                 known if KEYWORDS.contains(&known) || known.starts_with("x-") => {}
                 _ => _ = self.unknown.insert(place.clone()),
@@ -135,6 +138,10 @@ pub(super) fn subschemas<'s>(keyword: &str, value: &'s Value) -> Vec<(Option<Str
 pub(crate) fn reference(value: &Value) -> Option<String> {
     let fragment = value.as_str()?.strip_prefix('#')?;
     Some(percent_decode_str(fragment).decode_utf8().ok()?.into_owned())
+}
+
+fn contains_object(value: &Value) -> bool {
+    value.is_object() || value.as_array().is_some_and(|items| items.iter().any(contains_object))
 }
 
 fn join(pointer: &str, name: &str) -> String {

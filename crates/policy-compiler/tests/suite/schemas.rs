@@ -82,6 +82,28 @@ fn numbers_are_compared_exactly() {
 }
 
 #[test]
+fn objects_are_equal_whatever_the_order_of_their_keys() {
+    let cases = [
+        ("{const: {b: 1, a: 2}}", "OBJECT", true),
+        ("{const: {a: 2, b: 1}}", "OBJECT", true),
+        ("{const: {a: 1, b: 2}}", "OBJECT", false),
+        ("{const: [{c: {b: 1, a: 2}}]}", r#"[{"c": OBJECT}]"#, true),
+        ("{const: [1, {b: 1, a: 2}]}", "[OBJECT, 1]", false),
+        ("{enum: [none, {b: 1, a: 2}]}", "OBJECT", true),
+        ("{items: {$ref: '#/$defs/c'}, $defs: {c: {enum: [{b: 1, a: 2}]}}}", "[OBJECT]", true),
+        ("{not: {const: {b: 1, a: 2}}}", "OBJECT", false),
+        ("{uniqueItems: true}", r#"[{"a": 2, "b": 1}, OBJECT]"#, false),
+    ];
+    for (schema, payload, fits) in cases {
+        let engine = with_schema(schema);
+        for object in [r#"{"a": 2, "b": 1}"#, r#"{"b": 1, "a": 2}"#] {
+            let said = misfit(&engine, &payload.replace("OBJECT", object));
+            assert_eq!(said.is_empty(), fits, "{schema} with {object}: {said}");
+        }
+    }
+}
+
+#[test]
 fn errors_are_listed_only_while_that_is_cheap() {
     let strings = with_schema("{items: {type: string}}");
     let zeros = |count| json!(vec![0; count]).to_string();
