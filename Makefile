@@ -322,8 +322,8 @@ planted-faults: build-long tools-faults ## give real nodes each planted bug, and
 		cargo test $(BUILD) --test faults --
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
-fuzz: export FUZZ_FACTOR ?= 3
-fuzz: tools-build ## mutate three times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
+fuzz: export FUZZ_FACTOR ?= 30
+fuzz: tools-build ## mutate 30 times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
 	@$(STAGE) fuzz cargo test $(BUILD_LONG) --test fuzz --no-fail-fast -- --nocapture
 
 .PHONY: guarantees
