@@ -11,6 +11,7 @@ use ledger::{
     BatchHeader, Command, Envelope, MapState, PeopleRefusal, Refusal, Reply, Session, Writes,
     decode_batch, encode_batch, query,
 };
+use policy::{RuleKind, RuleList};
 use types::codec::encode;
 use types::levels::FEATURE_LEVEL;
 use types::{Digest, IntentId, LogIndex, LogTime, NamespaceId, NodeId};
@@ -36,9 +37,7 @@ fn archiving_changes_nothing_in_random_histories() {
         let Recording { before, entries, after } = campaign.record(seed);
         let mut node = Archiving { rows: before, counts, ..Archiving::default() };
         // A new rate limit counts only live submits, so nothing moves before it is in force.
-        let adds_limit =
-            |entry: &Entry| inventory::kinds_in(&command(entry)).contains(&"RateLimits");
-        let last_limit = entries.iter().rposition(adds_limit);
+        let last_limit = entries.iter().rposition(applies_rate_limit);
         for (number, entry) in entries.iter().enumerate() {
             node.now = ledger::batch_time(&entry.batch).unwrap();
             if Some(number) > last_limit {
@@ -49,6 +48,9 @@ fn archiving_changes_nothing_in_random_histories() {
         node.move_all();
         node.assert_nothing_is_left_behind();
         node.recall(&Vec::from_iter(node.archived.keys().copied()));
+        for leaf in 0..query::tree_size(&after).unwrap() {
+            assert_eq!(query::leaf(&node.rows, leaf), query::leaf(&after, leaf), "leaf {leaf}");
+        }
         assert_eq!(query::tree(&node.rows), query::tree(&after));
         assert_same_rows(&node.rows, &after);
         counts = node.counts;
@@ -219,6 +221,13 @@ impl Archiving {
 
 fn command(entry: &Entry) -> Command {
     decode_batch(&entry.batch).unwrap().1.remove(0).command
+}
+
+fn applies_rate_limit(entry: &Entry) -> bool {
+    let Command::ApplyPolicies(apply) = command(entry) else { return false };
+    let shadow_lists = apply.compiled.shadow_gates.iter().map(|gate| &gate.rules);
+    let mut rules = apply.compiled.lists().chain(shadow_lists).flat_map(RuleList::all);
+    rules.any(|rule| matches!(rule.kind, RuleKind::RateLimits(_)))
 }
 
 fn assert_same_rows(recalled: &MapState, expected: &MapState) {
