@@ -102,6 +102,7 @@ pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
 pub use event::retention::{Justification, RetentionEvent};
 pub use execution::submit_claim::USUAL_MODE;
 pub use identities::{Delegated, Identities, Vote};
+pub use intents::agent_scope::scope_reasons;
 pub use intents::exclusions::Exclusions;
 pub use intents::guarded_rollback::RESTORE_MODE;
 pub use intents::involved::{Exclusion, Involved};

@@ -104,3 +104,5 @@ pub const ARCHIVE_LEVEL: u32 = 16;
 pub const CALL_KEYS_LEVEL: u32 = 16;
 /// The keys and joins of a submit outlast its API key, a key has a lifetime, and a write a place.
 pub const AGENT_KEYS_LEVEL: u32 = 17;
+/// No rule judges a submit that the agent's registration forbids.
+pub const AGENT_SCOPE_LEVEL: u32 = 17;

@@ -196,6 +196,10 @@ impl Candidate {
     /// The look-ups to read next. Those of gates in shadow mode come last, so that they cannot use
     /// up the time or the room of the enforced ones.
     pub(crate) fn wanted(&self) -> &[LookupRequest] {
+        // The ledger will block it, and such an agent must not make the gate read anything.
+        if !ledger::scope_reasons(&self.agent, &self.submit().proposal).is_empty() {
+            return &[];
+        }
         match (self.facts().wanted(), &self.submit().shadow) {
             ([], Some(shadow)) => shadow.wanted(),
             (enforced, _) => enforced,

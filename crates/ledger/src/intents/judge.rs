@@ -51,6 +51,25 @@ pub(crate) struct Judged {
 }
 
 impl Judged {
+    /// A block for which no rule was evaluated. The caller adds its reasons.
+    pub(crate) fn blocked(policy: &PolicyInForce) -> Self {
+        Self {
+            outcome: Outcome::Block,
+            reasons: Vec::new(),
+            unchecked: Vec::new(),
+            windows: Vec::new(),
+            approvals: ApprovalRule::default(),
+            expires_after_ms: None,
+            duplicate: None,
+            policy_version: policy.version,
+            policy_digest: policy.digest,
+            order_key: None,
+            counted_in: Vec::new(),
+            rate_limit_ends_at: None,
+            grounds: None,
+        }
+    }
+
     /// Adds what an enforced decision has from feature level 16 on.
     fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
         if self.unchecked.is_empty() && facts.answers().is_empty() {

@@ -1,5 +1,6 @@
 //! The life cycle of an intent: submission, judgement, preview, decision, expiry, rollback.
 
+pub(crate) mod agent_scope;
 pub(crate) mod approve;
 pub(crate) mod end;
 pub(crate) mod exclusions;

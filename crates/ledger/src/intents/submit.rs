@@ -4,19 +4,15 @@
 //! intent, and every refused duplicate names it.
 
 use alloc::boxed::Box;
-use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::Facts;
 use policy::visibility::Restriction;
 use types::codec::encode;
-use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL, UNDO_LEVEL};
+use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS};
-use types::{
-    Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
-    SourceLocation, Stamp, StandingId, glob,
-};
+use types::{Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp, StandingId};
 
 use crate::admin::settings;
 use crate::admin::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
@@ -24,6 +20,7 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
+use crate::intents::agent_scope::{self, DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED};
 use crate::intents::first_head::first_head;
 use crate::intents::guarded_rollback::explain_blocked_rollback;
 use crate::intents::judge::{
@@ -50,9 +47,6 @@ use crate::sameness::rejections;
 use crate::sameness::submission::{Submission, identity_of};
 use crate::transition::{Stop, Transition};
 use crate::trial::shadow;
-
-const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
-const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
 
 /// The built-in rules that stop a submit whatever the policy says.
 pub const RULES_OUTSIDE_POLICY: [&str; 4] =
@@ -95,7 +89,7 @@ pub(crate) fn submit(
     let identity = identity_of(ledger, command)?;
     let submission = Submission { command, agent: &agent, credential: key.id, identity };
     let Recognition { settled, twins } =
-        recognise(&context, &submission, || check_facts(&context, command, &policy))?;
+        recognise(&context, &submission, || check_facts(&context, &submission, &policy))?;
     let mut done = match settled {
         Some(done) => done,
         None => judge_new(&context, envelope, &submission, &policy)?,
@@ -112,9 +106,10 @@ pub(crate) fn submit(
 /// Refused if the facts say that the submit is invalid.
 fn check_facts(
     context: &Context<'_, impl Read>,
-    command: &Submit,
+    submission: &Submission<'_>,
     policy: &PolicyInForce,
 ) -> Result<Option<Reply>, Stop> {
+    let Submission { command, agent, .. } = *submission;
     let destinations = settings::destinations_version(context.ledger, context.namespace)?;
     let made_for_now = command.facts.policy_version == policy.version
         && command.facts.destinations_version == destinations;
@@ -125,8 +120,10 @@ fn check_facts(
         return Err(Refusal::NothingCovers.into());
     }
     match &command.facts.profile_fault {
-        Some(fault) => Err(Refusal::Profile(fault.clone()).into()),
-        None => Ok(None),
+        Some(fault) if !agent_scope::skips_rules(context.ledger, agent, &command.proposal)? => {
+            Err(Refusal::Profile(fault.clone()).into())
+        }
+        _ => Ok(None),
     }
 }
 
@@ -185,7 +182,10 @@ fn judge_new(
     done.events.extend(evidence(command));
     done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(command.intent)));
-    done.events.extend(shadow::judged(ledger, (namespace, stamp.time), agent.id, command, policy)?);
+    if !agent_scope::skips_rules(ledger, agent, proposal)? {
+        let at = (namespace, stamp.time);
+        done.events.extend(shadow::judged(ledger, at, agent.id, command, policy)?);
+    }
     if is_counted {
         done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, scopes))));
     }
@@ -219,31 +219,35 @@ pub(crate) fn judgement(
     policy: &PolicyInForce,
 ) -> Result<Judged, Stop> {
     let (namespace, facts) = (envelope.namespace, &command.facts);
+    let skips_rules = agent_scope::skips_rules(ledger, agent, &command.proposal)?;
     let mut judged = match command.proposal.undoes {
+        _ if skips_rules => Judged::blocked(policy),
         None => judge(ledger, namespace, agent, stamp.time, policy, facts)?,
-        // It opens no window and matches none.
-        Some(first) => {
+        // A rollback opens no window and matches none.
+        Some(_) => {
             let mut judged = judge_again(ledger, agent.id, stamp.time, policy, facts)?;
             explain_blocked_rollback(ledger, namespace, &command.proposal, &mut judged.reasons)?;
-            // Its payload has only records, so it takes its order and readers from the original.
-            let Head { approval, .. } = state::expect_head(ledger, namespace, first)?;
-            let order_key = rollback::order_key(ledger, namespace, first)?;
-            judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
-            Judged { windows: Vec::new(), counted_in: Vec::new(), order_key, ..judged }
+            Judged { windows: Vec::new(), counted_in: Vec::new(), ..judged }
         }
     };
+    // A rollback's payload has only records, so it takes its order and readers from the original.
+    if let Some(first) = command.proposal.undoes {
+        let Head { approval, .. } = state::expect_head(ledger, namespace, first)?;
+        judged.order_key = rollback::order_key(ledger, namespace, first)?;
+        judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
+    }
     // No `when` was evaluated, so any gate of the resource may be meant.
-    if facts.trigger_unmatched || facts.breaks_schema() {
+    if skips_rules || facts.trigger_unmatched || facts.breaks_schema() {
         let gates = policy.set.restricting_gates(&command.proposal.destination, None);
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
-    let occasion = Occasion::Submit { key_lifetime_ms: longest_key_ms(ledger, envelope, command)? };
-    take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
-    judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-    let has_patterns = agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
-    for (at, reason) in scope_reasons(agent, command, has_patterns).into_iter().enumerate() {
-        judged.reasons.insert(at, reason);
+    if !skips_rules {
+        let key_lifetime_ms = longest_key_ms(ledger, envelope, command)?;
+        let occasion = Occasion::Submit { key_lifetime_ms };
+        take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
+        judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
     }
+    judged.reasons.splice(0..0, agent_scope::reasons_at_level(ledger, agent, &command.proposal)?);
     if judged.reasons.iter().any(|reason| reason.outcome == Outcome::Block) {
         judged.outcome = Outcome::Block;
     }
@@ -279,38 +283,6 @@ pub(crate) fn resent(
         }
         Some(_) => Ok(Some(Reply::IdTaken)),
     }
-}
-
-/// What the agent's own row forbids: a recorded block.
-fn scope_reasons(agent: &AgentRow, command: &Submit, has_patterns: bool) -> Vec<Reason> {
-    let mut reasons = Vec::new();
-    let mut block = |rule: &str, message: String| {
-        reasons.push(Reason {
-            source: RuleSource::System,
-            rule: rule.into(),
-            outcome: Outcome::Block,
-            message,
-            place: SourceLocation::default(),
-            hits: Vec::new(),
-            hits_total: 0,
-        });
-    };
-    let destination = &command.proposal.destination;
-    let covers =
-        |one: &String| one == destination || (has_patterns && glob::matches(one, destination));
-    if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.iter().any(covers) {
-        block(
-            DESTINATION_NOT_ALLOWED,
-            format!("Agent {} may not use destination '{destination}'", agent.name),
-        );
-    }
-    if let Some(policy) = &command.proposal.policy
-        && !agent.allowed_policies.is_empty()
-        && !agent.allowed_policies.contains(policy)
-    {
-        block(POLICY_NOT_ALLOWED, format!("Agent {} may not name policy '{policy}'", agent.name));
-    }
-    reasons
 }
 
 /// An intent that is about to be stored.

@@ -4,7 +4,8 @@
 //! the ledger at apply and are not checked; the response says so.
 //! Invariant: look-ups are read only for the policies in force. A caller's own documents could
 //! otherwise run any query at a destination. A simulation leaves no record, so it reads nothing
-//! about intents that would be hidden from its caller.
+//! about intents that would be hidden from its caller. An agent learns nothing from the rules of a
+//! resource that it may not use.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -16,7 +17,7 @@ use payloads::{Inputs, Subject};
 use policy::{Applies, Context, Facts, LedgerView, OpenWindow};
 use policy_compiler::Engine;
 use serde_json::Value;
-use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal, Role};
+use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal, Reason, Role};
 use yaml_reader::Problem as PolicyProblem;
 
 use crate::access::permission::Permission;
@@ -33,6 +34,9 @@ use crate::response::refusals::refused;
 
 const NOTE: &str = "simulated: nothing was stored; dedup windows, rate limits and the agent's own \
                     scope were not consulted";
+
+const OUT_OF_SCOPE_NOTE: &str = "simulated: nothing was stored; no rule was consulted, because the \
+                                 agent's own scope forbids this intent";
 
 const LOOKUPS_NOTE: &str = "; look-ups were not read, because only the policies in force may read \
                             destinations";
@@ -116,6 +120,11 @@ async fn simulate(
     let cost = if candidate.is_some() { usize::MAX } else { bytes };
     let prepare = move || Ok::<_, Problem>(Arc::new((described(trial), rules(candidate, engine)?)));
     let both = call.app.gate.pool().run(cost, prepare).await??;
+    let forbidden = ledger::scope_reasons(&call.caller.agent, &both.0.request.proposal);
+    if !forbidden.is_empty() && !call.caller.agent.role.may_read_all() {
+        let answer = move || Answer::ok(&out_of_scope(&both.0, &both.1, &forbidden));
+        return Ok(call.app.gate.pool().run(cost, answer).await?.at(point));
+    }
     let mut lookups = call.app.gate.lookups(namespace)?;
     let is_in_force = both.1.version.is_some();
     let facts = loop {
@@ -233,6 +242,34 @@ fn facts(trial: &Trial, rules: &Rules, answers: &[LookupAnswer]) -> Facts {
         inputs: Inputs { now: trial.now, agent, context, answers, submitted: None },
     };
     rules.engine.facts_in(&subject, trial.environment.as_deref())
+}
+
+/// The answer for an intent that the agent's registration blocks for these reasons.
+fn out_of_scope(trial: &Trial, rules: &Rules, reasons: &[Reason]) -> api::Simulation {
+    let Facts { record_count, risk, .. } = facts(trial, rules, &[]);
+    let first = reasons.first().map(|reason| reason.message.clone());
+    api::Simulation {
+        outcome: Outcome::Block.name().into(),
+        status: Phase::Blocked.status().into(),
+        phase: Phase::Blocked.name().into(),
+        reasons: reason_views(reasons),
+        reason_detail: first.clone(),
+        block_reason: first,
+        required_approvals: 0,
+        covered: false,
+        record_count,
+        counted: None,
+        carried_out: None,
+        policy_version: rules.version,
+        policy_digest: rules.engine.set().digest.to_string(),
+        windows_it_would_open: 0,
+        risk_score: score(&risk),
+        risk_level: risk.level.name().into(),
+        warnings: Vec::new(),
+        stored: false,
+        not_consulted: vec!["rules".into()],
+        note: OUT_OF_SCOPE_NOTE.into(),
+    }
 }
 
 /// The answer: what the rules say of the facts, with budgets and order rules as they are now.

@@ -1,5 +1,6 @@
 //! Who may call each route.
 
+mod agent_scope;
 mod markers;
 mod privacy;
 mod roles;

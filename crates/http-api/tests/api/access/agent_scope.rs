@@ -1,0 +1,84 @@
+//! What an agent is told about a resource that it may not use.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use futures::future::BoxFuture;
+use serde_json::{Value, json};
+use types::levels::AGENT_SCOPE_LEVEL;
+use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+
+use crate::support::TestApi;
+
+const POLICY: &str = "
+lookups: {file: {destination: files, path: '/{payload.to}'}}
+gates:
+  - name: bonuses
+    resource: pay
+    when: payload.amount > 0
+    visible_to: [hr]
+    policies:
+      - budgets: [{name: total, sum: payload.amount, max: 9000, within: 1h}]
+      - block_when: lookup.file.has_left
+  - {name: trial, resource: pay, mode: shadow, policies: [require_approval: always]}
+";
+
+#[derive(Default)]
+struct CountedReads(AtomicUsize);
+
+impl gate::LookupReader for CountedReads {
+    fn read<'a>(
+        &'a self,
+        _: NamespaceId,
+        _: &'a Destination,
+        _: &'a LookupRequest,
+    ) -> BoxFuture<'a, LookupResult> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Box::pin(async { LookupResult::Found(r#"{"has_left":false}"#.into()) })
+    }
+}
+
+/// A gate that has allowed one payment, and the key of an agent that may not pay.
+async fn after_a_payment(level: u32) -> (TestApi, String, Arc<CountedReads>) {
+    let (api, reads) = (TestApi::at_level(level, false).await, Arc::new(CountedReads::default()));
+    let (member, _) = api.register("hana", "reviewer").await;
+    api.put("/v1/groups/hr", &api.admin, json!({ "members": [member] })).await.is(200);
+    let files = json!({ "files": "{kind: http, url: 'https://files.example', read_only: true}" });
+    api.put("/v1/destinations", &api.admin, json!({ "destinations": files })).await.is(200);
+    api.gate.read_lookups_with(reads.clone());
+    api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": POLICY } })).await.is(200);
+    api.submit(payment("ann", 7531.25)).await;
+    let agent = json!({ "name": "narrow", "role": "agent", "allowed_destinations": ["crm"] });
+    let registered = api.post("/v1/agents/register", &api.admin, agent).await.is(201);
+    (api, registered.text("apiKey").into(), reads)
+}
+
+fn payment(to: &str, amount: f64) -> Value {
+    json!({ "resource": "pay", "payload": { "to": to, "amount": amount } })
+}
+
+#[tokio::test]
+async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
+    let (api, key, reads) = after_a_payment(AGENT_SCOPE_LEVEL).await;
+    for route in ["/v1/intents", "/v1/policies/simulate"] {
+        let answer = api.post(route, &key, payment("bob", 5000.0)).await.is(200).body;
+        let rules: Vec<_> =
+            answer["reasons"].as_array().unwrap().iter().map(|it| &it["rule"]).collect();
+        assert_eq!(rules, ["destination_not_allowed"], "{route}");
+        assert_eq!(answer["phase"], "blocked", "{route}");
+    }
+    assert_eq!(reads.0.load(Ordering::Relaxed), 1, "only the allowed payment reads a file");
+}
+
+#[tokio::test]
+async fn a_forbidden_intent_is_stored_without_its_rules_and_stays_restricted() {
+    // Below the level, nodes of the last release must store the same rows.
+    for (level, shows_total) in [(AGENT_SCOPE_LEVEL - 1, true), (AGENT_SCOPE_LEVEL, false)] {
+        let (api, key, _) = after_a_payment(level).await;
+        let submitted = api.post("/v1/intents", &key, payment("bob", 5000.0)).await.is(200);
+        let path = format!("/v1/intents/{}", submitted.text("intent_id"));
+        let stored = api.get(&path, &key).await.is(200).body.to_string();
+        assert_eq!(stored.contains("7531.25"), shows_total, "{stored}");
+        api.get(&path, &api.reviewer).await.is(403);
+    }
+}

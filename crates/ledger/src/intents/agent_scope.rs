@@ -1,0 +1,75 @@
+//! The scope of an agent: the resources and named policies that its registration lets it use.
+//!
+//! Invariant: from feature level 17 on, no rule judges a submit outside that scope. Reasons can
+//! show totals, earlier intents and looked-up values, which such an agent must not learn.
+
+use alloc::format;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use types::levels::{AGENT_SCOPE_LEVEL, UNDO_LEVEL};
+use types::{Outcome, Proposal, Reason, Role, RuleSource, SourceLocation, glob};
+
+use crate::query::state;
+use crate::read::{Fault, Read};
+use crate::rows::AgentRow;
+
+pub(super) const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
+pub(super) const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
+
+/// Why an agent's registration blocks a proposal. The list is empty if it does not.
+#[must_use]
+pub fn scope_reasons(agent: &AgentRow, proposal: &Proposal) -> Vec<Reason> {
+    reasons(agent, proposal, agent.role == Role::Reviewer)
+}
+
+/// Whether a submit is blocked without a look at the rules.
+pub(super) fn skips_rules(
+    ledger: &impl Read,
+    agent: &AgentRow,
+    proposal: &Proposal,
+) -> Result<bool, Fault> {
+    Ok(!scope_reasons(agent, proposal).is_empty()
+        && state::feature_level(ledger)? >= AGENT_SCOPE_LEVEL)
+}
+
+/// [`scope_reasons`] at the cluster's feature level.
+pub(super) fn reasons_at_level(
+    ledger: &impl Read,
+    agent: &AgentRow,
+    proposal: &Proposal,
+) -> Result<Vec<Reason>, Fault> {
+    let has_patterns = agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
+    Ok(reasons(agent, proposal, has_patterns))
+}
+
+fn reasons(agent: &AgentRow, proposal: &Proposal, has_patterns: bool) -> Vec<Reason> {
+    let mut reasons = Vec::new();
+    let mut block = |rule: &str, message: String| {
+        reasons.push(Reason {
+            source: RuleSource::System,
+            rule: rule.into(),
+            outcome: Outcome::Block,
+            message,
+            place: SourceLocation::default(),
+            hits: Vec::new(),
+            hits_total: 0,
+        });
+    };
+    let destination = &proposal.destination;
+    let covers =
+        |one: &String| one == destination || (has_patterns && glob::matches(one, destination));
+    if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.iter().any(covers) {
+        block(
+            DESTINATION_NOT_ALLOWED,
+            format!("Agent {} may not use destination '{destination}'", agent.name),
+        );
+    }
+    if let Some(policy) = &proposal.policy
+        && !agent.allowed_policies.is_empty()
+        && !agent.allowed_policies.contains(policy)
+    {
+        block(POLICY_NOT_ALLOWED, format!("Agent {} may not name policy '{policy}'", agent.name));
+    }
+    reasons
+}
