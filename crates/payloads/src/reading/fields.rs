@@ -6,7 +6,7 @@ mod lookup;
 use serde_json::{Map, Value};
 
 pub(crate) use lookup::only;
-pub use lookup::{FieldValue, everywhere, first, is_wrapper, select};
+pub use lookup::{FieldValue, Wanted, everywhere, first, is_wrapper, select};
 
 use crate::reading::names::{Name, is_same};
 use crate::reading::statements::graphql::CALLS;
@@ -28,7 +28,7 @@ const NOT_WRITTEN: [&str; 12] = [
 /// Visits the values that are to be set in the fields that a rule names, else in all. Where a
 /// record has a `set`, that is all of it. The other members of what only holds a list of records
 /// are no fields, unless the rule names them.
-pub fn visit(payload: &Value, wanted: Option<&Vec<String>>, see: &mut SeesField<'_>) {
+pub fn visit(payload: &Value, wanted: Option<&Wanted<'_>>, see: &mut SeesField<'_>) {
     Walk { wanted, see }.below(payload, &Path::Root, None, Role::Any);
 }
 
@@ -49,7 +49,7 @@ enum Role {
 }
 
 struct Walk<'w, 'f> {
-    wanted: Option<&'w Vec<String>>,
+    wanted: Option<&'w Wanted<'w>>,
     see: &'w mut SeesField<'f>,
 }
 
@@ -58,6 +58,9 @@ impl Walk<'_, '_> {
         match value {
             Value::Array(items) => {
                 for (index, item) in items.iter().enumerate() {
+                    if self.is_selected(item) && !is_container(plain(item)) {
+                        (self.see)("", &path.item(index), plain(item), None);
+                    }
                     self.below(item, &path.item(index), before, Role::Record);
                 }
             }
@@ -111,13 +114,16 @@ impl Walk<'_, '_> {
         }
         if shapes::columns(members).is_some() {
             for (name, column) in members {
+                let is_meant = self.is_meant(name, column);
                 for (row, cell) in frames::column_cells(column).enumerate() {
-                    self.show(name, &path.key(name).item(row), cell, None);
+                    if is_meant || self.is_selected(cell) {
+                        (self.see)(name, &path.key(name).item(row), cell, None);
+                    }
                 }
             }
             return;
         }
-        let change = change(members).filter(|(field, ..)| self.is_meant(field));
+        let change = change(members).filter(|(field, value, _)| self.is_meant(field, value));
         if let Some((field, value, old)) = change {
             // A deal has a name and a value, too.
             let own = || members.iter().find(|(_, other)| core::ptr::eq(*other, value));
@@ -133,7 +139,7 @@ impl Walk<'_, '_> {
         let skips_values = self.wanted.is_none() && role == Role::Any && is_envelope(members);
         let are_records = members.values().any(Value::is_object) && shapes::is_keyed(members, "");
         for (name, member) in members {
-            let is_skipped = is_said(member) && !self.is_named(name)
+            let is_skipped = is_said(member) && !self.is_named(name, member)
                 || role != Role::Set && !is_written(name, member)
                 || skips_values && !plain(member).is_object() && !holds_records(member);
             if is_skipped {
@@ -161,16 +167,23 @@ impl Walk<'_, '_> {
         role: Role,
     ) {
         if !value.is_object() && !holds_records(value) {
+            // A path such as `phones[*]` selects the items of a list, and not the list.
+            for (index, item) in value.as_array().into_iter().flatten().enumerate() {
+                if self.is_selected(item) {
+                    (self.see)(name, &path.item(index), item, old.and_then(|old| old.get(index)));
+                }
+            }
             return self.show(name, path, value, old);
         }
         // `{"records": [{"amount": 5}]}` has a field `amount`, and none called `records`.
         let holds = |name: Name| name.is_in(&names::FIELDS) || name.is_in(&names::COLLECTIONS);
-        let is_field = self.is_named(name) || self.wanted.is_none() && !holds(Name::of(name));
+        let is_field =
+            self.is_named(name, value) || self.wanted.is_none() && !holds(Name::of(name));
         if is_field && let Some((old, new)) = old_and_new(value) {
-            return self.show(name, path, new, Some(old));
+            return (self.see)(name, path, new, Some(old));
         }
         if is_field && !is_container(plain(value)) {
-            return self.show(name, path, plain(value), old.map(plain));
+            return (self.see)(name, path, plain(value), old.map(plain));
         }
         if old.is_some_and(|old| !is_container(old)) {
             self.show(name, path, value, old);
@@ -179,17 +192,22 @@ impl Walk<'_, '_> {
     }
 
     fn show(&mut self, name: &str, path: &Path<'_>, value: &Value, old: Option<&Value>) {
-        if self.is_meant(name) {
+        if self.is_meant(name, value) {
             (self.see)(name, path, value, old);
         }
     }
 
-    fn is_meant(&self, name: &str) -> bool {
-        self.wanted.is_none() || self.is_named(name)
+    fn is_meant(&self, name: &str, value: &Value) -> bool {
+        self.wanted.is_none() || self.is_named(name, value)
     }
 
-    fn is_named(&self, name: &str) -> bool {
-        self.wanted.is_some_and(|fields| fields.iter().any(|field| is_field(field, name)))
+    fn is_named(&self, name: &str, value: &Value) -> bool {
+        let names = self.wanted.map_or(&[][..], |wanted| wanted.names);
+        names.iter().any(|field| is_field(field, name)) || self.is_selected(value)
+    }
+
+    fn is_selected(&self, value: &Value) -> bool {
+        self.wanted.is_some_and(|wanted| wanted.selects(value))
     }
 }
 

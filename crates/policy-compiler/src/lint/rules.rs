@@ -235,15 +235,14 @@ impl<'s> Checker<'_, 's> {
                 rule.keys.iter().for_each(|key| drop(self.path(key, reach)));
             }
             RuleKind::RequireApprovalIfClears(rule) => {
-                self.field_names(rule.fields.as_deref().or(rule.except.as_deref()));
+                self.field_paths(rule.fields.as_deref());
+                self.field_names(rule.except.as_deref());
             }
             RuleKind::RequireApprovalIfChangesOver(rule) => {
-                self.field_names(rule.fields.as_deref());
+                self.field_paths(rule.fields.as_deref());
             }
             RuleKind::RequireApprovalIfTemplateError(rule) => {
-                for path in rule.fields.iter().flatten() {
-                    self.path(path, Reach::RecordsThroughLists);
-                }
+                self.field_paths(rule.fields.as_deref());
                 let is_regex =
                     |pattern: &&String| pattern.contains(".*") || pattern.contains(r"\{");
                 if let Some(pattern) = rule.patterns.iter().flatten().find(is_regex) {
@@ -366,6 +365,12 @@ impl<'s> Checker<'_, 's> {
     }
 
     /// These rules compare the name of a field, wherever it is.
+    fn field_paths(&mut self, paths: Option<&[String]>) {
+        for path in paths.unwrap_or_default() {
+            self.path(path, Reach::RecordsThroughLists);
+        }
+    }
+
     fn field_names(&mut self, names: Option<&[String]>) {
         for name in names.unwrap_or_default() {
             match name.rsplit_once('.').filter(|_| self.context.anywhere.field(name).is_none()) {

@@ -1,7 +1,7 @@
 //! Parses [`RequireApprovalIfChangesOver`] and extracts its facts.
 
 use payloads::View;
-use payloads::reading::fields;
+use payloads::reading::fields::{self, Wanted};
 use payloads::text::amount::{Amount, CURRENCY_FIELDS, Currencies, has_digits};
 use payloads::text::path;
 use payloads::text::walk::Hits;
@@ -35,7 +35,9 @@ pub(super) fn facts(rule: &RequireApprovalIfChangesOver, view: &View<'_>) -> Fin
         }
     };
     let (mut hits, mut has_numbers) = (Hits::default(), false);
-    fields::visit(value, rule.fields.as_ref(), &mut |_, path, after, before| {
+    let wanted =
+        rule.fields.as_deref().map(|paths| Wanted::from_paths(paths, value, &view.originals()));
+    fields::visit(value, wanted.as_ref(), &mut |_, path, after, before| {
         has_numbers |= is_about(rule, before, after) && has_digits(after);
         if is_exceeded(rule, before, after) {
             let was = before.map_or_else(|| "unknown".into(), Value::to_string);
@@ -82,8 +84,8 @@ fn is_exceeded(rule: &RequireApprovalIfChangesOver, before: Option<&Value>, afte
 
 /// The same number in another currency is another amount.
 fn add_changed_currencies(payload: &Value, hits: &mut Hits) {
-    let names = CURRENCY_FIELDS.map(String::from).to_vec();
-    fields::visit(payload, Some(&names), &mut |_, path, after, before| {
+    let names = CURRENCY_FIELDS.map(String::from);
+    fields::visit(payload, Some(&Wanted::from_names(&names)), &mut |_, path, after, before| {
         let Some(before) = before else { return };
         let mut currencies = Currencies::default();
         for code in [before, after].into_iter().filter_map(Value::as_str) {
@@ -159,5 +161,16 @@ mod tests {
                  "set":{"price":{"value":9,"currency":"JPY"}}}"#, Hold, ONE),
             ("price=5", Hold, "the payload is not JSON, so nobody can say what it changes"),
         ]);
+    }
+
+    #[test]
+    fn a_path_selects_only_its_own_number() {
+        let engine = gate("require_approval_if_changes_over: {percent: 20, fields: [net.price]}");
+        let change = |name: &str| {
+            let (old, new) = (r#"{"price":100}"#, r#"{"price":125}"#);
+            format!(r#"{{"set":{{"{name}":{new}}},"before":{{"{name}":{old}}}}}"#)
+        };
+        let message = "1 numbers would change by more than 20 % (claimed)";
+        says(&engine, &[(&change("net"), Hold, message), (&change("gross"), Allow, "")]);
     }
 }

@@ -1,7 +1,8 @@
 //! Parses [`RequireApprovalIfClears`] and extracts its facts.
 
 use payloads::View;
-use payloads::reading::{fields, names};
+use payloads::reading::fields::{self, Wanted};
+use payloads::reading::names;
 use payloads::text::path;
 use payloads::text::walk::Hits;
 use policy::facts::Finding;
@@ -45,7 +46,9 @@ pub(super) fn facts(rule: &RequireApprovalIfClears, view: &View<'_>) -> Finding 
         path::is_missing(value) || is_empty && (rule.fields.is_some() || rule.except.is_some())
     };
     let mut hits = Hits::default();
-    fields::visit(value, rule.fields.as_ref(), &mut |name, place, after, before| {
+    let wanted =
+        rule.fields.as_deref().map(|paths| Wanted::from_paths(paths, value, &view.originals()));
+    fields::visit(value, wanted.as_ref(), &mut |name, place, after, before| {
         if rule.except.iter().flatten().any(|exempt| fields::is_field(exempt, name)) {
             return;
         }
@@ -148,6 +151,28 @@ mod tests {
             (r#"{"id":1,"set":{"next_step":null,"score":null}}"#, Hold,  one),
             (r#"{"id":1,"set":{"tags":[]}}"#,                     Hold,  one),
         ]);
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn a_path_reaches_into_lists_and_objects() {
+        let one = "1 values would be cleared (claimed), more than 0";
+        let rule = |path| gate(&format!("require_approval_if_clears: {{fields: ['{path}']}}"));
+        for path in ["items.qty", "items[*].qty", "items.*.qty"] {
+            says(&rule(path), &[
+                (r#"{"items":[{"qty":2},{"qty":null}]}"#,                 Hold,  one),
+                (r#"{"items":{"qty":""}}"#,                               Hold,  one),
+                (r#"{"records":[{"id":1,"set":{"items":[{"qty":""}]}}]}"#, Hold,  one),
+                (r#"{"items":[{"qty":2,"note":null}],"qty":null}"#,       Allow, ""),
+                (r#"{"set":{"a":1},"before":{"items":[{"qty":null}]}}"#,  Allow, ""),
+            ]);
+        }
+        says(&rule("phones[*]"), &[
+            (r#"{"phones":["5",""]}"#,                           Hold,  one),
+            (r#"{"phones":[{"value":"5"},{"value":""}]}"#,       Hold,  one),
+            (r#"{"set":{"phones":[""]},"before":{"phones":[""]}}"#, Allow, ""),
+        ]);
+        says(&rule("Price [EUR]"), &[(r#"{"Price [EUR]":null}"#, Hold, one)]);
     }
 
     #[test]

@@ -1,5 +1,8 @@
 //! The values at a dot path that a rule names, in a payload and in every record of it.
 
+use std::collections::BTreeSet;
+use std::ptr;
+
 use serde_json::{Map, Value};
 
 use super::{change, holds_records, is_field, is_written, lists_records, member_of, plain};
@@ -9,7 +12,7 @@ use crate::reading::sent::Originals;
 use crate::reading::{names, shapes};
 use crate::text::amount::{Amount, Currencies};
 use crate::text::path;
-use crate::text::selector::Selector;
+use crate::text::selector::{self, Selector};
 
 /// What was found at a path.
 #[derive(Clone, Copy)]
@@ -31,6 +34,39 @@ impl<'v> FieldValue<'v> {
             currencies.add_fields(self.value.get(0).unwrap_or(self.value).as_object());
             currencies.add_fields(self.siblings);
         }
+    }
+}
+
+/// The entries of a rule's `fields`, for one payload.
+pub struct Wanted<'w> {
+    /// Every entry counts as a name, because a name can contain dots and brackets.
+    pub(super) names: &'w [String],
+    /// The values of the payload that the entries select if they are read as paths.
+    selected: BTreeSet<*const Value>,
+}
+
+impl<'w> Wanted<'w> {
+    /// The fields with these names, wherever they are.
+    #[must_use]
+    pub fn from_names(names: &'w [String]) -> Self {
+        Self { names, selected: BTreeSet::new() }
+    }
+
+    /// Adds the values that entries such as `items.qty` select, as in `field_checks`.
+    #[must_use]
+    pub fn from_paths(paths: &'w [String], payload: &'w Value, originals: &Originals<'_>) -> Self {
+        let mut found = Vec::new();
+        for path in paths {
+            let Ok(selectors) = selector::parse(path) else { continue };
+            if path.contains('.') || selectors != [Selector::Field(path)] {
+                select(payload, &selectors, originals, &mut found);
+            }
+        }
+        Self { names: paths, selected: found.iter().map(|one| ptr::from_ref(one.value)).collect() }
+    }
+
+    pub(super) fn selects(&self, value: &Value) -> bool {
+        self.selected.contains(&ptr::from_ref(value))
     }
 }
 
