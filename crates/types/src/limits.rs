@@ -53,8 +53,8 @@ pub const RECORDS_MAX: u64 = 100_000;
 /// Entries of a list field such as `sensitivity_tags`.
 pub const LIST_ITEMS_MAX: usize = 256;
 /// Bytes of one policy document.
-pub const POLICY_BYTES_MAX: usize = 1024 * 1024;
-/// YAML nodes of one policy document.
+pub const POLICY_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// YAML nodes of one policy document, apart from the entries of its named lists.
 pub const POLICY_NODES_MAX: usize = 10_000;
 /// Environments of one list of rules.
 pub const ENVIRONMENTS_MAX: usize = 64;

@@ -4,9 +4,11 @@
 
 pub mod duration;
 mod node;
+mod policy_file;
 mod problem;
 mod report;
 
 pub use node::{LEADING_TAG, Node, plain_yaml, position, read as read_tree};
+pub use policy_file::{LISTS, read_policy};
 pub use problem::{Problem, distance, nearest};
 pub use report::{Fields, Report};

@@ -166,6 +166,27 @@ impl Node {
 /// # Errors
 /// The one problem that stopped the reading.
 pub fn read(file: &str, bytes: &[u8], bytes_max: usize) -> Result<Node, Problem> {
+    let limit = NodeLimit { max: POLICY_NODES_MAX, message: too_many_nodes };
+    read_within(file, bytes, bytes_max, limit)
+}
+
+/// How many nodes a document may have, and the error for one that has more.
+#[derive(Clone, Copy)]
+pub(crate) struct NodeLimit {
+    pub(crate) max: usize,
+    pub(crate) message: fn() -> String,
+}
+
+pub(crate) fn too_many_nodes() -> String {
+    format!("the document has more than {POLICY_NODES_MAX} nodes, anchors expanded")
+}
+
+pub(crate) fn read_within(
+    file: &str,
+    bytes: &[u8],
+    bytes_max: usize,
+    limit: NodeLimit,
+) -> Result<Node, Problem> {
     let problem = |line: u32, column: u32, message: String| Problem {
         file: file.to_owned(),
         line,
@@ -187,7 +208,7 @@ pub fn read(file: &str, bytes: &[u8], bytes_max: usize) -> Result<Node, Problem>
         let (line, column) = position(source.as_bytes(), at);
         return Err(problem(line, column, "NUL in the document".into()));
     }
-    let parsed = serde_yaml::from_str_with_options::<Node>(&source, options());
+    let parsed = serde_yaml::from_str_with_options::<Node>(&source, options(limit.max));
     let mut node = parsed.map_err(|error| {
         let error = error.without_snippet();
         let (line, column) = match error.location() {
@@ -195,7 +216,7 @@ pub fn read(file: &str, bytes: &[u8], bytes_max: usize) -> Result<Node, Problem>
             _ => (1, 1),
         };
         let text = source.lines().nth(line as usize - 1).unwrap_or_default();
-        let message = if has_tag(text) { LEADING_TAG.into() } else { message_of(error) };
+        let message = if has_tag(text) { LEADING_TAG.into() } else { message_of(error, limit) };
         problem(line, column, message)
     })?;
     node.resolve(&source);
@@ -212,10 +233,10 @@ fn has_tag(line: &str) -> bool {
     line.match_indices('!').any(|(at, _)| is_key(&line[..at]))
 }
 
-fn options() -> serde_yaml::Options {
+fn options(nodes_max: usize) -> serde_yaml::Options {
     serde_yaml::options! {
         budget: serde_yaml::budget! {
-            max_nodes: POLICY_NODES_MAX,
+            max_nodes: nodes_max,
             max_depth: POLICY_DEPTH_MAX,
             max_documents: 1,
             max_aliases: POLICY_NODES_MAX,
@@ -234,7 +255,7 @@ fn options() -> serde_yaml::Options {
 }
 
 /// The library's error, on one line and without its position.
-fn message_of(mut error: &Error) -> String {
+fn message_of(mut error: &Error, limit: NodeLimit) -> String {
     while let Error::AliasError { error: inner, .. } | Error::WithSnippet { error: inner, .. } =
         error
     {
@@ -242,9 +263,7 @@ fn message_of(mut error: &Error) -> String {
     }
     match error {
         Error::Budget { breach, .. } => match breach {
-            BudgetBreach::Nodes { .. } => {
-                format!("the document has more than {POLICY_NODES_MAX} nodes, anchors expanded")
-            }
+            BudgetBreach::Nodes { .. } => (limit.message)(),
             BudgetBreach::Depth { .. } => format!("nested deeper than {POLICY_DEPTH_MAX}"),
             BudgetBreach::Documents { .. } => "more than one document in a file".into(),
             _ => "the document expands beyond the limits".into(),

@@ -14,7 +14,7 @@ use super::resources::RESOURCES;
 use super::schemas::read_schema;
 
 /// The key of the named lists.
-pub(super) const LISTS: &str = "lists";
+pub(super) const LISTS: &str = yaml_reader::LISTS;
 /// The key of the named expressions.
 pub(super) const EXPRESSIONS: &str = "expressions";
 /// The key of the look-ups.

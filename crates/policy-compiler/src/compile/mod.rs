@@ -23,11 +23,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use expression::{NAMED_MAX, NamedExpressions};
 use policy::set::{Document, PolicySet, RuleList};
 use types::limits::{
-    LOOKUP_CHAIN_MAX, LOOKUPS_MAX, POLICY_BYTES_MAX, POLICY_DOCUMENTS_MAX, POLICY_ID_CHARS_MAX,
-    POLICY_PROBLEMS_MAX, POLICY_SET_COMPILED_BYTES_MAX, POLICY_SET_PATTERNS_MAX,
+    LOOKUP_CHAIN_MAX, LOOKUPS_MAX, POLICY_DOCUMENTS_MAX, POLICY_ID_CHARS_MAX, POLICY_PROBLEMS_MAX,
+    POLICY_SET_COMPILED_BYTES_MAX, POLICY_SET_PATTERNS_MAX,
 };
 use types::{Digest, name_fault};
-use yaml_reader::{Node, Problem, Report, read_tree};
+use yaml_reader::{Node, Problem, Report, read_policy};
 
 pub use cluster::{beyond_groups, beyond_level, beyond_people, needs_level, people_needed};
 pub use together::reviser_notes;
@@ -175,7 +175,7 @@ impl Building {
 
     /// Adds the files. Each may refer to the lists and look-ups of all of them.
     fn add_all(&mut self, files: &[&SourceFile]) {
-        let read = |file: &SourceFile| read_tree(&file.name, &file.bytes, POLICY_BYTES_MAX);
+        let read = |file: &SourceFile| read_policy(&file.name, &file.bytes);
         // A set may have hundreds of large files, so their trees are not kept for the second pass.
         let may_declare = |file: &&&SourceFile| {
             let has_key = |text: &str| {
@@ -219,7 +219,7 @@ impl Building {
         report.declared = declared;
         report.named = named;
         let index = u32::try_from(self.documents.len()).unwrap_or(u32::MAX);
-        let contents = match read_tree(name, &file.bytes, POLICY_BYTES_MAX) {
+        let contents = match read_policy(name, &file.bytes) {
             Ok(root) => {
                 report.source =
                     types::text::decode(&file.bytes).map(Into::into).unwrap_or_default();

@@ -7,6 +7,18 @@ use types::name_fault;
 use super::place::Place;
 use super::session::Session;
 
+/// How often a whole file is searched for the entries of one list. Without a limit, the time could
+/// grow with the square of the list's length.
+const MISSES_MAX: usize = 64;
+
+/// Looks for a list's entries in its file. They stand there in their order, unless the file has
+/// anchors or escapes, so each search continues at the last match.
+struct Search<'t> {
+    text: &'t str,
+    rest: &'t str,
+    misses: usize,
+}
+
 /// `texts` are those of the set's documents.
 pub(super) fn check_entries(session: &mut Session<'_>, texts: &[String]) {
     let set = session.set;
@@ -61,26 +73,38 @@ pub(super) fn check_unused(session: &mut Session<'_>) {
 /// Finds several values that YAML has read as one.
 fn check_separation(session: &mut Session<'_>, place: Place, entries: &[String], texts: &[String]) {
     let Some(text) = texts.get(place.document as usize) else { return };
-    // The entries stand in the file in their order, so each search continues after the last.
-    let mut rest = text.as_str();
-    let mut is_on_one_line = |entry: &str| match rest.split_once(entry) {
-        Some((_, after)) => {
-            rest = after;
-            true
-        }
-        None => text.contains(entry),
-    };
+    let mut search = Search { text, rest: text, misses: 0 };
     let is_joined = |entry: &&String| {
         let may_have_escapes = !entry.is_ascii() || entry.contains(['\'', '"', '\\']);
         let has_several = entry.split([',', ';', '|']).filter(|it| !it.is_empty()).count() > 1;
-        let is_quoted = || ['"', '\''].iter().any(|it| text.contains(&format!("{it}{entry}{it}")));
         entries.len() == 1 && has_several
-            || is_series(entry) && !is_quoted()
-            || entry.contains(' ') && !may_have_escapes && !is_on_one_line(entry)
+            || is_series(entry) && !search.finds(entry, &["\"", "'"])
+            || entry.contains(' ') && !may_have_escapes && !search.finds(entry, &[""])
     };
     if let Some(entry) = entries.iter().find(is_joined) {
         let advice = "write `[a, b]`, or one `- a` on each line with the same indentation";
         session.warn(place, format!("`{}` is read as one entry; {advice}", excerpt(entry)));
+    }
+}
+
+impl Search<'_> {
+    /// Whether the file has an entry on one line, between a pair of these quotes.
+    fn finds(&mut self, entry: &str, quotes: &[&str]) -> bool {
+        if self.misses == MISSES_MAX {
+            return true;
+        }
+        let position = |text: &str| {
+            text.match_indices(entry).map(|(at, _)| at).find(|at| {
+                let (before, after) = (&text[..*at], &text[at + entry.len()..]);
+                quotes.iter().any(|quote| before.ends_with(quote) && after.starts_with(quote))
+            })
+        };
+        if let Some(at) = position(self.rest) {
+            self.rest = &self.rest[at..];
+            return true;
+        }
+        self.misses += 1;
+        position(self.text).is_some()
     }
 }
 

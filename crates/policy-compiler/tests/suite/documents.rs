@@ -128,7 +128,7 @@ fn long_deep_and_exploding_documents_are_refused_where_the_limit_is_crossed() {
         (bomb, "4:", "more than 10000 nodes, anchors expanded"),
         (format!("block_if_terms:\n{}", "- a\n".repeat(10_500)), "9999:", "more than 10000 nodes"),
         (format!("a: {}{}", "[".repeat(40), "]".repeat(40)), "1:35:", "nested deeper than 32"),
-        ("# x\n".repeat(2_600_000), "262145:1:", "longer than 1048576 bytes"),
+        ("# x\n".repeat(2_600_000), "2097153:1:", "longer than 8388608 bytes"),
     ];
     for (text, place, message) in cases {
         let found = problems("p.yaml", &text);

@@ -17,6 +17,7 @@ mod indentation;
 mod json;
 mod keys;
 mod lint;
+mod long_lists;
 mod lookups;
 mod mails;
 mod manual;

@@ -1,6 +1,7 @@
 //! `qgate policy diff`: what changed between two versions of the policies.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use clap::Args;
 use client::{Client, Request};
@@ -9,6 +10,10 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json, line};
 use serde::Serialize;
 use similar::TextDiff;
+
+/// After this time, a file's diff is completed without being minimal. The smallest diff of a long
+/// list that was sorted differently could take many minutes.
+const DIFF_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// Show what changed between two versions of the policies.
 #[derive(Debug, Args)]
@@ -74,7 +79,7 @@ pub(crate) fn unified((from, old): (&str, &Files), (to, new): (&str, &Files)) ->
         if old_text == new_text && before.zip(after).is_some_and(|(old, new)| old != new) {
             diff.extend([name, " differs only in its line endings or its byte order mark\n"]);
         }
-        let lines = TextDiff::from_lines(&old_text, &new_text);
+        let lines = TextDiff::configure().timeout(DIFF_TIME_MAX).diff_lines(&old_text, &new_text);
         let (old_title, new_title) = (title(before, from), title(after, to));
         diff.push_str(&lines.unified_diff().header(&old_title, &new_title).to_string());
     }

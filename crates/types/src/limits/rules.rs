@@ -79,3 +79,5 @@ pub const LOWERING_VERSIONS_MAX: u64 = 256;
 pub const REVISER_LEAVES_MAX: usize = 10_000;
 /// How long a rejection is remembered: as long as a standing approval may last.
 pub const REJECTION_KEPT_MS: u64 = 90 * 24 * 60 * 60 * 1_000;
+/// Entries of all named lists of one policy document.
+pub const NAMED_LIST_ENTRIES_MAX: usize = 100_000;
