@@ -2,6 +2,7 @@
 //! like.
 
 mod lookup;
+mod spelled;
 
 use serde_json::{Map, Value};
 
@@ -123,7 +124,9 @@ impl Walk<'_, '_> {
             }
             return;
         }
-        let change = change(members).filter(|(field, value, _)| self.is_meant(field, value));
+        let change = change(members).and_then(|(field, value, old)| {
+            Some((self.changed_name(members, field, value)?, value, old))
+        });
         if let Some((field, value, old)) = change {
             // A deal has a name and a value, too.
             let own = || members.iter().find(|(_, other)| core::ptr::eq(*other, value));
@@ -202,8 +205,21 @@ impl Walk<'_, '_> {
     }
 
     fn is_named(&self, name: &str, value: &Value) -> bool {
-        let names = self.wanted.map_or(&[][..], |wanted| wanted.names);
-        names.iter().any(|field| is_field(field, name)) || self.is_selected(value)
+        self.wanted.is_some_and(|wanted| wanted.has_name(name) || wanted.selects(value))
+    }
+
+    /// The name under which the rule wants the field of a change, if it does.
+    fn changed_name<'m>(
+        &self,
+        members: &'m Map<String, Value>,
+        field: &'m str,
+        value: &Value,
+    ) -> Option<&'m str> {
+        if self.is_meant(field, value) {
+            return Some(field);
+        }
+        let pointer = member_of(members, "path")?.as_str()?;
+        self.wanted?.is_spelled_by(pointer).then_some(pointer)
     }
 
     fn is_selected(&self, value: &Value) -> bool {

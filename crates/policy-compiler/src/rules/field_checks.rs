@@ -270,7 +270,16 @@ fn objection(
         let of_list = value.is_array().then(|| length_objection(check, value, named));
         of_list.flatten().or_else(|| column_cells(value).find_map(of_value))
     };
-    let objection = literal.and_then(of_value).or_else(|| found.iter().copied().find_map(of_found));
+    let mut objection =
+        literal.and_then(of_value).or_else(|| found.iter().copied().find_map(of_found));
+    if let Some(spelled) = fields::Wanted::from_spelled(name) {
+        fields::visit(source.payload, Some(&spelled), &mut |_, _, value, _| {
+            // What a limit means for a whole list depends on the path's wildcards.
+            if objection.is_none() && !value.is_array() && !value.is_object() {
+                objection = of_value(value);
+            }
+        });
+    }
     if objection.is_none() && check.max.is_some() {
         if let [Selector::Field(dot_path)] = selectors {
             found.clear();

@@ -161,6 +161,11 @@ mod tests {
         for path in ["items.qty", "items[*].qty", "items.*.qty"] {
             says(&rule(path), &[
                 (r#"{"items":[{"qty":2},{"qty":null}]}"#,                 Hold,  one),
+                (r#"{"id":1,"set":{"items":[]}}"#,                        Hold,  one),
+                (r#"{"id":1,"set":{"items":null}}"#,                      Hold,  one),
+                (r#"{"id":1,"set":{"items.0.qty":null}}"#,                Hold,  one),
+                (r#"[{"op":"remove","path":"/items/0/qty"}]"#,            Hold,  one),
+                (r#"[{"op":"remove","path":"/gifts/0/qty"}]"#,            Allow, ""),
                 (r#"{"items":{"qty":""}}"#,                               Hold,  one),
                 (r#"{"records":[{"id":1,"set":{"items":[{"qty":""}]}}]}"#, Hold,  one),
                 (r#"{"items":[{"qty":2,"note":null}],"qty":null}"#,       Allow, ""),

@@ -30,5 +30,6 @@ mod repetition;
 mod schemas;
 mod shapes;
 mod shell;
+mod spelled_paths;
 mod sql;
 mod words;

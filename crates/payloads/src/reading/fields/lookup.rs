@@ -5,6 +5,7 @@ use std::ptr;
 
 use serde_json::{Map, Value};
 
+use super::spelled::SpelledPath;
 use super::{change, holds_records, is_field, is_written, lists_records, member_of, plain};
 use crate::json;
 use crate::reading::names::Name;
@@ -38,10 +39,13 @@ impl<'v> FieldValue<'v> {
 }
 
 /// The entries of a rule's `fields`, for one payload.
+#[derive(Default)]
 pub struct Wanted<'w> {
-    /// Every entry counts as a name, because a name can contain dots and brackets.
-    pub(super) names: &'w [String],
-    /// The values of the payload that the entries select if they are read as paths.
+    /// Entries that count as names. A name can contain dots and brackets.
+    names: &'w [String],
+    /// The paths that a payload may spell out in a text.
+    spelled: Vec<SpelledPath<'w>>,
+    /// The values of the payload that paths select.
     selected: BTreeSet<*const Value>,
 }
 
@@ -49,20 +53,46 @@ impl<'w> Wanted<'w> {
     /// The fields with these names, wherever they are.
     #[must_use]
     pub fn from_names(names: &'w [String]) -> Self {
-        Self { names, selected: BTreeSet::new() }
+        Self { names, ..Self::default() }
     }
 
-    /// Adds the values that entries such as `items.qty` select, as in `field_checks`.
+    /// Only the fields whose path a payload spells out, as in `items.0.qty` or `/items/0/qty`.
+    /// There are none if the path is a single name.
+    #[must_use]
+    pub fn from_spelled(path: &'w str) -> Option<Self> {
+        Some(Self { spelled: vec![SpelledPath::new(path)?], ..Self::default() })
+    }
+
+    /// The fields with these names or paths. An emptied parent counts, since it erases its fields.
     #[must_use]
     pub fn from_paths(paths: &'w [String], payload: &'w Value, originals: &Originals<'_>) -> Self {
-        let mut found = Vec::new();
-        for path in paths {
-            let Ok(selectors) = selector::parse(path) else { continue };
-            if path.contains('.') || selectors != [Selector::Field(path)] {
+        let values = |path: &str| {
+            let mut found = Vec::new();
+            if let Ok(selectors) = selector::parse(path) {
                 select(payload, &selectors, originals, &mut found);
             }
+            found.into_iter().map(|one| one.value)
+        };
+        let is_empty =
+            |value: &&Value| path::is_missing(value) || value.as_array().is_some_and(Vec::is_empty);
+        let mut selected = BTreeSet::new();
+        for path in paths.iter().filter(|path| path.contains(['.', '['])) {
+            if selector::parse(path).is_ok() {
+                let parents =
+                    path.match_indices(['.', '[']).flat_map(|(at, _)| values(&path[..at]));
+                selected.extend(values(path).chain(parents.filter(is_empty)).map(ptr::from_ref));
+            }
         }
-        Self { names: paths, selected: found.iter().map(|one| ptr::from_ref(one.value)).collect() }
+        let spelled = paths.iter().filter_map(|path| SpelledPath::new(path)).collect();
+        Self { names: paths, spelled, selected }
+    }
+
+    pub(super) fn has_name(&self, name: &str) -> bool {
+        self.names.iter().any(|field| is_field(field, name)) || self.is_spelled_by(name)
+    }
+
+    pub(super) fn is_spelled_by(&self, text: &str) -> bool {
+        self.spelled.iter().any(|path| path.ends(text))
     }
 
     pub(super) fn selects(&self, value: &Value) -> bool {
