@@ -102,7 +102,7 @@ pub(crate) struct ListArgs {
 /// Register an agent, a worker or a person. The new API key is shown only once.
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  \
-    qgate agent register crm-bot --owner team-a --allow-destination 'crm.*'\n  \
+    qgate agent register crm-bot --owner team-a --allow-destination crm.contacts\n  \
     qgate agent register Ada --role reviewer")]
 pub(crate) struct RegisterArgs {
     /// Name of the new agent, worker or person, e.g. crm-bot
