@@ -104,9 +104,11 @@ def test_the_earlier_state_is_searched_and_erased(real: DevGate) -> None:
     notes = Notes(real.agent)
     notes.texts["a"] = text = f"private{uuid.uuid4().hex}"
     call = notes.write("a", "second")
-    assert [intent.id for intent in real.admin.intents(search=text)] == [call]
+    # Reading the intents of all other tests can take longer than a request may.
+    filters = {"search": text, "agent": real.agent.intent(call).raw["sender_agent_id"]}
+    assert [intent.id for intent in real.admin.intents(**filters)] == [call]
     real.admin.request("POST", f"/v1/intents/{call}/redact", {"reason": "asked"})
-    assert list(real.admin.intents(search=text)) == []
+    assert list(real.admin.intents(**filters)) == []
     with pytest.raises(qg.Refused):
         real.reviewer.request("POST", f"/v1/intents/{call}/rollback", {})
 
