@@ -96,7 +96,7 @@ checks = $(MAKE) --no-print-directory --jobs=1 $(1) 2>&1 | sed --unbuffered 's/^
 .PHONY: test-release release-tools $(RELEASE_CHECKS)
 test-release: ## run the slow checks (as root): the three groups below, and then `simulate`
 	@# Cargo builds one thing at a time, so a group that compiled would hold up the others.
-	@$(MAKE) --no-print-directory build build-tests build-long simulator
+	@$(MAKE) --no-print-directory build build-tests build-long simulator build-releases
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(RELEASE_CHECKS)
 	@# This runs for a fixed time, so it gets the whole machine.
 	@$(MAKE) --no-print-directory simulate
@@ -109,11 +109,11 @@ release-tools:
 release-models: ## check planted bugs in the simulator, random histories and fuzzed inputs
 	@nice -n 19 $(call checks,planted-bugs guarantees fuzz)
 
-release-clusters: ## check the packages, and inject faults and planted bugs into real nodes (as root)
-	@$(call checks,test-packages moments faults planted-faults)
+release-clusters: ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
+	@$(call checks,test-old-upgrades test-packages moments faults planted-faults)
 
-release-clients: ## check upgrades from older releases, their SDK tests, and other versions of frameworks and clients
-	@$(call checks,test-old-upgrades test-released-sdks test-frameworks test-proxy-clients stories)
+release-clients: ## run the SDK tests of the releases, other versions of frameworks and clients, and new stories
+	@$(call checks,test-released-sdks test-frameworks test-proxy-clients stories)
 
 .PHONY: stories test-released-sdks test-frameworks test-proxy-clients
 STORIES ?= 200
@@ -131,11 +131,13 @@ test-released-sdks: tools-agents build ## run the SDK tests of each release agai
 test-frameworks: tools-agents build ## test each adapter with its oldest and its newest framework
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) frameworks scripts/$@
 
-.PHONY: test-old-upgrades
-test-old-upgrades: tools-test-rust tools-agents build
+.PHONY: build-releases test-old-upgrades
+build-releases: tools-build
 	@for release in a23f655 7f6b8c5 ed34ae8; do \
 		$(STAGE) build-$$release scripts/build-commit $$release || exit; \
 	done
+
+test-old-upgrades: tools-test-rust tools-agents build build-releases
 	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k 'released or upgrade'
 
