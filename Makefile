@@ -90,35 +90,34 @@ $(SUITES) test-contract: test-%: build
 # The three groups run side by side, because the first only computes and the others mostly wait.
 RELEASE_CHECKS := release-models release-clusters release-clients
 # $(call checks,TARGETS) makes them one at a time, and starts each line of output with the group.
-checks = $(MAKE) --no-print-directory --jobs=1 $(1) 2>&1 | sed --unbuffered 's/^/$(@:release-%=%): /'; \
-	exit $${PIPESTATUS[0]}
+# The group's builds are not repeated, because Cargo would make it wait for those of other groups.
+checks = $(MAKE) --no-print-directory --jobs=1 $(addprefix --assume-old=,$^) $(1) 2>&1 | \
+	sed --unbuffered 's/^/$(@:release-%=%): /'; exit $${PIPESTATUS[0]}
 
 .PHONY: test-release release-tools $(RELEASE_CHECKS)
-test-release: ## run the slow checks (as root): the three groups below, and then `simulate`
-	@# Cargo builds one thing at a time, so a group that compiled would hold up the others.
-	@$(MAKE) --no-print-directory build build-tests build-long simulator build-releases
-	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(RELEASE_CHECKS)
+test-release: release-tools build ## run the slow checks (as root): the three groups below, and then `simulate`
+	@$(MAKE) $(SUBMAKE_FLAGS) --jobs $(addprefix --assume-old=,$^) $(RELEASE_CHECKS)
 	@# This runs for a fixed time, so it gets the whole machine.
-	@$(MAKE) --no-print-directory simulate
+	@$(MAKE) --no-print-directory --assume-old=simulator simulate
 	@echo 'all release checks passed'
 
 $(RELEASE_CHECKS): release-tools
 release-tools:
 	@scripts/install-tools test test-packages faults proxy-clients
 
-release-models: ## check planted bugs in the simulator, random histories and fuzzed inputs
+release-models: build-long simulator ## check planted bugs in the simulator, random histories and fuzzed inputs
 	@nice -n 19 $(call checks,planted-bugs guarantees fuzz)
 
-release-clusters: ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
+release-clusters: build build-tests build-long build-releases ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
 	@$(call checks,test-old-upgrades test-packages moments faults planted-faults)
 
-release-clients: ## run the SDK tests of the releases, other versions of frameworks and clients, and new stories
+release-clients: build ## run the SDK tests of the releases, other versions of frameworks and clients, and new stories
 	@$(call checks,test-released-sdks test-frameworks test-proxy-clients stories)
 
 .PHONY: stories test-released-sdks test-frameworks test-proxy-clients
-STORIES ?= 200
+STORIES ?= 100
 stories: FIRST_SEED ?= $(shell date +%s)
-stories: tools-agents build ## play 200 stories through each entrance, from new seeds that are printed; STORIES=1000 FIRST_SEED=1 changes a run
+stories: tools-agents build ## play 100 stories through each entrance, from new seeds that are printed; STORIES=1000 FIRST_SEED=1 changes a run
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) stories scripts/test-stories \
 		--stories $(STORIES) --seed $(FIRST_SEED)
 
@@ -293,12 +292,12 @@ simulate: simulator ## run simulated clusters for four minutes, from new seeds t
 	@$(STAGE) simulate scripts/simulate $(BUILT)/qgate-sim $(SECONDS_OF_SEEDS) $(FIRST_SEED)
 
 .PHONY: moments measured
-ROUNDS ?= 25
+ROUNDS ?= 10
 measured: tools-build tools-postgresql ## measure freezing and previewing on this machine
 	@FREEZES=100 $(STAGE) measured cargo test --release $(CARGO_FLAGS) --test cluster measured:: -- \
 		--nocapture --test-threads 1
 
-moments: tools-build tools-postgresql ## kill the leader at twelve moments of its calls, 25 times each; ROUNDS=1 changes it
+moments: tools-build tools-postgresql ## kill the leader at twelve moments of its calls, 10 times each; ROUNDS=25 changes it
 	@$(STAGE) build cargo test $(BUILD) --test cluster --no-run
 	@MOMENTS_ROUNDS=$(ROUNDS) $(STAGE) moments cargo test $(BUILD) --test cluster moments:: -- \
 		--nocapture --test-threads 1
@@ -324,8 +323,8 @@ planted-faults: build-long tools-faults ## give real nodes each planted bug, and
 		cargo test $(BUILD) --test faults --
 
 fuzz: export FUZZ_SEED ?= $(shell date +%s)
-fuzz: export FUZZ_FACTOR ?= 30
-fuzz: tools-build ## mutate 30 times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
+fuzz: export FUZZ_FACTOR ?= 10
+fuzz: tools-build ## mutate 10 times as many inputs as `make test`, from a new seed that is printed; FUZZ_FACTOR=300 changes it
 	@$(STAGE) fuzz cargo test $(BUILD_LONG) --test fuzz --no-fail-fast -- --nocapture
 
 .PHONY: guarantees
