@@ -41,8 +41,9 @@ SUITES := $(addprefix test-,browser adapters mcp sdk typescript stories proxy au
 TEST_JOBS ?= 3
 # The Rust tests record their HTTP answers here, and the contract tests validate them.
 ANSWERS := $(abspath $(TARGET))/answers.jsonl
-# The Rust tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
+# The tests that would miss heartbeats beside the suites. .config/nextest.toml has the groups.
 CLUSTER_TESTS := group(alone) | group(load) | group(three-nodes)
+CLUSTER_CONTRACT := test_membership
 # LONG=1 adds repetitions, long fault runs and the other agent frameworks.
 LONG ?= $(QGATE_LONG)
 override LONG := $(filter-out 0,$(LONG))
@@ -56,6 +57,7 @@ test: tools-test build ## test every feature once; LONG=1 adds repetitions, long
 	@$(MAKE) $(SUBMAKE_FLAGS) --jobs=$(TEST_JOBS) --output-sync=line --assume-old=build \
 		beside-suites $(SUITES)
 	@$(STAGE) cluster-tests $(RUST_TESTS) --filterset '$(CLUSTER_TESTS)'
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) cluster-contract scripts/test-contract -k $(CLUSTER_CONTRACT)
 	@echo 'all tests passed'
 
 # The output of another make is not held back, so this shows its progress.
@@ -68,7 +70,8 @@ light-tests: build-tests
 	@rm -f $(ANSWERS)
 	@QGATE_ANSWERS=$(ANSWERS) $(STAGE) rust-tests $(RUST_TESTS) --status-level slow \
 		--filterset 'not ($(CLUSTER_TESTS))'
-	@QGATE_ANSWERS=$(ANSWERS) QGATE_BIN=$(BUILT)/qgate $(STAGE) contract scripts/test-contract
+	@QGATE_ANSWERS=$(ANSWERS) QGATE_BIN=$(BUILT)/qgate $(STAGE) contract scripts/test-contract \
+		-k 'not $(CLUSTER_CONTRACT)'
 	@$(STAGE) doc-tests cargo test $(BUILD) --doc --quiet
 
 build-tests: tools-test-rust

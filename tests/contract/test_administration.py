@@ -218,7 +218,7 @@ def test_membership(gate: Gate) -> None:
         return all(node["healthy"] for node in cluster["nodes"]) and not cluster["changing"]
 
     gate.until("/v1/nodes", lambda nodes: nodes["leader_id"] is not None)
-    gate.get("/v1/nodes")
+    gate.get("/v1/nodes", volatile="leader_id")
     for change, node in (("transfer-leader", 2), ("demote", 3), ("promote", 3), ("remove", 3)):
         gate.until("/v1/cluster", is_healthy)
         gate.post(f"/v1/cluster/{change}", {"node": node}, volatile="leader_id")
