@@ -13,15 +13,12 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
-use types::{
-    AgentStatus, Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp,
-};
+use types::{Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp};
 
-use crate::admin::freeze;
 use crate::admin::settings::{Serving, serving};
 use crate::command::Envelope;
 use crate::command::outward::{AttemptEnd, Claim, ReportAttempt, TakeOver};
-use crate::credential::{current, submitter_acts};
+use crate::credential::current;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
@@ -29,7 +26,7 @@ use crate::intents::expired::{expired, too_late};
 use crate::intents::{guarded_rollback, preview, turn};
 use crate::query::{state, windows};
 use crate::read::{Direction, Read};
-use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
+use crate::release::{self, Claimant, Context, Request, Start, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::Head;
 use crate::rows::order::{ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus};
@@ -112,13 +109,14 @@ pub(crate) fn claim(
     if !again && (head.phase != Phase::Allowed || head.runs_by.is_none()) {
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
-    if stamp.time >= head.expires_at {
-        return Ok(if again { not_run(&head) } else { too_late(&head, stamp.time) });
+    let context = Context { ledger, namespace, stamp };
+    match release::may_start(&context, &head)? {
+        Start::Now => {}
+        Start::Later(refusal) => return Err(refusal.into()),
+        Start::Never(refusal) => return Ok(refused(refusal, not_run(&head))),
+        Start::Expired if again => return Ok(not_run(&head)),
+        Start::Expired => return Ok(too_late(&head, stamp.time)),
     }
-    if let Err(stop) = submitter_acts(ledger, namespace, &head) {
-        return ended_if_revoked(stop, || not_run(&head));
-    }
-    freeze::not_frozen(ledger, stamp.time, namespace, &head)?;
     if turn::before_it(ledger, namespace, &head)?.is_some() {
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
@@ -139,7 +137,7 @@ pub(crate) fn claim(
     } else {
         let intent = Stored { head: &head, facts: command.facts.as_ref() };
         let request = Request::Claim { intent, by: Claimant::Executor };
-        evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+        evidence = match release::decide(&context, request)? {
             Verdict::Released(evidence) => evidence,
             Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
             Verdict::Instead(instead) => return Ok(instead),
@@ -191,19 +189,22 @@ fn begin(
         events,
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
     };
-    if stamp.time >= order.expires_at.min(head.expires_at) {
-        return Ok(ends(back("its time ended before it was begun")));
+    let context = Context { ledger, namespace, stamp };
+    let is_in_time = stamp.time < order.expires_at;
+    match if is_in_time { release::may_start(&context, head)? } else { Start::Expired } {
+        Start::Now => {}
+        Start::Later(refusal) => return Err(refusal.into()),
+        Start::Never(refusal) => {
+            return Ok(refused(refusal, ends(back("the agent that asked for it was revoked"))));
+        }
+        Start::Expired => return Ok(ends(back("its time ended before it was begun"))),
     }
-    if let Err(stop) = submitter_acts(ledger, namespace, head) {
-        return ended_if_revoked(stop, || ends(back("the agent that asked for it was revoked")));
-    }
-    freeze::not_frozen(ledger, stamp.time, namespace, head)?;
     if turn::before_it(ledger, namespace, head)?.is_some() {
         return Err(not_now.into());
     }
     let intent = Stored { head, facts: command.facts.as_ref() };
     let request = Request::Claim { intent, by: Claimant::Executor };
-    let evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+    let evidence = match release::decide(&context, request)? {
         Verdict::Released(evidence) => evidence,
         Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
         Verdict::Instead(mut instead) => {
@@ -236,14 +237,8 @@ fn begin(
     })
 }
 
-/// Revocation is permanent, so the executor need not try again.
-fn ended_if_revoked(stop: Stop, ended: impl FnOnce() -> Transition) -> Result<Transition, Stop> {
-    match stop {
-        Stop::Refused(
-            refusal @ Refusal::SubmitterInactive { status: AgentStatus::Revoked, .. },
-        ) => Ok(Transition { reply: Reply::Refused(refusal), ..ended() }),
-        stop => Err(stop),
-    }
+fn refused(refusal: Refusal, ended: Transition) -> Transition {
+    Transition { reply: Reply::Refused(refusal), ..ended }
 }
 
 /// No call was made: the intent is allowed as before, or has expired meanwhile.

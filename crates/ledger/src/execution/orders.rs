@@ -12,11 +12,10 @@ use types::codec::encode;
 use types::limits::ORDER_MS;
 use types::{Digest, Effect as Done, LogTime, NamespaceId, Phase, Role, Stamp};
 
-use crate::admin::settings::Serving;
-use crate::admin::{freeze, settings};
+use crate::admin::settings::{self, Serving};
 use crate::command::worker::IssueOrder;
 use crate::command::{Envelope, ReportOrder, Resolve};
-use crate::credential::{principal, submitter_acts};
+use crate::credential::principal;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::{claim, doubt};
@@ -25,7 +24,7 @@ use crate::intents::guarded_rollback::{self, RESTORE_MODE};
 use crate::people::viewer::head_for;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
-use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
+use crate::release::{self, Claimant, Context, Request, Start, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::order::{Lease, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
@@ -64,24 +63,28 @@ pub(crate) fn hand_out(
     lease: Option<Lease>,
 ) -> Result<Transition, Stop> {
     let id = head.id;
-    let waits = matches!(head.phase, Phase::Held | Phase::Allowed);
-    if waits && stamp.time >= head.expires_at {
-        return Ok(too_late(head, stamp.time));
-    }
-    if head.phase == Phase::Expired {
-        return Err(Refusal::Expired { id }.into());
-    }
-    if head.phase != Phase::Allowed {
-        return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
-    }
+    let context = Context { ledger, namespace, stamp };
+    let not_allowed = Refusal::NotAllowed { id, phase: head.phase };
+    let start = match head.phase {
+        Phase::Held | Phase::Allowed => release::may_start(&context, head)?,
+        Phase::Expired => return Err(Refusal::Expired { id }.into()),
+        _ => return Err(not_allowed.into()),
+    };
+    let refusal = match start {
+        Start::Expired => return Ok(too_late(head, stamp.time)),
+        _ if head.phase == Phase::Held => return Err(not_allowed.into()),
+        Start::Later(refusal) | Start::Never(refusal) => Some(refusal),
+        Start::Now => None,
+    };
     let is_worker = lease.is_some() && command.lease_ms.is_none();
     let restores = is_worker && command.mode == RESTORE_MODE;
     guarded_rollback::check_claim(ledger, namespace, head, caller.role, restores)?;
-    submitter_acts(ledger, namespace, head)?;
-    freeze::not_frozen(ledger, stamp.time, namespace, head)?;
+    if let Some(refusal) = refusal {
+        return Err(refusal.into());
+    }
     let intent = Stored { head, facts: command.facts.as_ref() };
     let request = Request::Claim { intent, by: Claimant::Caller };
-    let evidence = match release::decide(&Context { ledger, namespace, stamp }, request)? {
+    let evidence = match release::decide(&context, request)? {
         Verdict::Released(evidence) => evidence,
         Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
         Verdict::Instead(instead) => return Ok(instead),

@@ -1,8 +1,8 @@
 //! The one place that decides whether a write may run.
 //!
 //! Every way to the phase `allowed`, and the first claim of every intent, calls [`decide`]. Callers
-//! check who may ask and whether now is the time (roles, expiry, freezes, turns), and record the
-//! verdict. A retry after a doubt repeats a write that was released, and is not decided again.
+//! check who may ask, whose turn it is and [`may_start`], and record the verdict. A retry after a
+//! doubt repeats a write that was released, and is not decided again.
 //!
 //! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
 //! released only by votes that meet the intent's own rule, or that of its undo.
@@ -10,6 +10,7 @@
 mod changes;
 pub(crate) mod context;
 mod rejudge;
+mod start;
 pub(crate) mod undo;
 
 use alloc::vec::Vec;
@@ -19,6 +20,7 @@ use types::{Outcome, Reason};
 
 pub(crate) use context::{Context, Stored};
 pub(crate) use rejudge::{Claimant, before_vote};
+pub(crate) use start::{Start, may_start};
 
 use crate::event::Event;
 use crate::identities::Vote;
