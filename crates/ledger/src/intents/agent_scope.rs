@@ -23,24 +23,25 @@ pub fn scope_reasons(agent: &AgentRow, proposal: &Proposal) -> Vec<Reason> {
     reasons(agent, proposal, agent.role == Role::Reviewer)
 }
 
-/// Whether a submit is blocked without a look at the rules.
-pub(super) fn skips_rules(
-    ledger: &impl Read,
-    agent: &AgentRow,
-    proposal: &Proposal,
-) -> Result<bool, Fault> {
-    Ok(!scope_reasons(agent, proposal).is_empty()
-        && state::feature_level(ledger)? >= AGENT_SCOPE_LEVEL)
+/// What an agent's registration says of a submit, at the cluster's feature level.
+pub(crate) struct ScopeCheck {
+    pub(super) reasons: Vec<Reason>,
+    /// Whether the submit is blocked without a look at the rules.
+    pub(super) skips_rules: bool,
 }
 
-/// [`scope_reasons`] at the cluster's feature level.
-pub(super) fn reasons_at_level(
-    ledger: &impl Read,
-    agent: &AgentRow,
-    proposal: &Proposal,
-) -> Result<Vec<Reason>, Fault> {
-    let has_patterns = agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
-    Ok(reasons(agent, proposal, has_patterns))
+impl ScopeCheck {
+    pub(crate) fn new(
+        ledger: &impl Read,
+        agent: &AgentRow,
+        proposal: &Proposal,
+    ) -> Result<Self, Fault> {
+        let has_patterns =
+            agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
+        let reasons = reasons(agent, proposal, has_patterns);
+        let skips_rules = !reasons.is_empty() && state::feature_level(ledger)? >= AGENT_SCOPE_LEVEL;
+        Ok(Self { reasons, skips_rules })
+    }
 }
 
 fn reasons(agent: &AgentRow, proposal: &Proposal, has_patterns: bool) -> Vec<Reason> {

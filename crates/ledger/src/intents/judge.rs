@@ -51,10 +51,10 @@ pub(crate) struct Judged {
 }
 
 impl Judged {
-    /// A block for which no rule was evaluated. The caller adds its reasons.
-    pub(crate) fn blocked(policy: &PolicyInForce) -> Self {
+    /// A judgement for which no rule was evaluated.
+    pub(crate) fn without_rules(policy: &PolicyInForce, outcome: Outcome) -> Self {
         Self {
-            outcome: Outcome::Block,
+            outcome,
             reasons: Vec::new(),
             unchecked: Vec::new(),
             windows: Vec::new(),

@@ -20,7 +20,7 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
-use crate::intents::agent_scope::{self, DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED};
+use crate::intents::agent_scope::{DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, ScopeCheck};
 use crate::intents::first_head::first_head;
 use crate::intents::guarded_rollback::explain_blocked_rollback;
 use crate::intents::judge::{
@@ -120,7 +120,7 @@ fn check_facts(
         return Err(Refusal::NothingCovers.into());
     }
     match &command.facts.profile_fault {
-        Some(fault) if !agent_scope::skips_rules(context.ledger, agent, &command.proposal)? => {
+        Some(fault) if !ScopeCheck::new(context.ledger, agent, &command.proposal)?.skips_rules => {
             Err(Refusal::Profile(fault.clone()).into())
         }
         _ => Ok(None),
@@ -139,7 +139,8 @@ fn judge_new(
     let (proposal, destinations) = (&command.proposal, command.facts.destinations_version);
     let (undoes, bound_key) = (proposal.undoes, bound_key_digest(agent.id, proposal));
     let facts = &command.facts;
-    let mut judged = judgement(ledger, stamp, envelope, (command, agent), policy)?;
+    let scope = ScopeCheck::new(ledger, agent, proposal)?;
+    let mut judged = judgement(ledger, stamp, envelope, (command, agent), &scope, policy)?;
     if judged.outcome == Outcome::Duplicate
         && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
     {
@@ -182,7 +183,7 @@ fn judge_new(
     done.events.extend(evidence(command));
     done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(command.intent)));
-    if !agent_scope::skips_rules(ledger, agent, proposal)? {
+    if !scope.skips_rules {
         let at = (namespace, stamp.time);
         done.events.extend(shadow::judged(ledger, at, agent.id, command, policy)?);
     }
@@ -216,12 +217,12 @@ pub(crate) fn judgement(
     stamp: Stamp,
     envelope: &Envelope,
     (command, agent): (&Submit, &AgentRow),
+    scope: &ScopeCheck,
     policy: &PolicyInForce,
 ) -> Result<Judged, Stop> {
     let (namespace, facts) = (envelope.namespace, &command.facts);
-    let skips_rules = agent_scope::skips_rules(ledger, agent, &command.proposal)?;
     let mut judged = match command.proposal.undoes {
-        _ if skips_rules => Judged::blocked(policy),
+        _ if scope.skips_rules => Judged::without_rules(policy, Outcome::Block),
         None => judge(ledger, namespace, agent, stamp.time, policy, facts)?,
         // A rollback opens no window and matches none.
         Some(_) => {
@@ -237,17 +238,17 @@ pub(crate) fn judgement(
         judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
     }
     // No `when` was evaluated, so any gate of the resource may be meant.
-    if skips_rules || facts.trigger_unmatched || facts.breaks_schema() {
+    if scope.skips_rules || facts.trigger_unmatched || facts.breaks_schema() {
         let gates = policy.set.restricting_gates(&command.proposal.destination, None);
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
-    if !skips_rules {
+    if !scope.skips_rules {
         let key_lifetime_ms = longest_key_ms(ledger, envelope, command)?;
         let occasion = Occasion::Submit { key_lifetime_ms };
         take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
         judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
     }
-    judged.reasons.splice(0..0, agent_scope::reasons_at_level(ledger, agent, &command.proposal)?);
+    judged.reasons.splice(0..0, scope.reasons.iter().cloned());
     if judged.reasons.iter().any(|reason| reason.outcome == Outcome::Block) {
         judged.outcome = Outcome::Block;
     }

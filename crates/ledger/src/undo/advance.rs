@@ -9,6 +9,7 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
+use crate::intents::agent_scope::ScopeCheck;
 use crate::intents::judge::policy_in_force;
 use crate::intents::{guarded_rollback, submit};
 use crate::query::state;
@@ -132,7 +133,9 @@ fn submit_step(
     let mut command = command.clone();
     command.facts = release::undo::without_budgets(&policy.set, command.facts);
     command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
-    let mut judged = submit::judgement(ledger, stamp, envelope, (&command, &starter), &policy)?;
+    let scope = ScopeCheck::new(ledger, &starter, &command.proposal)?;
+    let mut judged =
+        submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy)?;
     judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
     let resource = &command.proposal.destination;
     let request = Request::Step { undo, resource, reasons: &mut judged.reasons };

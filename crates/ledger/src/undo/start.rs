@@ -2,7 +2,6 @@
 
 use alloc::collections::BTreeSet;
 use alloc::format;
-use alloc::vec::Vec;
 
 use policy::ApprovalRule;
 use types::{Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp};
@@ -118,19 +117,9 @@ fn held(ledger: &impl Read, envelope: &Envelope, command: &StartUndo) -> Result<
     let rule = ApprovalRule { restrictions: command.restrictions.clone(), ..Default::default() };
     let message = "An undo needs approval, which covers all of its rollbacks";
     Ok(Judged {
-        outcome: Outcome::Hold,
         reasons: alloc::vec![preview::reason(RULE, message.into())],
-        unchecked: Vec::new(),
-        windows: Vec::new(),
         approvals: command.row.strictest_rule(&policy.set, rule),
-        expires_after_ms: None,
-        duplicate: None,
-        policy_version: policy.version,
-        policy_digest: policy.digest,
-        order_key: None,
-        counted_in: Vec::new(),
-        rate_limit_ends_at: None,
-        grounds: None,
+        ..Judged::without_rules(&policy, Outcome::Hold)
     })
 }
 

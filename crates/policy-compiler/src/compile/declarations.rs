@@ -7,14 +7,12 @@ use policy::resources::MEANING_VARIABLES;
 use serde_json::Value;
 use types::limits::EXPIRES_IN_MS_MAX;
 use types::{Incomplete, LookupOptions, LookupSource};
-use yaml_reader::{Fields, Node, Report};
+use yaml_reader::{Fields, LISTS, Node, Report};
 
 use super::expressions::{check, read_expression, read_expressions};
 use super::resources::RESOURCES;
 use super::schemas::read_schema;
 
-/// The key of the named lists.
-pub(super) const LISTS: &str = yaml_reader::LISTS;
 /// The key of the named expressions.
 pub(super) const EXPRESSIONS: &str = "expressions";
 /// The key of the look-ups.

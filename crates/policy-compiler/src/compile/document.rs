@@ -10,9 +10,9 @@ use policy::set::{DocumentKind, GateRules, NamedPolicy, Quotas, ResourceEntry, R
 use policy::visibility::VISIBLE_TO;
 use types::Quota;
 use types::limits::{APPROVALS_MAX, KEY_FIELDS_MAX, QUOTA_MAX, RETAIN_PAYLOAD_DAYS_MAX};
-use yaml_reader::{Fields, Node, Report};
+use yaml_reader::{Fields, LISTS, Node, Report};
 
-use super::declarations::{EXPRESSIONS, LISTS, LOOKUPS, read_lists, read_lookups, read_resource};
+use super::declarations::{EXPRESSIONS, LOOKUPS, read_lists, read_lookups, read_resource};
 use super::expressions::read_condition;
 use super::named_expressions::read_named;
 use super::resources::{COMPLETE, RESOURCES, read_resources};

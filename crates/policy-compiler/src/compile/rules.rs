@@ -6,9 +6,9 @@
 use policy::declared::WHEN;
 use policy::set::{Rule, RuleList};
 use types::limits::STRING_BYTES_MAX;
-use yaml_reader::{Node, Report};
+use yaml_reader::{LISTS, Node, Report};
 
-use super::declarations::{EXPRESSIONS, LISTS, LOOKUPS};
+use super::declarations::{EXPRESSIONS, LOOKUPS};
 use super::entries::{read_entry, refuse_equal_budgets};
 use super::expressions::{MESSAGE, read_message};
 use crate::rules::environments::{self, Overlay};

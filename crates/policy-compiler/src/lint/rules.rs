@@ -364,13 +364,13 @@ impl<'s> Checker<'_, 's> {
         }
     }
 
-    /// These rules compare the name of a field, wherever it is.
     fn field_paths(&mut self, paths: Option<&[String]>) {
         for path in paths.unwrap_or_default() {
             self.path(path, Reach::RecordsThroughLists);
         }
     }
 
+    /// These rules compare the name of a field, wherever it is.
     fn field_names(&mut self, names: Option<&[String]>) {
         for name in names.unwrap_or_default() {
             match name.rsplit_once('.').filter(|_| self.context.anywhere.field(name).is_none()) {

@@ -272,7 +272,9 @@ fn objection(
     };
     let mut objection =
         literal.and_then(of_value).or_else(|| found.iter().copied().find_map(of_found));
-    if let Some(spelled) = fields::Wanted::from_spelled(name) {
+    if objection.is_none()
+        && let Some(spelled) = fields::Wanted::from_spelled(name)
+    {
         fields::visit(source.payload, Some(&spelled), &mut |_, _, value, _| {
             // What a limit means for a whole list depends on the path's wildcards.
             if objection.is_none() && !value.is_array() && !value.is_object() {

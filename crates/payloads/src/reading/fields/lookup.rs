@@ -66,22 +66,21 @@ impl<'w> Wanted<'w> {
     /// The fields with these names or paths. An emptied parent counts, since it erases its fields.
     #[must_use]
     pub fn from_paths(paths: &'w [String], payload: &'w Value, originals: &Originals<'_>) -> Self {
-        let values = |path: &str| {
+        let values = |selectors: Vec<Selector<'_>>| {
             let mut found = Vec::new();
-            if let Ok(selectors) = selector::parse(path) {
-                select(payload, &selectors, originals, &mut found);
-            }
+            select(payload, &selectors, originals, &mut found);
             found.into_iter().map(|one| one.value)
         };
         let is_empty =
             |value: &&Value| path::is_missing(value) || value.as_array().is_some_and(Vec::is_empty);
         let mut selected = BTreeSet::new();
         for path in paths.iter().filter(|path| path.contains(['.', '['])) {
-            if selector::parse(path).is_ok() {
-                let parents =
-                    path.match_indices(['.', '[']).flat_map(|(at, _)| values(&path[..at]));
-                selected.extend(values(path).chain(parents.filter(is_empty)).map(ptr::from_ref));
-            }
+            let Ok(selectors) = selector::parse(path) else { continue };
+            let parents = path
+                .match_indices(['.', '['])
+                .filter_map(|(at, _)| selector::parse(&path[..at]).ok());
+            let emptied = parents.flat_map(values).filter(is_empty);
+            selected.extend(values(selectors).chain(emptied).map(ptr::from_ref));
         }
         let spelled = paths.iter().filter_map(|path| SpelledPath::new(path)).collect();
         Self { names: paths, spelled, selected }
