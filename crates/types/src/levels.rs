@@ -106,3 +106,5 @@ pub const CALL_KEYS_LEVEL: u32 = 16;
 pub const AGENT_KEYS_LEVEL: u32 = 17;
 /// No rule judges a submit that the agent's registration forbids.
 pub const AGENT_SCOPE_LEVEL: u32 = 17;
+/// A waiting intent is held by a new objection, and must fit a new or changed budget.
+pub const PRESENT_RULES_LEVEL: u32 = 17;

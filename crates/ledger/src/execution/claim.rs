@@ -128,7 +128,7 @@ pub(crate) fn claim(
     if guarded_rollback::restored_by(ledger, namespace, &content.proposal)?.is_some() {
         return Ok(not_run(&head));
     }
-    let mut evidence = None;
+    let mut judged = Vec::new();
     if again {
         let may = repeats(ledger, namespace, &head, &destination)?;
         if !may || is_forgotten(ledger, namespace, &head, &destination, stamp.time)? {
@@ -137,8 +137,8 @@ pub(crate) fn claim(
     } else {
         let intent = Stored { head: &head, facts: command.facts.as_ref() };
         let request = Request::Claim { intent, by: Claimant::Executor };
-        evidence = match release::decide(&context, request)? {
-            Verdict::Released(evidence) => evidence,
+        judged = match release::decide(&context, request)? {
+            Verdict::Released(judged) => judged,
             Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
             Verdict::Instead(instead) => return Ok(instead),
         };
@@ -166,7 +166,7 @@ pub(crate) fn claim(
     let issued = Event::OrderIssued { order: Box::new(order.clone()), name: EXECUTOR.into() };
     Ok(Transition {
         reply: Reply::Claimed(Box::new(order), Box::new((*destination).clone())),
-        events: evidence.into_iter().chain([issued]).collect(),
+        events: judged.into_iter().chain([issued]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }
@@ -204,8 +204,8 @@ fn begin(
     }
     let intent = Stored { head, facts: command.facts.as_ref() };
     let request = Request::Claim { intent, by: Claimant::Executor };
-    let evidence = match release::decide(&context, request)? {
-        Verdict::Released(evidence) => evidence,
+    let judged = match release::decide(&context, request)? {
+        Verdict::Released(judged) => judged,
         Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
         Verdict::Instead(mut instead) => {
             if matches!(instead.reply, Reply::PolicyChanged { .. }) {
@@ -232,7 +232,7 @@ fn begin(
     let event = Event::ExecutionClaimed { order: Box::new(begun.clone()) };
     Ok(Transition {
         reply: Reply::Claimed(Box::new(begun), Box::new((*destination).clone())),
-        events: evidence.into_iter().chain([event]).collect(),
+        events: judged.into_iter().chain([event]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
     })
 }

@@ -84,8 +84,8 @@ pub(crate) fn hand_out(
     }
     let intent = Stored { head, facts: command.facts.as_ref() };
     let request = Request::Claim { intent, by: Claimant::Caller };
-    let evidence = match release::decide(&context, request)? {
-        Verdict::Released(evidence) => evidence,
+    let judged = match release::decide(&context, request)? {
+        Verdict::Released(judged) => judged,
         Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
         Verdict::Instead(instead) => return Ok(instead),
     };
@@ -112,7 +112,7 @@ pub(crate) fn hand_out(
     let issued = Event::OrderIssued { order: Box::new(order.clone()), name: caller.name.clone() };
     Ok(Transition {
         reply: Reply::Order(Box::new(order)),
-        events: evidence.into_iter().chain([issued]).chain(started).collect(),
+        events: judged.into_iter().chain([issued]).chain(started).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }

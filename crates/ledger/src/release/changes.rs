@@ -9,12 +9,11 @@ use policy::bindings::{Binding, BoundBy};
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Window};
 use policy::judge::BLOCK_UNCHECKED;
 use policy::{Facts, PolicySet, RuleKind};
-use types::{Digest, Outcome, Phase, Reason};
+use types::{Digest, Outcome, Phase, Reason, RuleSource};
 
 use crate::identities::Vote;
 use crate::intents::judge::Judged;
 use crate::people::queries::standing_approval;
-use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::context::Context;
 use crate::rows::{Decision, Head};
@@ -50,6 +49,24 @@ impl<R: Read> Comparison<'_, R> {
             || now.restricts_more_than(before)
             || (now.excludes_revisers && !before.excludes_revisers && head.revised.is_some())
             || (now.requires_digest && !before.requires_digest && may_lack_digest(head))
+    }
+
+    /// Whether a reason is an objection that the earlier decision did not show. A rule may move.
+    pub(super) fn is_unseen(&self, reason: &Reason) -> bool {
+        let is_it =
+            |shown: &Reason| *shown == Reason { place: shown.place.clone(), ..reason.clone() };
+        reason.outcome > Outcome::Allow && !self.earlier.reasons.iter().any(is_it)
+    }
+
+    /// Whether a judgement has an objection that was not shown, even under its gate's former name.
+    pub(super) fn has_unseen_reason(&self, set: &PolicySet, judged: &Judged) -> bool {
+        let before_renaming = |reason: &Reason| {
+            let RuleSource::Gate(name) = &reason.source else { return None };
+            let former = set.gates.iter().find(|gate| gate.name == *name)?.formerly.clone()?;
+            Some(Reason { source: RuleSource::Gate(former), ..reason.clone() })
+        };
+        let mut unseen = judged.reasons.iter().filter(|reason| self.is_unseen(reason));
+        unseen.any(|reason| before_renaming(reason).is_none_or(|old| self.is_unseen(&old)))
     }
 
     /// Whether a looked-up value differs that the approval is bound to. If the rules have changed
@@ -89,26 +106,20 @@ impl<R: Read> Comparison<'_, R> {
         judged: &Judged,
     ) -> Result<bool, Fault> {
         let Some(grounds) = judged.grounds.as_deref() else { return Ok(false) };
-        let is_new = |reason: &Reason| {
-            let is_it =
-                |shown: &Reason| *shown == Reason { place: shown.place.clone(), ..reason.clone() };
-            reason.outcome > Outcome::Allow && !self.earlier.reasons.iter().any(is_it)
-        };
-        if judged.reasons.iter().any(is_new) || grounds.unchecked(set).is_some() {
+        if judged.reasons.iter().any(|one| self.is_unseen(one)) || grounds.unchecked(set).is_some()
+        {
             return Ok(true);
         }
         let Some(booked) = self.earlier.grounds.as_deref() else { return Ok(false) };
-        let has_release_checks = state::has_release_checks(self.context.ledger)?;
-        let has_new_policy = has_release_checks && grounds.policy_version != booked.policy_version;
+        let has_new_policy = grounds.policy_version != booked.policy_version;
         if has_new_policy && grounds.lookups == booked.lookups {
-            // `now` stays the time of the submit, so the charges can differ only by new limits,
-            // which are for later intents.
+            // `now` stays the time of the submit, so only the policy has changed the charges.
             return Ok(false);
         }
         let earlier: BTreeMap<_, _> = self.charges().map(|one| (one.account, one)).collect();
         for stake in &grounds.stakes {
             let kind = stake.rule(set).map(|rule| &rule.kind);
-            if has_release_checks && matches!(kind, Some(RuleKind::Order(_))) {
+            if matches!(kind, Some(RuleKind::Order(_))) {
                 // It books nothing, and `breaks_order` checks it with its present key.
                 continue;
             }
@@ -140,7 +151,7 @@ impl<R: Read> Comparison<'_, R> {
     }
 
     /// Whether the budgets and order rules that have counted the intent would now count another
-    /// amount or key. New rules are for later intents.
+    /// amount or key.
     pub(super) fn has_other_bookings(&self, judged: &Judged) -> bool {
         let booked = bookings(self.earlier.grounds.as_deref());
         let rules: BTreeSet<_> = booked.keys().map(AccountGroup::from_account).collect();
@@ -201,7 +212,7 @@ impl<R: Read> Comparison<'_, R> {
     }
 
     /// What the earlier decision asked of budgets and order rules.
-    fn charges(&self) -> impl Iterator<Item = &Charge> {
+    pub(super) fn charges(&self) -> impl Iterator<Item = &Charge> {
         let stakes = self.earlier.grounds.iter().flat_map(|grounds| &grounds.stakes);
         stakes.flat_map(|stake| &stake.charges)
     }
@@ -212,11 +223,10 @@ impl<R: Read> Comparison<'_, R> {
         let fit = self.checker(&Pending::default()).fit(span, charge)?;
         // The write is still to come, even if its booking has left the window.
         let has_left = self.head.booked_at.is_some_and(|at| at < span.since);
-        let adds_own = has_left && state::has_release_checks(self.context.ledger)?;
-        Ok(if adds_own { fit.used.plus(fit.asked) } else { fit.used })
+        Ok(if has_left { fit.used.plus(fit.asked) } else { fit.used })
     }
 
-    fn checker<'p>(&'p self, pending: &'p Pending) -> Checker<'p, R> {
+    pub(super) fn checker<'p>(&'p self, pending: &'p Pending) -> Checker<'p, R> {
         let Context { ledger, namespace, stamp } = *self.context;
         Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending }
     }

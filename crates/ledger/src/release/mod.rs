@@ -9,17 +9,21 @@
 
 mod changes;
 pub(crate) mod context;
+mod frozen;
+mod rebooking;
 mod rejudge;
+mod review;
 mod start;
 pub(crate) mod undo;
 
 use alloc::vec::Vec;
 
 use policy::ApprovalRule;
+use types::levels::{PRESENT_RULES_LEVEL, RELEASE_CHECKS_LEVEL};
 use types::{Outcome, Reason};
 
 pub(crate) use context::{Context, Stored};
-pub(crate) use rejudge::{Claimant, before_vote};
+pub(crate) use review::Claimant;
 pub(crate) use start::{Start, may_start};
 
 use crate::event::Event;
@@ -28,6 +32,7 @@ use crate::people::roster::{Ballot, Roster};
 use crate::people::rows::StandingRow;
 use crate::query::state;
 use crate::read::{Fault, Read};
+use crate::release::review::Review;
 use crate::rows::{Decision, Head};
 use crate::rules::check::Pending;
 use crate::rules::verdict::{self, LastVote};
@@ -50,8 +55,8 @@ pub(crate) enum Request<'r> {
 
 /// The answer to a [`Request`].
 pub(crate) enum Verdict {
-    /// It may run, once this event is recorded.
-    Released(Option<Event>),
+    /// It may run, once these events are recorded.
+    Released(Vec<Event>),
     /// It stays as it is.
     Withheld,
     /// This takes the place of the request: facts are asked for, or the intent is held again.
@@ -78,23 +83,63 @@ pub(crate) fn decide(
                 return Ok(Verdict::Withheld);
             }
             if intent.head.is_undo() {
-                return Ok(Verdict::Released(None));
+                return Ok(Verdict::Released(Vec::new()));
             }
             let Context { ledger, namespace, stamp } = *context;
             let Stored { head, facts, .. } = intent;
             match verdict::at_last_vote(ledger, stamp, (namespace, head), facts, pending)? {
-                LastVote::Allows(replaced) => Verdict::Released(replaced),
+                LastVote::Allows(replaced) => Verdict::Released(Vec::from_iter(replaced)),
                 LastVote::AsksAgain(again) => Verdict::Instead(again),
             }
         }
         Request::Step { undo, resource, reasons } => {
             Verdict::released_if(undo::covers(context, undo, resource, reasons)?)
         }
-        Request::Claim { intent, by } => match rejudge::before_claim(context, intent, by)? {
-            Some(instead) => Verdict::Instead(instead),
-            None => Verdict::Released(verdict::evidence(intent.head.id, intent.facts)),
-        },
+        Request::Claim { intent, by } => before_claim(context, intent, by)?,
     })
+}
+
+/// The transition that takes the place of a vote; `None` if the vote may be counted.
+pub(crate) fn before_vote(
+    context: &Context<'_, impl Read>,
+    intent: Stored<'_>,
+) -> Result<Option<Transition>, Fault> {
+    if intent.head.is_undo() {
+        return undo::before_vote(context, intent.head);
+    }
+    let Verdict::Instead(instead) = judge_stored(context, intent, None)? else { return Ok(None) };
+    Ok(Some(instead))
+}
+
+fn before_claim(
+    context: &Context<'_, impl Read>,
+    intent: Stored<'_>,
+    by: Claimant,
+) -> Result<Verdict, Fault> {
+    if let Some(refusal) = undo::refuse_claim(context, intent.head, by)? {
+        return Ok(Verdict::Instead(refusal));
+    }
+    let mut verdict = judge_stored(context, intent, Some(by))?;
+    if let Verdict::Released(events) = &mut verdict {
+        events.extend(verdict::evidence(intent.head.id, intent.facts));
+    }
+    Ok(verdict)
+}
+
+/// Judges an intent again, as the cluster's feature level does.
+fn judge_stored(
+    context: &Context<'_, impl Read>,
+    Stored { head, facts }: Stored<'_>,
+    claimant: Option<Claimant>,
+) -> Result<Verdict, Fault> {
+    let mut review = Review::new(context, head)?;
+    review.reads_again = claimant.is_none() && review.content.decision.retries_lookups();
+    let instead = match state::feature_level(context.ledger)? {
+        PRESENT_RULES_LEVEL.. => return rejudge::run(review, facts, claimant),
+        RELEASE_CHECKS_LEVEL => frozen::level_16(review, facts, claimant)?,
+        _ => frozen::level_15(review, facts, claimant)?,
+    };
+    Ok(Verdict::released_unless(instead))
 }
 
 /// Whether the votes that still count fill every seat of a rule.
@@ -105,7 +150,11 @@ fn is_met(context: &Context<'_, impl Read>, ballot: Ballot<'_>) -> Result<bool, 
 
 impl Verdict {
     fn released_if(may_run: bool) -> Self {
-        if may_run { Self::Released(None) } else { Self::Withheld }
+        if may_run { Self::Released(Vec::new()) } else { Self::Withheld }
+    }
+
+    fn released_unless(instead: Option<Transition>) -> Self {
+        instead.map_or(Self::Released(Vec::new()), Self::Instead)
     }
 
     pub(crate) fn is_released(&self) -> bool {

@@ -19,6 +19,7 @@ use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::context::Context;
+use crate::release::review::Claimant;
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::{Decided, Decision, Head};
 use crate::rules::verdict;
@@ -117,6 +118,25 @@ pub(super) fn before_vote(
         ..content.decision.clone()
     };
     Ok(Some(verdict::ask_again(namespace, (undo, &content), decision, (rule, None))))
+}
+
+/// Refuses the claim of an undo, and of a step that the claimant may not run or whose undo ended.
+pub(super) fn refuse_claim(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    by: Claimant,
+) -> Result<Option<Transition>, Fault> {
+    let is_gates_step = head.step_of().is_some() && head.runs_by.is_some();
+    if head.is_undo() || (is_gates_step && by == Claimant::Caller) {
+        let refusal = Refusal::NotAllowed { id: head.id, phase: head.phase };
+        return Ok(Some(Transition::reply(Reply::Refused(refusal))));
+    }
+    if let Some(id) = head.step_of()
+        && state::expect_head(context.ledger, context.namespace, id)?.phase != Phase::Allowed
+    {
+        return Ok(Some(withdraw(head.id, context.stamp.time)));
+    }
+    Ok(None)
 }
 
 /// Blocks a step that its undo does not cover with these new facts.

@@ -181,6 +181,14 @@ impl<R: Read + ?Sized> Accounts<'_, R> {
         Ok(used)
     }
 
+    /// The time of the oldest booking that is still stored.
+    pub(crate) fn oldest(&self, account: &Digest) -> Result<Option<LogTime>, Fault> {
+        let Some(row) = self.row(account)? else { return Ok(None) };
+        let has_chunks = row.first_chunk < row.next_chunk;
+        let bookings = if has_chunks { self.chunk(account, row.first_chunk)? } else { row.recent };
+        Ok(bookings.first().map(|booking| booking.at))
+    }
+
     /// When bookings of at least this amount will have expired.
     pub(crate) fn freed_at(
         &self,

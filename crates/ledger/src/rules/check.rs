@@ -31,6 +31,10 @@ pub(crate) struct Pending {
     /// What an intent that is held again gives back, and when that was booked.
     released: Option<(LogTime, BTreeMap<Digest, Quantity>)>,
     released_by: Option<IntentId>,
+    /// What waiting intents have booked in each account, and does not count at this claim.
+    pub(crate) ignored_amounts: BTreeMap<Digest, Quantity>,
+    /// The distinct values among those bookings.
+    pub(crate) ignored_values: BTreeSet<Digest>,
 }
 
 /// Checks intents at one moment.
@@ -162,7 +166,9 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         let mut asked = charge.amount;
         for value in charge.values.iter().filter(|value| !self.pending.values.contains(value)) {
             let last_use = self.accounts.value(value)?.and_then(|row| row.last_use());
-            if last_use.is_none_or(|at| at < span.since) {
+            if last_use.is_none_or(|at| at < span.since)
+                || self.pending.ignored_values.contains(value)
+            {
                 asked = asked.plus(Quantity::ONE);
             }
         }
@@ -281,7 +287,8 @@ impl Pending {
 
     fn released(&self, account: &Digest, span: Span) -> Quantity {
         let counting = self.released.as_ref().filter(|(booked_at, _)| *booked_at >= span.since);
-        counting.and_then(|(_, amounts)| amounts.get(account).copied()).unwrap_or_default()
+        let own = counting.and_then(|(_, amounts)| amounts.get(account).copied());
+        own.unwrap_or_default().plus(self.ignored_amounts.get(account).copied().unwrap_or_default())
     }
 
     fn amount(&self, account: &Digest) -> Quantity {

@@ -28,6 +28,14 @@ pub enum RulesEvent {
         /// What it asks of the newer rules.
         grounds: Option<Box<Grounds>>,
     },
+    /// An intent that is being claimed gives back its bookings, and is booked by the budgets in
+    /// force. No leaf.
+    Rebooked {
+        /// Which.
+        intent: IntentId,
+        /// What it asks of them.
+        grounds: Box<Grounds>,
+    },
     /// An intent takes the turn of its ordering key before its look-ups are read again, so that no
     /// other write with that key comes between the reading and its own. No leaf.
     TurnTaken(IntentId),

@@ -103,6 +103,16 @@ impl Grounds {
         }))
     }
 
+    /// The grounds of newer facts, with the answers and objections that people had in view.
+    pub(crate) fn replacing(shown: Option<&Self>, facts: &Facts) -> Option<Box<Self>> {
+        let mut grounds = Self::from_facts(facts)?;
+        grounds.lookups = shown.and_then(|shown| shown.lookups);
+        grounds.objections = shown.map(|shown| shown.objections.clone()).unwrap_or_default();
+        grounds.bindings = shown.map(|shown| shown.bindings.clone()).unwrap_or_default();
+        grounds.previous_lookups = shown.and_then(|shown| shown.previous_lookups);
+        Some(grounds)
+    }
+
     /// Whether people must see this very intent. A standing approval ignores values, so it never
     /// covers an error, an exceeded budget or a broken order.
     pub(crate) fn needs_people(&self) -> bool {

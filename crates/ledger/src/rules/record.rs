@@ -61,6 +61,9 @@ impl<R: Read> Recorder<R> {
                 self.ledger.put_encoded(table::content(namespace, *intent, head.revision), &row);
                 Ok(())
             }
+            RulesEvent::Rebooked { intent, grounds } => {
+                self.rebook(stamp.time, namespace, *intent, grounds)
+            }
             RulesEvent::TurnTaken(intent) => {
                 self.take_turn(namespace, &state::expect_head(&self.ledger, namespace, *intent)?);
                 Ok(())
@@ -96,6 +99,25 @@ impl<R: Read> Recorder<R> {
         }
         let marks = grounds.marks.iter().filter(|mark| !mark.needs_success);
         self.book_marks(now, namespace, (head.id, version), marks)
+    }
+
+    fn rebook(
+        &mut self,
+        now: LogTime,
+        namespace: NamespaceId,
+        intent: IntentId,
+        grounds: &Grounds,
+    ) -> Result<(), Fault> {
+        let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        let mut row = state::content_row(&self.ledger, namespace, intent, head.revision)?;
+        let earlier = row.content.decision.grounds.replace(Box::new(grounds.clone()));
+        if let Some((booked_at, earlier)) = head.booked_at.zip(earlier) {
+            self.give_back(booked_at, namespace, intent, &earlier)?;
+        }
+        self.book(now, namespace, &mut head, Some(grounds))?;
+        self.ledger.put_encoded(table::content(namespace, intent, head.revision), &row);
+        self.ledger.put_encoded(table::intent(namespace, intent), &head);
+        Ok(())
     }
 
     /// Updates the accounts of a booked intent that enters another phase.

@@ -47,14 +47,7 @@ pub(crate) fn at_last_vote(
     let shown = content.decision.grounds.as_deref();
     let version = state::policy_head(ledger, namespace)?.map_or(0, |head| head.version);
     let grounds = match facts.filter(|facts| facts.policy_version == version) {
-        Some(facts) => Grounds::from_facts(facts).map(|mut grounds| {
-            // People voted with the earlier answers and objections in view.
-            grounds.lookups = shown.and_then(|shown| shown.lookups);
-            grounds.objections = shown.map(|shown| shown.objections.clone()).unwrap_or_default();
-            grounds.bindings = shown.map(|shown| shown.bindings.clone()).unwrap_or_default();
-            grounds.previous_lookups = shown.and_then(|shown| shown.previous_lookups);
-            grounds
-        }),
+        Some(facts) => Grounds::replacing(shown, facts),
         None => content.decision.grounds.clone(),
     };
     let replaced = (grounds.as_deref() != shown).then(|| {
@@ -125,8 +118,18 @@ pub(crate) fn check_again(
     (head, standing): (&Head, &Decision),
     (set, judged): (&PolicySet, &mut Judged),
 ) -> Result<(), Fault> {
+    let own = Pending::releasing(head, standing.grounds.as_deref());
+    check_with(ledger, (namespace, stamp), &own, (set, judged))
+}
+
+/// The same for a caller that knows which bookings do not count.
+pub(crate) fn check_with(
+    ledger: &impl Read,
+    (namespace, stamp): (NamespaceId, Stamp),
+    pending: &Pending,
+    (set, judged): (&PolicySet, &mut Judged),
+) -> Result<(), Fault> {
     let Judged { outcome, reasons, grounds: Some(grounds), .. } = judged else { return Ok(()) };
-    let pending = &Pending::releasing(head, standing.grounds.as_deref());
     let checker = Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
     check::show(checker.objections(set, grounds)?, grounds, (outcome, reasons));
     Ok(())

@@ -22,7 +22,7 @@ mod system;
 use std::num::ParseIntError;
 use std::str::FromStr;
 
-use types::levels::{FEATURE_LEVEL, RELEASE_CHECKS_LEVEL};
+use types::levels::{FEATURE_LEVEL, PRESENT_RULES_LEVEL, RELEASE_CHECKS_LEVEL};
 
 use campaign::Campaign;
 
@@ -73,9 +73,19 @@ fn known_faults_of_level_15_are_found_and_shrunk() {
         "an intent went ahead although a blocking rule could not be evaluated",
         "a write relied on a look-up from before the previous write in its queue",
     ];
-    let mut campaign = Campaign::at_level(RELEASE_CHECKS_LEVEL - 1);
+    find_and_shrink(RELEASE_CHECKS_LEVEL - 1, &faults);
+}
+
+#[test]
+fn known_faults_of_level_16_are_found_and_shrunk() {
+    let faults = ["a write ran above a hard budget", "people were not told of an objection"];
+    find_and_shrink(PRESENT_RULES_LEVEL - 1, &faults);
+}
+
+fn find_and_shrink(level: u32, faults: &[&str]) {
+    let mut campaign = Campaign::at_level(level);
     let mut seeds = (setting("FIRST_SEED", 0)..).take(20_000);
-    for fault in faults {
+    for &fault in faults {
         let violation = loop {
             match campaign.failures.keys().find(|found| found.what == fault) {
                 Some(violation) => break *violation,

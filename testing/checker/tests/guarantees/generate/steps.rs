@@ -18,7 +18,7 @@ const PROGRESS: [(usize, Maker); 5] = [
 ];
 
 /// The other steps, each with the percentage of histories that have it, and its weight there.
-const OPTIONAL: [(usize, usize, Maker); 19] = [
+const OPTIONAL: [(usize, usize, Maker); 20] = [
     (20, 3, Steps::batch),
     (50, 20, Steps::roll_back),
     (50, 30, Steps::undo),
@@ -35,6 +35,7 @@ const OPTIONAL: [(usize, usize, Maker); 19] = [
     (30, 14, Steps::outdate_lookup),
     (50, 12, Steps::second_review),
     (25, 5, Steps::edit_policy),
+    (20, 20, Steps::change_budget),
     (20, 3, Steps::freeze),
     (10, 2, |_, _| Some(Step::ReplaceExecutor)),
     (55, 4, Steps::wait),
@@ -320,6 +321,15 @@ impl Steps {
             gate: gate.id,
             edit: policies::edit(&mut self.dice, gate, self.main),
         })
+    }
+
+    /// Changes a budget while an allowed intent waits, and another competes with it for room.
+    fn change_budget(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase == Phase::Allowed)?;
+        model.intents.values().filter(|one| one.was_allowed()).nth(1)?;
+        let gate = self.dice.pick_from(&model.policy.gates)?;
+        let budget = policies::other_budget(&mut self.dice, gate);
+        Some(Step::EditPolicy { gate: gate.id, edit: Edit::Put(Rule::Budget(budget)) })
     }
 
     fn freeze(&mut self, model: &Model) -> Option<Step> {

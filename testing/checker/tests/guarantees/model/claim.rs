@@ -4,7 +4,7 @@ use super::Guarantee::{
     Budgets, Duplicates, FreshLookups, NoNeedlessHold, Once, Order, Quorum, Stops, WhatWasShown,
 };
 use super::intent::{Authority, Release};
-use super::judge::{Cause, Objection, Verdict};
+use super::judge::{Charge, Objection, Severity, Verdict};
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
@@ -35,7 +35,12 @@ impl Model {
                 WhatWasShown.forbids(differs, "the order has another payload")?;
                 self.may_start(intent)?;
                 self.may_run(intent, view.has_read)?;
+                let verdict = self.judge_at_claim(intent, view.has_read);
+                let is_booked_again = intent.step_of.is_none() && needs_booking(intent, &verdict);
                 let intent = self.intent(view.name);
+                if let Some(release) = intent.release.as_mut().filter(|_| is_booked_again) {
+                    release.verdict = verdict;
+                }
                 intent.phase = Phase::Claimed;
                 intent.is_stalled = false;
                 intent.timer = Some(now);
@@ -104,20 +109,37 @@ impl Model {
         )
     }
 
-    fn is_covered(&self, intent: &Intent, now: &Verdict) -> Check {
-        let Release { by, approvals, verdict: then } = release(intent);
-        // The intent has its place in the budgets, and new limits are only for later intents.
-        let mut now = now.clone();
-        now.objections.retain(|one| match one.rule {
-            Some(Rule::Budget(_)) => one.cause == Cause::Unknown && then.knew_rule_of(one),
-            _ => !one.depends_on_other_intents() || then.knew_rule_of(one),
+    fn judge_at_claim(&self, intent: &Intent, has_read: bool) -> Verdict {
+        self.judge_with(intent, intent.shown.lookup.filter(|_| !has_read))
+    }
+
+    /// Removes the objections of budgets in which an allowed intent has its place. If it must be
+    /// booked again, it comes before those that still wait under another form of the budget.
+    fn with_its_place(&self, intent: &Intent, now: &Verdict) -> Verdict {
+        let lacks_room = |charge: &Charge| {
+            let counts = |other: &Intent, old: &Charge| {
+                other.phase != Phase::Allowed || old.budget == charge.budget
+            };
+            needs_booking(intent, now) && self.exceeds_with(intent, *charge, counts) == Some(true)
+        };
+        let mut verdict = now.clone();
+        verdict.objections.retain(|one| {
+            let mut charges = now.charges.iter().filter(|own| Some(own.total.gate) == one.gate);
+            one.guarantee() != Budgets || charges.any(lacks_room)
         });
+        verdict
+    }
+
+    fn is_covered(&self, intent: &Intent, now: &Verdict) -> Check {
+        let approvals = &release(intent).approvals;
+        let now = self.with_its_place(intent, now);
+        let is_over =
+            |one: &Objection| one.guarantee() == Budgets && one.severity == Severity::Block;
+        Budgets.forbids(now.objections.iter().any(is_over), "a write ran above a hard budget")?;
         now.check_not_blocked()?;
         for objection in &now.objections {
-            // People who have approved the write need not be asked by a rule that came later.
-            let is_approved = intent.shown.includes(objection)
-                || (*by == Authority::People && !intent.shown.knew_rule_of(objection));
-            objection.guarantee().forbids(!is_approved, "a write ran despite a new objection")?;
+            let is_new = !intent.shown.includes(objection);
+            objection.guarantee().forbids(is_new, "a write ran despite a new objection")?;
         }
         let is_short = !now.objections.is_empty() && !now.quorum.is_met_by(approvals);
         Quorum.forbids(is_short, "a write ran that now needs other approvers")?;
@@ -165,7 +187,7 @@ impl Model {
     /// A write must run if it may, and nothing has changed that could justify a second review.
     fn must_run(&self, intent: &Intent, has_read: bool) -> bool {
         let (shown, then) = (&intent.shown, &release(intent).verdict);
-        let now = self.judge_with(intent, shown.lookup.filter(|_| !has_read));
+        let now = self.with_its_place(intent, &self.judge_at_claim(intent, has_read));
         let needs_nobody = now.objections.is_empty() && release(intent).by == Authority::Policy;
         let is_same_question = now.has_same_policy(shown)
             && now.quorum == shown.quorum
@@ -227,6 +249,17 @@ impl Model {
             }
         }
     }
+}
+
+/// Whether a budget is new to an allowed intent, or differs from the one that booked it.
+fn needs_booking(intent: &Intent, now: &Verdict) -> bool {
+    let is_booked = |new: &Charge| {
+        release(intent).verdict.charges.iter().any(|old| {
+            let is_lower = new.max.is_some() && (old.max.is_none() || new.max < old.max);
+            (old.total, old.value, old.budget) == (new.total, new.value, new.budget) && !is_lower
+        })
+    };
+    !now.charges.iter().all(is_booked)
 }
 
 fn release(intent: &Intent) -> &Release {

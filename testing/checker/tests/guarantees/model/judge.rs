@@ -61,6 +61,7 @@ pub(super) struct Charge {
     pub(super) value: usize,
     /// `None` if the limit cannot be read.
     pub(super) max: Option<usize>,
+    pub(super) budget: Budget,
 }
 
 /// Identifies a total, which lasts across changes of the policy.
@@ -204,13 +205,23 @@ impl Model {
     }
 
     pub(super) fn exceeds_budget(&self, intent: &Intent, charge: Charge) -> Option<bool> {
+        self.exceeds_with(intent, charge, |_, _| true)
+    }
+
+    /// Whether a charge exceeds its budget, together with those of other intents that count.
+    pub(super) fn exceeds_with(
+        &self,
+        intent: &Intent,
+        charge: Charge,
+        counts: impl Fn(&Intent, &Charge) -> bool,
+    ) -> Option<bool> {
         let mut booked: Vec<usize> = self
             .others(intent)
-            .filter_map(|other| other.release.as_ref())
-            .filter(|release| self.is_in_window(release.verdict.at))
-            .flat_map(|release| &release.verdict.charges)
-            .filter(|other| other.total == charge.total)
-            .map(|other| other.value)
+            .filter_map(|other| Some((other, &other.release.as_ref()?.verdict)))
+            .filter(|(_, then)| self.is_in_window(then.at))
+            .flat_map(|(other, then)| then.charges.iter().map(move |old| (other, old)))
+            .filter(|(other, old)| old.total == charge.total && counts(other, old))
+            .map(|(_, old)| old.value)
             .collect();
         let max = charge.max?;
         if charge.total.measure != Measure::DistinctAccounts {
@@ -297,6 +308,7 @@ fn charge(gate: usize, budget: Budget, request: &Request, lookup: Lookup) -> Opt
         total: Total { gate, measure, per, key },
         value,
         max: max.map(|max| max as usize),
+        budget,
     })
 }
 

@@ -49,7 +49,7 @@ impl Model {
             return Blocks.forbids(is_blocked, "a vote counted despite a blocking rule");
         }
         verdict.check_not_blocked()?;
-        for objection in verdict.objections.iter().filter(|one| one.depends_on_other_intents()) {
+        for objection in &verdict.objections {
             let is_new = !intent.shown.includes(objection);
             objection.guarantee().forbids(is_new, "people were not told of an objection")?;
         }

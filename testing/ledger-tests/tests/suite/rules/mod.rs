@@ -4,6 +4,7 @@ mod budgets;
 mod lookups;
 mod model;
 mod order;
+mod policy_changes;
 pub(crate) mod release;
 mod retries;
 pub(crate) mod shadow;

@@ -16,7 +16,7 @@ impl Scene {
         scene
     }
 
-    fn apply(&mut self, policy: &str) {
+    pub(super) fn apply(&mut self, policy: &str) {
         self.node.apply_policies(&[("gates.yaml", policy)]);
     }
 
@@ -29,7 +29,7 @@ impl Scene {
     }
 
     /// The phase after a worker has tried to claim it.
-    fn claim(&mut self, intent: IntentId) -> &'static str {
+    pub(super) fn claim(&mut self, intent: IntentId) -> &'static str {
         self.node.claim_order(self.worker, intent, 60_000);
         self.phase(intent)
     }

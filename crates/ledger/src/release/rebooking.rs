@@ -1,0 +1,218 @@
+//! Booking an allowed intent again at its claim, because a budget is new or has changed.
+//!
+//! Waiting intents get the room of such a budget in the order of their claims. So the bookings of
+//! those that still wait under its old terms do not count against the one that is claimed.
+//! Invariant: a booking is left out only if its intent will face the same check before it runs.
+
+use alloc::boxed::Box;
+use alloc::collections::BTreeMap;
+use alloc::vec::Vec;
+
+use policy::budgets::{Budget, Charge, Quantity};
+use policy::{Facts, PolicySet, RuleKind};
+use types::{Digest, IntentId, LogTime, Phase};
+
+use crate::event::Event;
+use crate::query::state;
+use crate::read::{Direction, Fault, Read};
+use crate::release::context::Context;
+use crate::release::review::Review;
+use crate::rows::Head;
+use crate::rules::accounts::Accounts;
+use crate::rules::check::Pending;
+use crate::rules::events::RulesEvent;
+use crate::rules::grounds::Grounds;
+use crate::table;
+
+/// The newest allowed intents that one claim reads. The bookings of older ones count as used,
+/// which may stop an intent that would have fitted, but never allows one.
+const WAITING_READ_MAX: usize = 1_000;
+
+/// What an intent asks of the budgets in force.
+pub(super) struct Rebooking {
+    grounds: Box<Grounds>,
+    /// Leaves out the bookings that do not count against it.
+    pub(super) pending: Pending,
+    /// Whether people have approved every objection that remains.
+    pub(super) fits: bool,
+}
+
+/// A charge with the budget that it is for.
+struct Demand<'d> {
+    budget: &'d Budget,
+    environment: Option<u32>,
+    charge: &'d Charge,
+}
+
+/// Collects the bookings that do not count against some demands.
+struct Room<'r, R> {
+    context: &'r Context<'r, R>,
+    demands: BTreeMap<Digest, Demand<'r>>,
+    amounts: BTreeMap<Digest, Quantity>,
+    /// For each account and distinct value: how many of its uses at each time are left out.
+    uses: BTreeMap<(Digest, Digest), BTreeMap<LogTime, u64>>,
+}
+
+impl Rebooking {
+    /// `None` if the bookings of the intent still cover it, or if it is held and so has none.
+    pub(super) fn if_needed(
+        review: &Review<'_, impl Read>,
+        set: &PolicySet,
+        facts: &Facts,
+    ) -> Result<Option<Self>, Fault> {
+        let (context, head) = (review.context, review.head);
+        let booked = review.content.decision.grounds.as_deref();
+        let Some(grounds) = Grounds::replacing(booked, facts) else { return Ok(None) };
+        let demands = demands(set, &grounds);
+        if head.phase == Phase::Held || are_booked(context, &demands, booked)? {
+            return Ok(None);
+        }
+        // A gate whose `when` is unknown only holds a submit, but its hard limits bind people too.
+        let mut binding = grounds.clone();
+        binding.stakes.iter_mut().for_each(|stake| stake.may_block = true);
+        let check = |room: &Room<'_, _>| -> Result<_, Fault> {
+            let pending = room.pending(head, booked)?;
+            let objections = review.comparison().checker(&pending).objections(set, &binding)?;
+            Ok((pending, objections.is_empty()))
+        };
+
+        let mut room = Room { context, demands, amounts: BTreeMap::new(), uses: BTreeMap::new() };
+        room.leave_out(head, booked, |_, _| true)?;
+        let (mut pending, mut fits) = check(&room)?;
+        if !fits {
+            room.leave_out_waiting(head.id, facts.policy_version)?;
+            (pending, fits) = check(&room)?;
+        }
+        Ok(Some(Self { grounds, pending, fits }))
+    }
+
+    pub(super) fn event(self, intent: IntentId) -> Event {
+        Event::Rules(Box::new(RulesEvent::Rebooked { intent, grounds: self.grounds }))
+    }
+}
+
+impl Demand<'_> {
+    fn has_terms_of(&self, other: &Demand<'_>) -> bool {
+        let (one, other) = (self.budget, other.budget);
+        (&one.max, &one.window, one.blocks) == (&other.max, &other.window, other.blocks)
+    }
+
+    fn is_covered_by(&self, booked: &Demand<'_>) -> bool {
+        let (new, old) = (self.charge, booked.charge);
+        self.has_terms_of(booked)
+            && (new.amount, &new.values) == (old.amount, &old.values)
+            && new.max.is_none_or(|max| old.max.is_some_and(|old| old <= max))
+    }
+}
+
+impl<R: Read> Room<'_, R> {
+    /// Leaves out what other allowed intents have booked under terms that no longer apply.
+    fn leave_out_waiting(&mut self, own: IntentId, version: u64) -> Result<(), Fault> {
+        let Context { ledger, namespace, .. } = *self.context;
+        let phase = state::phase_byte(Phase::Allowed);
+        let [from, to] =
+            [0, u64::MAX].map(|id| table::intent_by_phase(namespace, phase, IntentId(id)));
+        let mut waiting = Vec::new();
+        ledger.scan(&from, &to, Direction::Descending, &mut |key, _| {
+            waiting.extend(table::last_u64(key).map(IntentId).filter(|id| *id != own));
+            state::go_on(waiting.len() < WAITING_READ_MAX)
+        })?;
+        for id in waiting {
+            let head = state::expect_head(ledger, namespace, id)?;
+            if head.booked_at.is_none() {
+                continue;
+            }
+            let content = state::shared_content(ledger, namespace, &head)?;
+            let booked = content.decision.grounds.as_deref();
+            // Another environment may have other terms for the same account, and keep them.
+            self.leave_out(
+                &head,
+                booked.filter(|old| old.policy_version != version),
+                |new, old| new.environment == old.environment && !new.has_terms_of(old),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn leave_out(
+        &mut self,
+        head: &Head,
+        booked: Option<&Grounds>,
+        is_wanted: fn(&Demand<'_>, &Demand<'_>) -> bool,
+    ) -> Result<(), Fault> {
+        let Context { ledger, namespace, stamp } = *self.context;
+        let Some((booked_at, booked)) = head.booked_at.zip(booked) else { return Ok(()) };
+        let set = ledger.compiled(namespace, booked.policy_version)?;
+        for (account, old) in demands(&set, booked) {
+            let Some(new) = self.demands.get(&account).filter(|new| is_wanted(new, &old)) else {
+                continue;
+            };
+            let at = old.budget.window.at(booked_at).booked_at;
+            // A longer window does not bring back a booking that was deleted.
+            let oldest = Accounts { ledger, namespace }.oldest(&account)?;
+            if at < new.budget.window.at(stamp.time).since
+                || oldest.is_none_or(|oldest| at < oldest)
+            {
+                continue;
+            }
+            let amount = self.amounts.entry(account).or_default();
+            *amount = amount.plus(old.charge.amount);
+            for value in &old.charge.values {
+                *self.uses.entry((account, *value)).or_default().entry(at).or_default() += 1;
+            }
+        }
+        Ok(())
+    }
+
+    /// What was left out, and the intent's own marks. A distinct value counts while any use does.
+    fn pending(&self, head: &Head, booked: Option<&Grounds>) -> Result<Pending, Fault> {
+        let Context { ledger, namespace, stamp } = *self.context;
+        let marks = booked.map(|booked| Grounds { stakes: Vec::new(), ..booked.clone() });
+        let mut pending = Pending::releasing(head, marks.as_ref());
+        pending.ignored_amounts.clone_from(&self.amounts);
+        for ((account, value), left_out) in &self.uses {
+            let since = self.demands[account].budget.window.at(stamp.time).since;
+            let mut uses = Accounts { ledger, namespace }.value(value)?.unwrap_or_default().uses;
+            uses.retain(|(at, _)| *at >= since);
+            if !uses.is_empty() && uses.iter().all(|(at, count)| left_out.get(at) >= Some(count)) {
+                let amount = pending.ignored_amounts.entry(*account).or_default();
+                *amount = amount.plus(Quantity::ONE);
+                pending.ignored_values.insert(*value);
+            }
+        }
+        Ok(pending)
+    }
+}
+
+fn demands<'d>(set: &'d PolicySet, grounds: &'d Grounds) -> BTreeMap<Digest, Demand<'d>> {
+    let mut all = BTreeMap::new();
+    for stake in &grounds.stakes {
+        if let Some(RuleKind::Budget(budget)) = stake.rule(set).map(|rule| &rule.kind) {
+            for charge in &stake.charges {
+                all.insert(
+                    charge.account,
+                    Demand { budget, environment: stake.environment, charge },
+                );
+            }
+        }
+    }
+    all
+}
+
+fn are_booked(
+    context: &Context<'_, impl Read>,
+    wanted: &BTreeMap<Digest, Demand<'_>>,
+    booked: Option<&Grounds>,
+) -> Result<bool, Fault> {
+    let Some(booked) = booked.filter(|booked| !booked.stakes.is_empty()) else {
+        return Ok(wanted.is_empty());
+    };
+    let set = context.ledger.compiled(context.namespace, booked.policy_version)?;
+    let booked = demands(&set, booked);
+    Ok(wanted.values().all(|new| {
+        new.charge
+            .accounts()
+            .filter_map(|account| booked.get(account))
+            .any(|old| new.is_covered_by(old))
+    }))
+}

@@ -1,0 +1,90 @@
+//! What a new policy means for the intents that are waiting.
+
+use types::levels::PRESENT_RULES_LEVEL;
+
+use super::*;
+
+fn scene(rules: &str) -> Scene {
+    let mut scene = Scene::new(rules);
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(PRESENT_RULES_LEVEL));
+    scene
+}
+
+fn budget(max: u64) -> String {
+    format!("{{budgets: [{{name: b, sum: payload.amount, max: {max}, within: 1h, over: block}}]}}")
+}
+
+#[test]
+fn waiting_intents_use_a_new_or_lowered_budget_in_the_order_of_their_claims() {
+    for old in [budget(10_000), "{require_approval_over: 5}".into()] {
+        let mut scene = scene(&old);
+        let waiting = [900, 900, 900, 100].map(|amount| scene.pay(amount));
+        scene.apply(&gates(&budget(1_000)));
+        let phases = [1, 0, 3, 2].map(|index| scene.claim(waiting[index]));
+        assert_eq!(phases, ["claimed", "held", "claimed", "held"], "{old}");
+        assert_eq!(scene.used(), "1000");
+        assert!(scene.messages(waiting[0])[0].contains("900 used within 1h, 900 asked"));
+        assert_eq!(scene.approve(waiting[0]), "refused: PolicyBlocks");
+    }
+}
+
+#[test]
+fn a_lowered_budget_counts_the_writes_that_have_run() {
+    let mut scene = scene(&budget(10_000));
+    let [waiting, paid] = [900, 900].map(|amount| scene.pay(amount));
+    scene.run(paid, None);
+    scene.apply(&gates(&budget(1_000).replace("block", "hold")));
+    assert_eq!(scene.claim(waiting), "held");
+    assert_eq!((scene.approve(waiting).as_str(), scene.claim(waiting)), ("approved", "claimed"));
+    assert_eq!(scene.used(), "1800");
+}
+
+#[test]
+fn an_intent_keeps_its_place_if_its_limit_is_raised_and_lowered_again() {
+    let mut scene = scene(&budget(1_000));
+    let first = scene.pay(900);
+    scene.apply(&gates(&budget(10_000)));
+    let second = scene.pay(900);
+    scene.apply(&gates(&budget(1_000)));
+    assert_eq!([scene.claim(second), scene.claim(first)], ["held", "claimed"]);
+}
+
+#[test]
+fn a_longer_window_counts_an_intent_whose_booking_was_deleted() {
+    let mut scene = scene(&budget(1_000));
+    let waiting = scene.pay(900);
+    scene.node.pass(2 * HOUR_MS);
+    let paid = scene.pay(900);
+    scene.run(paid, None);
+    scene.apply(&gates(&budget(1_000).replace("1h", "24h")));
+    assert_eq!(scene.claim(waiting), "held");
+}
+
+#[test]
+fn a_lowered_budget_of_distinct_values_admits_those_that_are_claimed_first() {
+    let rule = "{budgets: [{name: b, distinct: payload.to, max: 9, within: 1h}]}";
+    let mut scene = scene(rule);
+    let waiting = ["ann", "bob", "cy", "ann"].map(|to| scene.submit(&json!({ "to": to })));
+    scene.apply(&gates(&rule.replace('9', "2")));
+    assert_eq!(waiting.map(|one| scene.claim(one)), ["claimed", "claimed", "held", "claimed"]);
+    assert_eq!(scene.used(), "2");
+}
+
+#[test]
+fn reviewers_are_asked_again_only_for_an_objection_that_they_have_not_seen() {
+    let always = "{require_approval: always}";
+    let with = |test| gates(&format!("{always}, {{require_approval_when: payload.amount {test}}}"));
+    let renamed = gates(always).replace("name: pay,", "name: new, formerly: pay,");
+    let cases = [
+        (with("> 5"), ("policy changed", "held")),
+        (with("> 500"), ("approved", "claimed")),
+        (renamed, ("approved", "claimed")),
+    ];
+    for (policy, expected) in cases {
+        let mut scene = scene(always);
+        let [held, approved] = [60, 70].map(|amount| scene.pay(amount));
+        assert_eq!(scene.approve(approved), "approved");
+        scene.apply(&policy);
+        assert_eq!((scene.approve(held).as_str(), scene.claim(approved)), expected, "{policy}");
+    }
+}
