@@ -22,11 +22,12 @@ use crate::credential::current;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
+use crate::execution::start::{Start, may_start};
 use crate::intents::expired::{expired, too_late};
 use crate::intents::{guarded_rollback, preview, turn};
 use crate::query::{state, windows};
 use crate::read::{Direction, Read};
-use crate::release::{self, Claimant, Context, Request, Start, Stored, Verdict};
+use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::Head;
 use crate::rows::order::{ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus};
@@ -110,7 +111,7 @@ pub(crate) fn claim(
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
     let context = Context { ledger, namespace, stamp };
-    match release::may_start(&context, &head)? {
+    match may_start(&context, &head)? {
         Start::Now => {}
         Start::Later(refusal) => return Err(refusal.into()),
         Start::Never(refusal) => return Ok(refused(refusal, not_run(&head))),
@@ -191,7 +192,7 @@ fn begin(
     };
     let context = Context { ledger, namespace, stamp };
     let is_in_time = stamp.time < order.expires_at;
-    match if is_in_time { release::may_start(&context, head)? } else { Start::Expired } {
+    match if is_in_time { may_start(&context, head)? } else { Start::Expired } {
         Start::Now => {}
         Start::Later(refusal) => return Err(refusal.into()),
         Start::Never(refusal) => {

@@ -5,5 +5,6 @@ pub(crate) mod claim;
 pub(crate) mod deliveries;
 pub(crate) mod doubt;
 pub(crate) mod orders;
+mod start;
 pub(crate) mod submit_claim;
 pub(crate) mod workers;

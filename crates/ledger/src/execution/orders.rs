@@ -18,13 +18,14 @@ use crate::command::{Envelope, ReportOrder, Resolve};
 use crate::credential::principal;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
+use crate::execution::start::{Start, may_start};
 use crate::execution::{claim, doubt};
 use crate::intents::expired::too_late;
 use crate::intents::guarded_rollback::{self, RESTORE_MODE};
 use crate::people::viewer::head_for;
 use crate::query::{outward, state, windows};
 use crate::read::{Fault, Read};
-use crate::release::{self, Claimant, Context, Request, Start, Stored, Verdict};
+use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::order::{Lease, OrderReport, OrderRow, OrderStatus};
 use crate::rows::outward::ExecutorRow;
@@ -66,7 +67,7 @@ pub(crate) fn hand_out(
     let context = Context { ledger, namespace, stamp };
     let not_allowed = Refusal::NotAllowed { id, phase: head.phase };
     let start = match head.phase {
-        Phase::Held | Phase::Allowed => release::may_start(&context, head)?,
+        Phase::Held | Phase::Allowed => may_start(&context, head)?,
         Phase::Expired => return Err(Refusal::Expired { id }.into()),
         _ => return Err(not_allowed.into()),
     };

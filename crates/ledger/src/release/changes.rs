@@ -100,10 +100,12 @@ impl<R: Read> Comparison<'_, R> {
 
     /// Whether look-ups that were read again lead to another objection, another amount or key, or a
     /// lower limit that the account exceeds. A budget that blocks and cannot be checked counts too.
+    /// The caller has `checked` some accounts itself.
     pub(super) fn has_new_objection(
         &self,
         set: &PolicySet,
         judged: &Judged,
+        checked: &BTreeSet<Digest>,
     ) -> Result<bool, Fault> {
         let Some(grounds) = judged.grounds.as_deref() else { return Ok(false) };
         if judged.reasons.iter().any(|one| self.is_unseen(one)) || grounds.unchecked(set).is_some()
@@ -123,7 +125,7 @@ impl<R: Read> Comparison<'_, R> {
                 // It books nothing, and `breaks_order` checks it with its present key.
                 continue;
             }
-            for charge in &stake.charges {
+            for charge in stake.charges.iter().filter(|one| !checked.contains(&one.account)) {
                 let is_same =
                     |old: &&&Charge| (old.amount, &old.values) == (charge.amount, &charge.values);
                 let old = charge.accounts().find_map(|account| earlier.get(account));

@@ -53,8 +53,8 @@ pub(super) fn level_16(
         return Ok(review.refusal());
     }
     let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
-    let mut has_other_values =
-        review.reads_again && comparison.has_new_objection(&policy.set, &judged)?;
+    let mut has_other_values = review.reads_again
+        && comparison.has_new_objection(&policy.set, &judged, &BTreeSet::new())?;
     let is_void = if review.refusal().is_some() {
         // Nobody could approve the earlier decision, so a new policy or answer replaces it.
         let is_unchecked = comparison.is_unchecked(&policy.set, &judged)?;

@@ -1,8 +1,8 @@
 //! The one place that decides whether a write may run.
 //!
 //! Every way to the phase `allowed`, and the first claim of every intent, calls [`decide`]. Callers
-//! check who may ask, whose turn it is and [`may_start`], and record the verdict. A retry after a
-//! doubt repeats a write that was released, and is not decided again.
+//! check who may ask and whether now is the time (roles, turns, `execution::start`), and record the
+//! verdict. A retry after a doubt repeats a write that was released, and is not decided again.
 //!
 //! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
 //! released only by votes that meet the intent's own rule, or that of its undo.
@@ -13,7 +13,6 @@ mod frozen;
 mod rebooking;
 mod rejudge;
 mod review;
-mod start;
 pub(crate) mod undo;
 
 use alloc::vec::Vec;
@@ -24,7 +23,6 @@ use types::{Outcome, Reason};
 
 pub(crate) use context::{Context, Stored};
 pub(crate) use review::Claimant;
-pub(crate) use start::{Start, may_start};
 
 use crate::event::Event;
 use crate::identities::Vote;

@@ -1,11 +1,11 @@
-//! Booking an allowed intent again at its claim, because a budget is new or has changed.
+//! Booking an allowed intent again at its claim, because a budget is new or may be stricter.
 //!
 //! Waiting intents get the room of such a budget in the order of their claims. So the bookings of
 //! those that still wait under its old terms do not count against the one that is claimed.
 //! Invariant: a booking is left out only if its intent will face the same check before it runs.
 
 use alloc::boxed::Box;
-use alloc::collections::BTreeMap;
+use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use policy::budgets::{Budget, Charge, Quantity};
@@ -35,6 +35,8 @@ pub(super) struct Rebooking {
     pub(super) pending: Pending,
     /// Whether people have approved every objection that remains.
     pub(super) fits: bool,
+    /// The accounts whose budgets were edited so that they may be stricter.
+    pub(super) tightened: BTreeSet<Digest>,
 }
 
 /// A charge with the budget that it is for.
@@ -51,6 +53,8 @@ struct Room<'r, R> {
     amounts: BTreeMap<Digest, Quantity>,
     /// For each account and distinct value: how many of its uses at each time are left out.
     uses: BTreeMap<(Digest, Digest), BTreeMap<LogTime, u64>>,
+    /// Whether all waiting intents were read.
+    has_read_all: bool,
 }
 
 impl Rebooking {
@@ -61,29 +65,56 @@ impl Rebooking {
         facts: &Facts,
     ) -> Result<Option<Self>, Fault> {
         let (context, head) = (review.context, review.head);
-        let booked = review.content.decision.grounds.as_deref();
-        let Some(grounds) = Grounds::replacing(booked, facts) else { return Ok(None) };
+        let earlier = review.content.decision.grounds.as_deref();
+        let grounds = Grounds::replacing(earlier, facts).filter(|_| head.phase != Phase::Held);
+        let Some(grounds) = grounds else { return Ok(None) };
+        let earlier = earlier.filter(|old| old.touches_accounts());
+        let old_set = earlier
+            .map(|old| context.ledger.compiled(context.namespace, old.policy_version))
+            .transpose()?;
+        let booked =
+            old_set.as_ref().zip(earlier).map(|(set, old)| demands(set, old)).unwrap_or_default();
+        let booking = |new: &Demand<'_>| new.charge.accounts().find_map(|one| booked.get(one));
+        let is_covered = |new: &Demand<'_>| booking(new).is_some_and(|old| new.is_covered_by(old));
         let demands = demands(set, &grounds);
-        if head.phase == Phase::Held || are_booked(context, &demands, booked)? {
+        if demands.values().all(is_covered) {
             return Ok(None);
         }
-        // A gate whose `when` is unknown only holds a submit, but its hard limits bind people too.
-        let mut binding = grounds.clone();
-        binding.stakes.iter_mut().for_each(|stake| stake.may_block = true);
+
+        // It keeps its place in the other budgets, unless its booking has left their window.
+        let has_place = |new: &Demand<'_>| {
+            is_covered(new)
+                && head.booked_at >= Some(new.budget.window.at(context.stamp.time).since)
+        };
+        let mut asked = grounds.clone();
+        for stake in &mut asked.stakes {
+            stake.charges.retain(|charge| !demands.get(&charge.account).is_some_and(has_place));
+            // A hard limit applies even if its gate's `when` is unknown.
+            stake.may_block = true;
+        }
+        let is_tightened =
+            |new: &&Demand<'_>| booking(new).is_some_and(|old| new.is_stricter_than(old));
+        let tightened =
+            demands.values().filter(is_tightened).map(|new| new.charge.account).collect();
+        let mut room = Room {
+            context,
+            demands,
+            amounts: BTreeMap::new(),
+            uses: BTreeMap::new(),
+            has_read_all: false,
+        };
         let check = |room: &Room<'_, _>| -> Result<_, Fault> {
-            let pending = room.pending(head, booked)?;
-            let objections = review.comparison().checker(&pending).objections(set, &binding)?;
+            let pending = room.pending(head, earlier)?;
+            let objections = review.comparison().checker(&pending).objections(set, &asked)?;
             Ok((pending, objections.is_empty()))
         };
-
-        let mut room = Room { context, demands, amounts: BTreeMap::new(), uses: BTreeMap::new() };
-        room.leave_out(head, booked, |_, _| true)?;
+        room.leave_out(head, earlier, |_, _| true)?;
         let (mut pending, mut fits) = check(&room)?;
         if !fits {
             room.leave_out_waiting(head.id, facts.policy_version)?;
             (pending, fits) = check(&room)?;
         }
-        Ok(Some(Self { grounds, pending, fits }))
+        Ok(Some(Self { grounds, pending, fits, tightened }))
     }
 
     pub(super) fn event(self, intent: IntentId) -> Event {
@@ -92,14 +123,18 @@ impl Rebooking {
 }
 
 impl Demand<'_> {
-    fn has_terms_of(&self, other: &Demand<'_>) -> bool {
-        let (one, other) = (self.budget, other.budget);
-        (&one.max, &one.window, one.blocks) == (&other.max, &other.window, other.blocks)
+    /// Whether its budget may have less room than that of an earlier demand.
+    fn is_stricter_than(&self, earlier: &Demand<'_>) -> bool {
+        let (new, old) = (self.budget, earlier.budget);
+        let is_raised = old.fixed_max.is_some() && new.fixed_max >= old.fixed_max;
+        (new.max != old.max && !is_raised)
+            || (new.blocks && !old.blocks)
+            || (&new.window, &new.measure) != (&old.window, &old.measure)
     }
 
     fn is_covered_by(&self, booked: &Demand<'_>) -> bool {
         let (new, old) = (self.charge, booked.charge);
-        self.has_terms_of(booked)
+        !self.is_stricter_than(booked)
             && (new.amount, &new.values) == (old.amount, &old.values)
             && new.max.is_none_or(|max| old.max.is_some_and(|old| old <= max))
     }
@@ -117,6 +152,7 @@ impl<R: Read> Room<'_, R> {
             waiting.extend(table::last_u64(key).map(IntentId).filter(|id| *id != own));
             state::go_on(waiting.len() < WAITING_READ_MAX)
         })?;
+        self.has_read_all = waiting.len() < WAITING_READ_MAX;
         for id in waiting {
             let head = state::expect_head(ledger, namespace, id)?;
             if head.booked_at.is_none() {
@@ -128,7 +164,7 @@ impl<R: Read> Room<'_, R> {
             self.leave_out(
                 &head,
                 booked.filter(|old| old.policy_version != version),
-                |new, old| new.environment == old.environment && !new.has_terms_of(old),
+                |new, old| new.environment == old.environment && new.is_stricter_than(old),
             )?;
         }
         Ok(())
@@ -170,6 +206,10 @@ impl<R: Read> Room<'_, R> {
         let marks = booked.map(|booked| Grounds { stakes: Vec::new(), ..booked.clone() });
         let mut pending = Pending::releasing(head, marks.as_ref());
         pending.ignored_amounts.clone_from(&self.amounts);
+        if !self.has_read_all {
+            // A value that is in use costs nothing, but its only other user may be waiting too.
+            pending.ignored_values.extend(self.demands.values().flat_map(|new| &new.charge.values));
+        }
         for ((account, value), left_out) in &self.uses {
             let since = self.demands[account].budget.window.at(stamp.time).since;
             let mut uses = Accounts { ledger, namespace }.value(value)?.unwrap_or_default().uses;
@@ -197,22 +237,4 @@ fn demands<'d>(set: &'d PolicySet, grounds: &'d Grounds) -> BTreeMap<Digest, Dem
         }
     }
     all
-}
-
-fn are_booked(
-    context: &Context<'_, impl Read>,
-    wanted: &BTreeMap<Digest, Demand<'_>>,
-    booked: Option<&Grounds>,
-) -> Result<bool, Fault> {
-    let Some(booked) = booked.filter(|booked| !booked.stakes.is_empty()) else {
-        return Ok(wanted.is_empty());
-    };
-    let set = context.ledger.compiled(context.namespace, booked.policy_version)?;
-    let booked = demands(&set, booked);
-    Ok(wanted.values().all(|new| {
-        new.charge
-            .accounts()
-            .filter_map(|account| booked.get(account))
-            .any(|old| new.is_covered_by(old))
-    }))
 }

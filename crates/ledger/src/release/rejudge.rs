@@ -57,7 +57,7 @@ pub(super) fn run(
     }
 
     let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
-    let changes = changes(&review, &policy.set, &judged, facts)?;
+    let changes = changes(&review, &policy.set, &judged, facts, rebooking.as_ref())?;
     let fits = rebooking.as_ref().is_none_or(|rebooking| rebooking.fits);
     if review.has_other_meanings(&judged, facts) {
         judged.reasons.push(preview::reason("rules_changed", MEANINGS_CHANGED.into()));
@@ -85,6 +85,7 @@ fn changes(
     set: &PolicySet,
     judged: &Judged,
     facts: &Facts,
+    rebooking: Option<&Rebooking>,
 ) -> Result<Changes, Fault> {
     let comparison = review.comparison();
     let has_other_rules = facts.rules_digest != comparison.earlier.rules_digest;
@@ -103,8 +104,9 @@ fn changes(
     let rules = has_account_objection
         || comparison.is_stricter(judged, has_other_rules)
         || (has_other_rules && comparison.has_unseen_reason(set, judged));
+    let tightened = rebooking.map(|one| one.tightened.clone()).unwrap_or_default();
     let values = review.reads_again
-        && (comparison.has_new_objection(set, judged)?
+        && (comparison.has_new_objection(set, judged, &tightened)?
             || comparison.has_other_bound_values(judged)
             || comparison.leaves_standing_bounds(facts)?);
     Ok(Changes { rules, values })

@@ -33,7 +33,7 @@ pub(crate) struct Pending {
     released_by: Option<IntentId>,
     /// What waiting intents have booked in each account, and does not count at this claim.
     pub(crate) ignored_amounts: BTreeMap<Digest, Quantity>,
-    /// The distinct values among those bookings.
+    /// The distinct values that count as new at this claim, although they are booked.
     pub(crate) ignored_values: BTreeSet<Digest>,
 }
 

@@ -70,7 +70,8 @@ impl Campaign {
             generate::policy(&mut Dice::new(!(seed / SEEDS_PER_POLICY)), self.level);
         let mut generator = Steps::new(Dice::new(seed), main);
         let (mut run, mut steps) = (self.start(&policy), Vec::new());
-        for _ in 0..LENGTHS[usize::try_from(seed % SEEDS_PER_POLICY).unwrap()] {
+        let length = LENGTHS[usize::try_from(seed % SEEDS_PER_POLICY).unwrap()];
+        while steps.len() < length || generator.is_in_sequence() {
             let step = generator.next(&run.model);
             let checked = self.step(&mut run, &step);
             steps.push(step);

@@ -138,18 +138,7 @@ fn condition(dice: &mut Dice) -> Condition {
     dice.weighted(&options)
 }
 
-/// The gate's budget with another limit, or a new budget.
-pub(super) fn other_budget(dice: &mut Dice, gate: &Gate) -> Budget {
-    for rule in &gate.rules {
-        if let Rule::Budget(old @ Budget { max: Some(max), .. }) = *rule {
-            let max = Some(dice.weighted(&[(3, max.div_ceil(2)), (1, 2 * max)]));
-            return Budget { max, blocks: old.blocks ^ dice.percent(20), ..old };
-        }
-    }
-    budget(dice)
-}
-
-fn budget(dice: &mut Dice) -> Budget {
+pub(super) fn budget(dice: &mut Dice) -> Budget {
     let (measure, max) = dice.pick(&[
         (Measure::Intents, Some(1)),
         (Measure::Intents, Some(2)),

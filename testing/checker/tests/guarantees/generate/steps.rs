@@ -1,5 +1,7 @@
 //! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
 
+use std::collections::VecDeque;
+
 use super::Dice;
 use super::policies::{self, RESOURCES};
 use crate::model::{Intent, Model};
@@ -35,7 +37,7 @@ const OPTIONAL: [(usize, usize, Maker); 20] = [
     (30, 14, Steps::outdate_lookup),
     (50, 12, Steps::second_review),
     (25, 5, Steps::edit_policy),
-    (20, 20, Steps::change_budget),
+    (20, 15, Steps::lower_budget),
     (20, 3, Steps::freeze),
     (10, 2, |_, _| Some(Step::ReplaceExecutor)),
     (55, 4, Steps::wait),
@@ -50,6 +52,8 @@ pub(crate) struct Steps {
     /// Whether the agents and the bank usually write amounts as text.
     prefers_text: bool,
     last_name: Name,
+    /// The rest of a sequence that single draws would rarely produce.
+    planned: VecDeque<Step>,
 }
 
 impl Steps {
@@ -57,10 +61,17 @@ impl Steps {
         let chosen = OPTIONAL.into_iter().filter(|(share, ..)| dice.percent(*share));
         let makers = chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
         let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
-        Self { oddness, prefers_text, dice, main, makers, last_name: 0 }
+        Self { oddness, prefers_text, dice, main, makers, last_name: 0, planned: VecDeque::new() }
+    }
+
+    pub(crate) fn is_in_sequence(&self) -> bool {
+        !self.planned.is_empty()
     }
 
     pub(crate) fn next(&mut self, model: &Model) -> Step {
+        if let Some(step) = self.planned.pop_front() {
+            return step;
+        }
         if let Amount::Number(balance) = model.bank.accounts[0].balance
             && self.prefers_text
         {
@@ -323,13 +334,28 @@ impl Steps {
         })
     }
 
-    /// Changes a budget while an allowed intent waits, and another competes with it for room.
-    fn change_budget(&mut self, model: &Model) -> Option<Step> {
-        self.intent(model, |one| one.phase == Phase::Allowed)?;
-        model.intents.values().filter(|one| one.was_allowed()).nth(1)?;
-        let gate = self.dice.pick_from(&model.policy.gates)?;
-        let budget = policies::other_budget(&mut self.dice, gate);
-        Some(Step::EditPolicy { gate: gate.id, edit: Edit::Put(Rule::Budget(budget)) })
+    /// Adds or lowers a budget while several intents wait, and then claims them.
+    fn lower_budget(&mut self, model: &Model) -> Option<Step> {
+        let allowed = model.intents.values().filter(|one| one.was_allowed() && !one.is_undo());
+        let sample =
+            self.dice.pick_from(allowed.map(|one| one.request).filter(|one| !one.is_rollback()))?;
+        let gate = self.dice.pick_from(&model.policy.gates)?.id;
+        let put = |budget| Step::EditPolicy { gate, edit: Edit::Put(Rule::Budget(budget)) };
+        let budget = policies::budget(&mut self.dice);
+        if let Some(factor) = self.dice.pick(&[None, Some(2), Some(9)]) {
+            self.planned
+                .push_back(put(Budget { max: Some(factor * budget.max.unwrap_or(100)), ..budget }));
+        }
+        let names = [(); 3].map(|()| self.name());
+        for name in names {
+            let request = Request { account: self.dice.below(2), ..sample };
+            self.planned.push_back(Step::Submit(name, request, SubmitMode::Plain));
+        }
+        self.planned.push_back(put(budget));
+        let first = self.dice.pick(&names);
+        self.planned.push_back(Step::Claim(first));
+        self.planned.extend(names.into_iter().filter(|name| *name != first).map(Step::Claim));
+        self.planned.pop_front()
     }
 
     fn freeze(&mut self, model: &Model) -> Option<Step> {

@@ -114,13 +114,17 @@ impl Model {
     }
 
     /// Removes the objections of budgets in which an allowed intent has its place. If it must be
-    /// booked again, it comes before those that still wait under another form of the budget.
+    /// booked again, it comes before those that still wait under a looser form of the budget.
     fn with_its_place(&self, intent: &Intent, now: &Verdict) -> Verdict {
         let lacks_room = |charge: &Charge| {
             let counts = |other: &Intent, old: &Charge| {
-                other.phase != Phase::Allowed || old.budget == charge.budget
+                other.phase != Phase::Allowed || !is_stricter(charge.budget, old.budget)
             };
-            needs_booking(intent, now) && self.exceeds_with(intent, *charge, counts) == Some(true)
+            let has_place =
+                is_booked(intent, charge) && self.is_in_window(release(intent).verdict.at);
+            needs_booking(intent, now)
+                && !has_place
+                && self.exceeds_with(intent, *charge, counts) == Some(true)
         };
         let mut verdict = now.clone();
         verdict.objections.retain(|one| {
@@ -251,15 +255,23 @@ impl Model {
     }
 }
 
-/// Whether a budget is new to an allowed intent, or differs from the one that booked it.
+/// Whether a budget is new to an allowed intent, or may be stricter than the one that booked it.
 fn needs_booking(intent: &Intent, now: &Verdict) -> bool {
-    let is_booked = |new: &Charge| {
-        release(intent).verdict.charges.iter().any(|old| {
-            let is_lower = new.max.is_some() && (old.max.is_none() || new.max < old.max);
-            (old.total, old.value, old.budget) == (new.total, new.value, new.budget) && !is_lower
-        })
-    };
-    !now.charges.iter().all(is_booked)
+    !now.charges.iter().all(|new| is_booked(intent, new))
+}
+
+fn is_booked(intent: &Intent, new: &Charge) -> bool {
+    release(intent).verdict.charges.iter().any(|old| {
+        let is_lower = new.max.is_some() && (old.max.is_none() || new.max < old.max);
+        (old.total, old.value) == (new.total, new.value)
+            && !is_lower
+            && !is_stricter(new.budget, old.budget)
+    })
+}
+
+fn is_stricter(new: Budget, old: Budget) -> bool {
+    let may_be_lower = new.max.zip(old.max).map_or(new.max != old.max, |(new, old)| new < old);
+    may_be_lower || (new.blocks && !old.blocks)
 }
 
 fn release(intent: &Intent) -> &Release {

@@ -50,6 +50,30 @@ fn an_intent_keeps_its_place_if_its_limit_is_raised_and_lowered_again() {
 }
 
 #[test]
+fn an_intent_keeps_its_place_in_a_budget_that_is_no_stricter() {
+    let soft = |max| budget(max).replace("block", "hold");
+    let with_another = soft(1_000).replace("}]", "}, {name: c, max: 9, within: 1h}]");
+    for new in [soft(1_500), with_another] {
+        let mut scene = scene(&soft(1_000));
+        let [fitting, excess] = [900, 900].map(|amount| scene.pay(amount));
+        assert_eq!(scene.approve(excess), "approved");
+        scene.apply(&gates(&new));
+        assert_eq!([scene.claim(excess), scene.claim(fitting)], ["claimed"; 2], "{new}");
+    }
+}
+
+#[test]
+fn a_limit_that_is_now_looked_up_applies_in_the_order_of_the_claims() {
+    let mut scene = scene(&budget(9_000));
+    scene.node.records.insert("o1".into(), LookupResult::Found(r#"{"total": 1000}"#.into()));
+    let waiting =
+        [900, 800].map(|amount| scene.submit(&json!({ "order": "o1", "amount": amount })));
+    scene.apply(&gates(&budget(9_000).replace("9000", "lookup.order.total")));
+    assert_eq!(waiting.map(|one| scene.claim(one)), ["claimed", "held"]);
+    assert!(scene.messages(waiting[1])[0].contains("900 used"));
+}
+
+#[test]
 fn a_longer_window_counts_an_intent_whose_booking_was_deleted() {
     let mut scene = scene(&budget(1_000));
     let waiting = scene.pay(900);
@@ -64,9 +88,12 @@ fn a_longer_window_counts_an_intent_whose_booking_was_deleted() {
 fn a_lowered_budget_of_distinct_values_admits_those_that_are_claimed_first() {
     let rule = "{budgets: [{name: b, distinct: payload.to, max: 9, within: 1h}]}";
     let mut scene = scene(rule);
-    let waiting = ["ann", "bob", "cy", "ann"].map(|to| scene.submit(&json!({ "to": to })));
+    let waiting = ["ann", "bob", "cy", "ann", "cy"].map(|to| scene.submit(&json!({ "to": to })));
     scene.apply(&gates(&rule.replace('9', "2")));
-    assert_eq!(waiting.map(|one| scene.claim(one)), ["claimed", "claimed", "held", "claimed"]);
+    assert_eq!(
+        waiting.map(|one| scene.claim(one)),
+        ["claimed", "claimed", "held", "claimed", "held"]
+    );
     assert_eq!(scene.used(), "2");
 }
 

@@ -13,7 +13,7 @@ use crate::rows::Head;
 use crate::transition::Stop;
 
 /// The answer of [`may_start`].
-pub(crate) enum Start {
+pub(super) enum Start {
     Now,
     /// Its agent is suspended, or a freeze covers it.
     Later(Refusal),
@@ -23,7 +23,7 @@ pub(crate) enum Start {
 }
 
 /// Checks the expiry of an intent, the status of its agent, and freezes.
-pub(crate) fn may_start(context: &Context<'_, impl Read>, head: &Head) -> Result<Start, Fault> {
+pub(super) fn may_start(context: &Context<'_, impl Read>, head: &Head) -> Result<Start, Fault> {
     let Context { ledger, namespace, stamp } = *context;
     if stamp.time >= head.expires_at {
         return Ok(Start::Expired);
