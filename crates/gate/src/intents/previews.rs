@@ -127,13 +127,13 @@ impl Gate {
             Ok(rows) => (Some(rows), None),
             Err(why) => (None, Some(why)),
         };
-        for _ in 0..TRIES_MAX {
+        for tries in 0..TRIES_MAX {
             let chunks = rows.map(|rows| (reading.number, rows.chunks));
-            let facts = match chunks {
-                Some(_) => {
-                    self.facts_with(namespace, reading.intent, chunks, Answers::Stored).await?
-                }
-                None => None,
+            // A failed reading has facts only if the ledger has asked for them.
+            let facts = if chunks.is_some() || tries > 0 {
+                self.facts_with(namespace, reading.intent, chunks, Answers::Stored).await?
+            } else {
+                None
             };
             let end = EndReading { reading, rows, fault: fault.clone(), facts, is_invalid: false };
             let answer = self.without_key(namespace, Command::EndReading(Box::new(end))).await?;

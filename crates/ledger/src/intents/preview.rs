@@ -11,6 +11,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
+use types::levels::PRESENT_RULES_LEVEL;
 use types::{
     Destination, IntentId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource, SourceLocation,
     Stamp,
@@ -255,22 +256,17 @@ pub(crate) fn end(
         return Ok(Transition { reply: Reply::Done, events, effects });
     }
     let context = Context { ledger, namespace, stamp };
-    let mut judged = match &command.rows {
-        None => Judged::unreadable(&head, &content, command.fault.as_deref()),
-        Some(rows) => {
-            let facts = command.facts.as_ref();
-            match Judged::again(&context, &head, &content, Some(rows), facts)? {
-                Ok(judged) => judged,
-                Err(version) => return Ok(Transition::reply(Reply::FactsNeeded { version })),
-            }
-        }
+    let mut judged = match Judged::after_reading(&context, &head, &content, &before, command)? {
+        Ok(judged) => judged,
+        Err(version) => return Ok(Transition::reply(Reply::FactsNeeded { version })),
     };
+    let facts_with_rows = command.rows.and(command.facts.as_ref());
     // Rows that have changed since a decision are for people to see. A reading that follows
     // retried look-ups voids no decision, and takes the place of a first one that failed.
     let is_first = wanted.may_allow && (before.number == 0 || !wanted.is_void);
     let mut used = None;
     let is_released = release::decide(&context, Request::Policy(&judged.decision))?.is_released();
-    if let Some(facts) = command.facts.as_ref().filter(|_| is_first) {
+    if let Some(facts) = facts_with_rows.filter(|_| is_first) {
         let counts = command.rows.map(|rows| rows.counts);
         let kind =
             KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
@@ -283,7 +279,7 @@ pub(crate) fn end(
     }
     let is_allowed = wanted.may_allow && (is_released || used.is_some());
     let (intent, decision) = (head.id, &mut judged.decision);
-    let retry = match &command.facts {
+    let retry = match facts_with_rows {
         Some(facts) => {
             NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, &head)?
         }
@@ -350,20 +346,39 @@ impl Judged {
         Ok(Ok(Self { decision, rule, involved }))
     }
 
+    fn after_reading(
+        context: &Context<'_, impl Read>,
+        head: &Head,
+        content: &Content,
+        before: &PreviewRow,
+        command: &EndReading,
+    ) -> Result<Result<Self, u64>, Stop> {
+        let (facts, fault) = (command.facts.as_ref(), command.fault.as_deref());
+        if command.rows.is_some() {
+            return Self::again(context, head, content, command.rows.as_ref(), facts);
+        }
+        // What the rules said of the earlier rows does not outlast them.
+        let loses_rows =
+            before.rows.is_some() && before.revision == head.revision && !command.is_invalid;
+        let judged = if loses_rows && state::feature_level(context.ledger)? >= PRESENT_RULES_LEVEL {
+            Self::again(context, head, content, None, facts)?
+        } else {
+            let (rule, involved) = (head.approval.rule.clone(), head.approval.involved.clone());
+            Ok(Self { decision: content.decision.clone(), rule, involved })
+        };
+        Ok(judged.map(|judged| judged.unreadable(fault)))
+    }
+
     /// Nothing could be read: people decide, and see the reason.
-    fn unreadable(head: &Head, content: &Content, fault: Option<&str>) -> Self {
-        let mut decision = content.decision.clone();
+    fn unreadable(mut self, fault: Option<&str>) -> Self {
+        let decision = &mut self.decision;
         decision.outcome = decision.outcome.max(Outcome::Hold);
         decision.reasons.retain(|reason| ![PENDING, UNREADABLE].contains(&reason.rule.as_str()));
         let why = fault.unwrap_or("nobody says why");
         let message = alloc::format!("What it would change could not be read at its target: {why}");
         decision.reasons.push(reason(UNREADABLE, message));
         decision.rows = None;
-        Self {
-            decision,
-            rule: head.approval.rule.clone(),
-            involved: head.approval.involved.clone(),
-        }
+        self
     }
 
     /// Rows that differ from those that people have seen make another revision without votes.

@@ -203,6 +203,18 @@ fn paid_out(name: Name) -> Vec<Step> {
     ]
 }
 
+#[test]
+fn a_failed_preview_shows_the_objections_that_the_earlier_rows_had_answered() {
+    let steps = [
+        submit(1, Resource::Mandate, Fields { amount: Some(Amount::Number(60)), ..Fields::PLAIN }),
+        Preview(1),
+        ChangeBank { account: 0, change: BankChange::FailOrRecover },
+        Preview(1),
+        approve(1),
+    ];
+    assert_eq!(phases(&[Rule::HoldAlways, Rule::HoldDoubling], &steps), [Phase::Allowed]);
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request = Request { agent: 0, resource, account: 0, fields, extra: None };
     Step::Submit(name, request, SubmitMode::Plain)

@@ -119,6 +119,9 @@ impl Model {
         if row.is_none() {
             intent.shown.row = None;
             intent.is_with_people = true;
+            if has_changed {
+                self.show(view);
+            }
             return Ok(());
         }
         self.show(view);
