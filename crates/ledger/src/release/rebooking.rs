@@ -104,7 +104,7 @@ impl Rebooking {
             has_read_all: false,
         };
         let check = |room: &Room<'_, _>| -> Result<_, Fault> {
-            let pending = room.pending(head, earlier)?;
+            let pending = room.pending(head, earlier, &asked)?;
             let objections = review.comparison().checker(&pending).objections(set, &asked)?;
             Ok((pending, objections.is_empty()))
         };
@@ -201,14 +201,20 @@ impl<R: Read> Room<'_, R> {
     }
 
     /// What was left out, and the intent's own marks. A distinct value counts while any use does.
-    fn pending(&self, head: &Head, booked: Option<&Grounds>) -> Result<Pending, Fault> {
+    fn pending(
+        &self,
+        head: &Head,
+        booked: Option<&Grounds>,
+        asked: &Grounds,
+    ) -> Result<Pending, Fault> {
         let Context { ledger, namespace, stamp } = *self.context;
         let marks = booked.map(|booked| Grounds { stakes: Vec::new(), ..booked.clone() });
         let mut pending = Pending::releasing(head, marks.as_ref());
         pending.ignored_amounts.clone_from(&self.amounts);
         if !self.has_read_all {
             // A value that is in use costs nothing, but its only other user may be waiting too.
-            pending.ignored_values.extend(self.demands.values().flat_map(|new| &new.charge.values));
+            let charges = asked.stakes.iter().flat_map(|stake| &stake.charges);
+            pending.ignored_values.extend(charges.flat_map(|charge| &charge.values));
         }
         for ((account, value), left_out) in &self.uses {
             let since = self.demands[account].budget.window.at(stamp.time).since;

@@ -49,6 +49,12 @@ impl Model {
                 NoNeedlessHold
                     .forbids(self.must_run(intent, view.has_read), "held again for no reason")?;
                 let is_unreviewed = release(intent).by != Authority::People;
+                // Reviewers see these too, if the reasons list them.
+                let exceeded = self.without_room(intent, &self.judge_with(intent, view.lookup));
+                self.intent(view.name)
+                    .shown
+                    .objections
+                    .splice(0..0, exceeded.into_iter().map(|(_, one)| one));
                 self.ask_again(view);
                 if is_unreviewed {
                     self.begin_retries(view);
@@ -113,24 +119,27 @@ impl Model {
         self.judge_with(intent, intent.shown.lookup.filter(|_| !has_read))
     }
 
-    /// Removes the objections of budgets in which an allowed intent has its place. If it must be
-    /// booked again, it comes before those that still wait under a looser form of the budget.
-    fn with_its_place(&self, intent: &Intent, now: &Verdict) -> Verdict {
-        let lacks_room = |charge: &Charge| {
+    /// The budgets that lack room for an intent that must be booked again. It comes before the
+    /// intents that still wait under a looser form of a budget.
+    fn without_room(&self, intent: &Intent, now: &Verdict) -> Vec<(Charge, Objection)> {
+        let lacks_room = |(charge, _): &(Charge, Objection)| {
             let counts = |other: &Intent, old: &Charge| {
                 other.phase != Phase::Allowed || !is_stricter(charge.budget, old.budget)
             };
-            let has_place =
-                is_booked(intent, charge) && self.is_in_window(release(intent).verdict.at);
-            needs_booking(intent, now)
-                && !has_place
-                && self.exceeds_with(intent, *charge, counts) == Some(true)
+            needs_booking(intent, now) && self.exceeds_with(intent, *charge, counts) == Some(true)
         };
+        now.charges.iter().copied().zip(now.if_exceeded.clone()).filter(lacks_room).collect()
+    }
+
+    /// The verdict for an allowed intent, which keeps its place in the budgets that booked it.
+    fn with_its_place(&self, intent: &Intent, now: &Verdict) -> Verdict {
         let mut verdict = now.clone();
-        verdict.objections.retain(|one| {
-            let mut charges = now.charges.iter().filter(|own| Some(own.total.gate) == one.gate);
-            one.guarantee() != Budgets || charges.any(lacks_room)
-        });
+        verdict.objections.retain(|one| one.guarantee() != Budgets);
+        for (charge, objection) in self.without_room(intent, now) {
+            if !is_booked(intent, &charge) || !self.is_in_window(release(intent).verdict.at) {
+                verdict.objections.push(objection);
+            }
+        }
         verdict
     }
 

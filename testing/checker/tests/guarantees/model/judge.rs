@@ -19,6 +19,8 @@ pub(super) struct Verdict {
     /// Whether a gate with `visible_to` is known to apply.
     pub(super) is_restricted: bool,
     pub(super) charges: Vec<Charge>,
+    /// For each charge, the objection of its budget if it does not fit.
+    pub(super) if_exceeded: Vec<Objection>,
     /// `None` if no rule needs the look-up.
     pub(super) lookup: Option<Lookup>,
     pub(super) row: Option<Fields>,
@@ -116,19 +118,20 @@ impl Model {
                 if !rule.looks_up().is_empty() {
                     verdict.lookup = Some(lookup);
                 }
-                if let Rule::Budget(budget) = rule {
-                    verdict.charges.extend(charge(gate.id, budget, request, lookup));
+                if let Rule::Budget(budget) = rule
+                    && let Some(charge) = charge(gate.id, budget, request, lookup)
+                {
+                    let severity = Severity::new(budget.blocks, applies.is_some());
+                    let (rule, cause) = (Some(rule), Cause::Broken);
+                    verdict.charges.push(charge);
+                    verdict.if_exceeded.push(Objection { rule, cause, severity, ..unknown });
                 }
                 for cause in self.causes(gate.id, rule, intent, lookup) {
                     let is_certain = applies.is_some() && cause != Cause::Unknown;
                     let is_exempt = people_decide
                         && cause == Cause::Unknown
                         && !matches!(rule, Rule::Budget(_));
-                    let severity = match (rule.blocks() && !is_exempt, is_certain) {
-                        (false, _) => Severity::Hold,
-                        (true, false) => Severity::Unchecked,
-                        (true, true) => Severity::Block,
-                    };
+                    let severity = Severity::new(rule.blocks() && !is_exempt, is_certain);
                     let rule = Some(rule);
                     verdict.objections.push(Objection { rule, cause, severity, ..unknown });
                 }
@@ -310,6 +313,16 @@ fn charge(gate: usize, budget: Budget, request: &Request, lookup: Lookup) -> Opt
         max: max.map(|max| max as usize),
         budget,
     })
+}
+
+impl Severity {
+    fn new(blocks: bool, is_certain: bool) -> Self {
+        match (blocks, is_certain) {
+            (false, _) => Self::Hold,
+            (true, false) => Self::Unchecked,
+            (true, true) => Self::Block,
+        }
+    }
 }
 
 impl Verdict {

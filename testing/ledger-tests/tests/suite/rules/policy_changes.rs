@@ -98,6 +98,16 @@ fn a_lowered_budget_of_distinct_values_admits_those_that_are_claimed_first() {
 }
 
 #[test]
+fn an_intent_that_is_held_again_is_not_blocked_for_a_value_that_it_shares() {
+    let rule = "{budgets: [{name: b, distinct: payload.to, max: 1, within: 1h, over: block}]}";
+    let mut scene = scene(rule);
+    let [first, _] = ["ann"; 2].map(|to| scene.submit(&json!({ "to": to })));
+    let with_another = rule.replace("}]", "}, {name: c, max: 9, within: 1h}]");
+    scene.apply(&gates(&format!("{with_another}, {{require_approval: always}}")));
+    assert_eq!((scene.claim(first), scene.approve(first).as_str()), ("held", "approved"));
+}
+
+#[test]
 fn reviewers_are_asked_again_only_for_an_objection_that_they_have_not_seen() {
     let always = "{require_approval: always}";
     let with = |test| gates(&format!("{always}, {{require_approval_when: payload.amount {test}}}"));
