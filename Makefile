@@ -151,10 +151,13 @@ tidy: ## check the repository's structure and the formatting of Rust
 	@$(STAGE) tidy cargo test $(BUILD) --package tidy --lib --quiet
 	@$(STAGE) format cargo fmt --all --check
 
+# Cargo locks a target directory, and the tests must be able to build while clippy runs.
+CLIPPY := cargo clippy $(CARGO_FLAGS) --target-dir $(TARGET)/clippy
+
 clippy: tools-build
-	@$(STAGE) clippy cargo clippy $(CARGO_FLAGS) --all-targets -- -D warnings
-	@$(STAGE) clippy-client cargo clippy $(CARGO_FLAGS) --bin qgate --no-default-features -- -D warnings
-	@$(STAGE) clippy-simulator cargo clippy $(CARGO_FLAGS) $(SIMULATOR) --bin qgate-sim -- -D warnings
+	@$(STAGE) clippy $(CLIPPY) --all-targets -- -D warnings
+	@$(STAGE) clippy-client $(CLIPPY) --bin qgate --no-default-features -- -D warnings
+	@$(STAGE) clippy-simulator $(CLIPPY) $(SIMULATOR) --bin qgate-sim -- -D warnings
 
 lint-python: tools-python
 	@$(STAGE) lint-python scripts/lint-python

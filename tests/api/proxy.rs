@@ -290,6 +290,23 @@ async fn an_approved_write_runs_once_for_the_client_that_asks() {
     assert_eq!(setup.bodies(), ["amount=150", "amount=500"]);
 }
 
+#[tokio::test]
+async fn a_near_miss_keeps_the_blocks_and_freezes_of_its_route() {
+    let setup = Setup::start().await;
+    let policy =
+        "gates: [{name: a, resource: refund, policies: [block_when: int(payload.amount) > 9]}]";
+    let policies = json!({ "policies": { "gates": policy } });
+    setup.node.admin.put(&["v1", "policies"], &policies).await.unwrap();
+    let post = |amount| setup.proxies[0].post("200?expand[]=charge", amount, "");
+    assert_eq!(post(10).await.code, "blocked");
+    let held = post(9).await;
+    assert_eq!(held.code, "held");
+    setup.approve(&held.intent).await;
+    setup.review(&["freeze", "resource", "refund", "--reason", "incident"]);
+    assert_eq!(post(9).await.code, "frozen");
+    assert!(setup.bodies().is_empty());
+}
+
 // The CRM must answer while `qgate undo` blocks the test's thread.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_update_through_a_destination_has_a_preview_and_can_be_undone() {

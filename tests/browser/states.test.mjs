@@ -27,6 +27,7 @@ gates:
   - name: payouts
     resource: payout.*
     policies: [require_approval_when: payload.amount > 100, block_when: payload.amount > 1000]
+  - { name: writes, resource: payout.written, trigger: write, policies: [require_approvals: 2] }
   - { name: pairs, resource: payout.pair, policies: [require_approvals: 2] }
   - { name: balance, resource: payout.checked, policies: [block_when: payload.amount > lookup.account.balance] }
   - { name: retried, resource: payout.retried, policies: [block_when: lookup.patient == null] }
@@ -99,6 +100,7 @@ function recipes(gate, balances) {
     };
     const reasons = {
         no_policy: () => submit("unknown", ALLOWED),
+        trigger_unmatched: () => submit("payout.written", ALLOWED, { trigger: "create" }),
         schema: () => submit("payout.declared", String(ALLOWED)),
         meaning: () => submit("payout.declared", 0.5),
         undeclared_resource: () => submit("payout.Declared", ALLOWED),

@@ -91,9 +91,10 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
         ("POST /a/search?_HttpMethod=PATCH",  JSON, "{}", "http.s.post"),
         ("POST /a%2Fdelete/search",           JSON, "{}", "http.s.post"),
         ("POST /charges/1?note=a",            FORM, "amount=1", "refund"),
-        ("POST /charges/1?amount=9",          FORM, "amount=1", "http.s.post"),
+        ("POST /charges/1?amount=9",          FORM, "amount=1", "bad_request"),
+        ("POST /charges/1?amount=1",          FORM, "amount=1", "http.s.post"),
         ("POST /charges/1?note=a&note=b",     FORM, "", "bad_request"),
-        ("POST /charges/1",                   FORM, "charge=2", "http.s.post"),
+        ("POST /charges/1",                   FORM, "charge=2", "bad_request"),
         ("POST /charges/1",                   FORM, "a=1&a=2", "bad_request"),
         ("POST /charges/1",                   FORM, "a=1&a]=2", "bad_request"),
         ("POST /charges/1",                   FORM, "a[]=1&a[0]=2", "bad_request"),
@@ -127,6 +128,33 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
         request.headers_mut().insert(name, value.parse().unwrap());
         assert_eq!(verdict(&request), expected, "{name}");
     }
+}
+
+#[test]
+#[rustfmt::skip]
+fn a_near_miss_names_its_routes_and_has_their_payload() {
+    let refund = json!({ "amount": "9", "charge": "1" });
+    let update = json!({ "records": [{ "id": "1", "set": { "a": "2" } }] });
+    let cases = [
+        ("POST /charges/1?expand[]=a",     "amount=9", json!(["refund"]),           &refund),
+        ("POST /Charges/1",                "amount=9", json!(["refund"]),           &refund),
+        ("POST /charges%2F1",              "amount=9", json!(["refund"]),           &refund),
+        ("POST /charges/1?amount=9",       "",         json!(["refund"]),           &refund),
+        ("PATCH /contacts/1?x=1",          "a=2",      json!(["contacts"]),         &update),
+        ("POST /contacts/1?_method=patch", "a=2",      json!(["contacts"]),         &update),
+        ("POST /objects/Deals.json",       "",         json!(["crm.deals.create"]), &json!({})),
+        ("POST /other?amount=9",           "",         Value::Null,                 &json!({})),
+    ];
+    for (line, body, resembles, payload) in cases {
+        let write = write(&request(line, FORM, body).unwrap());
+        assert_eq!(write.metadata["http"]["unmapped"], true, "{line}");
+        assert_eq!(write.metadata["http"]["resembles"], resembles, "{line}");
+        assert_eq!(&write.payload.get().parse::<Value>().unwrap(), payload, "{line}");
+        assert_eq!(write.outgoing.body, body, "{line}");
+    }
+    let deleting = service("routes: [{match: DELETE /a, refuse: Never.}]").unwrap();
+    let refusal = deleting.plan(&request("POST /a?_method=DELETE", "", "").unwrap(), false);
+    assert_eq!(refusal.unwrap_err().code, "refused");
 }
 
 #[test]

@@ -83,7 +83,9 @@ function lookup(id, { name, destination, keys, status, value, error, bound = [] 
     const mark = (tone, text) => [" ", el("span", { class: `mark ${tone}` }, text)];
     return el("li", null,
         el("p", null, el("strong", null, name),
-            keys.map((key, at) => [at === 0 ? " for " : ", ", el("code", null, long(key, NAME_CHARS))]),
+            keys.slice(0, MEMBERS_SHOWN)
+                .map((key, at) => [at === 0 ? " for " : ", ", el("code", null, long(key, NAME_CHARS))]),
+            keys.length > MEMBERS_SHOWN && ` and ${counted(keys.length - MEMBERS_SHOWN, "more key")}`,
             el("span", { class: "quiet" }, ` at ${destination}`),
             status === "not_found" && mark("warn", "not found"), status === "failed" && mark("bad", "failed"),
             isChanged && mark("warn", "changed")),

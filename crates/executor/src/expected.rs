@@ -1,6 +1,6 @@
 //! What rows must still hold when an intent is written over them.
 
-use gate::{GateError, Work};
+use gate::{GateError, JudgedFields, Work};
 use ledger::{AffectedTable, TargetRow};
 use types::{Destination, NamespaceId};
 
@@ -13,6 +13,8 @@ pub enum Expected {
     Anything,
     /// What was read before the decision: if anything differs, nothing is written.
     Rows(Vec<TargetRow>),
+    /// The same, and the other fields that rules read of each record at the claim, by its id.
+    RowsAndJudged(Vec<TargetRow>, JudgedFields),
     /// What the records themselves say in `before`: fields that differ are left as they are.
     OwnWords,
     /// A statement may affect this many rows of these tables, and none of any other. Where a table
@@ -53,6 +55,12 @@ impl LeaderTerm {
             return Ok(Expected::AtMost(if was_seen { tables } else { Vec::new() }));
         }
         let chunks = (preview.number, read.chunks);
-        Ok(Expected::Rows(self.gate.preview_rows(namespace, intent, chunks)?))
+        let rows = self.gate.preview_rows(namespace, intent, chunks)?;
+        let judged = self.gate.fields_judged_at_claim(namespace, intent)?;
+        Ok(if judged.is_empty() {
+            Expected::Rows(rows)
+        } else {
+            Expected::RowsAndJudged(rows, judged)
+        })
     }
 }

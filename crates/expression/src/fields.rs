@@ -11,29 +11,49 @@ use crate::tree::{Kind, Loop, LoopKind, Node};
 /// How many collections enclose the objects in a value. It is `None` if the value has none of them.
 type Depth = Option<usize>;
 
+#[derive(Default)]
 struct Search<'v> {
     variable: &'v str,
     variable_depth: usize,
     locals: Vec<Depth>,
     fields: BTreeSet<String>,
+    /// The names on the left of `in`.
+    tested: BTreeSet<String>,
+    /// How often the variable occurs, and how often that is directly with the name of a field.
+    uses: usize,
+    named_uses: usize,
+}
+
+/// What an expression needs of a variable that is an object.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Needs {
+    /// The fields that it selects, or tests with `in`.
+    pub fields: BTreeSet<String>,
+    /// Whether it may read other fields too, as `size(a)` and `a[key]` do.
+    pub is_open: bool,
 }
 
 impl Program {
     /// The fields that it selects of a variable, as `a.b` or `a["b"]`.
     pub fn fields_of(&self, variable: &str) -> BTreeSet<String> {
-        self.search(variable, 0)
+        self.search(variable, 0).fields
     }
 
     /// The fields that it selects of the items of a variable that is a list.
     pub fn item_fields_of(&self, variable: &str) -> BTreeSet<String> {
-        self.search(variable, 1)
+        self.search(variable, 1).fields
     }
 
-    fn search(&self, variable: &str, variable_depth: usize) -> BTreeSet<String> {
-        let mut search =
-            Search { variable, variable_depth, locals: Vec::new(), fields: BTreeSet::new() };
+    /// What it needs of a variable that is an object.
+    pub fn needs_of(&self, variable: &str) -> Needs {
+        let Search { fields, tested, uses, named_uses, .. } = self.search(variable, 0);
+        Needs { fields: &fields | &tested, is_open: uses > named_uses }
+    }
+
+    fn search<'v>(&self, variable: &'v str, variable_depth: usize) -> Search<'v> {
+        let mut search = Search { variable, variable_depth, ..Search::default() };
         search.visit(&self.root);
-        search.fields
+        search
     }
 }
 
@@ -41,7 +61,11 @@ impl Search<'_> {
     fn visit(&mut self, node: &Node) -> Depth {
         match &node.kind {
             Kind::Constant(_) => None,
-            Kind::Variable(name) => (&**name == self.variable).then_some(self.variable_depth),
+            Kind::Variable(_) => {
+                let is_it = self.is_variable(node);
+                self.uses += usize::from(is_it);
+                is_it.then_some(self.variable_depth)
+            }
             Kind::Local(slot) => self.locals[*slot],
             Kind::List(items) => Some(self.visit_all(items)? + 1),
             Kind::Map(entries) => {
@@ -51,8 +75,15 @@ impl Search<'_> {
             Kind::Binary(Operator::Index | Operator::OptionalIndex, operands) => {
                 let [target, key] = &**operands;
                 self.visit(key);
-                let name = if let Kind::Constant(key) = &key.kind { key.as_text() } else { None };
-                self.select(target, name)
+                self.select(target, constant_text(key))
+            }
+            Kind::Binary(Operator::In, operands) => {
+                let [key, target] = &**operands;
+                if let Some(name) = constant_text(key).filter(|_| self.is_variable(target)) {
+                    self.tested.insert(name.to_owned());
+                    self.named_uses += 1;
+                }
+                self.visit_all(operands.iter())
             }
             // A function or an operator may return what it is given.
             Kind::Not(inner) | Kind::Negate(inner) | Kind::Matches(inner, _) => self.visit(inner),
@@ -83,7 +114,12 @@ impl Search<'_> {
     fn select(&mut self, target: &Node, name: Option<&str>) -> Depth {
         let depth = self.visit(target)?;
         self.fields.extend(name.map(str::to_owned));
+        self.named_uses += usize::from(name.is_some() && self.is_variable(target));
         depth.checked_sub(1)
+    }
+
+    fn is_variable(&self, node: &Node) -> bool {
+        matches!(&node.kind, Kind::Variable(name) if &**name == self.variable)
     }
 
     fn visit_loop(&mut self, body: &Loop) -> Depth {
@@ -102,4 +138,8 @@ impl Search<'_> {
             LoopKind::TransformMapEntry => result,
         }
     }
+}
+
+fn constant_text(node: &Node) -> Option<&str> {
+    if let Kind::Constant(value) = &node.kind { value.as_text() } else { None }
 }

@@ -27,6 +27,7 @@ mod value;
 
 pub use error::{CompileError, EvalError};
 pub use evaluate::Scope;
+pub use fields::Needs;
 pub use limits::*;
 pub use named::{Expansion, NamedExpressions};
 pub use number::Number;

@@ -26,7 +26,7 @@ use crate::fleet::turns::Turns;
 use crate::ids::IdSource;
 use crate::intents::engines::Engines;
 use crate::intents::equals::Equals;
-use crate::intents::lookups::LookupReader;
+use crate::intents::lookup_reader::LookupReader;
 use crate::intents::waiters::Waiters;
 use crate::long_reads::{Reader, long_read_pool};
 use crate::meters::GateMeters;

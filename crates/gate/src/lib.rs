@@ -45,6 +45,7 @@ pub use audit::sinks::SinkPart;
 pub use errors::{ErrorCode, GateError};
 pub use execution::collector::Collector;
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
+pub use execution::judged_fields::JudgedFields;
 pub use execution::notify::{
     Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,
 };
@@ -63,7 +64,8 @@ pub use intents::describe::{describe, judging_policies};
 pub use intents::equals::{Equals, approved_since, has_effect};
 pub use intents::guarded_rollback::is_guarded_rollback;
 pub use intents::labels::{any_record_id, record_id, run_name, subject_fingerprint};
-pub use intents::lookups::{LookupReader, Lookups};
+pub use intents::lookup_reader::{Asker, LookupReader};
+pub use intents::lookups::Lookups;
 pub use intents::previews::{Read, count_changes};
 pub use intents::retries::RetryReading;
 pub use intents::retry_schedule::run_lookup_retries;

@@ -171,6 +171,7 @@ pub use tlog::{
 pub use transition::Transition;
 pub use trial::counters::{CounterSession, Counters, Occasion};
 pub use trial::forms::{ShadowJudged, ShadowVerdict, Share, TrialVerdict};
+pub use trial::rehearsal::Rehearsal;
 pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };

@@ -16,6 +16,7 @@ pub(crate) fn dispatch(notice: Notice) -> Dispatch {
         place: SourceLocation::default(),
         hits: vec![],
         hits_total: 0,
+        identity: None,
     };
     Dispatch { reasons: vec![reason], ..sample(notice, true) }
 }

@@ -44,6 +44,10 @@ pub struct Subject<'a> {
 pub struct Inputs<'a> {
     /// The time of the submit. It stays the same when the intent is judged again.
     pub now: LogTime,
+    /// The time of this judgement, if it is later than the submit.
+    pub write_time: Option<LogTime>,
+    /// The destination at which the gate can read the intent's records.
+    pub target: Option<&'a str>,
     /// Who submits it.
     pub agent: Option<AgentView<'a>>,
     /// What the agent says about the call.
@@ -208,6 +212,9 @@ pub struct View<'a> {
     pub metadata: Option<&'a Value>,
     /// See [`Subject::has_rows`].
     pub has_rows: bool,
+    /// Whether the `before` of its records is only the agent's word, although the gate can read
+    /// the target. Rules must not use it then.
+    pub ignores_before: bool,
     /// See [`Inputs::now`].
     pub now: LogTime,
     /// The agent's own count.
@@ -268,6 +275,9 @@ impl<'a> View<'a> {
             media_type: None,
             metadata: subject.metadata,
             has_rows: subject.has_rows,
+            ignores_before: subject.inputs.target.is_some()
+                && !subject.has_rows
+                && subject.proposal.undoes.is_none(),
             now: subject.inputs.now,
             claim: subject.proposal.record_count_claim,
             declared: RecordDeclaration::NONE,
@@ -444,7 +454,7 @@ impl Subject<'_> {
     /// Whether it is a request for which the HTTP proxy has no route.
     #[must_use]
     pub fn is_unmapped_request(&self) -> bool {
-        self.metadata.is_some_and(|metadata| metadata["http"]["unmapped"] == true)
+        crate::http::is_unmapped(self.metadata)
     }
 }
 

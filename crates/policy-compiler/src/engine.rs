@@ -4,23 +4,26 @@
 //! expressions are compiled when the engine is made, never per intent.
 
 mod prepared;
+mod selection;
 mod written;
 
 use std::sync::Arc;
 
 use expression::NamedExpressions;
-use payloads::{Subject, View};
+use payloads::{Inputs, Subject, View};
 use policy::bindings::BoundBy;
+use policy::budgets::Mark;
 use policy::coverage::{Coverage, coverage, shadow_coverage};
 use policy::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use serde_json::Value;
-use types::levels::UUID_KEYS_LEVEL;
+use types::levels::{PRESENT_RULES_LEVEL, UUID_KEYS_LEVEL};
 use types::limits::ENVIRONMENT_CHARS_MAX;
 use types::{Digest, Proposal, RuleSource, StandingId};
 
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
+use self::selection::Selection;
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
 use crate::expressions::Watchers;
 use crate::near::{self, NearMatch, WatchedNames};
@@ -44,13 +47,6 @@ pub struct Engine {
     declared_resources: Resources,
     watchers: Watchers,
     shadow_watchers: Watchers,
-}
-
-/// The part of a set that facts are extracted for.
-struct Selection<'e> {
-    coverage: Coverage,
-    near: Vec<NearMatch>,
-    watchers: &'e Watchers,
 }
 
 impl Engine {
@@ -97,6 +93,7 @@ impl Engine {
     #[must_use]
     pub fn at_level(mut self, level: u32) -> Self {
         self.declarations.keeps_uuid_case = level < UUID_KEYS_LEVEL;
+        self.declarations.is_frozen = level < PRESENT_RULES_LEVEL;
         self
     }
 
@@ -104,6 +101,7 @@ impl Engine {
     #[must_use]
     pub fn is_at_level(&self, level: u32) -> bool {
         self.declarations.keeps_uuid_case == (level < UUID_KEYS_LEVEL)
+            && self.declarations.is_frozen == (level < PRESENT_RULES_LEVEL)
     }
 
     /// The set.
@@ -174,15 +172,7 @@ impl Engine {
         declared: Option<&str>,
         bounds: &[&CompiledBounds],
     ) -> Facts {
-        let proposal = subject.proposal;
-        let near = self.watched.near(&self.set, &proposal.destination);
-        let mut coverage = self.coverage(proposal);
-        if !near.is_empty() {
-            // The default is for names that no gate or entry watches.
-            coverage.scopes.retain(|scope| *scope != ScopeRef::Default);
-        }
-        let selection = Selection { coverage, near, watchers: &self.watchers };
-        self.extract(subject, declared, selection, bounds)
+        self.extract(subject, declared, self.select(subject), &self.watchers, bounds)
     }
 
     /// Extracts the facts of the gates in shadow mode. There are none unless such a gate matches
@@ -194,8 +184,8 @@ impl Engine {
         if coverage.scopes.is_empty() && !self.shadow_watchers.watch(destination) {
             return None;
         }
-        let selection = Selection { coverage, near: Vec::new(), watchers: &self.shadow_watchers };
-        let facts = self.extract(subject, declared, selection, &[]);
+        let selection = Selection { coverage, ..Selection::default() };
+        let facts = self.extract(subject, declared, selection, &self.shadow_watchers, &[]);
         // Declarations belong to the real decision.
         (!facts.breaks_schema()).then_some(Facts {
             peer_uncovered: false,
@@ -208,10 +198,14 @@ impl Engine {
         &self,
         subject: &Subject<'_>,
         declared: Option<&str>,
-        Selection { coverage, near, watchers }: Selection<'_>,
+        selection: Selection,
+        watchers: &Watchers,
         bounds: &[&CompiledBounds],
     ) -> Facts {
-        let inspection = self.declared_resources.inspect(&self.set, subject);
+        let Selection { coverage, unevaluated: near, resembles, .. } = &selection;
+        let target = subject.inputs.target.filter(|_| !self.declarations.is_frozen);
+        let subject = &Subject { inputs: Inputs { target, ..subject.inputs }, ..*subject };
+        let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
         let (meanings, fits) = (inspection.meanings.as_ref(), !inspection.is_misfit());
         let (view, proposal) = (View::with_meanings(subject, meanings), subject.proposal);
         let sent = subject.metadata.and_then(|metadata| metadata.get("environment"));
@@ -236,7 +230,10 @@ impl Engine {
             }
             let own = declared.iter().find(|(gate, _)| gate == scope).map_or(&view, |(_, own)| own);
             evaluator.use_view(own);
-            findings.push(self.scope_facts(*scope, &in_force, own, written.as_ref(), &evaluator));
+            let history_name = self.set.history_name(*scope).unwrap_or_default();
+            let resembled = resembles.first().map(String::as_str);
+            let place = RuleScope { scope: *scope, history_name, resembled };
+            findings.push(self.scope_facts(place, &in_force, own, written.as_ref(), &evaluator));
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
@@ -244,26 +241,18 @@ impl Engine {
         evaluator.use_view(counting);
         let bounds: Vec<_> = bounds.iter().map(|bounds| bounds.check(&evaluator)).collect();
         evaluator.use_view(&view);
-        let evidence =
-            evidence(evaluator, watchers, &proposal.destination, needs_evidence).filter(|_| fits);
+        let marks = watchers.marks(&proposal.destination, resembles, &evaluator);
+        uses_before &= evaluator.needs_preview();
+        let evidence = evidence(evaluator, marks, needs_evidence).filter(|_| fits);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
-        for near in &near {
+        for near in near {
             if let Some((facts, digest)) = self.near_facts(near, environment) {
                 findings.extend(fits.then_some(facts));
                 digests.push(digest);
             }
         }
-        let rules_digest = match coverage.scopes.as_slice() {
-            // The usual case, which is precomputed.
-            [only]
-                if near.is_empty() && !coverage.trigger_unmatched && !coverage.policy_missing =>
-            {
-                self.in_force(*only, environment).map(|in_force| in_force.ready.digest_alone)
-            }
-            _ => None,
-        };
-        let rules_digest = rules_digest.unwrap_or_else(|| self::rules_digest(digests, &coverage));
+        let rules_digest = self.rules_digest(&selection, digests, environment);
         let rules_digest = inspection.digest.map_or(rules_digest, |declaration| {
             Digest::of_parts(&[&rules_digest.0, &declaration.0])
         });
@@ -295,7 +284,29 @@ impl Engine {
             by_value: None,
             declaration_fault: inspection.fault.clone().map(Box::new),
             has_other_meanings: false,
+            identifies_reasons: !self.declarations.is_frozen,
+            resembles: selection.resembles,
+            misspellings: selection.misspellings,
         }
+    }
+
+    /// Combines the digests of the scopes that were selected.
+    fn rules_digest(
+        &self,
+        Selection { coverage, unevaluated, misspellings, .. }: &Selection,
+        mut digests: Vec<Digest>,
+        environment: Option<&str>,
+    ) -> Digest {
+        let flags = [coverage.trigger_unmatched, coverage.policy_missing];
+        if !misspellings.is_empty() {
+            digests.push(Digest::of(b"misspelled"));
+        } else if let ([only], [], [false, false]) = (&coverage.scopes[..], &unevaluated[..], flags)
+            && let Some(in_force) = self.in_force(*only, environment)
+        {
+            // The usual case, which is precomputed.
+            return in_force.ready.digest_alone;
+        }
+        digest_of(digests, flags)
     }
 
     /// The view whose count is that of the intent: the highest among the gates that apply and
@@ -340,7 +351,7 @@ impl Engine {
 
     fn scope_facts(
         &self,
-        scope: ScopeRef,
+        place @ RuleScope { scope, .. }: RuleScope<'_>,
         in_force: &InForce<'_>,
         view: &View<'_>,
         written: Option<&View<'_>>,
@@ -358,10 +369,8 @@ impl Engine {
         };
         // The look-ups of the rules are not read before it is known that the gate applies.
         let is_waiting = applies.is_some()
-            && in_force.when.is_some_and(Expression::has_lookups)
+            && in_force.when.is_some_and(|when| evaluator.may_look_up(when))
             && evaluator.is_waiting();
-        let history_name = self.set.history_name(scope).unwrap_or_default();
-        let place = RuleScope { scope, history_name };
         let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
             _ if is_waiting => near::nothing(&rule.kind),
             PreparedRule::Plain(ready) => match written {
@@ -382,8 +391,8 @@ impl Engine {
         ScopeFacts { findings, applies, may_lack_values: evaluator.end_scope(), ..empty }
     }
 
-    /// Facts by which judgement holds in the name of a gate that the resource nearly matches. Its
-    /// first rule says why; the others are evaluated only for an intent with the exact name.
+    /// Up to feature level 16: facts by which judgement holds in the name of a gate that the
+    /// resource nearly matches. Its first rule says why, and no rule is evaluated.
     fn near_facts(
         &self,
         near: &NearMatch,
@@ -428,69 +437,12 @@ struct InForce<'a> {
 }
 
 /// What expressions have seen, and the marks that the intent leaves for order rules.
-fn evidence(
-    evaluator: Evaluator<'_>,
-    watchers: &Watchers,
-    resource: &str,
-    is_needed: bool,
-) -> Option<Box<Evidence>> {
-    let marks = watchers.marks(resource, &evaluator);
+fn evidence(evaluator: Evaluator<'_>, marks: Vec<Mark>, is_needed: bool) -> Option<Box<Evidence>> {
     let evidence = Evidence { marks, ..evaluator.into_evidence() };
     let has_reads = !evidence.wanted.is_empty() || !evidence.answers.is_empty();
-    (is_needed || has_reads || !evidence.marks.is_empty()).then(|| Box::new(evidence))
-}
-
-fn rules_digest(digests: Vec<Digest>, coverage: &Coverage) -> Digest {
-    digest_of(digests, [coverage.trigger_unmatched, coverage.policy_missing])
+    (is_needed || has_reads || evidence.is_volatile || !evidence.marks.is_empty())
+        .then(|| Box::new(evidence))
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
-    use payloads::Payload;
-    use types::{NamespaceId, PayloadKind};
-
-    use super::*;
-
-    /// Hands a proposal and the view of a text payload to a test.
-    pub(crate) fn view_of<T>(
-        destination: &str,
-        text: &str,
-        test: impl FnOnce(&mut Proposal, &View<'_>) -> T,
-    ) -> T {
-        let payload = Payload::of_text(text.into());
-        let proposal = proposal(destination);
-        let subject = Subject {
-            namespace: NamespaceId::DEFAULT,
-            proposal: &proposal,
-            payload: &payload,
-            metadata: None,
-            has_rows: false,
-            inputs: payloads::Inputs::default(),
-        };
-        let view = View::of(&subject);
-        test(&mut proposal.clone(), &view)
-    }
-
-    fn proposal(destination: &str) -> Proposal {
-        Proposal {
-            destination: destination.into(),
-            action: destination.into(),
-            trigger: None,
-            policy: None,
-            payload_kind: PayloadKind::Text,
-            payload_digest: None,
-            payload_type: None,
-            record_count_claim: None,
-            value_usd_micros: None,
-            sensitivity_tags: Vec::new(),
-            idempotency_key: None,
-            on_behalf_of: None,
-            expires_in_ms: 0,
-            metadata: None,
-            profile: None,
-            peer_spelling: false,
-            undoes: None,
-            on_behalf_of_verified: None,
-        }
-    }
-}
+pub(crate) mod tests;

@@ -74,9 +74,18 @@ impl Watchers {
         self.0.iter().any(|(order, _)| order.watches(resource))
     }
 
-    /// The marks that an intent to this resource leaves.
-    pub(crate) fn marks(&self, resource: &str, evaluator: &Evaluator<'_>) -> Vec<Mark> {
-        let watching = self.0.iter().filter(|(order, _)| order.watches(resource));
+    /// The marks that an intent to this resource leaves. What it only `resembles` can hold a later
+    /// intent, but proves nothing to `require_earlier`.
+    pub(crate) fn marks(
+        &self,
+        resource: &str,
+        resembles: &[String],
+        evaluator: &Evaluator<'_>,
+    ) -> Vec<Mark> {
+        let watching = self.0.iter().filter(|(order, _)| {
+            order.watches(resource)
+                || (!order.is_required && resembles.iter().any(|name| order.watches(name)))
+        });
         watching.flat_map(|(order, compiled)| compiled.marks(order, evaluator)).collect()
     }
 }

@@ -1,8 +1,8 @@
 //! Resource names that differ only in spelling from those that a set watches.
 //!
 //! A gate matches a resource by its name, character by character. A name that differs from a
-//! watched one only by case, width, Unicode form or separators most likely means that one, whose
-//! rules would not apply. Such a name is found here, and the intent is held.
+//! watched one only by case, width, Unicode form or separators most likely means that one. Such a
+//! name is found here, and the intent is held.
 //! Invariant: a name that the set itself spells so is never near another.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,6 +34,8 @@ struct Watched {
 /// A gate or an entry that the intent's resource nearly matches.
 pub(crate) struct NearMatch {
     pub(crate) scope: ScopeRef,
+    /// The name as that scope would match it.
+    pub(crate) meant: String,
     /// The reason that people read.
     pub(crate) message: String,
 }
@@ -83,6 +85,7 @@ impl WatchedNames {
         });
         near.map(|watched| NearMatch {
             scope: watched.scope,
+            meant: meant(resource, &watched.resource),
             message: message(set, resource, watched),
         })
         .collect()
@@ -110,6 +113,13 @@ pub(crate) fn nothing(kind: &RuleKind) -> Finding {
         RuleKind::RequireApprovalOver(_) | RuleKind::AutoApproveUnder(_) => Finding::Count(0),
         _ => Finding::Silent,
     }
+}
+
+/// A spelling of a name that matches a watched one. A pattern also matches its own text.
+fn meant(resource: &str, watched: &str) -> String {
+    let spellings = [resource.to_lowercase(), Aspects::ALL.pattern(resource)];
+    let matching = spellings.into_iter().find(|name| glob::matches(watched, name));
+    matching.unwrap_or_else(|| watched.to_owned())
 }
 
 fn message(set: &PolicySet, resource: &str, watched: &Watched) -> String {

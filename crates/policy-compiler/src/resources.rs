@@ -47,8 +47,25 @@ impl Resources {
         Self { spellings: exact.map(|name| (folded_name(name), name.clone())).collect(), by_name }
     }
 
-    pub(crate) fn inspect(&self, set: &PolicySet, subject: &Subject<'_>) -> Inspection {
-        let name = subject.proposal.destination.as_str();
+    /// An intent that `resembles` a declared resource must fit its schema, and has its meanings.
+    pub(crate) fn inspect(
+        &self,
+        set: &PolicySet,
+        subject: &Subject<'_>,
+        resembles: &[String],
+    ) -> Inspection {
+        let mut found = self.inspect_as(set, subject, &subject.proposal.destination);
+        for name in resembles.iter().filter(|name| set.declaration(name).is_some()) {
+            let other = self.inspect_as(set, subject, name);
+            let digests = found.digest.iter().chain(&other.digest);
+            let digest = Digest::of_parts(&digests.map(|one| &one.0[..]).collect::<Vec<_>>());
+            let fault = if other.is_misfit() { other.fault } else { found.fault.or(other.fault) };
+            found = Inspection { meanings: other.meanings, fault, digest: Some(digest) };
+        }
+        found
+    }
+
+    fn inspect_as(&self, set: &PolicySet, subject: &Subject<'_>, name: &str) -> Inspection {
         if let Some(resource) = self.by_name.get(name) {
             return resource.inspect(subject);
         }

@@ -76,3 +76,20 @@ impl Binding {
         }
     }
 }
+
+/// The values that a look-up pins in one record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct PinnedRecord {
+    /// A digest of the look-up's name and the record's keys.
+    #[n(0)]
+    pub record: Digest,
+    /// A digest of the values.
+    #[n(1)]
+    pub values: Digest,
+}
+
+/// Whether a record that both lists have has other values in the second.
+#[must_use]
+pub fn have_changed(seen: &[PinnedRecord], now: &[PinnedRecord]) -> bool {
+    seen.iter().any(|old| now.iter().any(|new| new.record == old.record && new != old))
+}

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{Digest, Hit, LogTime, LookupAnswer, LookupRequest, Risk, StandingId};
 
-use crate::bindings::Binding;
+use crate::bindings::{Binding, PinnedRecord};
 use crate::budgets::{Charge, Mark, Quantity};
 use crate::resources::{DeclarationFault, FaultKind};
 
@@ -94,6 +94,27 @@ pub struct Facts {
     /// from feature level 16 on.
     #[cbor(n(23), skip_if = "types::codec::is_false")]
     pub has_other_meanings: bool,
+    /// Whether its reasons get an identity, as they do from feature level 17 on.
+    #[cbor(n(24), skip_if = "types::codec::is_false")]
+    pub identifies_reasons: bool,
+    /// The resources that it nearly names, and whose rules judge it too; from feature level 17 on.
+    #[cbor(n(25), skip_if = "Vec::is_empty")]
+    pub resembles: Vec<String>,
+    /// The scopes that hold it because its resource has another spelling than theirs; from feature
+    /// level 17 on.
+    #[cbor(n(26), skip_if = "Vec::is_empty")]
+    pub misspellings: Vec<Misspelling>,
+}
+
+/// A gate or an entry whose resource the intent spells differently.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Misspelling {
+    /// Which.
+    #[n(0)]
+    pub scope: ScopeRef,
+    /// The reason that people read.
+    #[n(1)]
+    pub message: String,
 }
 
 /// Whether an intent is within the bounds of one standing approval.
@@ -126,6 +147,13 @@ pub struct Evidence {
     /// The looked-up values that an approval may be bound to.
     #[cbor(n(4), skip_if = "Vec::is_empty")]
     pub bindings: Vec<Binding>,
+    /// Whether a rule read `write_time` or the target's `before`, so that the claim must evaluate
+    /// it again; from feature level 17 on.
+    #[cbor(n(5), skip_if = "types::codec::is_false")]
+    pub is_volatile: bool,
+    /// The pinned values of each record that was looked up; from feature level 17 on.
+    #[cbor(n(6), skip_if = "Vec::is_empty")]
+    pub pins: Vec<PinnedRecord>,
     /// Look-ups without an answer. Until the facts are extracted again with these answers, the
     /// rules that need them hold.
     #[cbor(skip)]
@@ -197,6 +225,18 @@ impl Facts {
         self.evidence.as_ref().map_or(&[], |evidence| &evidence.answers)
     }
 
+    /// See [`Evidence::is_volatile`].
+    #[must_use]
+    pub fn is_volatile(&self) -> bool {
+        self.evidence.as_ref().is_some_and(|evidence| evidence.is_volatile)
+    }
+
+    /// See [`Evidence::pins`].
+    #[must_use]
+    pub fn pins(&self) -> &[PinnedRecord] {
+        self.evidence.as_ref().map_or(&[], |evidence| &evidence.pins)
+    }
+
     /// The look-ups that must be read before these facts are complete.
     #[must_use]
     pub fn wanted(&self) -> &[LookupRequest] {
@@ -253,13 +293,18 @@ pub struct ScopeFacts {
     /// Set if the scope is a gate whose `when` is not plainly true.
     #[n(3)]
     pub applies: Option<Applies>,
-    /// The resource only resembles the name that the scope watches, so no rule was evaluated.
+    /// Up to feature level 16: the resource only resembles the name that the scope watches, so no
+    /// rule was evaluated.
     #[cbor(n(4), skip_if = "types::codec::is_false")]
     pub is_near_match: bool,
     /// The intent is a rollback, and no rule failed on a look-up or a limit. A rule that could not
     /// be evaluated then lacks a value that nobody can supply, so people may decide.
     #[cbor(n(5), skip_if = "types::codec::is_false")]
     pub may_lack_values: bool,
+    /// The positions of the order rules that are newer than the intent. They have no history of the
+    /// time before it, so they only hold it; from feature level 17 on.
+    #[cbor(n(6), skip_if = "Vec::is_empty")]
+    pub new_order_rules: Vec<u32>,
 }
 
 impl ScopeFacts {
@@ -273,6 +318,7 @@ impl ScopeFacts {
             applies: None,
             is_near_match: false,
             may_lack_values: false,
+            new_order_rules: Vec::new(),
         }
     }
 }
@@ -327,12 +373,15 @@ pub struct Objection {
     /// All hits.
     #[n(2)]
     pub total: u64,
+    /// See [`types::Cause::UnknownFunctions`]; from feature level 17 on.
+    #[n(3)]
+    pub unknown_functions: Option<Digest>,
 }
 
 impl Objection {
     /// An objection without hits.
     pub fn saying(message: String) -> Self {
-        Self { message, hits: Vec::new(), total: 0 }
+        Self { message, hits: Vec::new(), total: 0, unknown_functions: None }
     }
 }
 

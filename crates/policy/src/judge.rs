@@ -4,11 +4,16 @@
 //! Invariant: a rule that errs never allows; facts that do not fit the set hold; of all results
 //! the most severe wins, block over duplicate over hold over allow.
 
+mod built_in;
+
 use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::{AgentId, Digest, IntentId, LogTime, Outcome, Reason, RuleSource, SourceLocation};
+use types::{
+    AgentId, Cause, Digest, IntentId, LogTime, Outcome, Reason, ReasonIdentity, RuleSource,
+    SourceLocation,
+};
 
 use crate::approvals::ApprovalRule;
 use crate::declared::WHEN;
@@ -141,9 +146,14 @@ pub fn with_message(message: &str, details: &str) -> String {
 /// The rule of the reason for which nobody can approve an intent.
 pub const BLOCK_UNCHECKED: &str = "block_unchecked";
 
-/// The [`BLOCK_UNCHECKED`] reason for the rule at `place`. `until` says what would lift it.
+/// The [`BLOCK_UNCHECKED`] reason for the rule at `place`, whose own reason has the identity `of`.
+/// `until` says what would lift it.
 #[must_use]
-pub fn unchecked_reason(place: SourceLocation, until: &str) -> Reason {
+pub fn unchecked_reason(place: SourceLocation, of: Option<ReasonIdentity>, until: &str) -> Reason {
+    let identity = of.map(|of| ReasonIdentity {
+        rule: Digest::of_parts(&[BLOCK_UNCHECKED.as_bytes(), &of.rule.0]),
+        cause: Cause::Unevaluated,
+    });
     Reason {
         source: RuleSource::System,
         rule: BLOCK_UNCHECKED.into(),
@@ -152,11 +162,9 @@ pub fn unchecked_reason(place: SourceLocation, until: &str) -> Reason {
         place,
         hits: Vec::new(),
         hits_total: 0,
+        identity,
     }
 }
-
-/// Code of the hold for facts that were made for another set.
-const FACTS_MISMATCH: &str = "facts_mismatch";
 
 /// Collects the results of the rules.
 pub(crate) struct Evaluation<'a, W> {
@@ -182,6 +190,8 @@ pub(crate) struct RulePlace<'a> {
     pub(crate) scope: ScopeRef,
     list: &'a RuleList,
     line: u32,
+    /// `None` while the scope speaks as a whole.
+    rule: Option<&'a RuleKind>,
     /// False if the gate's `when` could not be evaluated, so that its rules may not apply at all.
     may_block: bool,
     facts: &'a ScopeFacts,
@@ -231,19 +241,25 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             return Ok(());
         }
         let may_block = scope.applies.is_none();
-        let rule_place =
-            RulePlace { scope: scope.scope, list, line: list.line, may_block, facts: scope };
+        let rule_place = RulePlace {
+            scope: scope.scope,
+            list,
+            line: list.line,
+            rule: None,
+            may_block,
+            facts: scope,
+        };
         if let Some(Applies::Unknown(why)) = &scope.applies {
             let line = self.set.when(scope.scope).map_or(list.line, |when| when.line);
             let result = RuleResult::new(Outcome::Hold, why.clone());
-            self.say(RulePlace { line, ..rule_place }, WHEN, result);
+            self.say(RulePlace { line, ..rule_place }, WHEN, result, Cause::Unevaluated);
         }
         self.hear_overlay(rule_place, scope.environment);
         if rule_place.is_named() {
             return self.hear_named(rule_place, rules, &scope.findings);
         }
-        for (rule, finding) in rules.iter().zip(&scope.findings) {
-            self.hear_rule(RulePlace { line: rule.line, ..rule_place }, rule, finding)?;
+        for (position, (rule, finding)) in (0..).zip(rules.iter().zip(&scope.findings)) {
+            self.hear_rule(rule_place, position, rule, finding)?;
         }
         Ok(())
     }
@@ -253,7 +269,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             environment.and_then(|index| rule_place.list.environments.get(index as usize));
         if let Some(overlay) = overlay {
             let rule_place = RulePlace { line: overlay.line, ..rule_place };
-            self.say(rule_place, environments::KEY, environments::judge(overlay));
+            self.say(rule_place, environments::KEY, environments::judge(overlay), Cause::Applies);
         }
     }
 
@@ -266,18 +282,17 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         findings: &[Finding],
     ) -> Result<(), W::Error> {
         let mut ended = false;
-        for (rule, finding) in rules.iter().zip(findings) {
+        for (position, (rule, finding)) in (0..).zip(rules.iter().zip(findings)) {
             let step = rule.kind.is_step();
             if step && ended && !matches!(finding, Finding::Failed(_)) {
                 continue;
             }
-            let spoke =
-                self.hear_rule(RulePlace { line: rule.line, ..rule_place }, rule, finding)?;
+            let spoke = self.hear_rule(rule_place, position, rule, finding)?;
             ended |= step && spoke && !matches!(finding, Finding::Failed(_));
         }
         if !ended {
-            let message = String::from("Awaiting review");
-            self.say(rule_place, "awaiting_review", RuleResult::new(Outcome::Hold, message));
+            let result = RuleResult::new(Outcome::Hold, "Awaiting review".into());
+            self.say(rule_place, "awaiting_review", result, Cause::Applies);
         }
         Ok(())
     }
@@ -285,10 +300,12 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
     /// True if the rule had a result.
     fn hear_rule(
         &mut self,
-        rule_place: RulePlace<'_>,
+        of_scope: RulePlace<'_>,
+        position: u32,
         rule: &Rule,
         finding: &Finding,
     ) -> Result<bool, W::Error> {
+        let rule_place = RulePlace { line: rule.line, rule: Some(&rule.kind), ..of_scope };
         match &rule.kind {
             RuleKind::RequireApprovals(needed) => self.approvals.add(needed.count, &needed.all_of),
             RuleKind::ReviserMayApprove(may) => self.approvals.excludes_revisers |= !may,
@@ -311,6 +328,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
                 // They found nothing in what the gate can read, and ask a person to read the rest.
                 RuleKind::BlockIfPii(_) | RuleKind::BlockIfTerms(_) => false,
                 _ if rule_place.facts.is_near_match => false,
+                _ if rule_place.facts.new_order_rules.contains(&position) => false,
                 kind @ (RuleKind::Budget(_) | RuleKind::Order(_)) => kind.blocks(),
                 kind => kind.blocks() && !rule_place.facts.may_lack_values,
             };
@@ -327,62 +345,22 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
                     _ => with_message(own, &saying.message),
                 };
             }
-            self.say(rule_place, rule.kind.key(), saying);
+            self.say(rule_place, rule.kind.key(), saying, self.cause(&rule.kind, finding));
         }
         Ok(spoke)
     }
 
-    /// The gate's built-in rules, which no document can disable.
-    fn hear_own_rules(&mut self) {
-        let facts = self.facts;
-        self.said.extend(facts.declaration_fault.iter().map(|fault| (u32::MAX, fault.reason())));
-        if facts.breaks_schema() {
-            return;
-        }
-        if let Some(id) = &facts.policy_missing {
-            self.say_own(Outcome::Block, "policy_not_found", format!("Policy '{id}' not found"));
-        }
-        if facts.trigger_unmatched {
-            let message = "gates name this resource, but none of them this trigger";
-            self.say_own(Outcome::Hold, "trigger_unmatched", message.into());
-        } else if !facts.covered || (facts.findings.is_empty() && facts.policy_missing.is_none()) {
-            self.say_own(Outcome::Hold, "no_policy", "no policy covers this resource".into());
-        }
-        if let Some(fault) = &facts.payload_fault {
-            let message = format!("the payload cannot be judged safely: {fault}");
-            self.say_own(Outcome::Hold, "payload", message);
-        }
-        if let (Some(claim), Some(count)) = (facts.claimed_count, facts.record_count)
-            && claim < count
-            && self.counts_whole_payload()
-        {
-            let message =
-                format!("Record count {claim} is below the {count} records of the payload");
-            self.say_own(Outcome::Hold, "record_count", message);
-        }
-    }
-
-    /// A claim is compared with the whole payload unless every count rule names its own path.
-    fn counts_whole_payload(&self) -> bool {
-        let mut paths = 0;
-        for scope in self.facts.findings.iter().filter(|one| one.applies != Some(Applies::No)) {
-            let list = self.set.list(scope.scope);
-            let rules = list.and_then(|list| list.in_force(scope.environment)).unwrap_or_default();
-            for rule in rules {
-                match rule.kind.count_path() {
-                    Some(None) => return true,
-                    Some(Some(_)) => paths += 1,
-                    None => {}
-                }
+    /// Why a rule with this finding has a result.
+    fn cause(&self, rule: &RuleKind, finding: &Finding) -> Cause {
+        match (rule, finding) {
+            (RuleKind::Condition(_), Finding::Found(found)) => {
+                found.unknown_functions.map_or(Cause::Applies, Cause::UnknownFunctions)
             }
-        }
-        paths == 0
-    }
-
-    pub(crate) fn misfit(&mut self) {
-        let message = "the facts do not fit the policy in force; send the request again";
-        if !self.said.iter().any(|(_, reason)| reason.rule == FACTS_MISMATCH) {
-            self.say_own(Outcome::Hold, FACTS_MISMATCH, message.into());
+            (RuleKind::Condition(_) | RuleKind::Budget(_) | RuleKind::Order(_), _) => {
+                Cause::Unevaluated
+            }
+            _ if rule.count_path().is_some() => Cause::Count(self.facts.count()),
+            _ => Cause::Applies,
         }
     }
 
@@ -420,7 +398,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         ));
     }
 
-    fn say(&mut self, rule_place: RulePlace<'_>, rule: &str, saying: RuleResult) {
+    fn say(&mut self, rule_place: RulePlace<'_>, rule: &str, saying: RuleResult, cause: Cause) {
         let reason = Reason {
             source: self.set.source(rule_place.scope).unwrap_or(RuleSource::System),
             rule: rule.into(),
@@ -432,8 +410,14 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             place: self.set.place(rule_place.list.document, rule_place.line),
             hits: saying.hits,
             hits_total: saying.total,
+            identity: self.identity(rule_place, rule, cause),
         };
         self.said.push((rule_place.list.document, reason));
+    }
+
+    fn identity(&self, place: RulePlace<'_>, key: &str, cause: Cause) -> Option<ReasonIdentity> {
+        let identify = || self.set.reason_identity(place.scope, key, place.rule, cause);
+        self.facts.identifies_reasons.then(identify)
     }
 
     fn note_unchecked(&mut self, rule_place: RulePlace<'_>, rule: &str, message: Option<&str>) {
@@ -442,20 +426,8 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         let retry = if has_lookups { "; trying to approve repeats the look-ups" } else { "" };
         let place = self.set.place(rule_place.list.document, rule_place.line);
         let until = format!("`{rule}` can be checked{retry}{says}");
-        self.unchecked.push(unchecked_reason(place, &until));
-    }
-
-    fn say_own(&mut self, outcome: Outcome, rule: &str, message: String) {
-        let reason = Reason {
-            source: RuleSource::System,
-            rule: rule.into(),
-            outcome,
-            message,
-            place: SourceLocation::default(),
-            hits: Vec::new(),
-            hits_total: 0,
-        };
-        self.said.push((u32::MAX, reason));
+        let of = self.identity(rule_place, rule, Cause::Unevaluated);
+        self.unchecked.push(unchecked_reason(place, of, &until));
     }
 
     fn rule(mut self) -> Judgement {

@@ -17,7 +17,9 @@ pub mod budgets;
 pub mod coverage;
 pub mod declared;
 pub mod facts;
+mod identity;
 pub mod judge;
+mod new_rules;
 pub mod resources;
 pub mod rules;
 pub mod set;
@@ -26,8 +28,8 @@ pub mod visibility;
 pub use approvals::{ApprovalRule, Escalation, GroupNeed, Seats};
 pub use coverage::{Coverage, coverage};
 pub use facts::{
-    Applies, BoundsCheck, Evidence, Facts, Finding, KeyFact, Objection, ProfileFault, ScopeFacts,
-    ScopeRef, Shape,
+    Applies, BoundsCheck, Evidence, Facts, Finding, KeyFact, Misspelling, Objection, ProfileFault,
+    ScopeFacts, ScopeRef, Shape,
 };
 pub use judge::{Context, DuplicateOf, Judgement, LedgerView, OpenWindow, WindowToOpen, judge};
 pub use rules::RuleKind;

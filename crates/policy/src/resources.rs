@@ -177,6 +177,7 @@ impl DeclarationFault {
             place: self.place.clone(),
             hits: Vec::new(),
             hits_total: 0,
+            identity: None,
         }
     }
 }

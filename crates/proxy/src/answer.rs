@@ -48,6 +48,11 @@ impl Refusal {
         Self { code, message: message.into(), status: StatusCode::FORBIDDEN, intent: None }
     }
 
+    /// For a request that a route refuses with this reason.
+    pub(crate) fn by_route(reason: &str) -> Self {
+        Self::new("refused", format!("The proxy does not relay this request. {reason}"))
+    }
+
     pub(crate) fn bad_request(why: impl std::fmt::Display) -> Self {
         Self::new("bad_request", format!("The request was not sent: {why}."))
             .with_status(StatusCode::BAD_REQUEST)

@@ -13,6 +13,7 @@ mod clients;
 mod config;
 mod environment;
 mod limits;
+mod near_miss;
 mod path;
 mod plan;
 mod route;

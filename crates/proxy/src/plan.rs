@@ -4,7 +4,7 @@
 //! it is marked in its metadata, so that the gate holds it whatever the policy allows.
 //! Invariant: apart from its idempotency key, all that a write sends is in its payload or metadata.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,6 +20,7 @@ use types::Digest;
 
 use crate::answer::Refusal;
 use crate::body::Body;
+use crate::near_miss::NearMiss;
 use crate::path::Path;
 use crate::route::{self, Matched, Params};
 use crate::service::Service;
@@ -73,12 +74,12 @@ pub struct Write {
 }
 
 /// A request that has been taken apart.
-struct Parsed {
-    method: String,
-    path: Path,
-    query: Pairs,
+pub(crate) struct Parsed {
+    pub(crate) method: String,
+    pub(crate) path: Path,
+    pub(crate) query: Pairs,
     headers: BTreeMap<String, String>,
-    body: Body,
+    pub(crate) body: Body,
 }
 
 impl Service {
@@ -90,16 +91,17 @@ impl Service {
     pub fn plan(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Plan, Refusal> {
         refuse_unsupported(request)?;
         let parsed = self.parse(request, is_rebased)?;
-        let found = route::find(&self.routes, &parsed.method, &parsed.path).map_err(|why| {
-            Refusal::new("refused", format!("The proxy does not relay this request. {why}"))
-        })?;
+        let found =
+            route::find(&self.routes, &parsed.method, &parsed.path).map_err(Refusal::by_route)?;
         let format = parsed.body.format;
         let is_body_expected = format == Format::None
             || (self.formats.contains(&format) && !matches!(&*parsed.method, "GET" | "HEAD"));
         let mut found = match found {
             None => Err("none matches its method and path exactly"),
             Some(_) if !is_body_expected => Err("its method or `formats` allows no such body"),
-            Some(_) if parsed.overrides_method() => Err("a parameter overrides its method"),
+            Some(_) if parsed.overrides().next().is_some() => {
+                Err("a parameter overrides its method")
+            }
             Some(found) => Ok(found),
         };
         let mut mutations = None;
@@ -167,18 +169,24 @@ impl Service {
         });
         let why_unmapped = mapped.as_ref().err().cloned();
         let repeats = mapped.as_ref().is_ok_and(|(_, _, found)| found.route.repeats);
-        let (resource, from_url, pattern, params) = match mapped.ok() {
-            Some((resource, from_url, found)) => (resource, from_url, found.pattern, found.params),
-            None => {
-                let resource = format!("http.{}.{}", self.name, parsed.method.to_lowercase());
-                (resource, FromUrl::Fields(Params::new()), &*parsed.path.text, Params::new())
+        let mut resembles = Vec::new();
+        let (resource, from_url, action, params) = if let Ok((resource, from_url, found)) = mapped {
+            // A standing approval is for one action, so it never covers another route.
+            (resource, from_url, format!("{} {}", parsed.method, found.pattern), found.params)
+        } else {
+            let resource = format!("http.{}.{}", self.name, parsed.method.to_lowercase());
+            if let Some(near) = NearMiss::find(&self.routes, &parsed)? {
+                resembles = near.resources;
+                (resource, near.from_url, near.action, near.params)
+            } else {
+                let action = format!("{} {}", parsed.method, parsed.path.text);
+                (resource, FromUrl::Fields(Params::new()), action, Params::new())
             }
         };
         let encoded_query = form::encode(&parsed.query);
         let mut write = Write {
             resource,
-            // A standing approval is for one action, so it never covers another route.
-            action: format!("{} {pattern}", parsed.method),
+            action,
             restated: from_url.restated_in(&parsed.body.value),
             payload: calls::json::raw(&from_url.payload(parsed.body.value.take())),
             metadata: json!({ "http": {
@@ -194,6 +202,9 @@ impl Service {
         if let Some(why) = why_unmapped {
             write.metadata["http"]["why_unmapped"] = why.into();
             write.metadata["http"]["unmapped"] = true.into();
+        }
+        if !resembles.is_empty() {
+            write.metadata["http"]["resembles"] = resembles.into();
         }
         Ok(write)
     }
@@ -217,15 +228,25 @@ impl Write {
 impl Parsed {
     /// Frameworks take another method from `_method`, and some services from `_HttpMethod` or
     /// `method` in the query. In a body, an ordinary name such as `method` is only data.
-    fn overrides_method(&self) -> bool {
+    fn overrides(&self) -> impl Iterator<Item = Option<&str>> {
         let is_named = |name: &str| name.to_ascii_lowercase().contains("method");
         let is_special = |name: &str| !name.starts_with(char::is_alphanumeric);
         let writes = |value: &str| {
             matches!(&*value.trim().to_uppercase(), "POST" | "PUT" | "PATCH" | "DELETE" | "MERGE")
         };
-        let mut fields = self.body.value.as_object().into_iter().flatten();
-        self.query.iter().any(|(name, value)| is_named(name) && (is_special(name) || writes(value)))
-            || fields.any(|(name, _)| is_special(name) && is_named(name))
+        let in_query = self.query.iter();
+        let in_query = in_query
+            .filter(move |(name, value)| is_named(name) && (is_special(name) || writes(value)));
+        let in_body = self.body.value.as_object().into_iter().flatten();
+        let in_body = in_body.filter(move |(name, _)| is_special(name) && is_named(name));
+        in_query
+            .map(|(_, value)| Some(value.as_str()))
+            .chain(in_body.map(|(_, value)| value.as_str()))
+    }
+
+    /// The methods that parameters name in place of the request's own.
+    pub(crate) fn overriding_methods(&self) -> BTreeSet<String> {
+        self.overrides().flatten().map(|method| method.trim().to_uppercase()).collect()
     }
 
     /// The mutations in a GraphQL request, whichever operation it selects. Returns `None` if the
@@ -265,11 +286,7 @@ impl Parsed {
         for name in &route.to_payload {
             let Some(value) = params.get(name).or_else(|| query.get(name)) else { continue };
             let members = self.body.value.as_object().ok_or("its body is not an object")?;
-            let agrees = members.get(name).is_none_or(|sent| match sent {
-                Value::String(text) => text == value,
-                other => calls::json::raw(other).get() == value.as_str(),
-            });
-            if !agrees {
+            if !members.get(name).is_none_or(|sent| agrees(sent, value)) {
                 return Err(format!("{name:?} differs between its URL and its body"));
             }
             added.insert(name.clone(), value.clone());
@@ -281,6 +298,14 @@ impl Parsed {
         let Self { method, path, headers, body, .. } = self;
         let target = if query.is_empty() { path.text } else { format!("{}?{query}", path.text) };
         Outgoing { method, target, headers, body: body.bytes }
+    }
+}
+
+/// Whether a field of a body says the same as some text in the URL.
+pub(crate) fn agrees(sent: &Value, in_url: &str) -> bool {
+    match sent {
+        Value::String(text) => text == in_url,
+        other => calls::json::raw(other).get() == in_url,
     }
 }
 

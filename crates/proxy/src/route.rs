@@ -86,6 +86,31 @@ fn first<'r>(
     Ok(None)
 }
 
+/// Every write route that a lenient server could take a request for, up to one that fits exactly.
+/// The error is the reason of a route that refuses it.
+pub(crate) fn resembled<'r>(
+    routes: &'r [Route],
+    method: &str,
+    segments: &[String],
+) -> Result<Vec<Matched<'r>>, &'r str> {
+    let mut found = Vec::new();
+    for route in routes {
+        let mut patterns = route.patterns.iter().filter(|pattern| pattern.has_method(method));
+        let exact = patterns.clone().find(|pattern| pattern.fits(segments, glob::matches));
+        let near = exact.or_else(|| patterns.find(|pattern| pattern.fits(segments, resembles)));
+        if let Some(pattern) = near.filter(|_| !route.read) {
+            if let Some(reason) = &route.refuse {
+                return Err(reason);
+            }
+            found.push(Matched { route, pattern: &pattern.path, params: pattern.params(segments) });
+        }
+        if exact.is_some() {
+            break;
+        }
+    }
+    Ok(found)
+}
+
 /// Many servers ignore letter case, surrounding spaces, and a suffix such as `.json`.
 fn resembles(literal: &str, segment: &str) -> bool {
     let (literal, segment) = (literal.to_uppercase(), segment.trim().to_uppercase());

@@ -5,6 +5,8 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 
+use crate::digest::Digest;
+
 /// The outcome of one rule, or of policy as a whole. Ordered by severity: the most severe wins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Encode, Decode)]
 #[cbor(index_only)]
@@ -99,13 +101,68 @@ pub struct Reason {
     /// How many hits there were in all.
     #[n(6)]
     pub hits_total: u64,
+    /// Which rule spoke, and why. It is absent below feature level 17, and in the reasons that only
+    /// describe the state of an intent, such as a pending preview.
+    #[n(7)]
+    pub identity: Option<ReasonIdentity>,
+}
+
+/// Identifies a reason without its wording.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct ReasonIdentity {
+    /// The id of the rule. It stays the same if the rule moves or gets another message, and if its
+    /// gate is renamed with `formerly`.
+    #[n(0)]
+    pub rule: Digest,
+    /// Why the rule has this outcome.
+    #[n(1)]
+    pub cause: Cause,
+}
+
+/// Why a rule has a result.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub enum Cause {
+    /// The rule applies to the intent.
+    #[n(0)]
+    Applies,
+    /// An expression of the rule could not be evaluated.
+    #[n(1)]
+    Unevaluated,
+    /// A threshold applies to this number of records, if that is known.
+    #[n(2)]
+    Count(#[n(0)] Option<u64>),
+    /// A condition is true of SQL that calls unknown functions. This is a digest of their names.
+    #[n(3)]
+    UnknownFunctions(#[n(0)] Digest),
 }
 
 impl Reason {
-    /// Whether it only says that an expression of a rule could not be evaluated. Stored reasons
-    /// have no mark for that, so this recognises the gate's own messages.
+    /// Whether it only says that an expression of a rule could not be evaluated.
     #[must_use]
     pub fn is_evaluation_error(&self) -> bool {
+        match self.identity {
+            Some(identity) => identity.cause == Cause::Unevaluated,
+            None => self.reads_like_evaluation_error(),
+        }
+    }
+
+    /// Whether both are the same result of the same rule, wherever that rule stands.
+    #[must_use]
+    pub fn is_same_as(&self, other: &Self) -> bool {
+        let has_same_rule = match self.identity.zip(other.identity) {
+            Some((own, other)) => own == other,
+            None => {
+                (&self.source, &self.rule, &self.message)
+                    == (&other.source, &other.rule, &other.message)
+            }
+        };
+        has_same_rule
+            && (self.outcome, &self.hits, self.hits_total)
+                == (other.outcome, &other.hits, other.hits_total)
+    }
+
+    /// Reasons from below feature level 17 have only their messages.
+    fn reads_like_evaluation_error(&self) -> bool {
         let message = &self.message;
         self.outcome == Outcome::Hold
             && (self.rule == "block_unchecked"

@@ -48,6 +48,8 @@ pub struct Freezable<'a> {
     pub destination: Option<&'a str>,
     /// Its environment: that of the document, or else the one in the agent's metadata.
     pub environment: Option<&'a str>,
+    /// Whether a name in another letter case matches too, as it does from feature level 17 on.
+    pub ignores_case: bool,
 }
 
 impl FreezeScope {
@@ -79,14 +81,19 @@ impl FreezeScope {
     /// Whether it covers an intent of its namespace.
     #[must_use]
     pub fn covers(&self, intent: &Freezable<'_>) -> bool {
+        let matches = |pattern: &str, name: &str| {
+            glob::matches(pattern, name)
+                || (intent.ignores_case
+                    && glob::matches(&pattern.to_lowercase(), &name.to_lowercase()))
+        };
         match self {
             Self::All | Self::Namespace => true,
             Self::Agent(agent) => intent.agent == *agent,
-            Self::Resource(pattern) => glob::matches(pattern, intent.resource),
+            Self::Resource(pattern) => matches(pattern, intent.resource),
             // Agents call what they write to a destination too.
             Self::Destination(pattern) => {
-                glob::matches(pattern, intent.resource)
-                    || intent.destination.is_some_and(|name| glob::matches(pattern, name))
+                matches(pattern, intent.resource)
+                    || intent.destination.is_some_and(|name| matches(pattern, name))
             }
             // Its environment is unknown, so it may be this one.
             Self::Environment(name) => {
@@ -107,6 +114,7 @@ mod tests {
             resource: "crm.contacts",
             destination: Some("crm.*"),
             environment: Some("production"),
+            ignores_case: false,
         };
         let covered = [
             FreezeScope::All,
@@ -138,5 +146,15 @@ mod tests {
         let shouted = Freezable { environment: Some("Production"), ..intent };
         assert!(FreezeScope::Environment("production".into()).covers(&shouted));
         assert!(FreezeScope::Destination("crm.*".into()).covers(&unserved));
+    }
+
+    #[test]
+    fn letter_case_is_ignored_only_on_request() {
+        for ignores_case in [false, true] {
+            let (agent, resource) = (AgentId(7), "CRM.Contacts");
+            let intent =
+                Freezable { agent, resource, destination: None, environment: None, ignores_case };
+            assert_eq!(FreezeScope::Resource("crm.*".into()).covers(&intent), ignores_case);
+        }
     }
 }

@@ -106,5 +106,10 @@ pub const CALL_KEYS_LEVEL: u32 = 16;
 pub const AGENT_KEYS_LEVEL: u32 = 17;
 /// No rule judges a submit that the agent's registration forbids.
 pub const AGENT_SCOPE_LEVEL: u32 = 17;
-/// A waiting intent is held by a new objection, and must fit a new or changed budget.
+/// A waiting intent is held by a new objection, and must fit a new or changed budget. Reasons have
+/// an identity, `before` is looked up, and a near miss is judged as what it resembles.
 pub const PRESENT_RULES_LEVEL: u32 = 17;
+/// Expressions have the variable `write_time`.
+pub const WRITE_TIME_LEVEL: u32 = 17;
+/// A write that is rolled back no longer satisfies `require_earlier`.
+pub const UNDONE_MARKS_LEVEL: u32 = 17;

@@ -31,13 +31,14 @@ pub mod text;
 pub mod time;
 pub mod trace;
 pub mod uuid;
+pub mod whole;
 pub mod words;
 
 pub use agent::{AgentStatus, Role};
 pub use channel::{
     Channel, ChannelKind, ChannelSettings, EmailChannel, JsonChannel, Notice, SlackApp,
 };
-pub use decision::{Hit, Outcome, Reason, RuleSource, SourceLocation};
+pub use decision::{Cause, Hit, Outcome, Reason, ReasonIdentity, RuleSource, SourceLocation};
 pub use destination::{
     AnswerCheck, AnswerSign, Connector, Destination, ExecuteWhen, HttpTarget, StatusRange,
 };
@@ -49,7 +50,8 @@ pub use ids::{
 };
 pub use intent::{Effect, PayloadKind, Phase, Proposal, Risk, RiskLevel};
 pub use lookup::{
-    Incomplete, LookupAnswer, LookupOptions, LookupRequest, LookupResult, LookupSource,
+    BEFORE_LOOKUP, Incomplete, LookupAnswer, LookupOptions, LookupRequest, LookupResult,
+    LookupSource,
 };
 pub use name::{NameFault, name_fault};
 pub use postgres::{Operation, PostgresTarget, TableName};

@@ -7,6 +7,9 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 
+/// The name of the look-up that reads `before`. A policy cannot declare such a name.
+pub const BEFORE_LOOKUP: &str = "before.*";
+
 /// How a look-up reads its destination.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub enum LookupSource {
@@ -24,6 +27,10 @@ pub enum LookupSource {
     /// `query:` with `rows: all`. The answer is the list of its rows.
     #[n(3)]
     Rows(#[n(0)] String),
+    /// These fields of the records that an intent changes, whose ids are the keys; from feature
+    /// level 17 on. The answer has an object for each id, or null if there is no such record.
+    #[n(4)]
+    Before(#[n(0)] Vec<String>),
 }
 
 /// A sign that an answer may be incomplete. It fails a look-up that does not accept it.

@@ -74,6 +74,21 @@ pub struct Backtest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(format = DateTime, nullable = false)]
     pub live_since: Option<String>,
+    /// What the documents would do to the intents that are open now.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting: Option<BacktestWaiting>,
+}
+
+/// The intents that are held, or are allowed and have not started.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct BacktestWaiting {
+    /// The number of those that were judged, with the stored answers of their look-ups.
+    pub judged: u64,
+    /// The number of judged ones that would be blocked, or would need a new approval.
+    pub stopped: u64,
+    /// The number of those that need a look-up which is not stored, or that are beyond the limits.
+    pub not_judged: u64,
 }
 
 /// The number of intents that a backtest could not judge, by cause.

@@ -14,7 +14,6 @@ mod batch;
 mod http;
 mod rest;
 mod smtp;
-mod whole;
 mod worker;
 
 use std::future;
@@ -27,7 +26,7 @@ use serde_json::Value;
 use templates::data::TemplateData;
 use types::{Destination, Effect, IntentId, LogIndex, limits};
 
-use crate::connectors::records::{Current, Fault, Record, refused};
+use crate::connectors::records::{Current, Fault, Fields, Record, refused};
 use crate::connectors::retry::CallGuard;
 use crate::context::Context;
 use crate::expected::Expected;
@@ -109,6 +108,14 @@ pub trait Connector: Sync {
 pub trait Rows: Send + Sync {
     /// The current values of some records, in their order. The error is never a doubt.
     fn of<'a>(&'a self, records: &'a [Record]) -> BoxFuture<'a, Result<Vec<Current>, Fault>>;
+
+    /// Some fields of the records with these ids, in their order; `None` for a missing record. A
+    /// field that the target does not have is left out.
+    fn fields<'a>(
+        &'a self,
+        ids: &'a [String],
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<Option<Fields>>, Fault>>;
 
     /// Closes it in order. By default nothing was opened.
     fn end<'a>(self: Box<Self>) -> BoxFuture<'a, ()>

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
-use gate::{Gate, LookupReader};
+use gate::{Asker, Gate, LookupReader};
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;
@@ -35,6 +35,13 @@ struct GateReader {
     lookups: Lookups,
 }
 
+impl GateReader {
+    fn namespace_name(&self, namespace: NamespaceId) -> Result<String, String> {
+        let gate = self.gate.upgrade().ok_or("this node is stopping")?;
+        gate.namespace_name(namespace).map_err(|error| error.to_string())
+    }
+}
+
 impl LookupReader for GateReader {
     fn read<'a>(
         &'a self,
@@ -43,11 +50,24 @@ impl LookupReader for GateReader {
         request: &'a LookupRequest,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async move {
-            let name = self.gate.upgrade().map(|gate| gate.namespace_name(namespace));
-            match name {
-                Some(Ok(name)) => self.lookups.read(&name, destination, request).await,
-                Some(Err(error)) => LookupResult::Failed(error.to_string()),
-                None => LookupResult::Failed("this node is stopping".into()),
+            match self.namespace_name(namespace) {
+                Ok(name) => self.lookups.read(&name, destination, request).await,
+                Err(why) => LookupResult::Failed(why),
+            }
+        })
+    }
+
+    fn read_before<'a>(
+        &'a self,
+        namespace: NamespaceId,
+        destination: &'a Destination,
+        request: &'a LookupRequest,
+        asker: Asker<'a>,
+    ) -> BoxFuture<'a, LookupResult> {
+        Box::pin(async move {
+            match self.namespace_name(namespace) {
+                Ok(name) => self.lookups.read_before(&name, destination, request, asker).await,
+                Err(why) => LookupResult::Failed(why),
             }
         })
     }
@@ -73,7 +93,7 @@ impl LookupReader for GateReader {
         destination: &'a Destination,
     ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async move {
-            let name = self.gate.upgrade()?.namespace_name(namespace).ok()?;
+            let name = self.namespace_name(namespace).ok()?;
             self.lookups.table_facts(&name, destination).await
         })
     }

@@ -5,6 +5,7 @@
 //! Invariant: a read changes nothing at its destination, a key stays a value, and no result holds a
 //! secret.
 
+mod before;
 mod http;
 mod install;
 mod meters;
@@ -38,6 +39,9 @@ pub use self::url::path;
 /// Sessions of one node at one database. Each is a process of a server that allows few of them.
 const SQL_SESSIONS_MAX: u16 = 8;
 
+/// Why [`Lookups::read`] fails for a request that is meant for [`Lookups::read_before`].
+const NEEDS_INTENT: &str = "`before` can only be read for an intent";
+
 /// The JSON text of a record, `None` if there is no such record, or why it could not be read.
 type ReadResult = Result<Option<String>, String>;
 
@@ -67,8 +71,18 @@ impl Lookups {
         destination: &Destination,
         request: &LookupRequest,
     ) -> LookupResult {
+        let reading = self.read_by_kind(namespace, destination, request);
+        self.measured(namespace, destination, reading).await
+    }
+
+    async fn measured(
+        &self,
+        namespace: &str,
+        destination: &Destination,
+        reading: impl Future<Output = ReadResult>,
+    ) -> LookupResult {
         let measurement = self.meters.start(namespace, &destination.name);
-        let result = match self.read_by_kind(namespace, destination, request).await {
+        let result = match reading.await {
             Ok(Some(json)) if json.len() > LOOKUP_ANSWER_BYTES_MAX => {
                 LookupResult::Failed(too_large())
             }

@@ -114,6 +114,7 @@ impl<'a> Query<'a> {
             LookupSource::Path(_) => {
                 return Err("`path` needs an HTTP destination; use `id` or `query`".into());
             }
+            LookupSource::Before(_) => return Err(super::NEEDS_INTENT.into()),
             LookupSource::Row(query) | LookupSource::Rows(query) => {
                 Some(statement::as_json(query, is_single)?)
             }

@@ -10,7 +10,11 @@ use crate::tree::Node;
 
 impl<'p> Walk<'p> {
     pub(super) fn call(&mut self, function: &str, nodes: &'p [Node]) -> Term<'p> {
+        let read_before = self.fields.len();
         let arguments: Vec<Term<'p>> = nodes.iter().map(|node| self.term(node)).collect();
+        if function == "timestamp" {
+            self.times.extend_from_slice(&self.fields[read_before..]);
+        }
         let Some((first, others)) = arguments.split_first() else { return Term::new(Type::Null) };
         self.asks_for_types |= function == "type";
         if !self.require(first, accepted(function)) {

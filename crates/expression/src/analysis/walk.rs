@@ -23,6 +23,8 @@ pub struct Analysis {
     pub findings: Vec<Finding>,
     /// The fields of variables that it reads.
     pub fields: Vec<FieldRead>,
+    /// Those of them that it converts with `timestamp`.
+    pub times: Vec<FieldRead>,
     /// The variables and fields that it compares.
     pub comparisons: Vec<Comparison>,
     /// The path of the variable or field that is its result, or nothing if that is computed.
@@ -72,7 +74,8 @@ pub(super) struct Walk<'p> {
     variables: &'p dyn Fn(&str) -> Shape,
     locals: Vec<Term<'p>>,
     findings: Vec<Finding>,
-    fields: Vec<FieldRead>,
+    pub(super) fields: Vec<FieldRead>,
+    pub(super) times: Vec<FieldRead>,
     pub(super) comparisons: Vec<Comparison>,
     /// These do not count in an expression that asks for types, which expects several.
     pub(super) type_findings: Vec<Finding>,
@@ -94,6 +97,7 @@ pub fn analyse(
         locals: Vec::new(),
         findings: Vec::new(),
         fields: Vec::new(),
+        times: Vec::new(),
         comparisons: Vec::new(),
         type_findings: Vec::new(),
         asks_for_types: false,
@@ -115,6 +119,7 @@ pub fn analyse(
     Analysis {
         findings,
         fields,
+        times: walk.times,
         comparisons: walk.comparisons,
         path: result.path.unwrap_or_default(),
         shape: result.shape,

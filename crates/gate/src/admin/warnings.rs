@@ -78,6 +78,8 @@ fn unreadable(lookup: &Lookup, destination: Option<&Destination>) -> Option<Stri
         }
         LookupSource::Path(_) => (is_http, "`path` needs http or rest"),
         LookupSource::Row(_) | LookupSource::Rows(_) => (is_sql, "`query` needs postgres"),
+        // A policy cannot declare it.
+        LookupSource::Before(_) => return None,
     };
     (!fits).then(|| format!("destination `{name}` is of kind {}, and {needs}", connector.kind()))
 }

@@ -10,6 +10,7 @@ mod past;
 mod recent;
 mod replay;
 mod report;
+mod waiting;
 
 use std::sync::Arc;
 
@@ -23,6 +24,7 @@ use types::{LogTime, NamespaceId};
 pub use self::recent::recent_traffic;
 use self::replay::Replay;
 pub use self::report::{Change, ChangeKind, Example, NotJudged, PeopleDecided, Report};
+pub use self::waiting::{Waiting, waiting};
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
 

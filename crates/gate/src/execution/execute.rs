@@ -9,7 +9,7 @@ use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::intents::submit::TRIES_MAX;
 use crate::keys;
 use crate::people::caller::{Caller, CommandReply};

@@ -4,6 +4,7 @@ pub(crate) mod claim_queues;
 pub(crate) mod collector;
 pub(crate) mod command_batch;
 pub(crate) mod execute;
+pub(crate) mod judged_fields;
 pub(crate) mod notify;
 pub(crate) mod pending;
 pub(crate) mod run;

@@ -16,7 +16,7 @@ use types::{Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId,
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::CommandReply;
 

@@ -22,6 +22,7 @@ use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::labels::labels;
+use crate::intents::lookup_reader::Asker;
 use crate::intents::sameness::{by_value, place};
 use crate::people::caller::Caller;
 
@@ -85,8 +86,7 @@ impl Candidate {
                 now,
                 agent: Some(agent_view(&agent)),
                 context: context.as_ref(),
-                answers: &[],
-                submitted: None,
+                ..Inputs::default()
             },
         };
         let mut facts = in_force.facts_for(&subject, Some(agent.id));
@@ -188,6 +188,11 @@ impl Candidate {
         self.submit().proposal.verified_user().is_some()
     }
 
+    /// Who asks for its look-ups.
+    pub(crate) fn asker(&self) -> Asker<'_> {
+        Asker { intent: self.intent(), agent: Some(&self.agent), proposal: &self.submit().proposal }
+    }
+
     /// Its facts so far.
     pub(crate) fn facts(&self) -> &Facts {
         &self.submit().facts
@@ -197,7 +202,8 @@ impl Candidate {
     /// up the time or the room of the enforced ones.
     pub(crate) fn wanted(&self) -> &[LookupRequest] {
         // The ledger will block it, and such an agent must not make the gate read anything.
-        if !ledger::scope_reasons(&self.agent, &self.submit().proposal).is_empty() {
+        let (proposal, resembles) = (&self.submit().proposal, &self.facts().resembles);
+        if !ledger::scope_reasons(&self.agent, proposal, resembles).is_empty() {
             return &[];
         }
         match (self.facts().wanted(), &self.submit().shadow) {
@@ -219,7 +225,7 @@ impl Candidate {
             payload: &self.payload,
             metadata: self.metadata.as_ref(),
             has_rows: false,
-            inputs: Inputs { now: self.now, agent, context, answers, submitted: None },
+            inputs: Inputs { now: self.now, agent, context, answers, ..Inputs::default() },
         };
         let facts = in_force.facts_for(&subject, Some(self.agent.id));
         let shadow = in_force.shadow_facts(&subject);

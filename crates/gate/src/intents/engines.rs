@@ -7,7 +7,7 @@ use cluster_log::Log;
 use ledger::{Read, StandingBounds, StandingRow, query};
 use parking_lot::Mutex;
 use payload_views::{Declared, Outline};
-use payloads::{Payload, Subject};
+use payloads::{Inputs, Payload, Subject};
 use policy::facts::Shape;
 use policy::{Facts, PolicySet};
 use policy_compiler::{CompiledBounds, Engine};
@@ -167,8 +167,8 @@ impl InForce {
 
     fn facts_with_bounds(&self, subject: &Subject<'_>, bounds: &[&CompiledBounds]) -> Facts {
         let serving = self.serving(&subject.proposal.destination);
-        let declared = serving.and_then(|found| found.environment.as_deref());
-        let mut facts = self.engine.facts_with_bounds(subject, declared, bounds);
+        let (placed, declared) = self.at_destination(subject);
+        let mut facts = self.engine.facts_with_bounds(&placed, declared, bounds);
         facts.destinations_version = self.versions().1;
         facts.order_key = serving.and_then(|found| order_key(found, subject));
         facts
@@ -179,9 +179,23 @@ impl InForce {
         if self.engine.set().shadow_gates.is_empty() {
             return None;
         }
-        let serving = self.serving(&subject.proposal.destination);
-        let declared = serving.and_then(|found| found.environment.as_deref());
-        self.engine.shadow_facts(subject, declared).map(Box::new)
+        let (placed, declared) = self.at_destination(subject);
+        self.engine.shadow_facts(&placed, declared).map(Box::new)
+    }
+
+    /// The subject with the target that `before` is read at, and the environment that its
+    /// destination declares. A near miss without a destination has that of what it resembles.
+    fn at_destination<'a>(&'a self, subject: &Subject<'a>) -> (Subject<'a>, Option<&'a str>) {
+        let resource = &subject.proposal.destination;
+        let of_resembled = || {
+            self.destinations.as_ref()?;
+            let names = self.engine.resembled(resource, subject.metadata);
+            names.iter().find_map(|name| self.serving(name))
+        };
+        let found = self.serving(resource).or_else(of_resembled);
+        let target = found.filter(|found| found.reads_rows()).map(|found| found.name.as_str());
+        let placed = Subject { inputs: Inputs { target, ..subject.inputs }, ..*subject };
+        (placed, found.and_then(|found| found.environment.as_deref()))
     }
 }
 

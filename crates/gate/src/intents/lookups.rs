@@ -7,8 +7,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures::future::{BoxFuture, join_all};
-use serde_json::{Map, Value};
+use futures::future::join_all;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
@@ -16,75 +15,18 @@ use types::levels::LOOKUP_OPTIONS_LEVEL;
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{
-    Destination, Incomplete, IntentId, LookupAnswer, LookupRequest, LookupResult, NamespaceId,
-};
+use types::{Incomplete, LookupAnswer, LookupRequest, LookupResult, LookupSource, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::engines::InForce;
+use crate::intents::lookup_reader::{Asker, LookupReader};
 
 /// One chain decides a gate's `when`, and another one its rules.
 const ROUNDS_MAX: usize = 2 * LOOKUP_CHAIN_MAX;
 
 /// The characters of a failure that are kept.
 const FAILURE_CHARS_MAX: usize = 500;
-
-/// The current fields of each record, `None` if it does not exist; or why they were not read.
-pub type CurrentRows = Result<Vec<Option<Map<String, Value>>>, String>;
-
-/// Records of one resource that a rollback would restore.
-#[derive(Clone, Copy)]
-pub struct RecordsToRead<'a> {
-    /// Their resource.
-    pub resource: &'a str,
-    /// An intent that wrote some of them. Requests to the target name it.
-    pub intent: IntentId,
-    /// The metadata that the destination's templates read.
-    pub metadata: &'a Map<String, Value>,
-    /// Entries of a rollback's `records`.
-    pub records: &'a [Value],
-}
-
-/// How a table is related to others.
-#[derive(Default)]
-pub struct TableFacts {
-    /// The number of tables that it reaches through foreign keys, itself included. Unless they form
-    /// a cycle, a table is deeper than those that it refers to.
-    pub depth: u32,
-    /// The relations in which its rows may be stored. Other servers may use the same names.
-    pub storage: Vec<String>,
-}
-
-/// Performs the reads of look-ups.
-pub trait LookupReader: Send + Sync {
-    /// Reads once. The future may be dropped at any time.
-    fn read<'a>(
-        &'a self,
-        namespace: NamespaceId,
-        destination: &'a Destination,
-        request: &'a LookupRequest,
-    ) -> BoxFuture<'a, LookupResult>;
-
-    /// Reads the current values of records that a rollback would restore.
-    fn read_records<'a>(
-        &'a self,
-        _namespace: NamespaceId,
-        _destination: &'a Destination,
-        _records: RecordsToRead<'a>,
-    ) -> BoxFuture<'a, CurrentRows> {
-        Box::pin(async { Err("this node does not read records".to_owned()) })
-    }
-
-    /// How a destination's table is related to others; `None` if that is not known.
-    fn table_facts<'a>(
-        &'a self,
-        _namespace: NamespaceId,
-        _destination: &'a Destination,
-    ) -> BoxFuture<'a, Option<TableFacts>> {
-        Box::pin(async { None })
-    }
-}
 
 /// The look-ups of one intent that were read so far.
 pub struct Lookups<'g> {
@@ -135,12 +77,12 @@ impl Gate {
 impl Lookups<'_> {
     /// Reads what some facts [want](policy::Facts::wanted), all at once. Returns whether there are
     /// new answers, with which the facts must be extracted again.
-    pub async fn read(&mut self, wanted: &[LookupRequest]) -> bool {
+    pub async fn read(&mut self, asker: Asker<'_>, wanted: &[LookupRequest]) -> bool {
         if wanted.is_empty() || self.rounds == ROUNDS_MAX {
             return false;
         }
         self.rounds += 1;
-        let results = join_all(wanted.iter().map(|request| self.read_traced(request))).await;
+        let results = join_all(wanted.iter().map(|request| self.read_traced(asker, request))).await;
         let mut bytes = self.bytes();
         for (request, result) in wanted.iter().cloned().zip(results) {
             let result = bounded(result, &mut bytes);
@@ -165,11 +107,11 @@ impl Lookups<'_> {
         self.answers.iter().map(size).sum()
     }
 
-    async fn read_traced(&self, request: &LookupRequest) -> LookupResult {
+    async fn read_traced(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupResult {
         let mut span = Span::child("gate.lookup", SpanKind::Client, traces::current());
         span.set("gate.lookup.name", || request.name.clone());
         span.set(traces::DESTINATION, || request.destination.clone());
-        let result = traces::scope(span.context(), self.read_one(request)).await;
+        let result = traces::scope(span.context(), self.read_one(asker, request)).await;
         match result {
             LookupResult::Found(_) => span.set("gate.lookup.found", || true),
             LookupResult::NotFound => span.set("gate.lookup.found", || false),
@@ -178,7 +120,7 @@ impl Lookups<'_> {
         result
     }
 
-    async fn read_one(&self, request: &LookupRequest) -> LookupResult {
+    async fn read_one(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupResult {
         let name = &request.destination;
         let Some(destination) = self.in_force.destination(name) else {
             return LookupResult::Failed(format!(
@@ -189,6 +131,9 @@ impl Lookups<'_> {
             return LookupResult::Failed("this node cannot read destinations".into());
         };
         let reading = timeout_at(self.deadline, async {
+            if matches!(request.source, LookupSource::Before(_)) {
+                return reader.read_before(self.namespace, destination, request, asker).await;
+            }
             match self.at_level(request).await {
                 Ok(request) => reader.read(self.namespace, destination, &request).await,
                 Err(why) => LookupResult::Failed(why),

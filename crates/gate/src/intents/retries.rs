@@ -8,7 +8,7 @@ use types::{IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 
 /// The result of reading the look-ups of a held intent again.
 pub enum RetryReading {

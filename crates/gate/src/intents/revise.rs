@@ -62,7 +62,8 @@ impl Gate {
                 let content = query::content(state, namespace, id, head.revision)?;
                 let is_recorded = query::feature_level(state)? >= ledger::REVIEW_LEVEL;
                 let old = is_recorded.then_some(OldPayload { records: content.record_count });
-                Ok(Some((head.revision, old, Material::read(state, namespace, &head, content)?)))
+                let material = Material::read_open(state, (namespace, self.now()), &head, content)?;
+                Ok(Some((head.revision, old, material)))
             });
             let (stored, point) = stored.await?;
             check_level(self.feature_level()?, GUARDED_CALLS_LEVEL, "revising")?;

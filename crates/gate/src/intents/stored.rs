@@ -1,49 +1,55 @@
-//! The facts of a stored intent, extracted again for the active policy or for a new payload.
+//! What the facts of a stored intent are made from.
 
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ledger::{AgentRow, Content, Head, Read, StandingRow, TargetRow, query};
-use payload_views::Declared;
+use ledger::{AgentRow, Content, Head, LeafBody, Read, StandingRow, TargetRow, query};
 use payloads::{Inputs, Payload, Subject};
-use policy::Facts;
+use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
     IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal, TraceContext,
 };
 
 use crate::errors::GateError;
-use crate::handle::Gate;
 use crate::intents::candidate::agent_view;
-use crate::intents::describe::judging_policies;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
-use crate::intents::previews::{Chunks, with_rows};
+use crate::intents::lookup_reader::Asker;
+use crate::intents::rows_in_payload::with_rows;
 
 /// All that the facts of a stored intent are made from, apart from its look-ups.
 pub(crate) struct Material {
-    namespace: NamespaceId,
+    pub(super) namespace: NamespaceId,
+    intent: IntentId,
     pub(crate) proposal: Proposal,
     pub(crate) payload: Payload,
     /// See [`Inputs::submitted`].
     submitted: Option<Vec<u8>>,
-    metadata: Option<Value>,
+    pub(super) metadata: Option<Value>,
     context: Option<Value>,
     agent: Option<AgentRow>,
     /// The value that `now` had at the submit.
     now: LogTime,
+    /// See [`Inputs::write_time`].
+    write_time: Option<LogTime>,
+    /// The policies of the submit, if it is still open.
+    first_policies: Option<Arc<PolicySet>>,
     has_rows: bool,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
     /// Whether its look-ups are retried, after which a standing approval may cover it too.
-    is_retried: bool,
+    pub(super) is_retried: bool,
     /// The standing approval that allowed it, whose bounds may depend on look-ups.
     standing: Option<StandingRow>,
     /// Whether the stated count is that of a statement's preview, and not the agent's.
     is_count_measured: bool,
     /// Look-ups that are read again belong to the trace of the submit.
-    trace: Option<TraceContext>,
+    pub(super) trace: Option<TraceContext>,
 }
+
+/// A reading's number, and its number of chunks.
+pub(crate) type Chunks = (u32, u32);
 
 /// The target's rows of one reading, and how many rows a statement affects.
 pub(crate) struct Reading {
@@ -67,18 +73,6 @@ impl Reading {
     }
 }
 
-/// Which answers of look-ups new facts are made with.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Answers {
-    /// Those that the intent was judged with. Only what they lack is read, unless a blocking rule
-    /// could not be evaluated with them.
-    Stored,
-    /// All are read now.
-    Fresh,
-    /// All are read now, for a judgement that may release a held intent.
-    Retried,
-}
-
 impl Material {
     /// That of a stored intent, still without its payload.
     pub(crate) fn read(
@@ -94,6 +88,9 @@ impl Material {
         };
         Ok(Self {
             namespace,
+            intent: head.id,
+            write_time: None,
+            first_policies: None,
             standing,
             payload: Payload::Absent,
             submitted: None,
@@ -108,6 +105,27 @@ impl Material {
             trace: content.trace,
             proposal: content.proposal,
         })
+    }
+
+    /// The same for an intent that is still open, and is judged again at this time.
+    pub(crate) fn read_open(
+        state: &dyn Read,
+        (namespace, now): (NamespaceId, LogTime),
+        head: &Head,
+        content: Content,
+    ) -> Result<Self, GateError> {
+        let material = Self::read(state, namespace, head, content)?;
+        let version = match query::leaf(state, head.first_leaf)?.map(|(leaf, _)| leaf.body) {
+            Some(LeafBody::Submitted { policy_version, .. }) => Some(policy_version),
+            _ => None,
+        };
+        // The steps of an undo are judged in the same way under all policies.
+        let first_policies = match version.filter(|_| head.undo.is_none()) {
+            Some(0) => Some(Arc::new(PolicySet::empty())),
+            Some(version) => Some(state.compiled(namespace, version)?),
+            None => None,
+        };
+        Ok(Self { write_time: Some(now.max(material.now)), first_policies, ..material })
     }
 
     /// Adds the payload as it was submitted.
@@ -133,6 +151,11 @@ impl Material {
         self.agent.as_ref().map(|agent| agent.name.as_str())
     }
 
+    /// Who asks for its look-ups.
+    pub(super) fn asker(&self) -> Asker<'_> {
+        Asker { intent: self.intent, agent: self.agent.as_ref(), proposal: &self.proposal }
+    }
+
     pub(crate) fn subject<'a>(&'a self, answers: &'a [LookupAnswer]) -> Subject<'a> {
         let (agent, context) = (self.agent.as_ref().map(agent_view), self.context.as_ref());
         Subject {
@@ -147,6 +170,8 @@ impl Material {
                 context,
                 answers,
                 submitted: self.submitted.as_deref(),
+                write_time: self.write_time,
+                target: None,
             },
         }
     }
@@ -163,96 +188,10 @@ impl Material {
             // A statement that lists more ids than exist has not understated anything.
             facts.claimed_count = facts.count();
         }
-        facts
-    }
-}
-
-impl Gate {
-    /// Facts of a stored intent for the active version; `None` if the intent does not exist here.
-    pub(crate) async fn facts_again(
-        &self,
-        namespace: NamespaceId,
-        intent: IntentId,
-        answers: Answers,
-    ) -> Result<Option<Facts>, GateError> {
-        let (standing, _) = self.look(|state, _| {
-            let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            let preview = query::preview(state, namespace, intent)?;
-            let rows = preview.as_ref().and_then(|row| Some((row, row.standing(head.revision)?)));
-            Ok(rows.map(|(row, rows)| (row.number, rows.chunks)))
-        })?;
-        self.facts_with(namespace, intent, standing, answers).await
-    }
-
-    /// The same, with these chunks of the target's rows.
-    pub(crate) async fn facts_with(
-        &self,
-        namespace: NamespaceId,
-        intent: IntentId,
-        chunks: Option<Chunks>,
-        answers: Answers,
-    ) -> Result<Option<Facts>, GateError> {
-        // This comes first: a decision that replaces the one below is then by these policies, or
-        // by newer ones, for which the ledger refuses these facts.
-        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
-        let (stored, _) = self.look(|state, _| {
-            let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            let reading = chunks.map(|chunks| Reading::read(state, namespace, intent, chunks));
-            let (content, payload) =
-                query::content_and_payload(state, namespace, intent, head.revision)?;
-            let are_kept = answers == Answers::Stored && !content.decision.retries_lookups();
-            let known = match content.decision.lookups().filter(|_| are_kept) {
-                Some(digest) => query::lookups(state, namespace, intent, Some(digest))?,
-                None => None,
-            };
-            let judged_by = judging_policies(state, namespace, &content)?;
-            let material = Material::read(state, namespace, &head, content)?;
-            Ok(Some((material, payload, reading.transpose()?, known, judged_by)))
-        })?;
-        let Some((mut material, payload, reading, known, judged_by)) = stored else {
-            return Ok(None);
-        };
-        material.is_retried = answers == Answers::Retried;
-        let bytes = payload.as_ref().map_or(0, Vec::len);
-        let active = in_force.clone();
-        let restore = move || {
-            material.add_payload(payload.as_deref());
-            let shape =
-                active.shape(&material.proposal, &material.payload, material.metadata.as_ref());
-            let meanings = |set| Declared::read(set, &material.proposal, &material.payload);
-            let has_other_meanings = judged_by.digest != active.engine.set().digest
-                && !meanings(&judged_by).means_the_same(&meanings(active.engine.set()));
-            if let Some(reading) = reading {
-                material.add_reading(reading);
-            }
-            (material, shape, has_other_meanings)
-        };
-        let (material, shape, has_other_meanings) = self.pool().run(bytes, restore).await?;
-        let known = known.map(|row| row.answers).unwrap_or_default();
-        let facts = self.facts_from(in_force, material, bytes, known).await?;
-        Ok(Some(Facts { shape: Some(shape), has_other_meanings, ..facts }))
-    }
-
-    /// Extracts facts, and reads the look-ups that are not `known`.
-    pub(crate) async fn facts_from(
-        &self,
-        in_force: InForce,
-        material: Material,
-        payload_bytes: usize,
-        known: Vec<LookupAnswer>,
-    ) -> Result<Facts, GateError> {
-        let mut lookups = self.lookups_after(material.namespace, &in_force, known);
-        let material = Arc::new(material);
-        loop {
-            let (own, in_force, answers) = (material.clone(), in_force.clone(), lookups.answers());
-            let extract = move || own.facts(&in_force, &answers);
-            let facts = self.pool().run(payload_bytes + lookups.bytes(), extract).await?;
-            if !traces::scope(material.trace, lookups.read(facts.wanted())).await {
-                // Dropping a large payload takes time too.
-                self.pool().run(payload_bytes, move || drop(material)).await?;
-                return Ok(facts);
-            }
+        if let Some(first) = &self.first_policies {
+            facts.note_new_order_rules(in_force.engine.set(), first);
         }
+        facts
     }
 }
 

@@ -14,7 +14,7 @@ use crate::errors::GateError;
 use crate::fleet::turns;
 use crate::handle::Gate;
 use crate::intents::candidate::{Candidate, SubmitRequest};
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Attempts per request before it fails.
@@ -211,7 +211,7 @@ impl Gate {
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
         let known = candidate.facts().answers().to_vec();
         let mut lookups = self.lookups_after(caller.namespace, &in_force, known);
-        while lookups.read(candidate.wanted()).await {
+        while lookups.read(candidate.asker(), candidate.wanted()).await {
             let (in_force, answers) = (in_force.clone(), lookups.answers());
             let bytes = candidate.bytes + lookups.bytes();
             let again = move || candidate.with_answers(&in_force, &answers).encoded();

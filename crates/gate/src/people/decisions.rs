@@ -10,7 +10,7 @@ use types::{AgentId, Digest, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::intents::submit::{DecideRequest, TRIES_MAX};
 use crate::people::caller::{Acting, Caller, CommandReply};
 
@@ -42,8 +42,8 @@ impl Gate {
                 return Ok(answer);
             }
             if !self.add_facts(caller.namespace, &mut many.intents).await? {
-                let why = "policy has changed, and these are too large to be judged again \
-                           together; decide fewer at once";
+                let why = "their rules must be evaluated again, and they are too large to be \
+                           judged together; decide fewer at once";
                 let refusal = Refusal::People(PeopleRefusal::Invalid("intents".into(), why.into()));
                 return Ok(CommandReply { reply: Reply::Refused(refusal), ..answer });
             }
@@ -114,7 +114,8 @@ impl Gate {
                 let judged_by = (content.decision.policy_version, content.decision.destination);
                 Ok(judged_by == (version, serving.map(|found| found.digest))
                     && !content.decision.grounds.as_ref().is_some_and(|old| old.lacks_accounts())
-                    && !content.decision.retries_lookups())
+                    && !content.decision.retries_lookups()
+                    && !content.decision.is_volatile())
             })?;
             if !is_current {
                 selected.facts = self

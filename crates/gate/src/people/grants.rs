@@ -10,7 +10,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::ids::salt;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 

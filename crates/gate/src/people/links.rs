@@ -10,7 +10,7 @@ use types::IntentId;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::stored::Answers;
+use crate::intents::open_intent::Answers;
 use crate::intents::submit::{DecideRequest, TRIES_MAX};
 use crate::keys;
 use crate::people::caller::{Caller, CommandReply};

@@ -16,7 +16,7 @@ use super::net::NetChange;
 use super::results::{RecordResult, RecordState};
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::lookups::{CurrentRows, RecordsToRead, TableFacts};
+use crate::intents::lookup_reader::{CurrentRows, RecordsToRead, TableFacts};
 
 /// How long a plan waits for targets to describe their tables.
 const READING_MAX: Duration = Duration::from_secs(10);

@@ -15,7 +15,7 @@ mod results;
 mod tests;
 mod write;
 
-pub use crate::intents::lookups::{CurrentRows, RecordsToRead, TableFacts};
+pub use crate::intents::lookup_reader::{CurrentRows, RecordsToRead, TableFacts};
 pub use account::listed_fields;
 pub use hints::Hints;
 pub use history::{History, Unrestorable};

@@ -42,7 +42,7 @@ enum Forecast {
     Passes,
     /// A rule cannot read it, so people decide.
     Warned(String),
-    /// It depends on look-ups, which are read when the step is submitted.
+    /// It depends on look-ups or on `before`, which are read when the step is submitted.
     Unknown,
     Blocked(String),
 }
@@ -131,6 +131,7 @@ impl Cutter<'_> {
         let mut objection = query::step_objection(&state, namespace, agent, now, facts.clone())?;
         query::explain_blocked_rollback(state, namespace, &proposal, objection.as_mut_slice())?;
         Ok(match objection {
+            None if facts.is_volatile() => Forecast::Unknown,
             None => Forecast::Passes,
             Some(reason) if reason.outcome == Outcome::Hold && reason.rule != BLOCK_UNCHECKED => {
                 Forecast::Warned(format!("A blocking rule was not checked. {}", reason.message))

@@ -14,6 +14,7 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use types::codec::decode;
+use types::levels::PRESENT_RULES_LEVEL;
 use types::limits::{APPROVALS_MAX, FREEZES_MAX};
 use types::{
     AgentId, AgentStatus, Freezable, FreezeId, FreezeScope, LogTime, NamespaceId, Phase, Role,
@@ -351,6 +352,7 @@ struct Subject {
     claimed: Option<u64>,
     /// Whether it is a step of an undo of its own agent's writes.
     undoes_own_writes: bool,
+    ignores_case: bool,
 }
 
 impl Subject {
@@ -373,6 +375,7 @@ impl Subject {
                 Some(undo) => undo_row(ledger, namespace, undo)?.has_own_writes,
                 None => false,
             },
+            ignores_case: state::feature_level(ledger)? >= PRESENT_RULES_LEVEL,
         })
     }
 
@@ -396,7 +399,8 @@ impl Subject {
         Ok(false)
     }
 
-    /// Whether a scope covers it under one version of the documents, also where that is unclear.
+    /// Whether a scope covers it, or a resource that it resembles, under one version of the
+    /// documents, also where that is unclear.
     fn fits(
         &self,
         ledger: &(impl Read + ?Sized),
@@ -404,18 +408,25 @@ impl Subject {
         version: Option<u64>,
         or_unclear: bool,
     ) -> Result<bool, Fault> {
-        let resource = &self.content.proposal.destination;
-        let serving = settings::serving_in(ledger, self.namespace, version, resource)?;
-        let declared = serving.as_ref().and_then(|found| found.environment.as_deref());
-        let environment = declared.or(self.content.environment.as_deref());
-        let is_unclear = environment.is_none() && matches!(scope, FreezeScope::Environment(_));
-        let intent = Freezable {
-            agent: self.agent,
-            resource,
-            destination: serving.as_ref().map(|found| found.name.as_str()),
-            environment,
-        };
-        Ok((or_unclear || !is_unclear) && scope.covers(&intent))
+        for resource in
+            [&self.content.proposal.destination].into_iter().chain(&self.content.resembles)
+        {
+            let serving = settings::serving_in(ledger, self.namespace, version, resource)?;
+            let declared = serving.as_ref().and_then(|found| found.environment.as_deref());
+            let environment = declared.or(self.content.environment.as_deref());
+            let is_unclear = environment.is_none() && matches!(scope, FreezeScope::Environment(_));
+            let intent = Freezable {
+                agent: self.agent,
+                resource,
+                destination: serving.as_ref().map(|found| found.name.as_str()),
+                environment,
+                ignores_case: self.ignores_case,
+            };
+            if (or_unclear || !is_unclear) && scope.covers(&intent) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
 

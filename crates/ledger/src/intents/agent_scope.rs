@@ -10,6 +10,7 @@ use alloc::vec::Vec;
 use types::levels::{AGENT_SCOPE_LEVEL, UNDO_LEVEL};
 use types::{Outcome, Proposal, Reason, Role, RuleSource, SourceLocation, glob};
 
+use crate::command::Submit;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::AgentRow;
@@ -17,10 +18,11 @@ use crate::rows::AgentRow;
 pub(super) const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
 pub(super) const POLICY_NOT_ALLOWED: &str = "policy_not_allowed";
 
-/// Why an agent's registration blocks a proposal. The list is empty if it does not.
+/// Why an agent's registration blocks a proposal, which `resembles` some other resources. The list
+/// is empty if it does not.
 #[must_use]
-pub fn scope_reasons(agent: &AgentRow, proposal: &Proposal) -> Vec<Reason> {
-    reasons(agent, proposal, agent.role == Role::Reviewer)
+pub fn scope_reasons(agent: &AgentRow, proposal: &Proposal, resembles: &[String]) -> Vec<Reason> {
+    reasons(agent, proposal, resembles, agent.role == Role::Reviewer)
 }
 
 /// What an agent's registration says of a submit, at the cluster's feature level.
@@ -34,17 +36,22 @@ impl ScopeCheck {
     pub(crate) fn new(
         ledger: &impl Read,
         agent: &AgentRow,
-        proposal: &Proposal,
+        Submit { proposal, facts, .. }: &Submit,
     ) -> Result<Self, Fault> {
         let has_patterns =
             agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
-        let reasons = reasons(agent, proposal, has_patterns);
+        let reasons = reasons(agent, proposal, &facts.resembles, has_patterns);
         let skips_rules = !reasons.is_empty() && state::feature_level(ledger)? >= AGENT_SCOPE_LEVEL;
         Ok(Self { reasons, skips_rules })
     }
 }
 
-fn reasons(agent: &AgentRow, proposal: &Proposal, has_patterns: bool) -> Vec<Reason> {
+fn reasons(
+    agent: &AgentRow,
+    proposal: &Proposal,
+    resembles: &[String],
+    has_patterns: bool,
+) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut block = |rule: &str, message: String| {
         reasons.push(Reason {
@@ -55,12 +62,16 @@ fn reasons(agent: &AgentRow, proposal: &Proposal, has_patterns: bool) -> Vec<Rea
             place: SourceLocation::default(),
             hits: Vec::new(),
             hits_total: 0,
+            identity: None,
         });
     };
-    let destination = &proposal.destination;
-    let covers =
-        |one: &String| one == destination || (has_patterns && glob::matches(one, destination));
-    if !agent.allowed_destinations.is_empty() && !agent.allowed_destinations.iter().any(covers) {
+    let allowed = &agent.allowed_destinations;
+    let may_use = |name: &String| {
+        allowed.is_empty()
+            || allowed.iter().any(|one| one == name || (has_patterns && glob::matches(one, name)))
+    };
+    let mut resources = [&proposal.destination].into_iter().chain(resembles);
+    if let Some(destination) = resources.find(|name| !may_use(name)) {
         block(
             DESTINATION_NOT_ALLOWED,
             format!("Agent {} may not use destination '{destination}'", agent.name),

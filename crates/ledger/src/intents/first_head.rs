@@ -62,5 +62,7 @@ pub(super) fn first_head(
         repeat_binding: None,
         stated_join_key: None,
         key_lifetime_ms: None,
+        revokes: None,
+        revocations: None,
     }
 }

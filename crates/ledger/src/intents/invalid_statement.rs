@@ -39,6 +39,7 @@ pub(crate) fn block(now: LogTime, head: &Head, decision: Decision, row: PreviewR
         place: types::SourceLocation::default(),
         hits: Vec::new(),
         hits_total: 0,
+        identity: None,
     };
     let judgement = Judgement {
         decision: Decision { outcome: Outcome::Block, reasons: alloc::vec![reason], ..decision },

@@ -11,6 +11,7 @@ use policy::{
 use types::codec::{decode, encode};
 use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
+use crate::admin::settings;
 use crate::decoded;
 use crate::query::{intents, state};
 use crate::quota::rates::Counted;
@@ -27,6 +28,30 @@ pub(crate) struct PolicyInForce {
     pub(crate) version: u64,
     pub(crate) digest: Option<Digest>,
     pub(crate) set: Arc<PolicySet>,
+}
+
+impl PolicyInForce {
+    /// Whether some facts were made for these policies and for the destinations in force.
+    pub(crate) fn fits(
+        &self,
+        ledger: &impl Read,
+        namespace: NamespaceId,
+        facts: &Facts,
+    ) -> Result<bool, Fault> {
+        let destinations = settings::destinations_version(ledger, namespace)?;
+        Ok((facts.policy_version, facts.destinations_version) == (self.version, destinations))
+    }
+
+    /// These facts, if there are any and they [fit](Self::fits).
+    pub(crate) fn current<'f>(
+        &self,
+        ledger: &impl Read,
+        namespace: NamespaceId,
+        facts: Option<&'f Facts>,
+    ) -> Result<Option<&'f Facts>, Fault> {
+        let Some(facts) = facts else { return Ok(None) };
+        Ok(self.fits(ledger, namespace, facts)?.then_some(facts))
+    }
 }
 
 /// The judgement of policy on one submit.

@@ -83,6 +83,7 @@ pub(crate) fn reason(rule: &str, message: String) -> Reason {
         place: SourceLocation::default(),
         hits: Vec::new(),
         hits_total: 0,
+        identity: None,
     }
 }
 
@@ -316,11 +317,7 @@ impl Judged {
     ) -> Result<Result<Self, u64>, Stop> {
         let Context { ledger, namespace, stamp } = *context;
         let policy = policy_in_force(ledger, namespace)?;
-        let destinations = settings::destinations_version(ledger, namespace)?;
-        let made_for_now = |facts: &&policy::Facts| {
-            facts.policy_version == policy.version && facts.destinations_version == destinations
-        };
-        let Some(facts) = facts.filter(made_for_now) else {
+        let Some(facts) = policy.current(ledger, namespace, facts)? else {
             return Ok(Err(policy.version));
         };
         let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;

@@ -64,10 +64,7 @@ pub(crate) fn revise(
     }
     let policy = policy_in_force(ledger, namespace)?;
     let facts = &command.facts;
-    let made_for_now = command.based_on == head.revision
-        && facts.policy_version == policy.version
-        && facts.destinations_version == settings::destinations_version(ledger, namespace)?;
-    if !made_for_now {
+    if command.based_on != head.revision || !policy.fits(ledger, namespace, facts)? {
         return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
     }
     let mut judged = judge_revision(ledger, namespace, &head, stamp.time, &policy, facts)?;

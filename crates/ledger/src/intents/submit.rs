@@ -110,17 +110,14 @@ fn check_facts(
     policy: &PolicyInForce,
 ) -> Result<Option<Reply>, Stop> {
     let Submission { command, agent, .. } = *submission;
-    let destinations = settings::destinations_version(context.ledger, context.namespace)?;
-    let made_for_now = command.facts.policy_version == policy.version
-        && command.facts.destinations_version == destinations;
-    if !made_for_now {
+    if !policy.fits(context.ledger, context.namespace, &command.facts)? {
         return Ok(Some(Reply::FactsNeeded { version: policy.version }));
     }
     if command.facts.peer_uncovered {
         return Err(Refusal::NothingCovers.into());
     }
     match &command.facts.profile_fault {
-        Some(fault) if !ScopeCheck::new(context.ledger, agent, &command.proposal)?.skips_rules => {
+        Some(fault) if !ScopeCheck::new(context.ledger, agent, command)?.skips_rules => {
             Err(Refusal::Profile(fault.clone()).into())
         }
         _ => Ok(None),
@@ -139,7 +136,7 @@ fn judge_new(
     let (proposal, destinations) = (&command.proposal, command.facts.destinations_version);
     let (undoes, bound_key) = (proposal.undoes, bound_key_digest(agent.id, proposal));
     let facts = &command.facts;
-    let scope = ScopeCheck::new(ledger, agent, proposal)?;
+    let scope = ScopeCheck::new(ledger, agent, command)?;
     let mut judged = judgement(ledger, stamp, envelope, (command, agent), &scope, policy)?;
     if judged.outcome == Outcome::Duplicate
         && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
@@ -238,8 +235,10 @@ pub(crate) fn judgement(
         judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
     }
     // No `when` was evaluated, so any gate of the resource may be meant.
-    if scope.skips_rules || facts.trigger_unmatched || facts.breaks_schema() {
-        let gates = policy.set.restricting_gates(&command.proposal.destination, None);
+    let skips_gates = facts.trigger_unmatched && !facts.identifies_reasons;
+    if scope.skips_rules || skips_gates || facts.breaks_schema() {
+        let resources = [&command.proposal.destination].into_iter().chain(&facts.resembles);
+        let gates = resources.flat_map(|resource| policy.set.restricting_gates(resource, None));
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
     if !scope.skips_rules {
@@ -336,6 +335,7 @@ pub(crate) fn content(
         trace: command.trace,
         labels: command.labels.clone(),
         place: None,
+        resembles: command.facts.resembles.clone(),
     };
     (content, reads_rows)
 }

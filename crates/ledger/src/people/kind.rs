@@ -53,6 +53,10 @@ impl<'k> KindOf<'k> {
     /// Equal for intents of one kind.
     #[must_use]
     pub fn digest(&self, shape: Shape) -> Digest {
+        self.digest_with(shape, by_identity)
+    }
+
+    fn digest_with(&self, shape: Shape, name_condition: fn(&Reason) -> Vec<u8>) -> Digest {
         let Proposal { destination, action, trigger, policy, profile, undoes, .. } = self.proposal;
         let asked =
             (destination, action, trigger, policy, profile, undoes.is_some(), self.environment);
@@ -62,7 +66,7 @@ impl<'k> KindOf<'k> {
         let mut all = encode(&(self.agent, asked, judged, shape, self.records.is_some(), loses));
         // A gate may have many conditions under one key. Each is a kind of its own.
         for condition in self.holding().filter(|reason| reason.rule == REQUIRE_APPROVAL_WHEN) {
-            all.extend(encode(&condition.message));
+            all.extend(name_condition(condition));
         }
         // An exceeded budget or an error is not like an intent that only a threshold holds.
         if self.decision.grounds.as_ref().is_some_and(|grounds| grounds.needs_people()) {
@@ -81,9 +85,24 @@ impl<'k> KindOf<'k> {
     /// Operations count from [`REVIEW_LEVEL`] on. A standing approval from before was given without
     /// them, so from then on it covers no intent that has any.
     pub(crate) fn scope(&self, shape: Shape, level: u32) -> Digest {
+        self.scope_with(shape, level, by_identity)
+    }
+
+    /// The scope of a standing approval whose sample was held before reasons had an identity.
+    pub(crate) fn scope_by_messages(&self, shape: Shape, level: u32) -> Digest {
+        self.scope_with(shape, level, by_message)
+    }
+
+    fn scope_with(
+        &self,
+        shape: Shape,
+        level: u32,
+        name_condition: fn(&Reason) -> Vec<u8>,
+    ) -> Digest {
         let shape =
             Shape { operations: shape.operations.filter(|_| level >= REVIEW_LEVEL), ..shape };
-        let mut scope = encode(&(self.digest(shape), &self.proposal.on_behalf_of));
+        let mut scope =
+            encode(&(self.digest_with(shape, name_condition), &self.proposal.on_behalf_of));
         // What was granted for a verified user does not cover an intent that only names them.
         scope.extend(self.proposal.on_behalf_of_verified.map(u8::from));
         Digest::of(&scope)
@@ -106,4 +125,12 @@ impl<'k> KindOf<'k> {
             None
         }
     }
+}
+
+fn by_identity(condition: &Reason) -> Vec<u8> {
+    condition.identity.as_ref().map_or_else(|| by_message(condition), encode)
+}
+
+fn by_message(condition: &Reason) -> Vec<u8> {
+    encode(&condition.message)
 }

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::ApprovalRule;
+use policy::bindings::PinnedRecord;
 use policy::budgets::Quantity;
 use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
@@ -202,6 +203,9 @@ pub struct StandingRow {
     /// The sum of the amounts that it has allowed, if it has a total and was used.
     #[n(17)]
     pub used_total: Option<Quantity>,
+    /// The pinned values of the records that `like` looked up; from feature level 17 on.
+    #[cbor(n(18), skip_if = "Vec::is_empty")]
+    pub pins: Vec<PinnedRecord>,
 }
 
 /// One reviewer may approve in the place of another.

@@ -97,13 +97,9 @@ fn create(
     }
     preview::is_read(ledger, namespace, &head)?;
     check_digest(&head, Some(new.like.digest))?;
-    let version = policy_in_force(ledger, namespace)?.version;
-    let destinations = settings::destinations_version(ledger, namespace)?;
-    let made_for_now = |facts: &&Facts| {
-        facts.policy_version == version && facts.destinations_version == destinations
-    };
-    let Some(facts) = new.like.facts.as_deref().filter(made_for_now) else {
-        return Ok(Transition::reply(Reply::FactsNeeded { version }));
+    let policy = policy_in_force(ledger, namespace)?;
+    let Some(facts) = policy.current(ledger, namespace, new.like.facts.as_deref())? else {
+        return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
     };
     let content = state::content(ledger, namespace, id, head.revision)?;
     let counts =
@@ -134,6 +130,7 @@ fn create(
         knows_operations: level >= REVIEW_LEVEL,
         bounds: new.bounds.clone(),
         used_total: None,
+        pins: facts.pins().to_vec(),
     };
     let room = room_for(head.agent, stored, namespace, now)?;
     let created = PeopleEvent::StandingCreated(row.clone(), Actor::of(&by.0, new.reason.as_ref()));

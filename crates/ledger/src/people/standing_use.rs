@@ -6,6 +6,7 @@
 use alloc::boxed::Box;
 use alloc::format;
 
+use policy::bindings::have_changed;
 use policy::{ApprovalRule, Facts};
 use types::levels::{RELEASE_CHECKS_LEVEL, REVIEW_LEVEL};
 use types::{IntentId, LogTime, NamespaceId, Outcome, Reason};
@@ -65,8 +66,8 @@ pub(crate) fn cover(
         Some(shape) => shape,
     };
     let level = state::feature_level(ledger)?;
-    let scope = kind.scope(shape, level);
-    open.retain(|row| row.scope == scope);
+    let scopes = [kind.scope(shape, level), kind.scope_by_messages(shape, level)];
+    open.retain(|row| scopes.contains(&row.scope) && !have_changed(&row.pins, facts.pins()));
     // Whoever sees a standing approval also sees the total of what it has covered.
     open.retain(|row| !rule.restricts_more_than(&row.rule));
     if level >= REVIEW_LEVEL && was_rejected(ledger, (namespace, now), content, &open)? {

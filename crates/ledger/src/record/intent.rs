@@ -226,6 +226,7 @@ impl<R: Read> Recorder<R> {
             self.want_no_rows(namespace, id)?;
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
+        self.follow_rollback(namespace, &mut head, phase)?;
         self.follow_in_shadow((namespace, stamp.time), &mut head, phase)?;
         head.standing.take_if(|_| phase == Phase::Held);
         if phase.is_terminal() {

@@ -53,6 +53,7 @@ impl<R: Read> Recorder<R> {
             Event::RollbackBegan { intent, rollback, by, name } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
                 head.undone_by = Some(*rollback);
+                self.note_undone(namespace, &head, *rollback)?;
                 self.ledger.put(table::intent(namespace, *intent), encode(&head));
                 let detail = LeafDetail { actor_name: Some(name.clone()), ..LeafDetail::default() };
                 let body = LeafBody::RollbackBegan(*rollback);

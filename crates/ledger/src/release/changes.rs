@@ -5,11 +5,11 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use policy::bindings::{Binding, BoundBy};
+use policy::bindings::{Binding, BoundBy, have_changed};
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Window};
 use policy::judge::BLOCK_UNCHECKED;
 use policy::{Facts, PolicySet, RuleKind};
-use types::{Digest, Outcome, Phase, Reason, RuleSource};
+use types::{Digest, Outcome, Phase, Reason};
 
 use crate::identities::Vote;
 use crate::intents::judge::Judged;
@@ -53,20 +53,8 @@ impl<R: Read> Comparison<'_, R> {
 
     /// Whether a reason is an objection that the earlier decision did not show. A rule may move.
     pub(super) fn is_unseen(&self, reason: &Reason) -> bool {
-        let is_it =
-            |shown: &Reason| *shown == Reason { place: shown.place.clone(), ..reason.clone() };
-        reason.outcome > Outcome::Allow && !self.earlier.reasons.iter().any(is_it)
-    }
-
-    /// Whether a judgement has an objection that was not shown, even under its gate's former name.
-    pub(super) fn has_unseen_reason(&self, set: &PolicySet, judged: &Judged) -> bool {
-        let before_renaming = |reason: &Reason| {
-            let RuleSource::Gate(name) = &reason.source else { return None };
-            let former = set.gates.iter().find(|gate| gate.name == *name)?.formerly.clone()?;
-            Some(Reason { source: RuleSource::Gate(former), ..reason.clone() })
-        };
-        let mut unseen = judged.reasons.iter().filter(|reason| self.is_unseen(reason));
-        unseen.any(|reason| before_renaming(reason).is_none_or(|old| self.is_unseen(&old)))
+        reason.outcome > Outcome::Allow
+            && !self.earlier.reasons.iter().any(|shown| shown.is_same_as(reason))
     }
 
     /// Whether a looked-up value differs that the approval is bound to. If the rules have changed
@@ -86,16 +74,23 @@ impl<R: Read> Comparison<'_, R> {
             || bindings(now).any(|new| is_bound(new, &judged.reasons) && lacks(earlier, new))
     }
 
-    /// Whether other answers put the intent outside the bounds of its standing approval.
-    /// The bounds of one that is no longer stored cannot be checked.
+    /// Whether other answers put the intent outside the bounds or the pins of its standing
+    /// approval. The bounds of one that is no longer stored cannot be checked.
     pub(super) fn leaves_standing_bounds(&self, facts: &Facts) -> Result<bool, Fault> {
-        let has_changed = |_: &_| answers_digest(facts.answers()) != self.earlier.lookups();
+        let has_changed = |_: &_| facts.is_volatile() || self.has_other_answers(facts);
         let Some(id) = self.head.standing.filter(has_changed) else { return Ok(false) };
         let Context { ledger, namespace, .. } = *self.context;
         let stored = standing_approval(ledger, namespace, self.head.agent, id)?;
+        if stored.as_ref().is_some_and(|row| have_changed(&row.pins, facts.pins())) {
+            return Ok(true);
+        }
         let is_unbounded = stored.is_some_and(|row| row.bounds.is_none());
         let mut checks = facts.bounds.iter().flatten();
         Ok(!is_unbounded && !checks.any(|check| check.standing == id && check.amount.is_some()))
+    }
+
+    pub(super) fn has_other_answers(&self, facts: &Facts) -> bool {
+        answers_digest(facts.answers()) != self.earlier.lookups()
     }
 
     /// Whether look-ups that were read again lead to another objection, another amount or key, or a
@@ -169,14 +164,14 @@ impl<R: Read> Comparison<'_, R> {
         };
         let set = self.context.ledger.compiled(self.context.namespace, grounds.policy_version)?;
         let orders = grounds.stakes.iter().filter_map(|stake| match &stake.rule(&set)?.kind {
-            RuleKind::Order(order) => Some((order, &stake.charges)),
+            RuleKind::Order(order) => Some((order, stake)),
             _ => None,
         });
-        for (order, charges) in orders {
+        for (order, stake) in orders {
             let own = Pending::releasing(self.head, self.earlier.grounds.as_deref());
-            for charge in charges {
+            for charge in &stake.charges {
                 if let Some((ids, _)) = self.checker(&own).against_order(order, charge)?
-                    && (order.blocks || !self.are_shown(&ids))
+                    && (stake.blocks(&set) || !self.are_shown(&ids))
                 {
                     return Ok(true);
                 }

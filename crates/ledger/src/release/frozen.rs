@@ -11,6 +11,7 @@ use types::{Outcome, Phase};
 
 use crate::intents::judge::{Judged, judge_again, policy_in_force};
 use crate::intents::preview;
+use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::changes::{Comparison, has_other_groups};
 use crate::release::context::Context;
@@ -24,6 +25,11 @@ use crate::transition::Transition;
 
 const LOOKUPS_CHANGED: &str = "The look-ups were read again before the intent ran, and the \
                                approval does not cover what the rules say now";
+
+/// Up to level 15, the votes of a standing approval need not meet the rule of what it covers.
+pub(super) fn standing_ignores_own_rule(ledger: &impl Read) -> Result<bool, Fault> {
+    Ok(!state::has_release_checks(ledger)?)
+}
 
 /// The transition that takes the place of a vote or a claim at level 16, if there is one.
 pub(super) fn level_16(
@@ -42,7 +48,7 @@ pub(super) fn level_16(
     if review.has_same_versions(&policy) && !must_judge {
         return Ok(review.refusal());
     }
-    let Some(facts) = review.current(&policy, facts)? else {
+    let Some(facts) = policy.current(ledger, namespace, facts)? else {
         return Ok(Some(Transition::reply(Reply::FactsNeeded { version: policy.version })));
     };
     if let Some(id) = head.step_of() {
@@ -99,7 +105,7 @@ pub(super) fn level_15(
     if review.has_same_versions(&policy) && !review.reads_again {
         return Ok(refusal(&review));
     }
-    let Some(facts) = review.current(&policy, facts)? else {
+    let Some(facts) = policy.current(ledger, namespace, facts)? else {
         return Ok(Some(Transition::reply(Reply::FactsNeeded { version: policy.version })));
     };
     let must_judge = review.has_unseen_destination() || review.reads_again;

@@ -73,8 +73,8 @@ pub(crate) fn decide(
         Request::Policy(decision) => Verdict::released_if(decision.outcome == Outcome::Allow),
         Request::Standing { rule, grant } => {
             let meets = |rule| is_met(context, Ballot { rule, since: None, votes: &grant.votes });
-            let counts_own_rule = state::has_release_checks(context.ledger)?;
-            Verdict::released_if(meets(&grant.rule)? && (!counts_own_rule || meets(rule)?))
+            let is_exempt = frozen::standing_ignores_own_rule(context.ledger)?;
+            Verdict::released_if(meets(&grant.rule)? && (is_exempt || meets(rule)?))
         }
         Request::Votes { intent, votes, pending } => {
             if !is_met(context, Ballot { votes, ..Ballot::of(intent.head) })? {

@@ -8,8 +8,8 @@ use alloc::boxed::Box;
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
-use policy::budgets::{Budget, Charge, Quantity};
-use policy::{Facts, PolicySet, RuleKind};
+use policy::budgets::{AccountGroup, Budget, Charge, Quantity};
+use policy::{Facts, PolicySet, Rule, RuleKind};
 use types::{Digest, IntentId, LogTime, Phase};
 
 use crate::event::Event;
@@ -35,8 +35,8 @@ pub(super) struct Rebooking {
     pub(super) pending: Pending,
     /// Whether people have approved every objection that remains.
     pub(super) fits: bool,
-    /// The accounts whose budgets were edited so that they may be stricter.
-    pub(super) tightened: BTreeSet<Digest>,
+    /// The accounts whose budgets are new, or were edited so that they may be stricter.
+    pub(super) changed: BTreeSet<Digest>,
 }
 
 /// A charge with the budget that it is for.
@@ -65,10 +65,11 @@ impl Rebooking {
         facts: &Facts,
     ) -> Result<Option<Self>, Fault> {
         let (context, head) = (review.context, review.head);
+        if head.phase == Phase::Held {
+            return Ok(None);
+        }
         let earlier = review.content.decision.grounds.as_deref();
-        let grounds = Grounds::replacing(earlier, facts).filter(|_| head.phase != Phase::Held);
-        let Some(grounds) = grounds else { return Ok(None) };
-        let earlier = earlier.filter(|old| old.touches_accounts());
+        let Some(grounds) = Grounds::replacing(earlier, facts) else { return Ok(None) };
         let old_set = earlier
             .map(|old| context.ledger.compiled(context.namespace, old.policy_version))
             .transpose()?;
@@ -92,10 +93,14 @@ impl Rebooking {
             // A hard limit applies even if its gate's `when` is unknown.
             stake.may_block = true;
         }
-        let is_tightened =
-            |new: &&Demand<'_>| booking(new).is_some_and(|old| new.is_stricter_than(old));
-        let tightened =
-            demands.values().filter(is_tightened).map(|new| new.charge.account).collect();
+        let old_groups = old_set.as_deref().map(groups).unwrap_or_default();
+        let is_new = |new: &Demand<'_>| {
+            !old_groups.contains(&AccountGroup::from_account(&new.charge.account))
+        };
+        let is_changed = |new: &&Demand<'_>| {
+            booking(new).map_or_else(|| is_new(new), |old| new.is_stricter_than(old))
+        };
+        let changed = demands.values().filter(is_changed).map(|new| new.charge.account).collect();
         let mut room = Room {
             context,
             demands,
@@ -114,7 +119,7 @@ impl Rebooking {
             room.leave_out_waiting(head.id, facts.policy_version)?;
             (pending, fits) = check(&room)?;
         }
-        Ok(Some(Self { grounds, pending, fits, tightened }))
+        Ok(Some(Self { grounds, pending, fits, changed }))
     }
 
     pub(super) fn event(self, intent: IntentId) -> Event {
@@ -243,4 +248,14 @@ fn demands<'d>(set: &'d PolicySet, grounds: &'d Grounds) -> BTreeMap<Digest, Dem
         }
     }
     all
+}
+
+/// Identifies the budgets that a set enforces.
+fn groups(set: &PolicySet) -> BTreeSet<AccountGroup> {
+    let rules = set.scopes().flat_map(|scope| set.rules_of(scope).map(move |rule| (scope, rule)));
+    let group = |(scope, rule): (_, &Rule)| match &rule.kind {
+        RuleKind::Budget(budget) => Some(budget.group(&set.scope_digest(scope))),
+        _ => None,
+    };
+    rules.filter_map(group).collect()
 }

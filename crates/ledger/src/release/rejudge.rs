@@ -35,13 +35,14 @@ pub(super) fn run(
     {
         return Ok(Verdict::Instead(turn));
     }
+    review.reads_again |= may_be_stale(&review, facts, claimant);
     let Context { ledger, namespace, stamp } = *review.context;
     let (head, earlier) = (review.head, &review.content.decision);
     let (policy, must_judge) = (policy_in_force(ledger, namespace)?, review.must_judge()?);
     if review.has_same_versions(&policy) && !must_judge {
         return Ok(Verdict::released_unless(review.refusal()));
     }
-    let Some(facts) = review.current(&policy, facts)? else {
+    let Some(facts) = policy.current(ledger, namespace, facts)? else {
         let needed = Reply::FactsNeeded { version: policy.version };
         return Ok(Verdict::Instead(Transition::reply(needed)));
     };
@@ -68,7 +69,7 @@ pub(super) fn run(
         });
     }
 
-    if changes.values {
+    if changes.values && review.comparison().has_other_answers(facts) {
         judged.reasons.push(preview::reason("lookups_changed", VALUES_CHANGED.into()));
     }
     let (at, new) = ((namespace, stamp), (&*policy.set, &mut judged));
@@ -78,6 +79,23 @@ pub(super) fn run(
     }
     review.explain_hold(&mut judged);
     review.hold_again(judged, facts).map(Verdict::Instead)
+}
+
+/// Whether a rule reads `before` or `write_time`, and so may say something else by now.
+fn may_be_stale(
+    review: &Review<'_, impl Read>,
+    facts: Option<&Facts>,
+    by: Option<Claimant>,
+) -> bool {
+    let is_volatile =
+        review.content.decision.is_volatile() || facts.is_some_and(Facts::is_volatile);
+    is_volatile
+        && match by {
+            None => review.refusal().is_none(),
+            // A claim that came with the submit shares its judgement.
+            Some(Claimant::Caller) => review.context.stamp.time > review.head.submitted_at,
+            Some(Claimant::Executor) => true,
+        }
 }
 
 fn changes(
@@ -103,10 +121,10 @@ fn changes(
     };
     let rules = has_account_objection
         || comparison.is_stricter(judged, has_other_rules)
-        || (has_other_rules && comparison.has_unseen_reason(set, judged));
-    let tightened = rebooking.map(|one| one.tightened.clone()).unwrap_or_default();
+        || (has_other_rules && judged.reasons.iter().any(|one| comparison.is_unseen(one)));
+    let checked = rebooking.map(|one| one.changed.clone()).unwrap_or_default();
     let values = review.reads_again
-        && (comparison.has_new_objection(set, judged, &tightened)?
+        && (comparison.has_new_objection(set, judged, &checked)?
             || comparison.has_other_bound_values(judged)
             || comparison.leaves_standing_bounds(facts)?);
     Ok(Changes { rules, values })

@@ -127,17 +127,6 @@ impl<'r, R: Read> Review<'r, R> {
         policy.version == earlier.policy_version && self.destination == earlier.destination
     }
 
-    /// These facts, if they were made for the policy and the destinations in force.
-    pub(super) fn current<'f>(
-        &self,
-        policy: &PolicyInForce,
-        facts: Option<&'f Facts>,
-    ) -> Result<Option<&'f Facts>, Fault> {
-        let Context { ledger, namespace, .. } = *self.context;
-        let made_for = (policy.version, settings::destinations_version(ledger, namespace)?);
-        Ok(facts.filter(|facts| (facts.policy_version, facts.destinations_version) == made_for))
-    }
-
     /// Whether a declaration has changed what people saw, or what was booked.
     pub(super) fn has_other_meanings(&self, judged: &Judged, facts: &Facts) -> bool {
         facts.rules_digest != self.content.decision.rules_digest

@@ -192,6 +192,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         trace,
         labels: None,
         place: None,
+        resembles: Vec::new(),
     }
 }
 

@@ -120,5 +120,6 @@ fn explain(retry: &LookupRetry) -> Reason {
         place: SourceLocation::default(),
         hits: Vec::new(),
         hits_total: 0,
+        identity: None,
     }
 }

@@ -4,6 +4,7 @@ mod approval;
 pub(crate) mod audit;
 pub(crate) mod breaker;
 pub(crate) mod cluster;
+mod decision;
 pub(crate) mod freeze;
 mod key;
 pub(crate) mod labels;
@@ -23,21 +24,22 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::ids::ExecutionId;
 use types::{
-    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, Outcome, Phase,
-    Proposal, Reason, Risk, Role, Salt, StandingId, TraceContext,
+    AgentId, AgentStatus, Digest, Effect, IntentId, KeyId, LogIndex, LogTime, Phase, Proposal,
+    Risk, Role, Salt, StandingId, TraceContext,
 };
 
 use crate::identities::{Vote, is_zero};
 use crate::people::rows::{Identity, SuspendedBy};
 pub use crate::rows::approval::{ApprovalState, ApprovalWaits, Decided};
+pub use crate::rows::decision::Decision;
+pub(crate) use crate::rows::decision::HELD_BEFORE_RESTORE;
 pub use crate::rows::key::KeyRow;
 use crate::rows::labels::Labels;
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
 use crate::rows::retention::Redaction;
-use crate::rules::grounds::Grounds;
-use crate::undo::marks::UndoPart;
+use crate::undo::marks::{Revoked, UndoPart};
 
 /// The cluster's own row.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -246,6 +248,13 @@ pub struct Head {
     /// The longest lifetime that a submit has asked for its key; from feature level 17 on.
     #[n(43)]
     pub key_lifetime_ms: Option<u64>,
+    /// For a rollback: the writes whose marks for `require_earlier` it takes back; from feature
+    /// level 17 on.
+    #[n(44)]
+    pub revokes: Option<Box<Revoked>>,
+    /// How many rollbacks have taken back its marks; from feature level 17 on.
+    #[n(45)]
+    pub revocations: Option<u32>,
 }
 
 impl Head {
@@ -317,6 +326,9 @@ pub struct Content {
     /// See [`crate::SubmitIdentity::place`]; from feature level 17 on.
     #[n(12)]
     pub place: Option<Digest>,
+    /// See [`policy::Facts::resembles`].
+    #[cbor(n(13), skip_if = "Vec::is_empty")]
+    pub resembles: Vec<String>,
 }
 
 impl Content {
@@ -324,69 +336,6 @@ impl Content {
     #[must_use]
     pub fn run(&self) -> Option<&str> {
         self.labels.as_ref()?.run.as_deref()
-    }
-}
-
-/// The decision of policy.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct Decision {
-    /// The most severe outcome.
-    #[n(0)]
-    pub outcome: Outcome,
-    /// Rule by rule, most severe first.
-    #[n(1)]
-    pub reasons: Vec<Reason>,
-    /// The version in force; 0 if there was none.
-    #[n(2)]
-    pub policy_version: u64,
-    /// Digest of that version's bytes.
-    #[n(3)]
-    pub policy_digest: Option<Digest>,
-    /// Digest of the rules that matched.
-    #[n(4)]
-    pub rules_digest: Digest,
-    /// When.
-    #[n(5)]
-    pub at: LogTime,
-    /// Digest of the destination document that served the resource; `None` if there was none.
-    #[n(6)]
-    pub destination: Option<Digest>,
-    /// Digest of the target's rows that were in view.
-    #[n(7)]
-    pub rows: Option<Digest>,
-    /// When the rate limits that blocked it end; from feature level 6 on.
-    #[n(8)]
-    pub rate_limit_ends_at: Option<LogTime>,
-    /// What it rests on besides the payload; from feature level 8 on.
-    #[n(9)]
-    pub grounds: Option<Box<Grounds>>,
-}
-
-/// Why an intent is held again that awaited approval in the data from which a cluster was restored.
-pub(crate) const HELD_BEFORE_RESTORE: &str = "held_before_restore";
-
-impl Decision {
-    /// The warning that a restore has added.
-    pub(crate) fn restore_warning(&self) -> Option<&Reason> {
-        self.reasons.iter().find(|reason| reason.rule == HELD_BEFORE_RESTORE)
-    }
-
-    /// The digest of the look-ups that it was made with, if there were any.
-    #[must_use]
-    pub fn lookups(&self) -> Option<Digest> {
-        self.grounds.as_ref()?.lookups
-    }
-
-    /// The reason that names the first blocking rule that could not be evaluated.
-    #[must_use]
-    pub fn unchecked(&self) -> Option<&Reason> {
-        self.reasons.iter().find(|reason| reason.rule == policy::judge::BLOCK_UNCHECKED)
-    }
-
-    /// Whether a vote reads the look-ups again, since a blocking rule may be evaluated then.
-    #[must_use]
-    pub fn retries_lookups(&self) -> bool {
-        self.unchecked().is_some() && self.lookups().is_some()
     }
 }
 

@@ -3,6 +3,8 @@
 //!
 //! Invariant: it has the same encoding as the row that it stands for.
 
+use alloc::string::String;
+
 use minicbor::bytes::ByteSlice;
 use minicbor::encode::{Error, Write};
 use minicbor::{Encode, Encoder};
@@ -51,6 +53,8 @@ pub(crate) struct NewContent<'c> {
     labels: Option<&'c Labels>,
     #[n(12)]
     place: Option<&'c Digest>,
+    #[n(13)]
+    resembles: Option<&'c [String]>,
 }
 
 /// Bytes that are copied to the output as they are.
@@ -74,6 +78,7 @@ impl<'c> NewContent<'c> {
             trace,
             labels,
             place,
+            resembles,
         } = content;
         Self {
             proposal: Encoded(proposal),
@@ -89,6 +94,7 @@ impl<'c> NewContent<'c> {
             trace: trace.as_ref(),
             labels: labels.as_deref(),
             place: place.as_ref(),
+            resembles: (!resembles.is_empty()).then_some(resembles),
         }
     }
 }
@@ -101,7 +107,6 @@ impl<C> Encode<C> for Encoded<'_> {
 
 #[cfg(test)]
 mod tests {
-    use alloc::string::String;
     use alloc::vec::Vec;
 
     use types::codec::{decode, encode};
@@ -122,7 +127,7 @@ mod tests {
         let decision = (Outcome::Allow, [0_u8; 0], 1, none, digest, at);
         let decision: Decision = decode(&encode(&decision), "decision").unwrap();
         let trace = TraceContext { trace_id: [3; 16], span_id: [4; 8], is_sampled: true };
-        for present in 0..1_u16 << 9 {
+        for present in 0..1_u16 << 10 {
             let has = |field: u8| present & (1_u16 << field) != 0;
             let content = Content {
                 proposal: proposal.clone(),
@@ -138,6 +143,7 @@ mod tests {
                 trace: has(6).then_some(trace),
                 labels: has(7).then(Default::default),
                 place: has(8).then_some(digest),
+                resembles: Vec::from_iter(has(9).then(|| String::from("CRM"))),
             };
             assert_eq!(encode(&NewContent::new(&content, &encode(&proposal))), encode(&content));
         }

@@ -13,7 +13,7 @@ use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Windo
 use policy::judge::{unchecked_reason, with_message};
 use policy::{PolicySet, RuleKind, ScopeRef};
 use types::limits::HITS_MAX;
-use types::{Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
+use types::{Cause, Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -125,7 +125,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
                 let is_new = |id: &Digest| blocks || grounds.objections.binary_search(id).is_err();
                 found.extend(objection.filter(|(ids, _)| ids.iter().any(is_new)));
             }
-            let Some(objection) = objection(set, stake, blocks, found) else { continue };
+            let Some(objection) = objection(set, (grounds, stake), blocks, found) else { continue };
             let is_unchecked = !stake.may_block
                 && stake.blocks(set)
                 && !matches!(stake.scope, ScopeRef::Shadow(_))
@@ -308,7 +308,10 @@ impl Pending {
 /// The objection of a rule that would block, but whose gate may not apply.
 fn unchecked(broken: &Reason) -> Objection {
     let until = format!("it is known whether `{}` applies", broken.rule);
-    Objection { reason: unchecked_reason(broken.place.clone(), &until), ids: Vec::new() }
+    Objection {
+        reason: unchecked_reason(broken.place.clone(), broken.identity, &until),
+        ids: Vec::new(),
+    }
 }
 
 /// What adds nothing always fits.
@@ -323,7 +326,7 @@ fn for_key(charge: &Charge, is_hidden: bool) -> String {
 /// One reason for all keys of a rule: the first key in its message, and the others as hits.
 fn objection(
     set: &PolicySet,
-    stake: &Stake,
+    (grounds, stake): (&Grounds, &Stake),
     blocks: bool,
     found: Vec<Finding>,
 ) -> Option<Objection> {
@@ -335,6 +338,8 @@ fn objection(
         more => format!("{first}; the same for {more} more"),
     };
     let hit = |message: &String| Hit { path: "$".into(), excerpt: message.clone() };
+    let identify =
+        || set.reason_identity(stake.scope, rule.kind.key(), Some(&rule.kind), Cause::Applies);
     let reason = Reason {
         source: set.source(stake.scope)?,
         rule: rule.kind.key().into(),
@@ -346,6 +351,7 @@ fn objection(
         place: set.place(list.document, rule.line),
         hits: others.iter().take(HITS_MAX).map(hit).collect(),
         hits_total: others.len() as u64,
+        identity: grounds.identifies_reasons.then(identify),
     };
     Some(Objection { reason, ids: ids.concat() })
 }

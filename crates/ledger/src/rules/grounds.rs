@@ -46,6 +46,12 @@ pub struct Grounds {
     /// from feature level 16 on.
     #[n(9)]
     pub previous_lookups: Option<Digest>,
+    /// See [`Facts::identifies_reasons`].
+    #[cbor(n(10), skip_if = "types::codec::is_false")]
+    pub identifies_reasons: bool,
+    /// See [`policy::Evidence::is_volatile`].
+    #[cbor(n(11), skip_if = "types::codec::is_false")]
+    pub is_volatile: bool,
 }
 
 /// What an intent asks of one rule.
@@ -69,6 +75,9 @@ pub struct Stake {
     /// False if an amount, a key or a limit could not be evaluated.
     #[n(5)]
     pub is_complete: bool,
+    /// See [`policy::ScopeFacts::new_order_rules`].
+    #[cbor(n(6), skip_if = "types::codec::is_false")]
+    pub only_holds: bool,
 }
 
 impl Grounds {
@@ -80,10 +89,15 @@ impl Grounds {
         for scope in &facts.findings {
             for (rule, finding) in (0..).zip(&scope.findings) {
                 let Finding::Charges(charges, error) = finding else { continue };
-                let (may_block, charges) = (scope.applies.is_none(), charges.clone());
-                let (scope, environment) = (scope.scope, scope.environment);
-                let is_complete = error.is_none();
-                stakes.push(Stake { scope, environment, rule, may_block, charges, is_complete });
+                stakes.push(Stake {
+                    scope: scope.scope,
+                    environment: scope.environment,
+                    rule,
+                    may_block: scope.applies.is_none(),
+                    charges: charges.clone(),
+                    is_complete: error.is_none(),
+                    only_holds: scope.new_order_rules.contains(&rule),
+                });
             }
         }
         Some(Box::new(Self {
@@ -96,6 +110,8 @@ impl Grounds {
             objections: Vec::new(),
             bindings: Vec::new(),
             previous_lookups: None,
+            identifies_reasons: facts.identifies_reasons,
+            is_volatile: evidence.is_volatile,
             has_failed_lookup: evidence
                 .answers
                 .iter()
@@ -147,7 +163,7 @@ impl Grounds {
 impl Stake {
     /// Whether its rule blocks instead of holding.
     pub(crate) fn blocks(&self, set: &PolicySet) -> bool {
-        self.rule(set).is_some_and(|rule| rule.kind.blocks())
+        !self.only_holds && self.rule(set).is_some_and(|rule| rule.kind.blocks())
     }
 
     /// Its rule in the set of [`Grounds::policy_version`].

@@ -12,4 +12,5 @@ pub(crate) mod grounds;
 pub(crate) mod queries;
 mod record;
 pub(crate) mod refusal;
+mod undone;
 pub(crate) mod verdict;

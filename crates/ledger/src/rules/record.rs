@@ -41,7 +41,7 @@ const USES_MAX: usize = 8;
 type AccountId<'a> = (NamespaceId, &'a Digest);
 
 /// A change of an earlier booking: what is added to it, and what is taken from it.
-type Changes = BTreeMap<LogTime, (Quantity, Quantity)>;
+pub(super) type Changes = BTreeMap<LogTime, (Quantity, Quantity)>;
 
 impl<R: Read> Recorder<R> {
     pub(crate) fn record_rules(
@@ -377,7 +377,11 @@ impl<R: Read> Recorder<R> {
     }
 
     /// Changes earlier bookings. One that has expired and was deleted needs no change.
-    fn change_bookings(&mut self, id: AccountId<'_>, changes: Changes) -> Result<(), Fault> {
+    pub(super) fn change_bookings(
+        &mut self,
+        id: AccountId<'_>,
+        changes: Changes,
+    ) -> Result<(), Fault> {
         let (namespace, account) = id;
         if changes.is_empty() {
             return Ok(());

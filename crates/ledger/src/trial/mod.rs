@@ -1,12 +1,14 @@
 //! Rules on trial: they judge real intents with counters of their own, and decide nothing.
 //!
 //! `shadow` tries gates as intents arrive, and `counters` serves backtests of past intents. Both
-//! use the code that books, settles and expires the real counters.
+//! use the code that books, settles and expires the real counters. `rehearsal` tries policies on
+//! the intents that are still open.
 //! Invariant: an intent counts as it really went on, unless the rules on trial would have refused
 //! it. So an intent that they would only have held counts as if people had approved it.
 
 pub(crate) mod counters;
 pub(crate) mod forms;
+pub(crate) mod rehearsal;
 pub(crate) mod shadow;
 
 use alloc::string::ToString;

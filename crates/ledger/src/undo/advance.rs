@@ -124,8 +124,7 @@ fn submit_step(
         ledger.get(&write_key(namespace, id, undo.id))?.ok_or(Refusal::UnknownIntent { id })?;
     }
     let policy = policy_in_force(ledger, namespace)?;
-    let versions = (policy.version, settings::destinations_version(ledger, namespace)?);
-    if (command.facts.policy_version, command.facts.destinations_version) != versions {
+    if !policy.fits(ledger, namespace, &command.facts)? {
         return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
     }
     let starter =
@@ -133,7 +132,7 @@ fn submit_step(
     let mut command = command.clone();
     command.facts = release::undo::without_budgets(&policy.set, command.facts);
     command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
-    let scope = ScopeCheck::new(ledger, &starter, &command.proposal)?;
+    let scope = ScopeCheck::new(ledger, &starter, &command)?;
     let mut judged =
         submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy)?;
     judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());

@@ -1,5 +1,7 @@
 //! What the heads and the audit leaves of intents say about undos.
 
+use alloc::vec::Vec;
+
 use minicbor::{Decode, Encode};
 use types::{IntentId, Phase};
 
@@ -12,6 +14,17 @@ pub enum UndoPart {
     /// It is a rollback that this undo has submitted.
     #[n(1)]
     StepOf(#[n(0)] IntentId),
+}
+
+/// The writes that stop satisfying `require_earlier` once a rollback may have changed the target.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct Revoked {
+    /// The writes.
+    #[n(0)]
+    pub writes: Vec<IntentId>,
+    /// Whether their marks are taken back at present.
+    #[n(1)]
+    pub is_applied: bool,
 }
 
 /// The audit leaves of undos; from feature level 16 on.

@@ -11,6 +11,11 @@ use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
+/// The entries of `metadata.http.resembles` that count. Any agent can send that list.
+pub const RESEMBLED_ROUTES_MAX: usize = 16;
+/// No resource is longer than this.
+const RESEMBLED_BYTES_MAX: usize = 1_024;
+
 /// The members of `metadata.http` that say how a payload becomes a body.
 #[derive(Debug, Deserialize)]
 pub struct Encoding {
@@ -44,6 +49,19 @@ pub enum FromUrl {
     Fields(BTreeMap<String, String>),
     /// The payload updates the record with this id, in the format of destinations.
     Record(String),
+}
+
+/// Whether this is the metadata of a request for which the proxy has no route.
+#[must_use]
+pub fn is_unmapped(metadata: Option<&Value>) -> bool {
+    metadata.is_some_and(|metadata| metadata["http"]["unmapped"] == true)
+}
+
+/// The resources of the routes that a request without a route nearly matches.
+pub fn resembled_routes(metadata: Option<&Value>) -> impl Iterator<Item = &str> {
+    let listed = metadata.filter(|_| is_unmapped(metadata)).map(|all| &all["http"]["resembles"]);
+    let names = listed.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+    names.filter(|name| name.len() <= RESEMBLED_BYTES_MAX).take(RESEMBLED_ROUTES_MAX)
 }
 
 impl Encoding {

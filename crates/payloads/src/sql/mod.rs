@@ -30,12 +30,17 @@ pub fn variable(payload: &Value, database: Option<&Database>) -> Result<Value, S
     Ok(search.statements.iter().map(entry).collect())
 }
 
-/// A sentence that names the first unknown functions in the value of `sql`, if it has any.
-pub fn unknown_functions_note(sql: &Value) -> Option<String> {
+/// The names of the unknown functions in the value of `sql`.
+pub fn unknown_functions(sql: &Value) -> BTreeSet<&str> {
+    let statements = sql.as_array().into_iter().flatten();
+    let lists = statements.filter_map(|one| one["unknown_functions"].as_array());
+    lists.flatten().filter_map(Value::as_str).collect()
+}
+
+/// A sentence that names the first of these unknown functions, if there are any.
+pub fn unknown_functions_note(names: &BTreeSet<&str>) -> Option<String> {
     const SHOWN_MAX: usize = 5;
-    let lists = sql.as_array()?.iter().filter_map(|one| one["unknown_functions"].as_array());
-    let names: BTreeSet<&str> = lists.flatten().filter_map(Value::as_str).collect();
-    let shown: Vec<String> = names.into_iter().take(SHOWN_MAX).map(excerpt).collect();
+    let shown: Vec<String> = names.iter().copied().take(SHOWN_MAX).map(excerpt).collect();
     (!shown.is_empty()).then(|| {
         format!(
             "The SQL calls `{}`, which the gate does not know to be harmless",

@@ -40,7 +40,7 @@ impl Hits {
 
     /// An objection with these hits.
     pub fn found(self, message: String) -> Objection {
-        Objection { message, hits: self.kept, total: self.total }
+        Objection { message, hits: self.kept, total: self.total, unknown_functions: None }
     }
 }
 

@@ -207,6 +207,7 @@ fn read_options(
         LookupSource::Record => true,
         LookupSource::Path(_) => *sign != Incomplete::HiddenRows,
         LookupSource::Row(_) | LookupSource::Rows(_) => *sign == Incomplete::HiddenRows,
+        LookupSource::Before(_) => false,
     };
     if let Some(node) = fields.get("accept") {
         report.text_list(node)?;

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use expression::{Number, Reads};
 use policy::bindings::{Binding, BoundBy, BoundField};
 use serde_json::Value;
-use types::Digest;
+use types::{BEFORE_LOOKUP, Digest};
 
 /// The limit on the total size of the pointers that one binding lists.
 const FIELDS_BYTES_MAX: usize = 4 * 1024;
@@ -46,11 +46,23 @@ impl BoundValues {
         self.add(&mut BoundField { lookup: lookup.into(), pointer: String::new() }, answer, part);
     }
 
+    /// Adds a part of the `before` of one record.
+    pub(super) fn add_before(&mut self, id: &str, values: &Value, part: Part<'_>) {
+        let mut field = BoundField { lookup: BEFORE_LOOKUP.into(), pointer: String::new() };
+        push_segment(&mut field.pointer, id);
+        self.add_text(id);
+        self.add(&mut field, values, part);
+    }
+
+    pub(super) fn digest(&self) -> Digest {
+        Digest::of(&self.bytes)
+    }
+
     /// The binding, unless nothing was added.
     pub(super) fn finish(self, by: impl FnOnce() -> BoundBy) -> Option<Binding> {
         (!self.bytes.is_empty()).then(|| Binding {
             by: by(),
-            digest: Digest::of(&self.bytes),
+            digest: self.digest(),
             fields: self.fields.into_iter().collect(),
         })
     }

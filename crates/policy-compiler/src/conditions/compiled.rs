@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use expression::{CompileError, Program, SortedList};
+use expression::{CompileError, Needs, Program, SortedList};
 use payloads::json;
 use policy::declared::{Lookup, NamedList};
 use policy::resources::MEANING_VARIABLES;
@@ -15,9 +15,9 @@ use crate::schema::StoredSchema;
 
 /// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
 #[rustfmt::skip]
-pub(crate) const VARIABLES: [&str; 13] = [
+pub(crate) const VARIABLES: [&str; 14] = [
     "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
-    "sql", "shell", "user", "rollback",
+    "sql", "shell", "user", "rollback", "write_time",
 ];
 
 /// The variable that the keys of a look-up with `for_each` have in addition.
@@ -32,6 +32,10 @@ pub(crate) struct Expression {
     uses: BTreeSet<String>,
     /// The fields of `record` that it selects, also through the keys of its look-ups.
     pub(super) record_fields: BTreeSet<String>,
+    /// What it needs of `before` itself, if it names that.
+    pub(super) before: Option<Needs>,
+    /// Whether it names `write_time`.
+    pub(super) is_timed: bool,
     is_per_record: bool,
     /// Whether it or a key of its look-ups has a macro with two variables.
     pub(crate) has_two_variable_macro: bool,
@@ -50,6 +54,8 @@ pub(super) struct CompiledLookup {
 pub(crate) struct Declarations {
     /// Whether the cluster is below the feature level at which a UUID is one key in either case.
     pub(crate) keeps_uuid_case: bool,
+    /// Whether the cluster is at feature level 16 or below, whose facts never change.
+    pub(crate) is_frozen: bool,
     pub(super) lists: BTreeMap<String, SortedList>,
     pub(super) lookups: BTreeMap<String, CompiledLookup>,
     /// What each of them means, without its place in a file.
@@ -68,7 +74,7 @@ impl Expression {
     }
 
     /// Whether it names a look-up.
-    pub(crate) fn has_lookups(&self) -> bool {
+    pub(super) fn has_lookups(&self) -> bool {
         self.uses.iter().any(|name| name.starts_with("lookup."))
     }
 
@@ -182,10 +188,15 @@ impl Declarations {
             VARIABLES.into_iter().chain(item).chain(declared).chain(MEANING_VARIABLES).collect();
         let program = Program::compile(source, &names)
             .map_err(|error| format!("this node cannot compile `{source}`: {}", error.message));
+        let naming = |variable: &str| {
+            program.iter().find(|one| one.variables().iter().any(|name| name == variable))
+        };
         let mut expression = Expression {
             source: source.to_owned(),
             uses: program.iter().flat_map(Program::variables).cloned().collect(),
             record_fields: program.iter().flat_map(|one| one.fields_of("record")).collect(),
+            before: naming("before").map(|one| one.needs_of("before")),
+            is_timed: naming("write_time").is_some(),
             is_per_record: false,
             has_two_variable_macro: program.as_ref().is_ok_and(Program::has_two_variable_macro),
             program,

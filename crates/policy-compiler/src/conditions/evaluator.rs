@@ -12,14 +12,15 @@ use expression::{EvalError, Program, Scope, Steps, Value as Operand};
 use payloads::text::path::Path;
 use payloads::text::walk::Hits;
 use payloads::variable::weight;
-use payloads::{Inputs, View, json};
-use policy::bindings::{Binding, BoundBy};
-use policy::facts::{Evidence, Finding, Objection};
+use payloads::{Inputs, View, json, sql};
+use policy::bindings::Binding;
+use policy::facts::{Finding, Objection};
 use serde_json::Value;
+use types::codec::encode;
 use types::limits::{BODY_BYTES_MAX, HITS_MAX, LOOKUP_KEY_BYTES_MAX, LOOKUP_READS_MAX};
-use types::{LookupAnswer, LookupRequest};
+use types::{Digest, LookupAnswer, LookupRequest};
 
-use super::bindings::{BoundValues, Part};
+use super::before::{self, Before, Unknown};
 use super::compiled::{CompiledLookup, Declarations, Expression, ITEM};
 use super::records;
 use super::trace::Trace;
@@ -30,7 +31,7 @@ pub(crate) struct Evaluator<'a> {
     pub(super) declarations: &'a Declarations,
     pub(super) variables: Variables<'a>,
     /// Every read that an expression has needed, by the look-up's name and its keys.
-    reads: RefCell<BTreeMap<(&'a str, Vec<String>), Read<'a>>>,
+    pub(super) reads: RefCell<BTreeMap<(&'a str, Vec<String>), Read<'a>>>,
     /// The answers of look-ups whose keys are the same for every record.
     constant: RefCell<BTreeMap<&'a str, Resolved>>,
     /// The weight of the answers that were copied into lists.
@@ -39,21 +40,25 @@ pub(crate) struct Evaluator<'a> {
     /// Whether an expression of this scope did not compile, lacked a look-up or reached a limit.
     pub(super) was_interrupted: Cell<bool>,
     /// What the current rule has read of look-ups.
-    trace: RefCell<Trace<'a>>,
-    bindings: RefCell<Vec<Binding>>,
+    pub(super) trace: RefCell<Trace<'a>>,
+    pub(super) bindings: RefCell<Vec<Binding>>,
+    /// `None` if the gate cannot read the target, so that `before` is what the agent sent.
+    pub(super) before: Option<Before<'a>>,
+    /// See [`policy::Evidence::is_volatile`].
+    pub(super) is_volatile: Cell<bool>,
 }
 
 /// One read of a destination.
-enum Read<'a> {
+pub(super) enum Read<'a> {
     Wanted(LookupRequest),
     Answered(&'a LookupAnswer, Resolved),
 }
 
 /// The value of a look-up.
-type Resolved = Result<Rc<Value>, Unresolved>;
+pub(super) type Resolved = Result<Rc<Value>, Unresolved>;
 
 #[derive(Clone)]
-enum Unresolved {
+pub(super) enum Unresolved {
     /// Its key could not be evaluated. This is an ordinary error of the expression, so that
     /// `has(payload.id) && lookup.order != null` works without an id.
     Key(EvalError),
@@ -65,6 +70,8 @@ enum Unresolved {
 #[derive(Clone, Copy, Default)]
 pub(super) struct Position<'p> {
     pub(super) record: Option<&'p Value>,
+    /// See [`before::position`].
+    index: Option<usize>,
     item: Option<&'p Value>,
 }
 
@@ -88,6 +95,8 @@ impl<'a> Evaluator<'a> {
             was_interrupted: Cell::new(false),
             trace: RefCell::default(),
             bindings: RefCell::default(),
+            before: inputs.target.map(|destination| Before::new(destination, inputs.answers)),
+            is_volatile: Cell::new(false),
         }
     }
 
@@ -117,7 +126,7 @@ impl<'a> Evaluator<'a> {
                 None => Ok(()),
             }
         });
-        if (is_true || error.is_some()) && condition.has_lookups() {
+        if (is_true || error.is_some()) && self.may_look_up(condition) {
             // One large invoice decides `exists`, but people approve the others too. This second
             // run only completes the trace, so it has steps of its own and cannot fail the rule.
             self.trace.borrow_mut().reads.is_exhaustive = true;
@@ -128,68 +137,23 @@ impl<'a> Evaluator<'a> {
         match error {
             _ if is_true => {
                 let source = condition.source.split_whitespace().collect::<Vec<_>>().join(" ");
-                let note = condition.uses("sql").then(|| self.variables.sql_note()).flatten();
+                let mut functions = self.variables.unknown_functions();
+                functions.retain(|_| condition.uses("sql"));
+                let note = sql::unknown_functions_note(&functions);
+                let is_identified = note.is_some() && !self.declarations.is_frozen;
+                let unknown_functions = is_identified.then(|| Digest::of(&encode(&functions)));
                 let note = note.map(|note| format!(". {note}")).unwrap_or_default();
-                let found: Objection =
-                    hits.found(format!("The condition `{source}` is true{note}"));
-                Finding::Found(found)
+                let found = hits.found(format!("The condition `{source}` is true{note}"));
+                Finding::Found(Objection { unknown_functions, ..found })
             }
             Some(why) => Finding::Failed(format!("The condition could not be evaluated: {why}")),
             None => Finding::Silent,
         }
     }
 
-    /// Whether a look-up that an expression needs has no answer yet.
-    pub(crate) fn is_waiting(&self) -> bool {
-        self.reads.borrow().values().any(|read| matches!(read, Read::Wanted(_)))
-    }
-
-    /// Ends a rule. If it `matters`, the looked-up values that it has read become a binding.
-    pub(crate) fn end_rule(&self, matters: bool, by: impl FnOnce() -> BoundBy) {
-        let trace = self.trace.take();
-        if !matters {
-            return;
-        }
-        let (mut values, names) = (trace.values(), trace.names());
-        // The same values in another record are not what people saw.
-        for (_, keys) in self.reads.borrow().keys().filter(|(name, _)| names.contains(name)) {
-            keys.iter().for_each(|key| values.add_text(key));
-        }
-        self.bindings.borrow_mut().extend(values.finish(by));
-    }
-
-    /// The values that one look-up pins, in all of its answers.
-    fn pinned(&self, lookup: &CompiledLookup) -> Option<Binding> {
-        let (declared, mut values) = (&lookup.declared, BoundValues::default());
-        let reads = self.reads.borrow();
-        for path in &declared.pins {
-            for ((name, keys), read) in reads.iter().filter(|((name, _), _)| *name == declared.name)
-            {
-                keys.iter().for_each(|key| values.add_text(key));
-                match read {
-                    Read::Answered(_, Ok(answer)) => {
-                        values.add_answer(name, answer, Part::Pinned(path));
-                    }
-                    _ => values.add_text("unread"),
-                }
-            }
-        }
-        values.finish(|| BoundBy::Pin)
-    }
-
-    /// What the expressions saw besides the payload. It has no marks yet.
-    pub(crate) fn into_evidence(self) -> Evidence {
-        let (now, has_failed) = (self.variables.inputs.now, self.has_failed.get());
-        let mut bindings = self.bindings.take();
-        bindings.extend(self.declarations.lookups.values().filter_map(|one| self.pinned(one)));
-        let mut evidence = Evidence { now, has_failed, bindings, ..Evidence::default() };
-        for read in self.reads.into_inner().into_values() {
-            match read {
-                Read::Wanted(request) => evidence.wanted.push(request),
-                Read::Answered(answer, _) => evidence.answers.push(answer.clone()),
-            }
-        }
-        evidence
+    /// Whether an expression may have read the answer of a look-up.
+    pub(crate) fn may_look_up(&self, expression: &Expression) -> bool {
+        expression.has_lookups() || (self.before.is_some() && expression.uses("before"))
     }
 
     /// Runs the expressions of one rule: for each record if they read `fields` of one, else once.
@@ -203,7 +167,8 @@ impl<'a> Evaluator<'a> {
         let result = match fields {
             Some(fields) => {
                 records::visit(self.variables.view.get(), fields, &mut |record, path| {
-                    run(Position { record: Some(record), item: None }, path, &mut steps)
+                    let index = before::position(path);
+                    run(Position { record: Some(record), index, item: None }, path, &mut steps)
                 })
             }
             None => run(Position::default(), &Path::Root, &mut steps),
@@ -291,8 +256,8 @@ impl<'a> Evaluator<'a> {
         value.to_json(steps).map_err(Unresolved::Key)
     }
 
-    /// The look-ups that an expression names. All are tried, so that all reads of one round are
-    /// wanted together.
+    /// The look-ups that an expression names, including `before`. All are tried, so that all reads
+    /// of one round are wanted together.
     fn lookups(
         &self,
         expression: &Expression,
@@ -300,19 +265,35 @@ impl<'a> Evaluator<'a> {
         steps: &mut Steps,
     ) -> Result<Vec<(&'a str, Resolved)>, Unresolved> {
         let declared = &self.declarations.lookups;
-        if declared.is_empty() {
+        let before = self.before_at(expression, position).map(|resolved| ("before", resolved));
+        if expression.is_timed {
+            self.is_volatile.set(true);
+        }
+        if declared.is_empty() && before.is_none() {
             return Ok(Vec::new());
         }
         let named = expression.variables().iter().filter_map(|name| declared.get_key_value(name));
         let resolve = |(name, lookup): (&'a String, &'a CompiledLookup)| {
             (name.as_str(), self.resolve(lookup, position, steps))
         };
-        let all: Vec<_> = named.map(resolve).collect();
+        let all: Vec<_> = named.map(resolve).chain(before).collect();
         let unread = all.iter().find_map(|(_, resolved)| match resolved {
             Err(unread @ Unresolved::Read(_)) => Some(unread.clone()),
             _ => None,
         });
         unread.map_or(Ok(all), Err)
+    }
+
+    /// The `before` of a record, unless the one in the payload is to be used.
+    fn before_at(&self, expression: &Expression, position: Position<'_>) -> Option<Resolved> {
+        let (before, needs) = self.before.as_ref().zip(expression.before.as_ref())?;
+        self.is_volatile.set(true);
+        let (view, payload) = (self.variables.view.get(), self.variables.payload());
+        Some(match before.looked_up(view, payload, position.index, needs).transpose()? {
+            Ok(values) => Ok(Rc::new(values)),
+            Err(Unknown::Absent(why)) => Err(Unresolved::Key(EvalError::new(why))),
+            Err(Unknown::Unread(why)) => Err(Unresolved::Read(why)),
+        })
     }
 
     fn resolve(
@@ -455,25 +436,24 @@ struct EvaluationScope<'b, 'a> {
 
 impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
     fn variable(&self, name: &str) -> Result<Operand<'b>, EvalError> {
-        let Position { record, item } = self.position;
+        if let Some((_, resolved)) = self.lookups.iter().find(|(known, _)| *known == name) {
+            return match resolved {
+                Ok(value) => {
+                    if self.is_traced {
+                        self.trace(name, value);
+                    }
+                    Ok(Operand::from_json(value))
+                }
+                Err(Unresolved::Key(error)) => Err(error.clone()),
+                Err(Unresolved::Read(why)) => Err(EvalError::new(why.clone())),
+            };
+        }
+        let Position { record, item, .. } = self.position;
         let own = match name {
             "record" => record,
             "before" => record.and_then(|record| record.get("before")),
             ITEM => item,
             _ => {
-                if let Some((_, resolved)) = self.lookups.iter().find(|(known, _)| *known == name) {
-                    return match resolved {
-                        Ok(value) => {
-                            if self.is_traced {
-                                let lookup = &self.evaluator.declarations.lookups[name].declared;
-                                self.evaluator.trace.borrow_mut().reach(lookup, value);
-                            }
-                            Ok(Operand::from_json(value))
-                        }
-                        Err(Unresolved::Key(error)) => Err(error.clone()),
-                        Err(Unresolved::Read(why)) => Err(EvalError::new(why.clone())),
-                    };
-                }
                 return match self.evaluator.declarations.lists.get(name) {
                     Some(list) => Ok(Operand::from_list(list)),
                     None => self.evaluator.variables.get(name),
@@ -481,5 +461,16 @@ impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
             }
         };
         own.map(Operand::from_json).ok_or_else(|| EvalError::new(format!("`{name}` is missing")))
+    }
+}
+
+impl EvaluationScope<'_, '_> {
+    fn trace(&self, name: &str, value: &Rc<Value>) {
+        let Evaluator { declarations, before, trace, .. } = self.evaluator;
+        if let Some(lookup) = declarations.lookups.get(name) {
+            trace.borrow_mut().reach(&lookup.declared, value);
+        } else if let Some(id) = before.as_ref().and_then(|all| all.id(self.position.index?)) {
+            trace.borrow_mut().reach_before(id, value);
+        }
     }
 }

@@ -6,12 +6,14 @@
 //! that was looked up.
 
 mod amount;
+mod before;
 mod bindings;
 mod bounds;
 mod charges;
 mod compiled;
 mod currency;
 mod evaluator;
+mod evidence;
 mod meanings;
 mod records;
 mod rollback;

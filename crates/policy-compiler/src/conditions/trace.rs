@@ -17,6 +17,8 @@ pub(super) struct Trace<'a> {
     pub(super) is_cut_short: bool,
     /// Keeping the values alive keeps the addresses in `reads` valid.
     reached: Vec<(&'a Lookup, Rc<Value>)>,
+    /// The same for `before`, with the id of each record.
+    records: Vec<(String, Rc<Value>)>,
     known: Reads,
 }
 
@@ -28,6 +30,13 @@ impl<'a> Trace<'a> {
         }
     }
 
+    /// Notes that an expression has reached the looked-up `before` of a record.
+    pub(super) fn reach_before(&mut self, id: &str, value: &Rc<Value>) {
+        if self.known.insert(value) {
+            self.records.push((id.to_owned(), value.clone()));
+        }
+    }
+
     /// The names of the look-ups that were reached.
     pub(super) fn names(&self) -> BTreeSet<&'a str> {
         self.reached.iter().map(|(lookup, _)| lookup.name.as_str()).collect()
@@ -36,8 +45,9 @@ impl<'a> Trace<'a> {
     /// The values that were read.
     pub(super) fn values(&self) -> BoundValues {
         let mut values = BoundValues::default();
+        let part = if self.is_cut_short { Part::Pinned("") } else { Part::Read(&self.reads) };
+        self.records.iter().for_each(|(id, value)| values.add_before(id, value, part));
         for (lookup, value) in &self.reached {
-            let part = if self.is_cut_short { Part::Pinned("") } else { Part::Read(&self.reads) };
             match value.as_array().filter(|_| lookup.for_each.is_some()) {
                 None => values.add_answer(&lookup.name, value, part),
                 Some(answers) => {

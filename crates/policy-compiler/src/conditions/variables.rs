@@ -2,12 +2,13 @@
 
 use std::borrow::Cow;
 use std::cell::{Cell, OnceCell};
+use std::collections::BTreeSet;
 
 use expression::{EvalError, Limits, Value as Operand};
 use payloads::variable::{self, weight};
 use payloads::{AgentView, Inputs, Payload, View, recipients, shell, sql};
 use serde_json::{Map, Value, json};
-use types::{LookupAnswer, LookupResult};
+use types::{LogTime, LookupAnswer, LookupResult};
 
 use super::meanings::MeaningVariables;
 
@@ -67,10 +68,8 @@ impl<'a> Variables<'a> {
             "context" => self.inputs.context.unwrap_or_else(empty),
             "count" => return self.count().map(Operand::from_u64).map_err(EvalError::new),
             "rollback" => return Ok(Operand::from_bool(self.view.get().is_rollback)),
-            "now" => {
-                let now_ms = i64::try_from(self.inputs.now.0).unwrap_or(i64::MAX);
-                return Ok(Operand::from_unix_ms(now_ms));
-            }
+            "now" => return Ok(timestamp(self.inputs.now)),
+            "write_time" => return Ok(timestamp(self.write_time())),
             "agent" => {
                 let agent = self.agent.get_or_init(|| self.inputs.agent.map(agent_value));
                 agent.as_ref().ok_or_else(|| EvalError::new("`agent` is not known here"))?
@@ -96,9 +95,18 @@ impl<'a> Variables<'a> {
         })
     }
 
-    /// Names the unknown functions of the payload's SQL, if an expression has read it.
-    pub(super) fn sql_note(&self) -> Option<String> {
-        sql::unknown_functions_note(self.sql.get()?.as_ref().ok()?)
+    /// The unknown functions of the payload's SQL, if an expression has read it.
+    pub(super) fn unknown_functions(&self) -> BTreeSet<&str> {
+        self.sql
+            .get()
+            .and_then(|sql| sql.as_ref().ok())
+            .map(sql::unknown_functions)
+            .unwrap_or_default()
+    }
+
+    /// The node that judges an intent again may lag behind the one that took it.
+    fn write_time(&self) -> LogTime {
+        self.inputs.write_time.unwrap_or_default().max(self.inputs.now)
     }
 
     /// The steps and the memory that one rule may take. They grow with the intent, so that a rule
@@ -122,6 +130,10 @@ impl<'a> Variables<'a> {
             }),
         }
     }
+}
+
+fn timestamp(time: LogTime) -> Operand<'static> {
+    Operand::from_unix_ms(i64::try_from(time.0).unwrap_or(i64::MAX))
 }
 
 fn known(found: &Result<Value, String>) -> Result<&Value, EvalError> {

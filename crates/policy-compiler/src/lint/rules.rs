@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use expression::Number;
-use expression::analysis::{Analysis, Bound, Cases, Scalar, Shape, Type};
+use expression::analysis::{Analysis, Bound, Cases, FieldRead, Scalar, Shape, Type};
 use payloads::text::title;
 use policy::budgets::{Budget, Measure, Order, Quantity};
 use policy::declared::Lookup;
@@ -138,7 +138,7 @@ impl<'s> Checker<'_, 's> {
         }
         if let Some(when) = &gate.when {
             self.place.line = when.line;
-            if let Some([when_true, _]) = self.condition(&when.source) {
+            if let Some([when_true, _]) = self.condition(&when.source, false) {
                 self.applies = when_true;
             }
         }
@@ -183,7 +183,10 @@ impl<'s> Checker<'_, 's> {
                 self.rule(&rule.kind);
                 continue;
             };
-            let Some([when_true, when_false]) = self.condition(&condition.source) else { continue };
+            let Some([when_true, when_false]) = self.condition(&condition.source, condition.blocks)
+            else {
+                continue;
+            };
             let lower =
                 rules.iter().find_map(|other| lower_budget(other, &when_true, condition.blocks));
             redundant.extend(lower.map(|why| Redundant { place: self.place, why }));
@@ -202,7 +205,7 @@ impl<'s> Checker<'_, 's> {
     }
 
     /// The cases in which a condition is true and false, unless it has a mistake.
-    fn condition(&mut self, source: &'s str) -> Option<[Cases; 2]> {
+    fn condition(&mut self, source: &'s str, blocks: bool) -> Option<[Cases; 2]> {
         let analysis =
             self.session.expression(&mut self.context, self.place, source, &[Type::Bool]);
         let analysis = analysis.filter(|analysis| analysis.findings.is_empty())?;
@@ -211,6 +214,19 @@ impl<'s> Checker<'_, 's> {
             return None;
         }
         self.warn_all(self.context.declared.comparison_faults(&analysis));
+        let is_sent = |time: &&FieldRead| matches!(time.path[0].as_str(), "payload" | "record");
+        let names = |variable| self.session.names(source, variable);
+        if let Some(time) = analysis.times.iter().rfind(is_sent)
+            && blocks
+            && names("now")
+            && !names("write_time")
+        {
+            self.warn(format!(
+                "`now` is the time of the submit, so `{}` can pass while the intent waits; use \
+                 `write_time` to check it again before the write",
+                time.path.join(".")
+            ));
+        }
         if analysis.when_true.is_impossible() {
             self.warn("this condition is never true");
         } else if let Some(why) = self.context.declared.contradiction(&analysis.when_true) {
@@ -286,7 +302,10 @@ impl<'s> Checker<'_, 's> {
             if let Some(key) = self.expression(key, KEY) {
                 self.warn_all(self.context.declared.raw_id_fault(&key.path, &key.shape));
             }
-            if key == "now" || measured.is_some_and(|(source, _)| source == key) {
+            if key == "now"
+                || key == "write_time"
+                || measured.is_some_and(|(source, _)| source == key)
+            {
                 self.warn(format!("with `per: {key}`, every new value starts an empty budget"));
             }
         }

@@ -126,6 +126,12 @@ impl<'s> Session<'s> {
         Some(analysis)
     }
 
+    /// Whether an expression that was checked names a variable.
+    pub(super) fn names(&self, source: &str, variable: &str) -> bool {
+        let program = self.programs.get(source).and_then(Option::as_ref);
+        program.is_some_and(|program| program.variables().iter().any(|name| name == variable))
+    }
+
     fn lookup_keys(&mut self, context: &mut Context, name: &str) {
         let Some(lookup) = self.set.lookups.iter().find(|lookup| lookup.name == name) else {
             return;

@@ -262,6 +262,7 @@ fn built_in(set: &PolicySet) -> Shape {
         ("metadata", Type::Map.into()),
         ("context", Type::Map.into()),
         ("now", Type::Timestamp.into()),
+        ("write_time", Type::Timestamp.into()),
         ("rollback", flag()),
         ("agent", Shape::map(agent.into_iter().chain([("metadata", Type::Map.into())]))),
         ("user", Shape::map(user)),

@@ -41,7 +41,7 @@ pub(super) fn facts(rule: &AllowedRecipients, view: &View<'_>) -> Finding {
     let hit =
         |Recipient { address, field }| Hit { path: field, excerpt: excerpt(address.as_str()) };
     let hits = list.into_iter().take(HITS_MAX).map(hit).collect();
-    Finding::Found(Objection { message, hits, total })
+    Finding::Found(Objection { message, hits, total, unknown_functions: None })
 }
 
 fn allows(rule: &AllowedRecipients, address: &Address) -> bool {

@@ -33,6 +33,8 @@ use crate::rules::Site;
 pub(crate) struct RuleScope<'a> {
     pub(crate) scope: ScopeRef,
     pub(crate) history_name: &'a str,
+    /// For a near miss, the resource whose dedup windows it shares.
+    pub(crate) resembled: Option<&'a str>,
 }
 
 impl RuleScope<'_> {

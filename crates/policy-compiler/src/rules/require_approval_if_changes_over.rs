@@ -38,13 +38,14 @@ pub(super) fn facts(rule: &RequireApprovalIfChangesOver, view: &View<'_>) -> Fin
     let wanted =
         rule.fields.as_deref().map(|paths| Wanted::from_paths(paths, value, &view.originals()));
     fields::visit(value, wanted.as_ref(), &mut |_, path, after, before| {
+        let before = before.filter(|_| !view.ignores_before);
         has_numbers |= is_about(rule, before, after) && has_digits(after);
         if is_exceeded(rule, before, after) {
             let was = before.map_or_else(|| "unknown".into(), Value::to_string);
             hits.add(path, &format!("{was} -> {after}"));
         }
     });
-    if hits.total == 0 && has_numbers {
+    if hits.total == 0 && has_numbers && !view.ignores_before {
         add_changed_currencies(value, &mut hits);
     }
     if hits.total == 0 {

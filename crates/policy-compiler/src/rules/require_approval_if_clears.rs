@@ -52,6 +52,7 @@ pub(super) fn facts(rule: &RequireApprovalIfClears, view: &View<'_>) -> Finding 
         if rule.except.iter().flatten().any(|exempt| fields::is_field(exempt, name)) {
             return;
         }
+        let before = before.filter(|_| !view.ignores_before);
         // Odoo writes so for no value at all, and nobody's phone number is false.
         let is_false =
             *after == Value::Bool(false) && names::Name::of(name).is_in(&names::IDENTITIES);

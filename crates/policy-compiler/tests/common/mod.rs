@@ -209,7 +209,7 @@ impl Ask {
             payload: &self.payload,
             metadata: self.metadata.as_ref(),
             has_rows: false,
-            inputs: Inputs { now, agent: Some(agent), context, answers, submitted: None },
+            inputs: Inputs { now, agent: Some(agent), context, answers, ..Inputs::default() },
         }
     }
 

@@ -293,3 +293,19 @@ fn a_field_that_no_agent_has_is_pointed_out() {
     assert_eq!(warned("has(agent.nmae)"), [expected]);
     assert_eq!(warned("agent.name == payload.agent.x || agent.metadata.x == 1"), [""; 0]);
 }
+
+#[test]
+fn a_blocking_deadline_on_now_gets_a_warning() {
+    let lint = |rule: &str| {
+        let text = format!("gates: [{{name: a, resource: r, policies: [{rule}]}}]");
+        warnings("g.yaml", &text)
+    };
+    let found = lint("block_when: now > timestamp(payload.until)");
+    assert!(found.len() == 1 && found[0].contains("use `write_time`"), "{found:?}");
+    for rule in [
+        "block_when: write_time > timestamp(payload.until)",
+        "require_approval_when: now > timestamp(payload.until)",
+    ] {
+        assert_eq!(lint(rule), [""; 0], "{rule}");
+    }
+}

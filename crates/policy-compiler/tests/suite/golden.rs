@@ -38,7 +38,7 @@ fn the_compiled_form_has_stable_bytes() {
 
 #[test]
 fn the_policies_and_facts_of_level_16_have_stable_bytes() {
-    let engine = engine(&[("p.yaml", LEVEL_16)]);
+    let engine = engine(&[("p.yaml", LEVEL_16)]).at_level(16);
     let payload = r#"{"id": "0a0a0a0a-0000-4000-8000-00000000000b"}"#;
     let mut facts = Ask::to("pay").json(payload).facts(&engine);
     facts.has_other_meanings = true;

@@ -113,8 +113,10 @@ fn every_rule_can_stand_in_a_gate_that_is_nearly_meant() {
         let text = format!(
             "gates: [{{name: g, resource: crm.contacts, policies: [{{{first}}}, {list}]}}]"
         );
-        let engine = engine(&[("g.yaml", &text)]);
         let ask = Ask::to("crm_contacts").json("{}");
+        assert_eq!(ask.judged(&engine(&[("g.yaml", &text)])).outcome, Block, "{first}");
+        // Up to that level the rules of the gate were not evaluated.
+        let engine = engine(&[("g.yaml", &text)]).at_level(16);
         let judgement = ask.judged(&engine);
         assert_eq!(judgement.outcome, Hold, "{first}");
         assert!(judgement.reasons.iter().all(|reason| reason.rule != "facts_mismatch"));
@@ -165,4 +167,14 @@ proptest! {
         prop_assume!(spelled != "crm.contacts");
         prop_assert_eq!(outcome(&spelled), Hold, "{}", spelled);
     }
+}
+
+#[test]
+fn a_near_miss_shares_the_dedup_windows_of_what_it_resembles() {
+    let rule = "idempotency_key: {window_seconds: 5, key: id}";
+    let text = format!("gates: [{{name: g, resource: bank.wire, policies: [{rule}]}}]");
+    let engine = engine(&[("g.yaml", &text)]);
+    let windows = |resource| Ask::to(resource).json(r#"{"id": 7}"#).judged(&engine).windows;
+    assert_eq!(windows("bank.wire").len(), 1);
+    assert_eq!(windows("bank.Wire"), windows("bank.wire"));
 }

@@ -243,10 +243,9 @@ impl Case {
     /// have for it.
     fn expected(&self) -> (BTreeSet<(Outcome, String)>, u32, Option<u64>) {
         let (mut said, mut approvals, mut hours) = (BTreeSet::new(), 1, Vec::new());
-        let triggered = |watched: Option<&str>| {
-            watched.is_none() || self.trigger.is_none() || watched == self.trigger
-        };
-        let heard: Vec<_> = self.gates.iter().filter(|gate| gate.0 && triggered(gate.1)).collect();
+        let fits = |on: Option<&str>| on.is_none() || self.trigger.is_none() || on == self.trigger;
+        let near = is_unmatched(&self.gates.iter().map(|it| it.1.filter(|_| it.0)), self.trigger);
+        let heard: Vec<_> = self.gates.iter().filter(|it| it.0 && (near || fits(it.1))).collect();
         let mut hear = |scope: &Scope, named: bool| {
             let (rules, laid_over) = scope.in_force(self);
             if laid_over {
@@ -269,11 +268,11 @@ impl Case {
             }
         };
         heard.iter().for_each(|gate| hear(&gate.2, false));
-        if heard.is_empty() && self.named.is_none() {
+        if !heard.iter().any(|gate| fits(gate.1)) && self.named.is_none() {
             self.default.iter().for_each(|scope| hear(scope, false));
         }
         self.named.iter().for_each(|scope| hear(scope, true));
-        if is_unmatched(&self.gates.iter().map(|gate| gate.1.filter(|_| gate.0)), self.trigger) {
+        if near {
             said.insert((Hold, "trigger_unmatched".into()));
         } else if heard.is_empty() && self.named.is_none() && self.default.is_none() {
             said.insert((Hold, "no_policy".into()));

@@ -1,7 +1,7 @@
 //! Named expressions, macros with two variables, and lists as `resource`.
 
 use policy_compiler::beyond_level;
-use types::Outcome::{Allow, Block, Hold};
+use types::Outcome::{Allow, Block};
 use types::levels::SHORTER_POLICIES_LEVEL;
 
 use crate::common::{Ask, compiled, engine, gate, problems, warnings};
@@ -71,7 +71,7 @@ fn a_gate_judges_each_listed_resource_once() {
         ("pay.card", Block, 1),
         ("bank.wire", Block, 1),
         ("bank.Wire", Block, 1),
-        ("Pay.Card", Hold, 1),
+        ("Pay.Card", Block, 2),
         ("mail", Allow, 0),
     ] {
         let found = Ask::to(resource).json(r#"{"a": 1}"#).judged(&engine);

@@ -28,6 +28,7 @@ pub(super) fn print(result: &api::Backtest, zone: &TimeZone) {
         0 => line("No decision would change."),
         _ => line(&format!("The decision would change for {}.", intents(*changed))),
     }
+    result.waiting.iter().for_each(print_waiting);
     result.changes.iter().for_each(|change| print_change(change, zone));
     if !result.unmatched.is_empty() {
         line("");
@@ -35,6 +36,15 @@ pub(super) fn print(result: &api::Backtest, zone: &TimeZone) {
     }
     for note in &result.unmatched {
         line(&harmless(&format!("  {}:{}: {}", note.file, note.line, note.message)));
+    }
+}
+
+fn print_waiting(api::BacktestWaiting { judged, stopped, not_judged }: &api::BacktestWaiting) {
+    if *judged > 0 {
+        line(&format!("Open intents that would be blocked or held again: {stopped} of {judged}."));
+    }
+    if *not_judged > 0 {
+        line(&format!("Open intents that could not be judged: {not_judged}."));
     }
 }
 

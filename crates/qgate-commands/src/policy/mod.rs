@@ -74,8 +74,8 @@ pub(crate) struct ApplyArgs {
     /// Apply only if the active policies are still at this version, e.g. 3
     #[arg(long, value_name = "N")]
     if_version: Option<u64>,
-    /// Apply nothing. Show the difference from the active policies, and what it would have changed
-    /// for the last 10,000 intents of the past week
+    /// Apply nothing. Show the difference from the active policies, how many open intents it would
+    /// stop, and what it would have changed for the last 10,000 intents of the past week
     #[arg(long)]
     dry_run: bool,
 }

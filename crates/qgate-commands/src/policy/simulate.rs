@@ -170,13 +170,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         payload: &payload,
         metadata: metadata.as_ref(),
         has_rows: false,
-        inputs: Inputs {
-            now,
-            agent: Some(AGENT),
-            context: context.as_ref(),
-            answers: &[],
-            submitted: None,
-        },
+        inputs: Inputs { now, agent: Some(AGENT), context: context.as_ref(), ..Inputs::default() },
     });
     if let Some(fault) = &facts.profile_fault {
         return Err(Failure::refused(Refusal::Profile(fault.clone()).to_string()));

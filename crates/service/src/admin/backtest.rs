@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use api::{BacktestRequest, Field, field};
 use futures::{FutureExt as _, TryFutureExt as _, stream};
-use gate::backtest::{Backtest, Change, ChangeKind, Example, Period, Report};
+use gate::backtest::{Backtest, Change, ChangeKind, Example, Period, Report, Waiting, waiting};
 use gate::{Freshness, GateError};
 use parking_lot::Mutex;
 use policy::PolicySet;
@@ -123,10 +123,13 @@ async fn replay(
 ) -> Result<api::Backtest, Problem> {
     let _turn = call.app.backtest_turn.lock().await;
     let here = Freshness::LOCAL;
-    let begin = call.read_live(here, move |state, reader, _| {
-        Ok(Box::new(Backtest::begin(state, reader.namespace, Arc::new(set), period)?))
+    let (set, now) = (Arc::new(set), call.app.gate.now());
+    let begin = call.read_live(here, move |state, reader, progress| {
+        let waiting = waiting(state, reader.namespace, set.clone(), now.max(progress.time))?;
+        Ok((Box::new(Backtest::begin(state, reader.namespace, set, period)?), waiting))
     });
-    let (mut backtest, _) = begin.await?;
+    let ((mut backtest, Waiting { judged, stopped, not_judged }), _) = begin.await?;
+    let waiting = Some(api::BacktestWaiting { judged, stopped, not_judged });
     while !backtest.is_done() {
         let (entries_done, total) = backtest.progress();
         *progress.lock() = api::BacktestProgress { entries_done, entries_total: Some(total) };
@@ -143,7 +146,7 @@ async fn replay(
     let live_since = backtest.live_since().map(iso);
     // Freeing the counters takes time too.
     let (period, report) = call.app.gate.pool().large(move || backtest.finish()).await?;
-    Ok(api::Backtest { live_since, ..view(&call.app, period, report) })
+    Ok(api::Backtest { live_since, waiting, ..view(&call.app, period, report) })
 }
 
 fn too_large() -> Problem {
@@ -178,6 +181,7 @@ fn view(app: &App, period: Period, report: Report) -> api::Backtest {
         warnings: Vec::new(),
         unmatched: places(&unmatched),
         live_since: None,
+        waiting: None,
     }
 }
 

@@ -77,5 +77,6 @@ fn empty_content(head: &Head, resource: String) -> Content {
         trace: None,
         labels: None,
         place: None,
+        resembles: Vec::new(),
     }
 }

@@ -11,13 +11,16 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use api::{SimulateRequest, field};
-use gate::{ErrorCode, SubmitRequest, agent_view};
+use gate::{Asker, ErrorCode, SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, Sight, query};
 use payloads::{Inputs, Subject};
 use policy::{Applies, Context, Facts, LedgerView, OpenWindow};
 use policy_compiler::Engine;
 use serde_json::Value;
-use types::{Digest, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal, Reason, Role};
+use types::{
+    Destination, Digest, IntentId, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal,
+    Reason, Role,
+};
 use yaml_reader::Problem as PolicyProblem;
 
 use crate::access::permission::Permission;
@@ -69,8 +72,8 @@ struct Trial {
     /// The value of `now` in expressions.
     now: LogTime,
     request: SubmitRequest,
-    /// The environment that the resource's destination declares.
-    environment: Option<String>,
+    /// The destination of the resource, or else of one that it resembles.
+    destination: Option<Destination>,
     /// The kind of destination that would execute it, and when. Agents may see only this; details
     /// of the destination need a role that may read all.
     carried_out: Option<api::SimulatedExecution>,
@@ -109,23 +112,31 @@ async fn simulate(
                 execute: execute.map(Into::into),
             }
         });
-        let environment = serving.and_then(|found| found.environment.clone());
+        let resembles = engine.resembled(&resource, request.metadata.as_ref());
+        let mut destination = serving;
+        for name in &resembles {
+            destination = destination.or(query::serving(state, namespace, name)?);
+        }
         let is_limited = reader.viewer(state)?.is_limited();
-        Ok((engine, environment, carried_out, progress.time, is_limited))
+        let destination = destination.as_deref().cloned();
+        Ok((engine, (destination, resembles), carried_out, progress.time, is_limited))
     });
-    let ((engine, environment, carried_out, applied, is_limited), point) = read.await?;
+    let ((engine, (destination, resembles), carried_out, applied, is_limited), point) =
+        read.await?;
     let (agent, now) = (call.caller.agent.clone(), call.app.gate.now());
-    let trial = Trial { namespace, agent, now, request, environment, carried_out };
+    let trial = Trial { namespace, agent, now, request, destination, carried_out };
     // The policies in force cost what they cost a submit. The caller's own may cost anything.
     let cost = if candidate.is_some() { usize::MAX } else { bytes };
     let prepare = move || Ok::<_, Problem>(Arc::new((described(trial), rules(candidate, engine)?)));
     let both = call.app.gate.pool().run(cost, prepare).await??;
-    let forbidden = ledger::scope_reasons(&call.caller.agent, &both.0.request.proposal);
+    let forbidden = ledger::scope_reasons(&call.caller.agent, &both.0.request.proposal, &resembles);
     if !forbidden.is_empty() && !call.caller.agent.role.may_read_all() {
         let answer = move || Answer::ok(&out_of_scope(&both.0, &both.1, &forbidden));
         return Ok(call.app.gate.pool().run(cost, answer).await?.at(point));
     }
     let mut lookups = call.app.gate.lookups(namespace)?;
+    let Trial { agent, request, .. } = &both.0;
+    let asker = Asker { intent: IntentId(0), agent: Some(agent), proposal: &request.proposal };
     let is_in_force = both.1.version.is_some();
     let facts = loop {
         let (own, answers) = (both.clone(), lookups.answers());
@@ -133,7 +144,7 @@ async fn simulate(
         let facts = call.app.gate.pool().run(cost.saturating_add(lookups.bytes()), extract).await?;
         let may_read = is_in_force
             && !(is_limited && is_hidden(&call, &both.0.request.proposal, &both.1, &facts).await?);
-        if !may_read || !lookups.read(facts.wanted()).await {
+        if !may_read || !lookups.read(asker, facts.wanted()).await {
             break facts;
         }
     };
@@ -233,15 +244,17 @@ fn described(mut trial: Trial) -> Trial {
 fn facts(trial: &Trial, rules: &Rules, answers: &[LookupAnswer]) -> Facts {
     let SubmitRequest { proposal, payload, metadata, context, .. } = &trial.request;
     let (agent, context) = (Some(agent_view(&trial.agent)), context.as_ref());
+    let destination = trial.destination.as_ref();
+    let target = destination.filter(|found| found.reads_rows()).map(|found| found.name.as_str());
     let subject = Subject {
         namespace: trial.namespace,
         proposal,
         payload,
         metadata: metadata.as_ref(),
         has_rows: false,
-        inputs: Inputs { now: trial.now, agent, context, answers, submitted: None },
+        inputs: Inputs { now: trial.now, agent, context, answers, target, ..Inputs::default() },
     };
-    rules.engine.facts_in(&subject, trial.environment.as_deref())
+    rules.engine.facts_in(&subject, destination.and_then(|found| found.environment.as_deref()))
 }
 
 /// The answer for an intent that the agent's registration blocks for these reasons.

@@ -316,6 +316,7 @@ mod tests {
             place: SourceLocation::default(),
             hits: ["$[0]", "$[1]", "$[0]"].map(hit).into(),
             hits_total: 3,
+            identity: None,
         };
         for (rule, shown, total) in [("idempotency_key", 2, 2), ("block_if_terms", 3, 3)] {
             let reason = reason(rule);

@@ -14,3 +14,7 @@ pub const BACKTEST_STEP_BYTES_MAX: usize = 4 * 1024 * 1024;
 pub const RECENT_INTENTS_MAX: usize = 1_000;
 /// Bytes of their payloads and look-ups after which it reads no more of them.
 pub const RECENT_BYTES_MAX: usize = 8 * 1024 * 1024;
+/// Allowed intents, and held ones, that a backtest judges to say how many a change would stop.
+pub const REHEARSED_INTENTS_MAX: usize = 1_000;
+/// Bytes of their payloads after which it judges no more of them.
+pub const REHEARSED_BYTES_MAX: usize = 64 * 1024 * 1024;

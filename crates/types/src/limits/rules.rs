@@ -48,6 +48,8 @@ pub const LOOKUPS_MAX: usize = 256;
 pub const LOOKUP_CHAIN_MAX: usize = 4;
 /// Different reads for one intent.
 pub const LOOKUP_READS_MAX: usize = 100;
+/// Records of one intent for which `before` reads fields that they do not set.
+pub const BEFORE_RECORDS_MAX: usize = 10_000;
 /// Bytes of one key of a look-up.
 pub const LOOKUP_KEY_BYTES_MAX: usize = 1_024;
 /// Bytes of the answer to one read.

@@ -20,20 +20,28 @@ const FEATURES: &[&str] = &[
     "reviser_may_approve", "require_digest", "expires_after",
     // The rest of a policy.
     "when", "groups", "look-up", "pin", "shadow gate", "order_by", "visible_to", "declaration",
+    "before",
     // What happens to the intent.
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
-    "retry",
+    "retry", "near miss", "two records",
     // What happens around it.
     "freeze", "policy change", "rename", "people change", "target change", "time",
+    "key rotation", "declaration change",
 ];
 
 /// The pairs that cannot meet.
 const INCOMPATIBLE: &[(&str, &[&str])] = &[
     // The gate writes a rollback itself, and people must decide it as it is.
-    ("rollback", &["batch", "join", "revision", "standing approval"]),
+    ("rollback", &["batch", "join", "revision", "standing approval", "near miss"]),
     // These need the executor.
     ("worker", &["order_by", "preview"]),
+    // Only mandates have a `before`, and no look-up is declared for it.
+    ("before", &["worker", "pin", "retry"]),
+    // The gate holds a near miss for a reason of its own, so only reviewers release it.
+    ("near miss", &["standing approval", "retry"]),
+    // A mandate has one record.
+    ("two records", &["preview", "before"]),
     // An intent that was in doubt is never held again.
     ("rejection", &["doubt"]),
 ];
@@ -84,12 +92,18 @@ impl Meetings {
             Event::StandingCreated { sample, .. } => self.add(*sample, "standing approval"),
             Event::Redacted(name) => self.add(*name, "redaction"),
             Event::FreezeChanged(_) => self.add_to_waiting(model, "freeze"),
-            Event::PolicyChanged(_)
-                if matches!(step, Step::EditPolicy { edit: Edit::Rename, .. }) =>
-            {
-                self.add_to_waiting(model, "rename");
+            Event::PolicyChanged(_) => {
+                let feature = match step {
+                    Step::EditPolicy { edit: Edit::Rename, .. } => "rename",
+                    Step::EditPolicy {
+                        edit: Edit::ToggleSchema | Edit::ToggleDoubling | Edit::Undeclare(_),
+                        ..
+                    } => "declaration change",
+                    _ => "policy change",
+                };
+                self.add_to_waiting(model, feature);
             }
-            Event::PolicyChanged(_) => self.add_to_waiting(model, "policy change"),
+            Event::KeyRotated => self.add_to_waiting(model, "key rotation"),
             Event::PeopleChanged(_) => self.add_to_waiting(model, "people change"),
             Event::BankChanged(_) => self.add_to_waiting(model, "target change"),
             Event::Waited(_) => self.add_to_waiting(model, "time"),
@@ -110,6 +124,13 @@ impl Meetings {
             self.add_if(!gate.is_shadow && gate.when.is_some(), name, "when");
         }
         self.add_if(model.policy.declares(request.resource), name, "declaration");
+        self.add_if(
+            model.policy.reads_before && request.resource == Resource::Mandate,
+            name,
+            "before",
+        );
+        self.add_if(model.is_near_miss(&request), name, "near miss");
+        self.add_if(request.second.is_some(), name, "two records");
         self.add_if(intent.has_lookup(), name, "look-up");
         self.add_if(intent.has_lookup() && model.policy.pin.is_some(), name, "pin");
         self.add_if(intent.has_standing_approval(), name, "standing approval");

@@ -44,9 +44,9 @@ inventory! {
         DecideInSlack IssueLink DecideByLink Reject Cancel Revise ChangeStanding ChangeDelegation
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
-        RetryLookups StartUndo AdvanceUndo;
+        RetryLookups StartUndo AdvanceUndo RotateKey;
     excluded "it concerns authentication, and every step has a known caller":
-        RotateKey SignIn SignOut ChangeAccess RecoverAdmin;
+        SignIn SignOut ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":
         SetQuota SwitchBreaker Heartbeat ChangeTokens ReportSecrets;
     excluded "it notifies others of a decision":

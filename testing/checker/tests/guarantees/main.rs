@@ -78,7 +78,12 @@ fn known_faults_of_level_15_are_found_and_shrunk() {
 
 #[test]
 fn known_faults_of_level_16_are_found_and_shrunk() {
-    let faults = ["a write ran above a hard budget", "people were not told of an objection"];
+    let faults = [
+        "a write ran above a hard budget",
+        "people were not told of an objection",
+        "a blocking rule did not see the other fields of a record",
+        "a near miss escaped a blocking rule",
+    ];
     find_and_shrink(PRESENT_RULES_LEVEL - 1, &faults);
 }
 

@@ -216,7 +216,7 @@ fn a_failed_preview_shows_the_objections_that_the_earlier_rows_had_answered() {
 }
 
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
-    let request = Request { agent: 0, resource, account: 0, fields, extra: None };
+    let request = Request { agent: 0, resource, account: 0, fields, extra: None, second: None };
     Step::Submit(name, request, SubmitMode::Plain)
 }
 

@@ -41,6 +41,7 @@ fn simpler_histories(history: &History) -> Vec<History> {
     add(&|new| new.policy.pin = None);
     add(&|new| new.policy.declarations = Declarations::Nothing);
     add(&|new| new.policy.has_schema = false);
+    add(&|new| new.policy.lists_triggers = false);
     add(&|new| new.policy.retries = false);
     add(&|new| new.policy.is_per_record = true);
     for (at, step) in history.steps.iter().enumerate() {
@@ -58,6 +59,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
             vec![
                 Step::Submit(name, request, SubmitMode::Plain),
                 Step::Submit(name, Request { extra: None, ..request }, mode),
+                Step::Submit(name, Request { second: None, ..request }, mode),
                 Step::Submit(name, Request { fields: only_amount, ..request }, mode),
                 Step::Submit(name, Request { fields: Fields::PLAIN, ..request }, mode),
             ]

@@ -78,6 +78,7 @@ mod tests {
             is_rollback: false,
             set,
             expected: None,
+            judged: Fields::default(),
             was_missing: false,
             expected_whole: None,
             said_before: None,

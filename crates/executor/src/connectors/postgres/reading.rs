@@ -2,6 +2,8 @@
 //!
 //! Invariant: one [`Reading`] is a consistent snapshot, however many pieces are read.
 
+use std::collections::BTreeSet;
+
 use futures::future::BoxFuture;
 use gate::restore::TableFacts;
 use serde_json::json;
@@ -9,12 +11,12 @@ use tokio_postgres::types::Type;
 use types::Operation;
 
 use super::changes::WITH_STORAGE;
-use super::pieces::{pieces, pieces_of, placed};
+use super::pieces::{Piece, pieces, pieces_of, placed};
 use super::session::{Session, SessionContext};
 use super::sql::{quoted, reading};
 use super::table::Table;
 use crate::connectors::Rows;
-use crate::connectors::records::{Current, Fault, Record, shows_a_secret};
+use crate::connectors::records::{Current, Fault, Fields, Record, shows_a_secret};
 
 /// A transaction that reads.
 pub struct Reading<'t> {
@@ -35,6 +37,22 @@ impl<'t> Reading<'t> {
         let table = Table::of(&session, place.target).await?;
         Ok(Self { session, table, whole_rows: place.target.whole_rows })
     }
+
+    /// See [`Table::current`].
+    async fn current(
+        &self,
+        piece: &Piece<'_>,
+        bytes: &mut usize,
+    ) -> Result<Vec<(usize, Fields)>, Fault> {
+        let parse = |(at, values): (usize, String)| {
+            if self.session.redactor.text(&values) != values {
+                return Err(shows_a_secret());
+            }
+            let fields = serde_json::from_str(&values);
+            Ok((at, fields.expect("the server writes JSON, and each column once")))
+        };
+        self.table.current(&self.session, piece, bytes).await?.into_iter().map(parse).collect()
+    }
 }
 
 impl Rows for Reading<'_> {
@@ -54,13 +72,8 @@ impl Rows for Reading<'_> {
                 all_pieces.extend(pieces_of(deletes.into_iter().map(|one| (columns.clone(), one))));
             }
             for piece in all_pieces {
-                for (at, values) in self.table.current(&self.session, &piece, &mut bytes).await? {
-                    if self.session.redactor.text(&values) != values {
-                        return Err(shows_a_secret());
-                    }
-                    let before = serde_json::from_str(&values);
-                    all[at].before = before.expect("the server writes JSON, and each column once");
-                    all[at].found = true;
+                for (at, values) in self.current(&piece, &mut bytes).await? {
+                    (all[at].before, all[at].found) = (values, true);
                 }
                 if self.whole_rows {
                     for (at, whole) in self.table.whole(&self.session, &piece).await? {
@@ -75,6 +88,31 @@ impl Rows for Reading<'_> {
                 let literals = self.table.literals(&self.session, &piece, &known).await?;
                 for (at, record) in &piece.records {
                     all[*at].literals = literals.get(&record.id).map(|row| json!(row).to_string());
+                }
+            }
+            Ok(all)
+        })
+    }
+
+    fn fields<'a>(
+        &'a self,
+        ids: &'a [String],
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<Option<Fields>>, Fault>> {
+        Box::pin(async move {
+            let column = |name: &'a String| Some((name, self.table.column_like(name)?));
+            let named: Vec<_> = names.iter().filter_map(column).collect();
+            let columns: BTreeSet<&str> = named.iter().map(|(_, column)| *column).collect();
+            let records: Vec<_> = ids.iter().map(|id| Record::naming(id, &[])).collect();
+            let wanted =
+                records.iter().enumerate().map(|one| (Vec::from_iter(columns.clone()), one));
+            let (mut all, mut bytes) = (vec![None; ids.len()], 0);
+            for piece in pieces_of(wanted) {
+                for (at, row) in self.current(&piece, &mut bytes).await? {
+                    let value = |(name, column): &(&String, &str)| {
+                        Some(((*name).clone(), row.0.get(*column)?.clone()))
+                    };
+                    all[at] = Some(Fields(named.iter().filter_map(value).collect()));
                 }
             }
             Ok(all)

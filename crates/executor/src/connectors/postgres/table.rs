@@ -54,6 +54,13 @@ impl<'t> Table<'t> {
         &self.rows.key_type
     }
 
+    /// The column of this name, or else the only one that has it in another letter case.
+    pub(super) fn column_like(&self, name: &str) -> Option<&str> {
+        let mut alike = self.types.keys().filter(|column| column.eq_ignore_ascii_case(name));
+        let only = alike.next().filter(|_| alike.next().is_none());
+        self.types.get_key_value(name).map(|(column, _)| column).or(only).map(String::as_str)
+    }
+
     /// Whether the columns of all records exist.
     pub(super) fn check(&self, records: &[Record]) -> Result<(), Fault> {
         for (at, record) in records.iter().enumerate() {

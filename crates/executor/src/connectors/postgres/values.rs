@@ -3,9 +3,9 @@
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::value::{RawValue, to_raw_value};
+use types::whole::whole;
 
 use crate::connectors::records::{Fields, Record};
-use crate::connectors::whole::whole;
 
 /// Types that accept digits alone.
 const INTEGERS: [&str; 3] = ["smallint", "integer", "bigint"];

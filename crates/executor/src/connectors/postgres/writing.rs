@@ -2,8 +2,9 @@
 //!
 //! Invariant: nothing is written before every record has been compared.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
 use types::{Operation, PostgresTarget};
 
 use super::applying::{Applier, Change};
@@ -140,10 +141,38 @@ impl Writer<'_> {
                 }
             }
         }
+        self.compare_judged(&existing, &mut appeared).await?;
         if appeared.count > 0 {
             return Err(Fault::Refused(appeared.refusal()));
         }
         Ok(existing.into_iter().partition(|(_, record)| record.operation == Operation::Update))
+    }
+
+    /// Notes the fields of locked rows that are no longer as rules saw them.
+    async fn compare_judged(
+        &self,
+        records: &[Placed<'_>],
+        differences: &mut Differences,
+    ) -> Result<(), Fault> {
+        let judged = records.iter().filter(|(_, record)| !record.judged.0.is_empty());
+        let with_columns = judged.map(|&(at, record)| {
+            let columns = record.judged.0.keys().filter_map(|name| self.table.column_like(name));
+            (Vec::from_iter(columns), (at, record))
+        });
+        for piece in pieces_of(with_columns) {
+            let found: BTreeMap<_, _> =
+                self.table.current(self.session, &piece, &mut 0).await?.into_iter().collect();
+            for (at, record) in &piece.records {
+                let row: Value =
+                    found.get(at).and_then(|text| text.parse().ok()).unwrap_or_default();
+                for (name, seen) in record.judged.values() {
+                    if self.table.column_like(&name).is_some_and(|column| row[column] != seen) {
+                        differences.add(&record.id, &name);
+                    }
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Notes that a row differs as a whole.

@@ -9,17 +9,18 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use gate::restore::Hints;
+use ledger::TargetRow;
 use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Map, Value};
 use templates::data::Payload;
 use types::limits::RECORDS_MAX;
+use types::whole::whole;
 use types::{Digest, Operation};
 
 pub use self::fault::{Difference, Differences, Fault, Refused};
 pub(crate) use self::fault::{invalid, refused, shows_a_secret};
-use crate::connectors::whole::whole;
 use crate::expected::Expected;
 
 mod fault;
@@ -41,6 +42,8 @@ pub struct Record {
     /// Values that the same fields are expected to have now; nothing is expected of a field that is
     /// not in it.
     pub expected: Option<Fields>,
+    /// Fields that it does not set, with the values that rules saw at its claim.
+    pub judged: Fields,
     /// It did not exist when it was read.
     pub was_missing: bool,
     /// The digest that its complete row must still have, where that is requested.
@@ -132,6 +135,7 @@ fn record(raw: &RawValue) -> Result<Record, String> {
         is_rollback: false,
         set,
         expected: None,
+        judged: Fields::default(),
         was_missing: false,
         expected_whole: None,
         said_before,
@@ -146,13 +150,15 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
     match expected {
         Expected::Anything | Expected::Refused(_) => {}
         Expected::AtMost(_) => return Err("it was approved as a statement".into()),
-        Expected::Rows(rows) => {
-            for (record, row) in records.iter_mut().zip(rows) {
-                record.expected_whole = row.whole;
-                match row.before.as_deref().map(serde_json::from_str) {
-                    Some(Ok(fields)) => record.expected = Some(fields),
-                    _ => record.was_missing = true,
-                }
+        Expected::Rows(rows) => expect_rows(records, rows),
+        Expected::RowsAndJudged(rows, judged) => {
+            expect_rows(records, rows);
+            for record in records {
+                let fields = judged.get(&record.id).into_iter().flatten();
+                let unset = fields.filter(|(name, _)| !record.set.0.contains_key(*name));
+                let raw =
+                    |(name, value): (&String, _)| Some((name.clone(), to_raw_value(value).ok()?));
+                record.judged = Fields(unset.filter_map(raw).collect());
             }
         }
         Expected::OwnWords => {
@@ -167,6 +173,16 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
         }
     }
     Ok(())
+}
+
+fn expect_rows(records: &mut [Record], rows: &[TargetRow]) {
+    for (record, row) in records.iter_mut().zip(rows) {
+        record.expected_whole = row.whole;
+        match row.before.as_deref().map(serde_json::from_str) {
+            Some(Ok(fields)) => record.expected = Some(fields),
+            _ => record.was_missing = true,
+        }
+    }
 }
 
 /// Checks that a destination allows the operation of every record.
@@ -210,11 +226,29 @@ pub struct Current {
     pub before: Fields,
     /// Over all that the target shows of it, where nothing of that may change.
     pub whole: Option<Digest>,
-    /// See [`ledger::TargetRow::literals`].
+    /// See [`TargetRow::literals`].
     pub literals: Option<String>,
+    /// Whether one of the record's [judged](Record::judged) fields has another value.
+    pub has_other_judged: bool,
 }
 
 impl Record {
+    /// An update of these fields, which is only used to read them.
+    pub(crate) fn naming(id: &str, fields: &[String]) -> Self {
+        let set = fields.iter().map(|name| (name.clone(), RawValue::NULL.to_owned())).collect();
+        Self {
+            id: id.to_owned(),
+            operation: Operation::Update,
+            is_rollback: false,
+            set: Fields(set),
+            expected: None,
+            judged: Fields::default(),
+            was_missing: false,
+            expected_whole: None,
+            said_before: None,
+        }
+    }
+
     /// Only a rollback has hints.
     pub(crate) fn hints(&self) -> Hints {
         let before = self.expected.as_ref().filter(|_| self.is_rollback);
@@ -232,6 +266,7 @@ impl Current {
             before: Fields::default(),
             whole: None,
             literals: None,
+            has_other_judged: false,
         }
     }
 }

@@ -41,6 +41,8 @@ pub(super) struct Reading<'a> {
     known: BTreeMap<&'static str, Value>,
     /// Nothing more is started after this.
     until: Instant,
+    /// Whether a field that an answer lacks is left out, instead of being null.
+    omits_absent_fields: bool,
 }
 
 /// What was found of a record.
@@ -68,12 +70,25 @@ impl Rows for Reading<'_> {
             Ok(self.look(records, &|| true).await?.into_iter().map(|seen| seen.current).collect())
         })
     }
+
+    fn fields<'a>(
+        &'a self,
+        ids: &'a [String],
+        names: &'a [String],
+    ) -> BoxFuture<'a, Result<Vec<Option<Fields>>, Fault>> {
+        Box::pin(async move {
+            let records: Vec<_> = ids.iter().map(|id| Record::naming(id, names)).collect();
+            let reading = Reading { omits_absent_fields: true, ..Reading::of_place(self.place) };
+            let found = reading.of(&records).await?;
+            Ok(found.into_iter().map(|one| one.found.then_some(one.before)).collect())
+        })
+    }
 }
 
 impl<'a> Reading<'a> {
     pub(super) fn of_place(place: RestContext<'a>) -> Self {
         let until = Instant::now() + Duration::from_millis(REST_MS_MAX);
-        Self { place, known: variables(place.material), until }
+        Self { place, known: variables(place.material), until, omits_absent_fields: false }
     }
 
     /// Its time-out was reached.
@@ -186,7 +201,12 @@ impl<'a> Reading<'a> {
     async fn fetch(&self, records: &[Record], wanted: &dyn CallGuard) -> Result<Fetched, Fault> {
         let RestContext { client, secrets, target, namespace, intent, .. } = self.place;
         let read = &target.read;
-        let named: Vec<_> = records.iter().map(|record| (&*record.id, &record.set)).collect();
+        let with_judged = |record: &Record| {
+            let both = record.set.0.iter().chain(&record.judged.0);
+            Fields(both.map(|(name, value)| (name.clone(), value.clone())).collect())
+        };
+        let asked: Vec<_> = records.iter().map(with_judged).collect();
+        let named: Vec<_> = records.iter().map(|record| &*record.id).zip(&asked).collect();
         let context = self.context(&named, read.at_a_time);
         let rendered = Rendered::of("read", &read.request, &context).map_err(refused)?;
         let mut redactor = Redactor::new();
@@ -309,12 +329,19 @@ impl<'a> Reading<'a> {
             Some(value) => RawValue::from_string(value.to_string()).expect("a value is JSON"),
             None => RawValue::NULL.to_owned(),
         };
-        let before = record.set.0.keys().map(|name| (name.clone(), value(name))).collect();
+        let is_kept =
+            |name: &&String| !self.omits_absent_fields || self.value_of(fields, name).is_some();
+        let before =
+            record.set.0.keys().filter(is_kept).map(|name| (name.clone(), value(name))).collect();
         let whole = self.place.target.whole_rows.then(|| {
             // In whatever order the target names them.
             Digest::of(canonical(&Json::Object(fields.clone())).as_bytes())
         });
+        let is_other = |(name, seen): (String, Json)| {
+            *self.value_of(fields, &name).unwrap_or(&Json::Null) != seen
+        };
         Current {
+            has_other_judged: record.judged.values().into_iter().any(is_other),
             id: record.id.clone(),
             found: true,
             before: Fields(before),

@@ -22,7 +22,7 @@ impl RemainingWrite {
         let mut remaining = Self::of_fields(record, current, may_be_written);
         // Fields that it does not set count too where that is requested.
         let is_whole = record.expected_whole.is_none() || record.expected_whole == current.whole;
-        if !is_whole {
+        if !is_whole || current.has_other_judged {
             remaining.differing.extend(std::mem::take(&mut remaining.open.0).into_keys());
         }
         remaining
@@ -117,12 +117,12 @@ mod tests {
                 is_rollback: false,
                 set: fields(r#"{"a":2}"#),
                 expected: expected.map(fields),
+judged: Fields::default(),
                 was_missing: false,
                 expected_whole: None,
                 said_before: None,
             };
-            let (id, before) = ("1".into(), fields(now));
-            let current = Current { id, found: true, before, whole: None, literals: None };
+            let current = Current { found: true, before: fields(now), ..Current::missing(&record) };
             let word = |may_be_written| {
                 let remaining = RemainingWrite::of(&record, &current, may_be_written);
                 match (remaining.open.0.is_empty(), remaining.differing.is_empty()) {
@@ -144,6 +144,7 @@ mod tests {
             before: fields(text),
             whole: None,
             literals: None,
+            has_other_judged: false,
         };
         let before = row(r#"{"a":0,"b":"x","c":"bob@x","d":5}"#);
         let made =

@@ -5,9 +5,12 @@ use std::time::Duration;
 
 use executor::lookups::Lookups;
 use futures::future::join_all;
+use gate::Asker;
 use outbound::{AddressRule, Client, Roots};
 use types::LookupSource::{self, Record};
+use types::codec::{decode, encode};
 use types::{Incomplete, LookupOptions, LookupRequest};
+use types::{IntentId, Proposal};
 
 use super::{assert_fails, destination, request, shown};
 use crate::postgres::support::{CANARY, Scene};
@@ -57,8 +60,22 @@ impl Database {
         };
         let destination = destination(&yaml.replace("SCHEMA", schema));
         let request = LookupRequest { options: self.options.clone(), ..request(source, keys) };
+        if matches!(request.source, LookupSource::Before(_)) {
+            let asker = Asker { intent: IntentId(1), agent: None, proposal: &proposal() };
+            return shown(self.lookups.read_before(namespace, &destination, &request, asker).await);
+        }
         shown(self.lookups.read(namespace, &destination, &request).await)
     }
+}
+
+/// A proposal with only the fields that it must have.
+fn proposal() -> Proposal {
+    let none = None::<u8>;
+    let fields = (
+        "shop", "write", none, none, 0, none, none, none, none, [0_u8; 0], none, none, 9, none,
+        none, false,
+    );
+    decode(&encode(&fields), "proposal").unwrap()
 }
 
 fn row(query: &str) -> LookupSource {
@@ -212,4 +229,17 @@ async fn a_query_uses_the_time_zone_of_the_database() {
     database.scene.admin.batch_execute(zone).await.unwrap();
     let query = row("select (timestamptz '2024-05-15 23:00Z')::date as day");
     assert_eq!(database.read("", query, &[]).await, r#"{"day": "2024-05-16"}"#);
+}
+
+#[tokio::test]
+async fn before_has_the_named_columns_of_each_row() {
+    let database = Database::new().await;
+    let read = |names: &[&str]| {
+        let source = LookupSource::Before(names.iter().copied().map(Into::into).collect());
+        database.read("table: SCHEMA.contacts\nkey: id", source, &["2", "4"])
+    };
+    let found = read(&["Phone", "nothing", "seen"]).await;
+    assert_eq!(found, r#"{"2":{"Phone":"555-2","seen":null},"4":null}"#);
+    assert_eq!(read(&["nothing"]).await, r#"{"2":{},"4":null}"#);
+    assert_fails(&read(&["secret"]).await, "permission denied");
 }

@@ -142,3 +142,16 @@ async fn a_rollback_reports_what_a_deferred_trigger_does_to_its_rows() {
     assert_eq!(answer["kept_as"], json!([{"id": "1", "fields": {"phone": "other"}}]));
     assert_eq!(answer["ignored"]["fields"], json!([{"id": "2", "field": "phone"}]));
 }
+
+#[tokio::test]
+async fn a_field_that_rules_have_read_must_still_have_its_value() {
+    let scene = Scene::of(1).await;
+    let mut records = expecting(&scene, &json!([{"id": 1, "set": {"phone": "0"}}])).await;
+    let judged = r#"{"Industry": "none", "score": 1.00, "unknown": null}"#;
+    records[0].judged = serde_json::from_str(judged).unwrap();
+    let write = || scene.write_records(7, &records, Differing::Refuse, &|| true);
+    scene.admin.batch_execute("UPDATE contacts SET industry = 'x'").await.unwrap();
+    assert!(refused(write().await).contains("first `Industry` of 1"));
+    scene.admin.batch_execute("UPDATE contacts SET industry = 'none', email = 'x'").await.unwrap();
+    write().await.expect("what no rule has read may change");
+}

@@ -52,7 +52,8 @@ async fn an_intent_with_a_preview_counts_under_the_judgement_with_it() {
             api.get("/v1/audit/entries?kind=held", &api.auditor).await.is(200).body.to_string();
         [&harmless, &clearing, &unread].map(|id| found.contains(id))
     };
-    assert_eq!(statistics(&api, "").await["decisions"]["held"], 0);
+    // The agent's own `before` does not excuse the write that clears a field.
+    assert_eq!(statistics(&api, "").await["decisions"]["held"], 1);
     assert_eq!(held().await, [false; 3]);
 
     // The rule is on another line by the time of the previews.

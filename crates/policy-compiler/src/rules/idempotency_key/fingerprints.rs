@@ -229,8 +229,8 @@ fn hashed(
 fn fingerprint(view: &View<'_>, scope: RuleScope<'_>, key_parts: &[String]) -> Digest {
     let namespace = view.namespace.0.to_be_bytes();
     let kind = scope.scope.kind().as_bytes();
-    let fixed: [&[u8]; 4] =
-        [&namespace, kind, scope.history_name.as_bytes(), view.destination.as_bytes()];
+    let resource = scope.resembled.unwrap_or(view.destination);
+    let fixed: [&[u8]; 4] = [&namespace, kind, scope.history_name.as_bytes(), resource.as_bytes()];
     let parts: Vec<&[u8]> =
         fixed.into_iter().chain(key_parts.iter().map(|part| part.as_bytes())).collect();
     Digest::of_parts(&parts)

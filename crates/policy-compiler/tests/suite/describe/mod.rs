@@ -45,6 +45,7 @@ fn held_by(gate: &str) -> Reason {
         place: SourceLocation::default(),
         hits: Vec::new(),
         hits_total: 0,
+        identity: None,
     }
 }
 

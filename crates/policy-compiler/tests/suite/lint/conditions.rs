@@ -77,7 +77,7 @@ fn a_condition_is_checked_without_declarations() {
         ("payload.a.exists(x, x > 5) && payload.a.exists(x, x < 0)", ""),
         ("!has(payload.a) && payload.?a.b.orValue(1) == 1", ""),
         ("has(payload.line1) || has(payload.line2) || has(payload.cc) || has(payload.bcc)", ""),
-        ("(now - timestamp(payload.at)).getHours() > 48 // two days", ""),
+        ("(write_time - timestamp(payload.at)).getHours() > 48 // two days", ""),
         ("payload.a.lowerAscii().matches('(?i)Urgent') || payload.a.contains('select *')", ""),
     ];
     check(cases.map(|(condition, expected)| (blocking(condition), expected)));

@@ -17,7 +17,7 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json as print_json, line, note};
 use serde_json::{Map, Value, json};
-use types::LookupResult;
+use types::{BEFORE_LOOKUP, LookupResult};
 
 use super::coverage::Reached;
 use super::{runner, yaml};
@@ -178,16 +178,37 @@ impl Recorded {
             ("on_behalf_of", json!(summary.on_behalf_of)),
             ("on_behalf_of_verified", json!(summary.on_behalf_of_verified.then_some(true))),
             ("profile", json!(view.profile)),
-            ("payload", json!(self.first.payload)),
+            ("payload", self.payload()),
             ("metadata", json!(view.metadata)),
             ("context", json!(view.context)),
         ]));
         body
     }
 
+    /// A test has no destination, so what the gate has read there becomes each record's `before`.
+    fn payload(&self) -> Value {
+        let mut payload = json!(self.first.payload);
+        for answer in self.answers().filter(|answer| answer.name == BEFORE_LOOKUP) {
+            let records = payload.get_mut("records").and_then(Value::as_array_mut);
+            let found = json!(answer.value);
+            for (record, id) in records.into_iter().flatten().zip(&answer.keys) {
+                if let Some((record, fields)) = record.as_object_mut().zip(found[id].as_object()) {
+                    let before = record.get("before").and_then(Value::as_object).cloned();
+                    let merged = before.into_iter().flatten().chain(fields.clone());
+                    record.insert("before".into(), merged.collect());
+                }
+            }
+        }
+        payload
+    }
+
+    fn answers(&self) -> impl Iterator<Item = &api::Lookup> {
+        self.view.lookups.iter().flatten().flat_map(|lookups| &lookups.answers)
+    }
+
     fn lookups(&self, form: Form) -> Map<String, Value> {
         let mut all = Map::new();
-        for answer in self.view.lookups.iter().flatten().flat_map(|lookups| &lookups.answers) {
+        for answer in self.answers().filter(|answer| answer.name != BEFORE_LOOKUP) {
             let error = answer.error.as_deref().filter(|error| !error.is_empty());
             let written = match (&answer.status, form) {
                 (api::LookupStatus::Found, Form::Yaml) => json!(answer.value),

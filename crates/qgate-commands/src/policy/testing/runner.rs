@@ -335,7 +335,7 @@ impl<'a> Runner<'a> {
     /// Extracts facts with the answers that the test gives at this step. It ends because every
     /// round adds an answer, and the engine limits the reads of one intent.
     fn facts(&self, Sent { request, agent, at }: &Sent) -> Result<Facts, StepError> {
-        let mut answers = Vec::new();
+        let (mut answers, write_time) = (Vec::new(), Some(self.sandbox.now()));
         loop {
             let (agent, context) = (Some(agent_view(agent)), request.context.as_ref());
             let facts = self.engine.facts(&Subject {
@@ -344,7 +344,14 @@ impl<'a> Runner<'a> {
                 payload: &request.payload,
                 metadata: request.metadata.as_ref(),
                 has_rows: false,
-                inputs: Inputs { now: *at, agent, context, answers: &answers, submitted: None },
+                inputs: Inputs {
+                    now: *at,
+                    agent,
+                    context,
+                    answers: &answers,
+                    write_time,
+                    ..Inputs::default()
+                },
             });
             if facts.wanted().is_empty() {
                 return Ok(facts);
@@ -431,7 +438,16 @@ pub(super) fn gate_of(reason: &Reason) -> Option<&str> {
 
 fn own_reason(rule: &str, outcome: Outcome, message: String) -> Reason {
     let (source, place) = (RuleSource::System, SourceLocation::default());
-    Reason { source, rule: rule.into(), outcome, message, place, hits: Vec::new(), hits_total: 0 }
+    Reason {
+        source,
+        rule: rule.into(),
+        outcome,
+        message,
+        place,
+        hits: Vec::new(),
+        hits_total: 0,
+        identity: None,
+    }
 }
 
 fn not_stored() -> StepError {

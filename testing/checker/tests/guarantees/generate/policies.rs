@@ -37,7 +37,19 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         policy.declarations = dice.pick(&[Declarations::Meanings, incomplete]);
         policy.has_schema = dice.percent(50);
     }
-    (policy, main)
+    policy.lists_triggers = dice.percent(20);
+    policy.reads_before = main == Resource::Mandate && dice.percent(40);
+    if policy.reads_before && dice.percent(50) {
+        let chosen = dice.below(policy.gates.len());
+        let rises = Condition::AmountRises;
+        let edits = [
+            Edit::Put(Rule::HoldWhen(rises)),
+            Edit::Put(Rule::BlockWhen(rises)),
+            Edit::SetWhen(Some(rises)),
+        ];
+        policy.gates[chosen].edit(dice.pick(&edits));
+    }
+    (policy.for_before(), main)
 }
 
 /// The compiler refuses such approvers for intents that only finance can see.

@@ -20,7 +20,7 @@ const PROGRESS: [(usize, Maker); 5] = [
 ];
 
 /// The other steps, each with the percentage of histories that have it, and its weight there.
-const OPTIONAL: [(usize, usize, Maker); 20] = [
+const OPTIONAL: [(usize, usize, Maker); 22] = [
     (20, 3, Steps::batch),
     (50, 20, Steps::roll_back),
     (50, 30, Steps::undo),
@@ -33,10 +33,12 @@ const OPTIONAL: [(usize, usize, Maker); 20] = [
     (40, 16, Steps::standing),
     (25, 5, Steps::delegate),
     (25, 3, Steps::change_people),
+    (20, 3, |steps, _| Some(Step::RotateKey(steps.usually_first()))),
     (50, 5, Steps::change_bank),
     (30, 14, Steps::outdate_lookup),
     (50, 12, Steps::second_review),
     (25, 5, Steps::edit_policy),
+    (70, 8, Steps::change_declaration),
     (20, 15, Steps::lower_budget),
     (20, 3, Steps::freeze),
     (10, 2, |_, _| Some(Step::ReplaceExecutor)),
@@ -51,6 +53,8 @@ pub(crate) struct Steps {
     oddness: usize,
     /// Whether the agents and the bank usually write amounts as text.
     prefers_text: bool,
+    /// The percentage of payouts and debits that have a second record.
+    second_records: usize,
     last_name: Name,
     /// The rest of a sequence that single draws would rarely produce.
     planned: VecDeque<Step>,
@@ -61,7 +65,8 @@ impl Steps {
         let chosen = OPTIONAL.into_iter().filter(|(share, ..)| dice.percent(*share));
         let makers = chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
         let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
-        Self { oddness, prefers_text, dice, main, makers, last_name: 0, planned: VecDeque::new() }
+        let (second_records, planned) = (dice.pick(&[0, 0, 50]), VecDeque::new());
+        Self { oddness, prefers_text, second_records, dice, main, makers, last_name: 0, planned }
     }
 
     pub(crate) fn is_in_sequence(&self) -> bool {
@@ -165,7 +170,7 @@ impl Steps {
     }
 
     fn revise(&mut self, model: &Model) -> Option<Step> {
-        Some(Step::Revise(self.intent(model, awaits_people)?, self.reviewer(), self.fields()))
+        Some(Step::Revise(self.intent(model, awaits_people)?, self.reviewer(), self.fields(model)))
     }
 
     fn end(&mut self, model: &Model) -> Option<Step> {
@@ -273,7 +278,7 @@ impl Steps {
             (2, BankChange::Timestamp),
             (
                 if self.main == Resource::Mandate { 5 } else { 0 },
-                BankChange::Mandate(self.fields()),
+                BankChange::Mandate(self.fields(model)),
             ),
             (if model.bank.is_closed[account] { 20 } else { 1 }, BankChange::CloseOrReopen),
             (if model.bank.is_down { 40 } else { 2 }, BankChange::FailOrRecover),
@@ -317,7 +322,7 @@ impl Steps {
         let name = self.intent(model, |one| awaits_people(one) && one.was_allowed())?;
         Some(match self.dice.below(3) {
             0 => Step::End(name, Ending::Reject(self.reviewer())),
-            1 => Step::Revise(name, self.reviewer(), self.fields()),
+            1 => Step::Revise(name, self.reviewer(), self.fields(model)),
             _ => Step::ApproveMany(vec![name], self.vote(model)),
         })
     }
@@ -325,13 +330,20 @@ impl Steps {
     fn edit_policy(&mut self, model: &Model) -> Option<Step> {
         self.intent(model, |one| one.phase.is_open())?;
         let gate = self.dice.pick_from(&model.policy.gates)?;
-        if model.policy.declares(self.main) && self.dice.percent(40) {
-            return Some(Step::EditPolicy { gate: gate.id, edit: Edit::ToggleSchema });
-        }
         Some(Step::EditPolicy {
             gate: gate.id,
             edit: policies::edit(&mut self.dice, gate, self.main),
         })
+    }
+
+    fn change_declaration(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase.is_open())?;
+        let other = match model.policy.declarations {
+            Declarations::Nothing => return None,
+            Declarations::Meanings => Edit::ToggleDoubling,
+            Declarations::AllBut(_) => Edit::Undeclare(self.dice.pick(&RESOURCES)),
+        };
+        Some(Step::EditPolicy { gate: 0, edit: self.dice.pick(&[Edit::ToggleSchema, other]) })
     }
 
     /// Adds or lowers a budget while several intents wait, and then claims them.
@@ -390,20 +402,33 @@ impl Steps {
                 resources.push((7, order.resource));
             }
         }
+        let resource = self.dice.weighted(&resources);
+        let is_mandate = resource == Resource::Mandate;
+        let extra = if model.policy.lists_triggers && self.dice.percent(40) {
+            Some(Extra::OtherTrigger)
+        } else if model.policy.reads_before && is_mandate && self.dice.percent(30) {
+            Some(Extra::FalseBefore)
+        } else {
+            self.usually(None, &[Extra::ManyRecords, Extra::OrgWide, Extra::Key].map(Some))
+        };
+        let has_second = !is_mandate && self.dice.percent(self.second_records);
         Request {
             agent: self.usually_first(),
-            resource: self.dice.weighted(&resources),
+            resource,
             account: self.usually_first(),
-            fields: self.fields(),
-            extra: self.usually(None, &[Extra::ManyRecords, Extra::OrgWide, Extra::Key].map(Some)),
+            fields: self.fields(model),
+            extra,
+            second: has_second.then(|| self.dice.pick(&[20, 60, 900])),
         }
     }
 
-    fn fields(&mut self) -> Fields {
+    fn fields(&mut self, model: &Model) -> Fields {
         let amount = Some(self.amount(&[20, 60, 60, 60, 150, 900]));
+        // The model knows only one look-up, and `before.amount` would be a second one.
+        let missing = amount.filter(|_| model.policy.reads_before);
         let notes = [Note::Empty, Note::Placeholder, Note::BlockedTerm, Note::CardNumber];
         Fields {
-            amount: self.usually(amount, &[amount, amount, None]),
+            amount: self.usually(amount, &[amount, amount, missing]),
             note: Some(self.usually(Note::Plain, &notes)),
             to: self.usually(Some(Recipient::Colleague), &[Some(Recipient::Outsider), None]),
         }

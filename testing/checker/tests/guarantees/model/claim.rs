@@ -4,7 +4,7 @@ use super::Guarantee::{
     Budgets, Duplicates, FreshLookups, NoNeedlessHold, Once, Order, Quorum, Stops, WhatWasShown,
 };
 use super::intent::{Authority, Release};
-use super::judge::{Charge, Objection, Severity, Verdict};
+use super::verdict::{Charge, Objection, Severity, Verdict};
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
@@ -100,7 +100,7 @@ impl Model {
             return self.step_may_run(intent, undo);
         }
         let fresh = self.is_covered(intent, &self.judge_with(intent, None));
-        if has_read || release(intent).by == Authority::People {
+        if has_read || release(intent).by == Authority::People || self.policy.reads_before {
             return fresh;
         }
         self.is_covered(intent, &self.judge_with(intent, intent.shown.lookup))?;
@@ -162,13 +162,21 @@ impl Model {
             self.has_changed(intent, in_force.flat_map(Objection::has_read), &now),
             "a write ran although a looked-up value changed after its approval",
         )?;
+        let is_reviewed = release(intent).by != Authority::Policy;
+        WhatWasShown.forbids(
+            is_reviewed && now.declared_amount != intent.shown.declared_amount,
+            "a write ran although its declared amount changed after its approval",
+        )?;
+        self.check_pins(release(intent).sample_lookup, &now)?;
         self.check_bookings(intent, &now)
     }
 
     fn check_bookings(&self, intent: &Intent, now: &Verdict) -> Check {
         let then = &release(intent).verdict;
-        let is_unedited =
-            |id| now.gates.iter().any(|gate| gate.id == id && then.gates.contains(gate));
+        let is_unedited = |id| {
+            now.declared_amount == then.declared_amount
+                && now.gates.iter().any(|gate| gate.id == id && then.gates.contains(gate))
+        };
         for charge in now.charges.iter().filter(|charge| is_unedited(charge.total.gate)) {
             let mut booked = then.charges.iter();
             let booked = booked.find(|old| (old.total, old.value) == (charge.total, charge.value));
@@ -188,12 +196,7 @@ impl Model {
         now: &Verdict,
     ) -> bool {
         let (Some(seen), Some(read)) = (intent.shown.lookup, now.lookup) else { return false };
-        let differs = |field| match (seen.account().zip(read.account()), field) {
-            (Some((seen, read)), Field::Balance) => seen.balance != read.balance,
-            (Some((seen, read)), Field::Payee) => seen.payee != read.payee,
-            _ => seen != read,
-        };
-
+        let differs = |field| seen.differs_in(read, field);
         release(intent).by == Authority::People && fields.chain(self.policy.pin).any(differs)
     }
 
@@ -211,7 +214,8 @@ impl Model {
                 &now,
             );
         self.may_run(intent, has_read).is_ok()
-            && (now.charges == then.charges || now.lookup == shown.lookup)
+            && (now.charges == then.charges
+                || (now.lookup, now.declared_amount) == (shown.lookup, shown.declared_amount))
             && (needs_nobody || is_same_question)
     }
 

@@ -1,8 +1,8 @@
 //! What the model remembers of an intent, and how that changes with its phase.
 
 use super::Moment;
-use super::judge::Verdict;
 use super::people::{Approval, CastVote};
+use super::verdict::Verdict;
 use crate::scenario::*;
 
 #[derive(Clone)]
@@ -52,6 +52,10 @@ pub(crate) struct Intent {
     pub(super) is_redacted: bool,
     pub(super) has_states: bool,
     pub(super) step_of: Option<Name>,
+    /// For a rollback, the intents that it undoes.
+    pub(super) restores: Vec<Name>,
+    /// The rules that were enforced at its submit. It is `None` until then, and for a step.
+    pub(super) first_rules: Option<Vec<Rule>>,
 }
 
 /// How an intent was allowed. This is also its booking in budgets and order rules.
@@ -60,6 +64,14 @@ pub(super) struct Release {
     pub(super) by: Authority,
     pub(super) approvals: Vec<Approval>,
     pub(super) verdict: Verdict,
+    /// What the sample of its standing approval looked up, if that is about the same account.
+    pub(super) sample_lookup: Option<Lookup>,
+}
+
+impl Release {
+    pub(super) fn new(by: Authority, approvals: Vec<Approval>, verdict: Verdict) -> Self {
+        Self { by, approvals, verdict, sample_lookup: None }
+    }
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -100,6 +112,8 @@ impl Intent {
             is_redacted: false,
             has_states: false,
             step_of: None,
+            restores: Vec::new(),
+            first_rules: None,
         }
     }
 

@@ -2,78 +2,11 @@
 //!
 //! A rule is broken, is kept, or cannot be evaluated. `Option<bool>` stands for these three.
 
-use super::people::Quorum;
-use super::{Check, Guarantee, Intent, Model, Moment};
+use std::ops::Add as _;
+
+use super::verdict::{Cause, Charge, Objection, Severity, Total, Verdict};
+use super::{Intent, Model, Moment};
 use crate::scenario::*;
-
-#[derive(Clone, Default)]
-pub(super) struct Verdict {
-    pub(super) at: Moment,
-    /// All gates that were enforced at that moment, for any resource.
-    pub(super) gates: Vec<Gate>,
-    has_schema: bool,
-    /// The rules that apply, each with its gate.
-    pub(super) rules: Vec<(usize, Rule)>,
-    pub(super) objections: Vec<Objection>,
-    pub(super) quorum: Quorum,
-    /// Whether a gate with `visible_to` is known to apply.
-    pub(super) is_restricted: bool,
-    pub(super) charges: Vec<Charge>,
-    /// For each charge, the objection of its budget if it does not fit.
-    pub(super) if_exceeded: Vec<Objection>,
-    /// `None` if no rule needs the look-up.
-    pub(super) lookup: Option<Lookup>,
-    pub(super) row: Option<Fields>,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) struct Objection {
-    pub(super) gate: Option<usize>,
-    when: Option<Condition>,
-    is_when_known: bool,
-    /// `None` if `when` cannot be evaluated, or if the objection is built in.
-    pub(super) rule: Option<Rule>,
-    /// The name of the reason if there is no gate.
-    built_in: &'static str,
-    pub(super) cause: Cause,
-    pub(super) severity: Severity,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Cause {
-    Broken,
-    Unknown,
-    /// `hold_after` objects once for each earlier intent.
-    After(Name),
-}
-
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Severity {
-    Hold,
-    /// The rule might block. The intent is held, and nobody can approve it.
-    Unchecked,
-    Block,
-}
-
-/// What an intent adds to one total of a budget.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) struct Charge {
-    pub(super) total: Total,
-    /// The amount, or the value of which distinct ones are counted.
-    pub(super) value: usize,
-    /// `None` if the limit cannot be read.
-    pub(super) max: Option<usize>,
-    pub(super) budget: Budget,
-}
-
-/// Identifies a total, which lasts across changes of the policy.
-#[derive(Clone, Copy, PartialEq)]
-pub(super) struct Total {
-    pub(super) gate: usize,
-    measure: Measure,
-    per: Per,
-    key: usize,
-}
 
 impl Model {
     pub(super) fn judge(&self, intent: &Intent, lookup: Lookup) -> Verdict {
@@ -82,6 +15,9 @@ impl Model {
         let mut verdict = Verdict { at: self.now, gates, row: intent.row, ..Verdict::default() };
         verdict.quorum.insiders_only = intent.is_restricted;
         verdict.has_schema = self.policy.has_schema;
+        verdict.declarations = (self.policy.declarations, self.policy.doubles_amounts);
+        verdict.declared_amount =
+            self.policy.decimals(request)[0].filter(|_| self.policy.has_meanings());
         verdict.objections.extend(self.objection_of_declarations(request));
         if verdict.has(Severity::Block) {
             return verdict;
@@ -89,8 +25,13 @@ impl Model {
         if self.policy.enforced(request.resource).next().is_none() {
             verdict.objections.push(Objection::NO_POLICY);
         }
+        if self.is_near_miss(request) {
+            verdict
+                .objections
+                .push(Objection { built_in: "trigger_unmatched", ..Objection::NO_POLICY });
+        }
         for gate in self.policy.enforced(request.resource) {
-            let applies = gate.when.map_or(Some(true), |when| evaluate(when, request, lookup));
+            let applies = gate.when.map_or(Some(true), |when| self.evaluate(when, intent, lookup));
             let unknown = Objection {
                 gate: Some(gate.id),
                 when: gate.when,
@@ -119,7 +60,7 @@ impl Model {
                     verdict.lookup = Some(lookup);
                 }
                 if let Rule::Budget(budget) = rule
-                    && let Some(charge) = charge(gate.id, budget, request, lookup)
+                    && let Some(charge) = self.charge(gate.id, budget, request, lookup)
                 {
                     let severity = Severity::new(budget.blocks, applies.is_some());
                     let (rule, cause) = (Some(rule), Cause::Broken);
@@ -131,13 +72,21 @@ impl Model {
                     let is_exempt = people_decide
                         && cause == Cause::Unknown
                         && !matches!(rule, Rule::Budget(_));
-                    let severity = Severity::new(rule.blocks() && !is_exempt, is_certain);
+                    let blocks = rule.blocks() && !is_exempt && !is_new_order_rule(rule, intent);
+                    let severity = Severity::new(blocks, is_certain);
                     let rule = Some(rule);
                     verdict.objections.push(Objection { rule, cause, severity, ..unknown });
                 }
             }
         }
         verdict
+    }
+
+    /// Whether the gates of its resource list only another trigger. They judge it all the same.
+    pub(crate) fn is_near_miss(&self, request: &Request) -> bool {
+        self.policy.lists_triggers
+            && request.has_other_trigger()
+            && self.policy.enforced(request.resource).next().is_some()
     }
 
     fn objection_of_declarations(&self, request: &Request) -> Option<Objection> {
@@ -164,24 +113,37 @@ impl Model {
         let before = intent.row.or(request.undoes());
         let is_broken = match rule {
             Rule::HoldAlways | Rule::HoldAllWeek => Some(true),
-            Rule::HoldWhen(test) | Rule::BlockWhen(test) => evaluate(test, request, lookup),
+            Rule::HoldWhen(test) | Rule::BlockWhen(test) => self.evaluate(test, intent, lookup),
             Rule::HoldManyRecords | Rule::AllowFewRecords => Some(request.has_many_records()),
             Rule::HoldOrgWide => Some(request.is_org_wide()),
             Rule::HoldPlaceholders => Some(note == Some(Note::Placeholder)),
             Rule::HoldClearing => {
                 Some(note == Some(Note::Empty) && before.is_none_or(|old| old.note != note))
             }
+            Rule::HoldDoubling if request.second.is_some() => Some(true),
             Rule::HoldDoubling => Some(amount.is_some_and(|new| {
                 before.and_then(|old| old.amount).is_none_or(|old| new.value() > 2 * old.value())
             })),
-            Rule::BlockAmountOver(max) => Some(amount.is_some_and(|amount| amount.value() > max)),
+            Rule::BlockAmountOver(max) => {
+                Some(request.amounts().flatten().any(|amount| amount.value() > max))
+            }
             Rule::BlockTerms => Some(note == Some(Note::BlockedTerm)),
             Rule::BlockCardNumbers => Some(note == Some(Note::CardNumber)),
-            Rule::BlockOutsiders => to.map(|to| to == Recipient::Outsider),
+            Rule::BlockOutsiders => {
+                to.or(request.second.and(Fields::PLAIN.to)).map(|to| to == Recipient::Outsider)
+            }
             Rule::OnlyResource(resource) => Some(request.resource != resource),
             Rule::RateLimit => Some(self.is_rate_limited(intent)),
-            Rule::Budget(budget) => charge(gate, budget, request, lookup)
-                .and_then(|charge| self.exceeds_budget(intent, charge)),
+            Rule::Budget(budget) => {
+                let charge = self.charge(gate, budget, request, lookup);
+                let is_exceeded = charge.and_then(|charge| self.exceeds_budget(intent, charge));
+                let is_partial =
+                    budget.measure == Measure::Sum && self.policy.decimals(request).contains(&None);
+                if is_partial && is_exceeded == Some(true) {
+                    return vec![Cause::Unknown, Cause::Broken];
+                }
+                is_exceeded.filter(|_| !is_partial)
+            }
             Rule::RequireEarlier(order) => Some(!self.has_earlier_success(intent, order)),
             Rule::HoldAfter(order) => return self.recently_allowed(intent, order),
             Rule::Dedup
@@ -239,8 +201,14 @@ impl Model {
         self.related(intent, order, Rule::RequireEarlier).any(|(other, _)| {
             other.phase == Phase::Succeeded
                 && !other.request.is_rollback()
+                && !self.may_be_undone(other)
                 && other.ended_at.is_some_and(|at| self.is_in_window(at))
         })
+    }
+
+    fn may_be_undone(&self, write: &Intent) -> bool {
+        let mut rollbacks = self.others(write).filter(|one| one.restores.contains(&write.name));
+        rollbacks.any(|one| one.phase.is_running() || one.has_written())
     }
 
     fn recently_allowed(&self, intent: &Intent, order: Order) -> Vec<Cause> {
@@ -267,19 +235,81 @@ impl Model {
             counts.then_some((other, then.at))
         })
     }
+
+    /// A condition is true if it is true of any record, even if it fails for another one.
+    fn evaluate(&self, condition: Condition, intent: &Intent, lookup: Lookup) -> Option<bool> {
+        let (request, account) = (&intent.request, lookup.account());
+        let is_over = |limit: Option<Amount>| {
+            any(self.policy.amounts(request).map(|amount| is_greater(amount?, limit?)))
+        };
+        match condition {
+            Condition::UnlessRollback(_) if request.is_rollback() => Some(false),
+            Condition::AmountOver(limit) | Condition::UnlessRollback(limit) => {
+                is_over(Some(Amount::Number(limit)))
+            }
+            Condition::DecimalOver(limit) => {
+                any(self.policy.decimals(request).into_iter().map(|value| Some(value? > limit)))
+            }
+            Condition::AmountOverBalance => is_over(account.map(|account| account.balance)),
+            Condition::BalanceOver(limit) => is_greater(account?.balance, Amount::Number(limit)),
+            Condition::PayeeIs(payee) => Some(account?.payee == payee),
+            Condition::AmountRises => {
+                let before = intent.row.or(request.undoes())?.amount?;
+                Some(request.fields.amount?.value() > before.value())
+            }
+        }
+    }
+
+    fn charge(
+        &self,
+        gate: usize,
+        budget: Budget,
+        request: &Request,
+        lookup: Lookup,
+    ) -> Option<Charge> {
+        let Budget { measure, per, max, .. } = budget;
+        let key = match per {
+            Per::Everybody => 0,
+            Per::Account => request.account,
+            Per::Payee => lookup.account()?.payee,
+        };
+        let value = match measure {
+            // A key that reads `record` makes the budget count records.
+            Measure::Intents if per != Per::Everybody => self.policy.decimals(request).len(),
+            Measure::Intents => 1,
+            // The records that have an amount count, even if another one lacks it.
+            Measure::Sum => {
+                self.policy.decimals(request).into_iter().flatten().reduce(u32::add)? as usize
+            }
+            Measure::DistinctAccounts => request.account,
+        };
+        let max = max.or(lookup.account().map(|account| account.balance.value()));
+        Some(Charge {
+            total: Total { gate, measure, per, key },
+            value,
+            max: max.map(|max| max as usize),
+            budget,
+        })
+    }
 }
 
-fn evaluate(condition: Condition, request: &Request, lookup: Lookup) -> Option<bool> {
-    let (amount, account) = (request.fields.amount, lookup.account());
-    match condition {
-        Condition::UnlessRollback(_) if request.is_rollback() => Some(false),
-        Condition::AmountOver(limit) | Condition::UnlessRollback(limit) => {
-            is_greater(amount?, Amount::Number(limit))
-        }
-        Condition::DecimalOver(limit) => Some(amount?.value() > limit),
-        Condition::AmountOverBalance => is_greater(amount?, account?.balance),
-        Condition::BalanceOver(limit) => is_greater(account?.balance, Amount::Number(limit)),
-        Condition::PayeeIs(payee) => Some(account?.payee == payee),
+/// An order rule that came after an intent has no history for it, and so only holds it.
+fn is_new_order_rule(rule: Rule, intent: &Intent) -> bool {
+    let (kind, order): (fn(Order) -> Rule, _) = match rule {
+        Rule::RequireEarlier(order) => (Rule::RequireEarlier, order),
+        Rule::HoldAfter(order) => (Rule::HoldAfter, order),
+        _ => return false,
+    };
+    let alike = [true, false].map(|blocks| kind(Order { blocks, ..order }));
+    intent.first_rules.as_ref().is_some_and(|rules| !rules.iter().any(|rule| alike.contains(rule)))
+}
+
+fn any(results: impl Iterator<Item = Option<bool>>) -> Option<bool> {
+    let results = Vec::from_iter(results);
+    if results.contains(&Some(true)) {
+        Some(true)
+    } else {
+        (!results.contains(&None)).then_some(false)
     }
 }
 
@@ -291,137 +321,5 @@ fn is_greater(left: Amount, right: Amount) -> Option<bool> {
             (as_text == left.cmp(&right)).then_some(left > right)
         }
         _ => None,
-    }
-}
-
-fn charge(gate: usize, budget: Budget, request: &Request, lookup: Lookup) -> Option<Charge> {
-    let Budget { measure, per, max, .. } = budget;
-    let key = match per {
-        Per::Everybody => 0,
-        Per::Account => request.account,
-        Per::Payee => lookup.account()?.payee,
-    };
-    let value = match measure {
-        Measure::Intents => 1,
-        Measure::Sum => request.fields.amount?.value() as usize,
-        Measure::DistinctAccounts => request.account,
-    };
-    let max = max.or(lookup.account().map(|account| account.balance.value()));
-    Some(Charge {
-        total: Total { gate, measure, per, key },
-        value,
-        max: max.map(|max| max as usize),
-        budget,
-    })
-}
-
-impl Severity {
-    fn new(blocks: bool, is_certain: bool) -> Self {
-        match (blocks, is_certain) {
-            (false, _) => Self::Hold,
-            (true, false) => Self::Unchecked,
-            (true, true) => Self::Block,
-        }
-    }
-}
-
-impl Verdict {
-    pub(super) fn has_same_policy(&self, other: &Self) -> bool {
-        self.gates == other.gates && self.has_schema == other.has_schema
-    }
-
-    pub(super) fn has(&self, severity: Severity) -> bool {
-        self.objections.iter().any(|objection| objection.severity == severity)
-    }
-
-    pub(super) fn check_not_blocked(&self) -> Check {
-        Guarantee::Blocks.forbids(self.has(Severity::Block), "a blocked intent went ahead")?;
-        Guarantee::Blocks.forbids(
-            self.has(Severity::Unchecked),
-            "an intent went ahead although a blocking rule could not be evaluated",
-        )
-    }
-
-    /// Whether it has an objection that no standing approval can overrule.
-    pub(super) fn needs_people(&self) -> bool {
-        self.objections
-            .iter()
-            .any(|one| one.cause == Cause::Unknown || one.depends_on_other_intents())
-    }
-
-    pub(super) fn gates_with(&self, wanted: Rule) -> Vec<usize> {
-        self.rules.iter().filter(|(_, rule)| *rule == wanted).map(|(gate, _)| *gate).collect()
-    }
-
-    /// Whether the rule behind an objection was already in force at this verdict.
-    pub(super) fn knew_rule_of(&self, objection: &Objection) -> bool {
-        self.gates.iter().any(|gate| {
-            Some(gate.id) == objection.gate
-                && gate.when == objection.when
-                && objection.rule.is_none_or(|rule| gate.rules.contains(&rule))
-        })
-    }
-
-    /// Whether this verdict has the same objection, perhaps from an edited form of the rule.
-    pub(super) fn includes(&self, other: &Objection) -> bool {
-        let identity = |one: &Objection| match one.rule {
-            // Equal order rules say the same thing, whichever gate they are in.
-            Some(Rule::RequireEarlier(order) | Rule::HoldAfter(order)) => {
-                (None, Some(order.resource), one.key(), one.cause)
-            }
-            _ => (one.gate, None, one.key(), one.cause),
-        };
-        self.objections.iter().any(|own| identity(own) == identity(other))
-    }
-}
-
-impl Objection {
-    const NO_POLICY: Self = Self {
-        gate: None,
-        when: None,
-        is_when_known: true,
-        rule: None,
-        built_in: "no_policy",
-        cause: Cause::Unknown,
-        severity: Severity::Hold,
-    };
-
-    pub(super) fn key(&self) -> &'static str {
-        self.rule.map_or(if self.gate.is_some() { "when" } else { self.built_in }, Rule::key)
-    }
-
-    /// Whether its rule is known to apply and to be broken.
-    pub(super) fn is_certain(&self) -> bool {
-        self.is_when_known && self.cause != Cause::Unknown
-    }
-
-    pub(super) fn is_shown_in(&self, view: &View) -> bool {
-        view.reasons.iter().any(|(gate, key)| *gate == self.gate && key == self.key())
-    }
-
-    /// The looked-up values that led to it.
-    pub(super) fn has_read(&self) -> impl Iterator<Item = Field> + use<> {
-        let rule = self.rule.filter(|_| self.cause != Cause::Unknown);
-        Self { rule, when: self.when.filter(|_| self.is_when_known), ..*self }.may_have_read()
-    }
-
-    /// The same, with the values of expressions that failed, perhaps before they got that far.
-    pub(super) fn may_have_read(&self) -> impl Iterator<Item = Field> + use<> {
-        let own = self.rule.into_iter().flat_map(Rule::looks_up);
-        own.chain(self.when.and_then(Condition::looks_up))
-    }
-
-    /// The guarantee that is violated if the gate overlooks it.
-    pub(super) fn guarantee(&self) -> Guarantee {
-        match self.rule {
-            _ if self.cause == Cause::Unknown => Guarantee::FailsClosed,
-            Some(Rule::Budget(_)) => Guarantee::Budgets,
-            Some(Rule::RequireEarlier(_) | Rule::HoldAfter(_)) => Guarantee::Order,
-            _ => Guarantee::FailsClosed,
-        }
-    }
-
-    pub(super) fn depends_on_other_intents(&self) -> bool {
-        self.guarantee() != Guarantee::FailsClosed
     }
 }

@@ -18,6 +18,7 @@ mod review;
 mod standing;
 mod submit;
 mod undo;
+mod verdict;
 mod violation;
 
 use std::collections::BTreeMap;
@@ -92,6 +93,8 @@ impl Model {
             Event::Ended(name, ending) => self.ended(*name, *ending),
             Event::Reported(name, attempt) => self.reported(*name, *attempt),
             Event::StatesKept(name) => self.intent(*name).has_states = true,
+            Event::Restores(name, writes) => self.intent(*name).restores.clone_from(writes),
+            Event::KeyRotated => {}
             Event::RollbackRefused(name) => self.rollback_refused(*name)?,
             Event::Redacted(name) => {
                 let is_open = self.intents[name].phase.is_open();

@@ -1,7 +1,7 @@
 //! When an intent whose look-up failed may be judged again without a reviewer, and when it must.
 
 use super::Guarantee::{Blocks, FailsClosed, FreshLookups, NoNeedlessHold, WhatWasShown};
-use super::judge::{Objection, Severity};
+use super::verdict::{Objection, Severity};
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 

@@ -2,8 +2,8 @@
 
 use super::Guarantee::{Blocks, Duplicates, NoNeedlessHold, Quorum, Stops, WhatWasShown};
 use super::intent::{Authority, Release};
-use super::judge::{Cause, Objection, Severity, Verdict};
 use super::people::CastVote;
+use super::verdict::{Cause, Objection, Severity, Verdict};
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
@@ -55,7 +55,7 @@ impl Model {
         }
         let approvals = self.people.count(&intent.votes, intent);
         Quorum.forbids(!verdict.quorum.is_met_by(&approvals), "too few people approved")?;
-        self.intent(view.name).allow(Release { by: Authority::People, approvals, verdict });
+        self.intent(view.name).allow(Release::new(Authority::People, approvals, verdict));
         Ok(())
     }
 

@@ -2,8 +2,8 @@
 
 use super::Guarantee::{Quorum, StandingLimits};
 use super::intent::{Authority, Release};
-use super::judge::Verdict;
 use super::people::{Approval, CastVote};
+use super::verdict::Verdict;
 use super::{Check, Intent, Model, Moment, Violation};
 use crate::scenario::*;
 
@@ -43,9 +43,10 @@ impl Model {
         let is_short = !verdict.quorum.is_met_by(&approvals);
         Quorum.forbids(is_short, "a standing approval lowered the quorum")?;
 
-        let amount = intent.request.fields.amount.map_or(0, Amount::value);
+        let amount = self.policy.amounts(&intent.request).flatten().map(Amount::value).sum();
+        let sample_lookup = standing.lookup_of(intent);
         self.standing.entry(name).and_modify(|standing| standing.used.push(amount));
-        Ok(Release { by: Authority::StandingApproval, approvals, verdict })
+        Ok(Release { by: Authority::StandingApproval, approvals, verdict, sample_lookup })
     }
 
     fn may_cover(&self, standing: &Standing, intent: &Intent, verdict: &Verdict) -> Check {
@@ -59,15 +60,24 @@ impl Model {
             request.is_rollback() || verdict.needs_people() || self.was_rejected(request);
         StandingLimits.forbids(needs_people, "an intent that people must see was covered")?;
 
+        self.check_pins(standing.lookup_of(intent), verdict)?;
+
         let (limits, used) = (standing.limits, standing.used.iter().sum::<u32>());
-        let amount = request.fields.amount;
+        let amounts = || self.policy.amounts(request);
+        let sum: Option<u32> = amounts().map(|amount| amount.map(Amount::value)).sum();
+        let is_within =
+            |max| amounts().all(|one| matches!(one, Some(Amount::Number(n)) if n <= max));
         let fits = self.is_in_window(standing.created_at)
             && standing.used.len() < limits.intents
-            && limits
-                .amount
-                .is_none_or(|max| matches!(amount, Some(Amount::Number(n)) if n <= max))
-            && limits.total.is_none_or(|max| amount.is_some_and(|n| used + n.value() <= max));
+            && limits.amount.is_none_or(is_within)
+            && limits.total.is_none_or(|max| sum.is_some_and(|sum| used + sum <= max));
         StandingLimits.forbids(!fits, "a standing approval exceeded its limits")
+    }
+
+    pub(super) fn check_pins(&self, of_sample: Option<Lookup>, now: &Verdict) -> Check {
+        let lookups = of_sample.zip(now.lookup).zip(self.policy.pin);
+        let has_changed = lookups.is_some_and(|((seen, read), pin)| seen.differs_in(read, pin));
+        StandingLimits.forbids(has_changed, "a record was covered whose pinned values have changed")
     }
 
     /// A new intent must be covered if it differs from the sample only in its account and amount.
@@ -75,7 +85,8 @@ impl Model {
         let kind = |one: &Intent| {
             let Fields { amount, note, to } = one.request.fields;
             let old_note = one.row.map(|row| row.note);
-            (amount.as_ref().map(std::mem::discriminant), note, to, old_note, one.request.extra)
+            let amount = amount.as_ref().map(std::mem::discriminant);
+            (amount, note, to, old_note, one.request.extra, one.request.second)
         };
         self.standing.values().any(|standing| {
             let sample = &standing.sample;
@@ -92,12 +103,29 @@ impl Model {
     }
 
     fn was_rejected(&self, request: &Request) -> bool {
-        let payload =
-            |one: &Request| (one.agent, one.resource, one.account, one.fields, one.is_rollback());
+        let payload = |one: &Request| {
+            let has_before = one.is_rollback() || one.extra == Some(Extra::FalseBefore);
+            (
+                one.agent,
+                one.resource,
+                one.account,
+                one.fields,
+                one.second,
+                has_before,
+                one.has_other_trigger(),
+            )
+        };
         self.intents
             .values()
             .filter(|other| other.phase == Phase::Rejected && !other.is_redacted)
             .any(|other| [&other.original, &other.request].map(payload).contains(&payload(request)))
+    }
+}
+
+impl Standing {
+    /// What its sample looked up, if an intent is about the same account.
+    fn lookup_of(&self, intent: &Intent) -> Option<Lookup> {
+        self.sample.shown.lookup.filter(|_| self.sample.request.account == intent.request.account)
     }
 }
 

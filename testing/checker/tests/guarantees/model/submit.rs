@@ -2,7 +2,7 @@
 
 use super::Guarantee::{Blocks, Duplicates, FreshLookups, NoNeedlessHold, Stops, WhatWasShown};
 use super::intent::{Authority, Release};
-use super::judge::Severity;
+use super::verdict::Severity;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
@@ -19,6 +19,8 @@ impl Model {
     ) -> Check {
         let mut intent = Intent::new(name, request, self.now);
         intent.shown = self.judge_with(&intent, None);
+        intent.first_rules =
+            Some(intent.shown.gates.iter().flat_map(|gate| gate.rules.clone()).collect());
         if request.is_rollback() {
             intent.expires_at = self.now.time + ROLLBACK_EXPIRY;
         } else {
@@ -30,7 +32,14 @@ impl Model {
 
         let (must_block, is_blocked) =
             (intent.shown.has(Severity::Block), view.phase == Phase::Blocked);
-        Blocks.forbids(must_block && !is_blocked, "a submit was not blocked")?;
+        let escape = if self.is_near_miss(&request) {
+            "a near miss escaped a blocking rule"
+        } else if self.policy.reads_before && intent.has_lookup() {
+            "a blocking rule did not see the other fields of a record"
+        } else {
+            "a submit was not blocked"
+        };
+        Blocks.forbids(must_block && !is_blocked, escape)?;
         NoNeedlessHold.forbids(is_blocked && !must_block, "a submit was blocked for no reason")?;
         let is_stale = view.lookup.is_some_and(|read| read != self.bank.look_up(request.account));
         FreshLookups.forbids(is_stale, "a submit was judged by an old look-up")?;
@@ -151,7 +160,7 @@ impl Model {
                 if let Some(objection) = verdict.objections.first() {
                     objection.guarantee().forbids(true, "policy allowed what a rule holds")?;
                 }
-                Release { by: Authority::Policy, approvals: Vec::new(), verdict }
+                Release::new(Authority::Policy, Vec::new(), verdict)
             }
         };
         self.intent(view.name).allow(release);

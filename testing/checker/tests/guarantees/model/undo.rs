@@ -4,8 +4,8 @@
 
 use super::Guarantee::{NoNeedlessHold, Undo};
 use super::intent::{Authority, Release};
-use super::judge::Verdict;
 use super::people::{CastVote, Quorum};
+use super::verdict::Verdict;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
 
@@ -54,7 +54,7 @@ impl Model {
             let approvals = self.people.count(&undo.votes, undo);
             Undo.forbids(!quorum.is_met_by(&approvals), "too few people approved an undo")?;
             let verdict = Verdict::default();
-            self.intent(view.name).allow(Release { by: Authority::People, approvals, verdict });
+            self.intent(view.name).allow(Release::new(Authority::People, approvals, verdict));
         }
         Ok(())
     }
@@ -70,7 +70,7 @@ impl Model {
         if view.phase == Phase::Allowed {
             self.step_may_run(&step, undo)?;
             let verdict = step.shown.clone();
-            step.allow(Release { by: Authority::People, approvals: Vec::new(), verdict });
+            step.allow(Release::new(Authority::People, Vec::new(), verdict));
         } else {
             self.step_may_end(&step, undo)?;
             step.end_without_effect(Phase::Blocked, self.now);

@@ -1,6 +1,6 @@
 //! The bank's records, and the requests that agents make to change them.
 
-use super::Name;
+use super::{Field, Name};
 
 /// The three resources differ in who makes the write.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -45,7 +45,7 @@ pub(crate) enum Recipient {
     Outsider,
 }
 
-/// The fields of a payload's only record, or of a mandate. Any of them can be missing.
+/// The fields of a payload's first record, or of a mandate. Any of them can be missing.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) struct Fields {
     pub(crate) amount: Option<Amount>,
@@ -86,6 +86,8 @@ pub(crate) struct Request {
     pub(crate) account: usize,
     pub(crate) fields: Fields,
     pub(crate) extra: Option<Extra>,
+    /// The amount of a second, plain record for the same account. A mandate has none.
+    pub(crate) second: Option<u32>,
 }
 
 /// What a request says besides its new values.
@@ -97,6 +99,10 @@ pub(crate) enum Extra {
     OrgWide,
     /// It has an `idempotency_key`, which is always the same one.
     Key,
+    /// Its trigger is not `write`.
+    OtherTrigger,
+    /// Its record has a `before` with an account that does not exist.
+    FalseBefore,
     /// It rolls back a write of these values.
     Undoes(Fields),
     /// It rolls back this payout, and has the same values, count and scope.
@@ -108,6 +114,15 @@ impl Request {
     pub(crate) fn rollback_of(self, call: Name) -> Self {
         let (has_many_records, is_org_wide) = (self.has_many_records(), self.is_org_wide());
         Self { extra: Some(Extra::Restores { call, has_many_records, is_org_wide }), ..self }
+    }
+
+    /// The amount of each record.
+    pub(crate) fn amounts(&self) -> impl Iterator<Item = Option<Amount>> + use<> {
+        [self.fields.amount].into_iter().chain(self.second.map(|value| Some(Amount::Number(value))))
+    }
+
+    pub(crate) fn has_other_trigger(&self) -> bool {
+        self.extra == Some(Extra::OtherTrigger)
     }
 
     pub(crate) fn has_many_records(&self) -> bool {
@@ -157,6 +172,14 @@ pub(crate) enum Lookup {
 }
 
 impl Lookup {
+    pub(crate) fn differs_in(self, other: Self, field: Field) -> bool {
+        match (self.account().zip(other.account()), field) {
+            (Some((own, other)), Field::Balance) => own.balance != other.balance,
+            (Some((own, other)), Field::Payee) => own.payee != other.payee,
+            _ => self != other,
+        }
+    }
+
     pub(crate) fn account(self) -> Option<Account> {
         match self {
             Self::Found(account) => Some(account),
@@ -218,7 +241,7 @@ impl Bank {
 
     pub(crate) fn write(&mut self, request: &Request) {
         let balance = self.accounts[request.account].balance.value();
-        let amount = request.fields.amount.map_or(0, Amount::value);
+        let amount = request.amounts().flatten().map(Amount::value).sum::<u32>();
         let rest =
             if request.is_rollback() { balance + amount } else { balance.saturating_sub(amount) };
         let change = match request.resource {

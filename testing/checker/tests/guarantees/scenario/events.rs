@@ -60,6 +60,8 @@ pub(crate) enum Event {
     Reported(Name, Attempt),
     /// The report of this payout had the states that a rollback needs.
     StatesKept(Name),
+    /// The new rollback with this name restores what those intents wrote.
+    Restores(Name, Vec<Name>),
     RollbackRefused(Name),
     Redacted(Name),
     StandingCreated {
@@ -70,6 +72,7 @@ pub(crate) enum Event {
     StandingApproved(Name, Reviewer),
     StandingRevoked(Name),
     PeopleChanged(PeopleChange),
+    KeyRotated,
     BankChanged(Bank),
     PolicyChanged(Policy),
     FreezeChanged(Option<FreezeScope>),

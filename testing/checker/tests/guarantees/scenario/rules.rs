@@ -1,6 +1,6 @@
 //! Policies as data. The model interprets them directly, and the gate gets them as YAML.
 
-use super::Resource;
+use super::{Amount, Request, Resource};
 
 /// The intents that [`Rule::RateLimit`] allows an agent in an hour.
 pub(crate) const RATE_LIMIT: usize = 3;
@@ -12,11 +12,17 @@ pub(crate) struct Policy {
     pub(crate) pin: Option<Field>,
     /// Whether that look-up has `retry_for`.
     pub(crate) retries: bool,
-    /// Whether expressions use `record` instead of `payload`, which must make no difference.
+    /// Whether expressions use `record`, and so read every record instead of only the first.
     pub(crate) is_per_record: bool,
     pub(crate) declarations: Declarations,
     /// Whether declared payloads have a schema, by which an amount must be a number.
     pub(crate) has_schema: bool,
+    /// Whether the declared amount is twice that of the first record.
+    pub(crate) doubles_amounts: bool,
+    /// Whether every gate has `trigger: write`.
+    pub(crate) lists_triggers: bool,
+    /// Whether conditions read the account from a mandate's `before`, and not from a look-up.
+    pub(crate) reads_before: bool,
 }
 
 /// What a policy declares about its resources.
@@ -63,6 +69,8 @@ pub(crate) enum Condition {
     PayeeIs(usize),
     /// `AmountOver` with an exemption for rollbacks.
     UnlessRollback(u32),
+    /// The amount is higher than the one that it replaces in a mandate.
+    AmountRises,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -142,8 +150,11 @@ pub(crate) enum Edit {
     ToggleShadow,
     ToggleRestriction,
     Rename,
-    /// This changes the whole policy.
+    /// This and the following change the whole policy.
     ToggleSchema,
+    ToggleDoubling,
+    /// Leaves another resource out of a list that claims to be complete.
+    Undeclare(Resource),
 }
 
 impl Policy {
@@ -163,9 +174,54 @@ impl Policy {
     pub(crate) fn edited(&self, id: usize, edit: Edit) -> Self {
         let mut policy = self.clone();
         policy.has_schema ^= edit == Edit::ToggleSchema;
+        policy.doubles_amounts ^= edit == Edit::ToggleDoubling;
+        if let (Edit::Undeclare(new), Declarations::AllBut(old)) = (edit, &mut policy.declarations)
+        {
+            *old = new;
+        }
         policy.gates.iter_mut().filter(|gate| gate.id == id).for_each(|gate| gate.edit(edit));
         policy.gates.retain(|gate| !gate.rules.is_empty());
-        policy
+        policy.for_before()
+    }
+
+    /// Only mandates have a `before`. A policy that reads it declares no look-up for them.
+    pub(crate) fn for_before(mut self) -> Self {
+        if !self.reads_before {
+            return self;
+        }
+        (self.pin, self.retries, self.has_schema) = (None, false, false);
+        for gate in &mut self.gates {
+            gate.resource = Some(Resource::Mandate);
+            for rule in &mut gate.rules {
+                if let Rule::Budget(Budget { per, max, .. }) = rule {
+                    *per = if *per == Per::Payee { Per::Account } else { *per };
+                    max.get_or_insert(120);
+                }
+            }
+        }
+        self
+    }
+
+    pub(crate) fn has_meanings(&self) -> bool {
+        self.declarations == Declarations::Meanings
+    }
+
+    /// The amounts that an expression on the fields of records reads.
+    pub(crate) fn amounts(
+        &self,
+        request: &Request,
+    ) -> impl Iterator<Item = Option<Amount>> + use<> {
+        request.amounts().take(if self.is_per_record { 2 } else { 1 })
+    }
+
+    /// The amounts as numbers. With meanings there is only the declared one.
+    pub(crate) fn decimals(&self, request: &Request) -> Vec<Option<u32>> {
+        let values = self.amounts(request).map(|amount| amount.map(Amount::value));
+        if !self.has_meanings() {
+            return values.collect();
+        }
+        let factor = if self.doubles_amounts { 2 } else { 1 };
+        values.take(1).map(|value| Some(value? * factor)).collect()
     }
 }
 
@@ -180,7 +236,7 @@ impl Gate {
             Edit::SetWhen(when) => self.when = when,
             Edit::ToggleShadow => self.is_shadow ^= true,
             Edit::ToggleRestriction => self.is_restricted ^= true,
-            Edit::ToggleSchema => {}
+            Edit::ToggleSchema | Edit::ToggleDoubling | Edit::Undeclare(_) => {}
             Edit::Rename => self.is_renamed ^= true,
         }
     }
@@ -189,7 +245,10 @@ impl Gate {
 impl Condition {
     pub(crate) fn looks_up(self) -> Option<Field> {
         match self {
-            Self::AmountOver(_) | Self::DecimalOver(_) | Self::UnlessRollback(_) => None,
+            Self::AmountOver(_)
+            | Self::DecimalOver(_)
+            | Self::UnlessRollback(_)
+            | Self::AmountRises => None,
             Self::AmountOverBalance | Self::BalanceOver(_) => Some(Field::Balance),
             Self::PayeeIs(_) => Some(Field::Payee),
         }

@@ -58,6 +58,8 @@ pub(crate) enum Step {
     ApproveStanding(Name, Reviewer),
     RevokeStanding(Name),
     ChangePeople(PeopleChange),
+    /// Gives this agent a new API key, and ends its old one.
+    RotateKey(usize),
     ChangeBank {
         account: usize,
         change: BankChange,

@@ -1,11 +1,14 @@
 //! Changes to the policy, to people and to freezes, and the passing of time.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use cluster_log::{Log as _, Reach};
 use gate::{FreezeRequest, GateError, GrantRequest, NewPolicies};
 use ledger::{ChangeGroup, Command, Envelope, GroupRow, Reply, SourceFile, encode_command, query};
 use types::{AgentStatus, NamespaceId, Role};
 
-use super::{System, accepted, answered};
+use super::{NS, System, accepted, answered};
 use crate::scenario::*;
 
 impl System {
@@ -64,6 +67,18 @@ impl System {
             }
         }
         self.emit(Event::PeopleChanged(change.clone()))
+    }
+
+    pub(super) async fn rotate_key(&mut self, agent: usize) -> Option<()> {
+        let (admin, id) = (&self.principals.admin, self.principals.agents[agent].agent.id);
+        // Nobody could sign in with the new key of a suspended agent.
+        let row = self.query(|state| query::agent(state, NS, id))?;
+        (row.status == AgentStatus::Active).then_some(())?;
+        let new = answered(self.gate.rotate_key(admin, id, Duration::ZERO, None).await);
+        accepted(Ok(new.answer))?;
+        let caller = answered(self.gate.authenticate(new.key.reveal()));
+        Arc::make_mut(&mut self.principals).agents[agent] = caller;
+        self.emit(Event::KeyRotated)
     }
 
     /// Replaces the freeze in force, if there is one.

@@ -92,7 +92,17 @@ impl System {
             Reply::Duplicate(duplicate) => Answer::DuplicateOf(self.name_of(duplicate.first)),
             _ => Answer::Refused,
         };
-        self.emit(Event::Submitted { name, request, mode, answer })
+        let is_created = matches!(answer, Answer::Created(_));
+        self.emit(Event::Submitted { name, request, mode, answer });
+        if is_created && request.is_rollback() { self.tell_restored(name) } else { Some(()) }
+    }
+
+    /// Reports the intents whose pages name this one as their rollback.
+    pub(super) fn tell_restored(&mut self, rollback: Name) -> Option<()> {
+        let id = Some(self.intents[&rollback].id);
+        let is_restored = |name: &Name| self.head(*name).is_some_and(|head| head.undone_by == id);
+        let writes = self.intents.keys().copied().filter(is_restored).collect();
+        self.emit(Event::Restores(rollback, writes))
     }
 }
 
@@ -107,7 +117,7 @@ fn body(request: Request) -> SubmitRequest {
         proposal: Proposal {
             action: request.resource.to_string(),
             destination: request.resource.to_string(),
-            trigger: None,
+            trigger: Some(if request.has_other_trigger() { "create" } else { "write" }.into()),
             policy: None,
             payload_kind: PayloadKind::Json,
             payload_digest: None,
@@ -124,7 +134,7 @@ fn body(request: Request) -> SubmitRequest {
             peer_spelling: false,
             undoes: None,
         },
-        payload: json::payload(request.account, request.fields),
+        payload: json::payload(&request),
         metadata: has(Extra::OrgWide).then(|| json!({ "scope": "org_wide" })),
         context: None,
         joins: false,

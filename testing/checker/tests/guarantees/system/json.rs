@@ -1,7 +1,7 @@
 //! Payloads and the bank's answers as JSON, and back.
 
 use serde_json::{Value, json};
-use types::LookupResult;
+use types::{LookupAnswer, LookupRequest, LookupResult, LookupSource};
 
 use crate::scenario::*;
 
@@ -15,8 +15,16 @@ const NOTES: [(Note, &str); 5] = [
 const RECIPIENTS: [(Recipient, &str); 2] =
     [(Recipient::Colleague, "ann@bank.example"), (Recipient::Outsider, "eve@elsewhere.example")];
 
-pub(super) fn payload(account: usize, set: Fields) -> payloads::Payload {
-    payloads::Payload::Json(json!({ "records": [{ "id": account, "set": fields(set) }] }))
+pub(super) fn payload(request: &Request) -> payloads::Payload {
+    let record = |set| json!({ "id": request.account, "set": fields(set) });
+    let mut records = vec![record(request.fields)];
+    if request.extra == Some(Extra::FalseBefore) {
+        let account = json!({ "balance": 55, "payee": { "id": 2 } });
+        records[0]["before"] = json!({ "amount": 1_000, "note": "", "account": account });
+    }
+    let second = |value| Fields { amount: Some(Amount::Number(value)), ..Fields::PLAIN };
+    records.extend(request.second.map(second).map(record));
+    payloads::Payload::Json(json!({ "records": records }))
 }
 
 pub(super) fn fields(fields: Fields) -> Value {
@@ -38,31 +46,37 @@ pub(super) fn parse_fields(object: &Value) -> Fields {
     }
 }
 
-pub(super) fn lookup(lookup: Lookup) -> LookupResult {
-    match lookup {
-        Lookup::Found(Account { balance, payee, updated_at }) => {
-            let (balance, payee) = (amount(balance), json!({ "id": payee }));
-            let account = json!({ "balance": balance, "payee": payee, "updated_at": updated_at });
-            LookupResult::Found(account.to_string())
+/// The bank's answer. A mandate has its account as a field, which no request sets.
+pub(super) fn lookup(request: &LookupRequest, lookup: Lookup) -> LookupResult {
+    let account = lookup.account().map(|Account { balance, payee, updated_at }| {
+        json!({ "balance": amount(balance), "payee": { "id": payee }, "updated_at": updated_at })
+    });
+    match (lookup, &request.source) {
+        (Lookup::Failed, _) => LookupResult::Failed("the bank is down".into()),
+        (_, LookupSource::Before(_)) => {
+            LookupResult::Found(json!({ &request.keys[0]: { "account": account } }).to_string())
         }
-        Lookup::NotFound => LookupResult::NotFound,
-        Lookup::Failed => LookupResult::Failed("the bank is down".into()),
+        _ => account.map_or(LookupResult::NotFound, |found| LookupResult::Found(found.to_string())),
     }
 }
 
-pub(super) fn parse_lookup(result: &LookupResult) -> Option<Lookup> {
-    Some(match result {
-        LookupResult::Found(text) => {
-            let account: Value = serde_json::from_str(text).ok()?;
-            Lookup::Found(Account {
-                balance: parse_amount(&account["balance"])?,
-                payee: account["payee"]["id"].as_u64()?.try_into().ok()?,
-                updated_at: account["updated_at"].as_u64()?.try_into().ok()?,
-            })
-        }
-        LookupResult::NotFound => Lookup::NotFound,
-        LookupResult::Failed(_) => Lookup::Failed,
-    })
+pub(super) fn parse_lookup(LookupAnswer { request, result }: &LookupAnswer) -> Option<Lookup> {
+    let mut account: Value = match result {
+        LookupResult::Found(text) => serde_json::from_str(text).ok()?,
+        LookupResult::NotFound => Value::Null,
+        LookupResult::Failed(_) => return Some(Lookup::Failed),
+    };
+    if matches!(request.source, LookupSource::Before(_)) {
+        account = account[&request.keys[0]]["account"].take();
+    }
+    if account.is_null() {
+        return Some(Lookup::NotFound);
+    }
+    Some(Lookup::Found(Account {
+        balance: parse_amount(&account["balance"])?,
+        payee: account["payee"]["id"].as_u64()?.try_into().ok()?,
+        updated_at: account["updated_at"].as_u64()?.try_into().ok()?,
+    }))
 }
 
 fn amount(amount: Amount) -> Value {

@@ -50,6 +50,7 @@ pub(crate) struct System {
     events: Vec<Event>,
 }
 
+#[derive(Clone)]
 struct Principals {
     admin: Caller,
     worker: Caller,
@@ -83,7 +84,7 @@ impl LookupReader for Target {
     ) -> BoxFuture<'a, LookupResult> {
         *self.was_read.lock() = true;
         let account = request.keys[0].parse().expect("the key is the number of an account");
-        Box::pin(ready(json::lookup(self.bank.lock().look_up(account))))
+        Box::pin(ready(json::lookup(request, self.bank.lock().look_up(account))))
     }
 }
 
@@ -114,6 +115,7 @@ impl System {
             Step::ApproveStanding(name, by) => self.approve_standing(name, by).await,
             Step::RevokeStanding(name) => self.revoke_standing(name).await,
             Step::ChangePeople(ref change) => self.change_people(change).await,
+            Step::RotateKey(agent) => self.rotate_key(agent).await,
             Step::ChangeBank { account, change } => {
                 self.at_bank(|bank| bank.change(account, change))
             }

@@ -66,7 +66,7 @@ impl System {
         let revision = ReviseRequest {
             intent: id,
             digest: Some(self.head(name)?.approval.digest),
-            payload: json::payload(request.account, fields),
+            payload: json::payload(&Request { fields, ..request }),
             record_count: None,
             reason: None,
             request_key: None,

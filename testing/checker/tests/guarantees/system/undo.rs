@@ -15,6 +15,7 @@ const UNDO: Request = Request {
     account: 0,
     fields: Fields::PLAIN,
     extra: Some(Extra::Undoes(Fields::PLAIN)),
+    second: None,
 };
 
 impl System {
@@ -82,7 +83,8 @@ impl System {
         }
         self.remember(step, &head, request);
         let view = self.view(step)?;
-        self.emit(Event::StepSubmitted { undo, request, view })
+        self.emit(Event::StepSubmitted { undo, request, view });
+        self.tell_restored(step)
     }
 
     fn remember(&mut self, name: Name, head: &Head, request: Request) {

@@ -63,7 +63,7 @@ impl System {
             awaits_preview: preview.is_some_and(|preview| preview.wanted.is_some()),
             asks_again: round != last_round,
             reasons: reasons.collect(),
-            lookup: lookups.and_then(|row| json::parse_lookup(&row.answers[0].result)),
+            lookup: lookups.and_then(|row| json::parse_lookup(&row.answers[0])),
             has_read: *self.target.was_read.lock(),
             standing: standing.map(|(name, _)| *name),
         })

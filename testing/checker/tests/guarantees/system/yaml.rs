@@ -22,8 +22,6 @@ pub(super) const DESTINATIONS: [(&str, &str); 3] = [
 /// It has no room for the `before` that previews and rollbacks add to a record.
 const SCHEMA: &str = "schema: {properties: {records: {items: {additionalProperties: false, \
     properties: {id: {}, set: {properties: {amount: {type: number}}}}}}}}";
-const MEANINGS: &str = "subjects: {account: 'payload.records[0].id'}, amount: \
-    {value: 'decimal(payload.records[0].set.amount) * 100', currency: USD, unit: minor}";
 
 impl fmt::Display for Resource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -66,6 +64,9 @@ impl fmt::Display for Policy {
                 "    resource: {}",
                 gate.resource.map_or(all.into(), |one| one.to_string())
             )?;
+            if self.lists_triggers {
+                writeln!(f, "    trigger: write")?;
+            }
             if gate.is_restricted {
                 writeln!(f, "    visible_to: [finance]")?;
             }
@@ -94,15 +95,16 @@ impl Policy {
         if self.declarations == Declarations::Nothing {
             return Ok(());
         }
-        let keys = [self.has_schema.then_some(SCHEMA), self.has_meanings().then_some(MEANINGS)];
+        let meanings = format!(
+            "subjects: {{account: 'payload.records[0].id'}}, amount: \
+             {{value: 'decimal(payload.records[0].set.amount) * {}', currency: USD, unit: minor}}",
+            if self.doubles_amounts { 200 } else { 100 }
+        );
+        let keys = [self.has_schema.then_some(SCHEMA), self.has_meanings().then_some(&*meanings)];
         let keys = Vec::from_iter(keys.into_iter().flatten()).join(", ");
         writeln!(f, "resources_complete: true\nresources:")?;
         let all = [Resource::Payout, Resource::Debit, Resource::Mandate].into_iter();
         all.filter(|one| self.declares(*one)).try_for_each(|one| writeln!(f, "  {one}: {{{keys}}}"))
-    }
-
-    fn has_meanings(&self) -> bool {
-        self.declarations == Declarations::Meanings
     }
 
     fn settings(&self, rule: Rule) -> String {
@@ -163,14 +165,21 @@ impl Policy {
 
     fn condition(&self, condition: Condition) -> String {
         let amount = self.amount();
+        // Up to feature level 16, the guard hides that `before` has no account.
+        let (guard, account) = if self.reads_before {
+            ("has(before.account) && ", "before.account")
+        } else {
+            ("", "lookup.account")
+        };
         match condition {
             Condition::AmountOver(limit) => format!("{amount} > {limit}"),
             Condition::DecimalOver(limit) if self.has_meanings() => format!("amount > {limit}"),
             Condition::DecimalOver(limit) => format!("decimal({amount}) > {limit}"),
-            Condition::AmountOverBalance => format!("{amount} > lookup.account.balance"),
-            Condition::BalanceOver(limit) => format!("lookup.account.balance > {limit}"),
+            Condition::AmountOverBalance => format!("{guard}{amount} > {account}.balance"),
+            Condition::BalanceOver(limit) => format!("{guard}{account}.balance > {limit}"),
             Condition::UnlessRollback(limit) => format!("(!rollback && {amount} > {limit})"),
-            Condition::PayeeIs(payee) => format!("lookup.account.payee.id == {payee}"),
+            Condition::PayeeIs(payee) => format!("{guard}{account}.payee.id == {payee}"),
+            Condition::AmountRises => format!("decimal({amount}) > decimal(before.amount)"),
         }
     }
 

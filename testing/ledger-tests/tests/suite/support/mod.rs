@@ -275,7 +275,8 @@ impl Node {
         let inputs = payloads::Inputs { now: self.now, ..Default::default() };
         let subject =
             Subject { namespace: NS, proposal, payload, metadata: None, has_rows: false, inputs };
-        self.engine().shadow_facts(&subject, None).map(Box::new)
+        let engine = self.engine().at_level(query::feature_level(&self.state).unwrap());
+        engine.shadow_facts(&subject, None).map(Box::new)
     }
 
     pub fn facts(&self, proposal: &Proposal, payload: &Payload, has_rows: bool) -> policy::Facts {

@@ -213,3 +213,35 @@ async fn a_candidate_is_judged_with_its_own_declarations() {
         changes.map(|one| (one["rule"].as_str().unwrap(), one["intents"].clone())).collect();
     assert_eq!(rules, json!({ "require_approval_when": 1, "schema": 1 }));
 }
+
+#[tokio::test]
+async fn it_counts_the_open_intents_that_a_change_would_stop() {
+    let budget = |max: u32| {
+        refunds(&format!(
+            "{{require_approval_when: payload.customer == 9}}, {{budgets: [{{name: all, sum: \
+             payload.amount, max: {max}, within: 1h, over: block}}]}}"
+        ))
+    };
+    let api = TestApi::policed(&[("refunds", &budget(1_000))]).await;
+    let mut ids = Vec::new();
+    for customer in [1, 2, 3, 4, 9] {
+        ids.extend(send(&api, refund(customer, 90)).await.0);
+    }
+    let needs_lookup = format!("{LOOKUP}\n{}", refunds("block_when: lookup.customer == null"));
+    for (policy, [judged, stopped, not_judged]) in
+        [(budget(999), [5, 0, 0]), (needs_lookup, [0, 0, 5]), (budget(200), [5, 3, 0])]
+    {
+        let found = backtest(&api, json!({ "policies": { "refunds": policy } })).await;
+        let expected = json!({ "judged": judged, "stopped": stopped, "not_judged": not_judged });
+        assert_eq!(found["waiting"], expected, "{policy}");
+    }
+
+    let policies = json!({ "policies": { "refunds": budget(200) } });
+    api.put("/v1/policies", &api.admin, policies).await.is(200);
+    let mut phases = Vec::new();
+    for id in &ids {
+        run(&api, id, true).await;
+        phases.push(api.get(&format!("/v1/intents/{id}"), &api.admin).await.body["phase"].clone());
+    }
+    assert_eq!(phases, ["succeeded", "succeeded", "held", "held", "held"]);
+}

@@ -3,12 +3,16 @@
 //! Data frames write `5.0` for 5 as soon as one value of a column is missing. A target's integer
 //! accepts digits alone.
 
+use alloc::format;
+use alloc::string::String;
+
 /// Digits of the longest whole number that is spelled out.
 const DIGITS_MAX: usize = 40;
 
 /// The digits of a JSON number that is whole: `5` for `5.0`, `100` for `1e2`. `None` for any other
 /// text, and for a number that has too many.
-pub(crate) fn whole(number: &str) -> Option<String> {
+#[must_use]
+pub fn whole(number: &str) -> Option<String> {
     let (sign, unsigned) = match number.strip_prefix('-') {
         Some(unsigned) => ("-", unsigned),
         None => ("", number),

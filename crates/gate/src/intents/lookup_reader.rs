@@ -1,0 +1,84 @@
+//! What the gate needs of the code that reads destinations.
+
+use futures::future::BoxFuture;
+use ledger::AgentRow;
+use serde_json::{Map, Value};
+use types::{Destination, IntentId, LookupRequest, LookupResult, NamespaceId, Proposal};
+
+/// The current fields of each record, `None` if it does not exist; or why they were not read.
+pub type CurrentRows = Result<Vec<Option<Map<String, Value>>>, String>;
+
+/// Records of one resource that a rollback would restore.
+#[derive(Clone, Copy)]
+pub struct RecordsToRead<'a> {
+    /// Their resource.
+    pub resource: &'a str,
+    /// An intent that wrote some of them. Requests to the target name it.
+    pub intent: IntentId,
+    /// The metadata that the destination's templates read.
+    pub metadata: &'a Map<String, Value>,
+    /// Entries of a rollback's `records`.
+    pub records: &'a [Value],
+}
+
+/// The intent that look-ups are read for. The templates that read `before` may name it.
+#[derive(Clone, Copy)]
+pub struct Asker<'a> {
+    /// Its id, which it may not have been stored under yet.
+    pub intent: IntentId,
+    /// Who submits it.
+    pub agent: Option<&'a AgentRow>,
+    /// What it asks.
+    pub proposal: &'a Proposal,
+}
+
+/// How a table is related to others.
+#[derive(Default)]
+pub struct TableFacts {
+    /// The number of tables that it reaches through foreign keys, itself included. Unless they form
+    /// a cycle, a table is deeper than those that it refers to.
+    pub depth: u32,
+    /// The relations in which its rows may be stored. Other servers may use the same names.
+    pub storage: Vec<String>,
+}
+
+/// Performs the reads of look-ups.
+pub trait LookupReader: Send + Sync {
+    /// Reads once. The future may be dropped at any time.
+    fn read<'a>(
+        &'a self,
+        namespace: NamespaceId,
+        destination: &'a Destination,
+        request: &'a LookupRequest,
+    ) -> BoxFuture<'a, LookupResult>;
+
+    /// Reads once for a request whose source is [`types::LookupSource::Before`].
+    fn read_before<'a>(
+        &'a self,
+        namespace: NamespaceId,
+        destination: &'a Destination,
+        request: &'a LookupRequest,
+        _asker: Asker<'a>,
+    ) -> BoxFuture<'a, LookupResult> {
+        self.read(namespace, destination, request)
+    }
+
+    /// Reads the current values of records that a rollback would restore.
+    fn read_records<'a>(
+        &'a self,
+        _namespace: NamespaceId,
+        _destination: &'a Destination,
+        _records: RecordsToRead<'a>,
+    ) -> BoxFuture<'a, CurrentRows> {
+        Box::pin(async { Err("this node does not read records".to_owned()) })
+    }
+
+    /// How a destination's table is related to others; `None` if that is not known.
+    fn table_facts<'a>(
+        &'a self,
+        _namespace: NamespaceId,
+        _destination: &'a Destination,
+    ) -> BoxFuture<'a, Option<TableFacts>> {
+        Box::pin(async { None })
+    }
+}

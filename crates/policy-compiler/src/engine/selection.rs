@@ -1,0 +1,74 @@
+//! Which gates, entries and policies of a set judge an intent.
+//!
+//! A *near miss* has a trigger that the gates of its resource do not list, spells the resource
+//! differently, or nearly matches a route of the HTTP proxy.
+//! Invariant: from feature level 17 on, a near miss is judged by all that judges what it resembles.
+
+use payloads::Subject;
+use payloads::http::resembled_routes;
+use policy::coverage::{Coverage, coverage};
+use policy::facts::{Misspelling, ScopeRef};
+use serde_json::Value;
+
+use super::Engine;
+use crate::near::NearMatch;
+
+/// The part of a set that facts are extracted for.
+#[derive(Default)]
+pub(super) struct Selection {
+    pub(super) coverage: Coverage,
+    /// Up to feature level 16: the scopes that hold a misspelled resource without judging it.
+    pub(super) unevaluated: Vec<NearMatch>,
+    /// See [`policy::Facts::misspellings`].
+    pub(super) misspellings: Vec<Misspelling>,
+    /// See [`policy::Facts::resembles`].
+    pub(super) resembles: Vec<String>,
+}
+
+impl Engine {
+    /// The other resources whose rules judge an intent with this resource and metadata.
+    #[must_use]
+    pub fn resembled(&self, resource: &str, metadata: Option<&Value>) -> Vec<String> {
+        if self.declarations.is_frozen {
+            return Vec::new();
+        }
+        self.resembled_with(&self.watched.near(&self.set, resource), metadata)
+    }
+
+    pub(super) fn select(&self, subject: &Subject<'_>) -> Selection {
+        let (resource, trigger) = (&subject.proposal.destination, &subject.proposal.trigger);
+        let near = self.watched.near(&self.set, resource);
+        let mut own = self.coverage(subject.proposal);
+        if !near.is_empty() {
+            // The default is for names that no gate or entry watches.
+            own.scopes.retain(|scope| *scope != ScopeRef::Default);
+        }
+        if self.declarations.is_frozen {
+            return Selection { coverage: own, unevaluated: near, ..Selection::default() };
+        }
+
+        let resembles = self.resembled_with(&near, subject.metadata);
+        for name in own.trigger_unmatched.then_some(resource).into_iter().chain(&resembles) {
+            let mut other = coverage(&self.set, name, trigger.as_deref(), None);
+            if other.trigger_unmatched {
+                other = coverage(&self.set, name, None, None);
+            }
+            other.scopes.retain(|scope| !own.scopes.contains(scope));
+            own.scopes.extend(other.scopes);
+        }
+        let misspelling = |NearMatch { scope, message, .. }| Misspelling { scope, message };
+        let misspellings = near.into_iter().map(misspelling).collect();
+        Selection { coverage: own, unevaluated: Vec::new(), misspellings, resembles }
+    }
+
+    fn resembled_with(&self, near: &[NearMatch], metadata: Option<&Value>) -> Vec<String> {
+        let mut names: Vec<String> = near.iter().map(|one| one.meant.clone()).collect();
+        for route in resembled_routes(metadata) {
+            names.push(route.to_owned());
+            names.extend(self.watched.near(&self.set, route).into_iter().map(|one| one.meant));
+        }
+        names.sort_unstable();
+        names.dedup();
+        names
+    }
+}

@@ -1,0 +1,102 @@
+//! Rules on `before`, with a real node and a REST target.
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::support::crm::{Crm, Fault};
+use crate::support::node::{LOOPBACK, Node};
+
+const POLICY: &str = "gates: [{name: invoices, resource: invoices, policies: [\
+                      block_when: has(before.status) && before.status == 'posted']}]";
+
+async fn start() -> (Node, Crm, TempDir) {
+    let home = TempDir::new().unwrap();
+    let node = Node::start(home.path(), LOOPBACK).await;
+    let invoice = |id, status| json!({ "id": id, "status": status, "total": 5 });
+    let crm = Crm::start(&[invoice("1", "draft"), invoice("2", "posted")]).await;
+    let url = format!("{{url: 'http://127.0.0.1:{}/contacts/{{{{ record.id }}}}'}}", crm.port);
+    let destination =
+        format!("kind: rest\nexecute: on_request\nprecondition: etag\nread: {url}\nwrite: {url}\n");
+    node.put("destinations", "invoices", &destination).await;
+    let policies = json!({ "policies": { "gates": POLICY } });
+    node.admin.put(&["v1", "policies"], &policies).await.unwrap();
+    (node, crm, home)
+}
+
+/// Changes the totals of some invoices, and claims that they are drafts.
+async fn submit(node: &Node, ids: &[&str]) -> String {
+    let record = |id| json!({ "id": id, "set": { "total": 9 }, "before": { "status": "draft" } });
+    let records: Value = ids.iter().map(record).collect();
+    let intent = json!({ "resource": "invoices", "payload": { "records": records } });
+    node.agent.submit(&intent, None).await.unwrap().id
+}
+
+async fn execute(node: &Node, id: &str) {
+    // The request is refused if the intent is held again, which its phase shows too.
+    _ = node.agent.post(&["v1", "intents", id, "execute"], &json!({})).await;
+}
+
+#[tokio::test]
+async fn a_rule_sees_fields_that_are_not_set_and_ignores_what_the_agent_claims() {
+    let (node, crm, _home) = start().await;
+    node.in_phase(&submit(&node, &["1", "2"]).await, "blocked").await;
+    let draft = submit(&node, &["1"]).await;
+    node.in_phase(&draft, "allowed").await;
+    execute(&node, &draft).await;
+    node.in_phase(&draft, "succeeded").await;
+    assert_eq!(crm.state().writes, 1);
+
+    crm.change("1", "status", json!("posted"));
+    let rollback = node.agent.post(&["v1", "intents", &draft, "rollback"], &json!({})).await;
+    assert_eq!(rollback.unwrap().body["phase"], "blocked");
+}
+
+#[tokio::test]
+async fn a_record_is_read_again_at_the_claim() {
+    let (node, crm, _home) = start().await;
+    let id = submit(&node, &["1"]).await;
+    node.in_phase(&id, "allowed").await;
+    crm.change("1", "status", json!("posted"));
+    execute(&node, &id).await;
+    let held = node.in_phase(&id, "held").await;
+    assert_eq!(held["reasons"][0]["rule"], "block_when");
+    assert_eq!(crm.state().writes, 0);
+}
+
+#[tokio::test]
+async fn a_rule_that_needs_no_preview_holds_nothing() {
+    let (node, _crm, _home) = start().await;
+    let records = json!([{ "id": "1", "set": { "total": 9 } }]);
+    let intent = json!({ "resource": "invoices", "payload": { "records": records } });
+    assert_eq!(node.agent.submit(&intent, None).await.unwrap().answer.body["phase"], "allowed");
+}
+
+#[tokio::test]
+async fn a_change_between_the_claim_and_the_write_stops_the_write() {
+    let (node, crm, _home) = start().await;
+    crm.state().faults.insert(1, Fault::Overtaken("status".into(), json!("posted")));
+    let id = submit(&node, &["1"]).await;
+    execute(&node, &id).await;
+    node.trail(&id, "execution_drifted").await;
+    assert_eq!(crm.rows()[0]["total"], 5);
+}
+
+// The CRM must answer while `qgate undo` blocks the test's thread.
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+async fn an_undo_restores_the_records_that_no_rule_blocks() {
+    let (node, crm, _home) = start().await;
+    crm.change("2", "status", json!("draft"));
+    for id in ["1", "2"] {
+        let records = json!([{ "id": id, "set": { "status": "checked" } }]);
+        let intent =
+            json!({ "resource": "invoices", "run": "r", "payload": { "records": records } });
+        let id = node.agent.submit(&intent, None).await.unwrap().id;
+        node.in_phase(&id, "allowed").await;
+        execute(&node, &id).await;
+        node.in_phase(&id, "succeeded").await;
+    }
+    crm.change("2", "status", json!("posted"));
+    let output = node.qgate(&node.keys[0], &["undo", "--run", "r", "--yes"]);
+    let statuses: Vec<_> = crm.rows().iter().map(|row| row["status"].clone()).collect();
+    assert_eq!(statuses, ["draft", "posted"], "{output:?}");
+}
