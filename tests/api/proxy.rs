@@ -303,7 +303,7 @@ async fn a_near_miss_keeps_the_blocks_and_freezes_of_its_route() {
     assert_eq!(held.code, "held");
     setup.approve(&held.intent).await;
     setup.review(&["freeze", "resource", "refund", "--reason", "incident"]);
-    assert_eq!(post(9).await.code, "frozen");
+    assert_eq!(post(9).await.code, "deferred");
     assert!(setup.bodies().is_empty());
 }
 

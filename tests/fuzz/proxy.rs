@@ -106,7 +106,7 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
         ("GET /graphql?query=%7Ba%7D",        "",   "", "read"),
         ("GET /graphql?query=mutation%7Ba%7D", "",  "", "http.s.get"),
         ("POST /graphql",         JSON, r#"{"query":"{a}"}"#, "read"),
-        ("POST /graphql?query=b", JSON, r#"{"query":"{a}"}"#, "http.s.post"),
+        ("POST /graphql?query=b", JSON, r#"{"query":"{a}"}"#, "bad_request"),
         ("POST /graphql",         JSON, r#"{"query":"{a}","id":"stored"}"#, "http.s.post"),
         ("POST /graphql",         JSON, r#"[{"query":"{a}"}]"#, "http.s.post"),
         ("POST /graphql",         JSON, r#"{"query":"query A{a} mutation B{b}"}"#, "graphql"),

@@ -148,8 +148,19 @@ impl<R: Read> Comparison<'_, R> {
     }
 
     /// Whether the budgets and order rules that have counted the intent would now count another
-    /// amount or key.
+    /// amount or key. A rule that counts nothing now, such as one whose look-up failed, has none.
     pub(super) fn has_other_bookings(&self, judged: &Judged) -> bool {
+        let mut booked = bookings(self.earlier.grounds.as_deref());
+        let mut now = bookings(judged.grounds.as_deref());
+        let [old, new] = [&booked, &now]
+            .map(|all| -> BTreeSet<_> { all.keys().map(AccountGroup::from_account).collect() });
+        booked.retain(|account, _| new.contains(&AccountGroup::from_account(account)));
+        now.retain(|account, _| old.contains(&AccountGroup::from_account(account)));
+        now != booked
+    }
+
+    /// The same at feature level 16, where a rule that counts nothing now is a change too.
+    pub(super) fn has_other_or_fewer_bookings(&self, judged: &Judged) -> bool {
         let booked = bookings(self.earlier.grounds.as_deref());
         let rules: BTreeSet<_> = booked.keys().map(AccountGroup::from_account).collect();
         let mut now = bookings(judged.grounds.as_deref());

@@ -76,7 +76,7 @@ pub(super) fn level_16(
             || (is_outdated && comparison.has_unseen_hold(&policy.set, &judged)?)
             || (head.phase != Phase::Held && comparison.breaks_order(judged.grounds.as_deref())?)
     };
-    if review.has_other_meanings(&judged, facts) {
+    if review.has_other_meanings(facts, comparison.has_other_or_fewer_bookings(&judged)) {
         judged.reasons.push(preview::reason("rules_changed", MEANINGS_CHANGED.into()));
     } else if !is_void && !has_other_values && !review.has_unseen_destination() {
         return Ok(review.refusal());

@@ -128,10 +128,10 @@ impl<'r, R: Read> Review<'r, R> {
     }
 
     /// Whether a declaration has changed what people saw, or what was booked.
-    pub(super) fn has_other_meanings(&self, judged: &Judged, facts: &Facts) -> bool {
+    pub(super) fn has_other_meanings(&self, facts: &Facts, has_other_bookings: bool) -> bool {
         facts.rules_digest != self.content.decision.rules_digest
             && facts.has_other_meanings
-            && (self.involves_people() || self.comparison().has_other_bookings(judged))
+            && (self.involves_people() || has_other_bookings)
     }
 
     fn involves_people(&self) -> bool {

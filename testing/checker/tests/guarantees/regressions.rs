@@ -215,6 +215,21 @@ fn a_failed_preview_shows_the_objections_that_the_earlier_rows_had_answered() {
     assert_eq!(phases(&[Rule::HoldAlways, Rule::HoldDoubling], &steps), [Phase::Allowed]);
 }
 
+#[test]
+fn a_new_declaration_holds_no_intent_that_a_rule_has_stopped_counting() {
+    let order = Order { resource: Resource::Payout, blocks: false };
+    let mut policy = policy(None, &[Rule::HoldAfter(order)]);
+    policy.declarations = Declarations::Meanings;
+    let edit = |edit| Step::EditPolicy { gate: 0, edit };
+    let steps = [
+        submit(1, Resource::Debit, Fields::PLAIN),
+        edit(Edit::ToggleDoubling),
+        edit(Edit::SetWhen(Some(Condition::AmountOver(500)))),
+        Claim(1),
+    ];
+    assert_eq!(phases_under(policy, &steps), [Phase::Claimed]);
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request = Request { agent: 0, resource, account: 0, fields, extra: None, second: None };
     Step::Submit(name, request, SubmitMode::Plain)
@@ -229,6 +244,10 @@ fn phases(rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
 }
 
 fn phases_when(when: Option<Condition>, rules: &[Rule], steps: &[Step]) -> Vec<Phase> {
+    phases_under(policy(when, rules), steps)
+}
+
+fn policy(when: Option<Condition>, rules: &[Rule]) -> Policy {
     let gate = Gate {
         id: 0,
         resource: None,
@@ -238,7 +257,10 @@ fn phases_when(when: Option<Condition>, rules: &[Rule], steps: &[Step]) -> Vec<P
         is_restricted: false,
         rules: rules.into(),
     };
-    let policy = Policy { gates: vec![gate], is_per_record: true, ..Policy::default() };
+    Policy { gates: vec![gate], is_per_record: true, ..Policy::default() }
+}
+
+fn phases_under(policy: Policy, steps: &[Step]) -> Vec<Phase> {
     let history = History { policy, steps: steps.into() };
     let mut campaign = Campaign::at_level(FEATURE_LEVEL);
     let checked = campaign.check(&history);

@@ -48,7 +48,8 @@ impl Model {
             None if intent.phase == Phase::Allowed && view.phase == Phase::Held => {
                 NoNeedlessHold
                     .forbids(self.must_run(intent, view.has_read), "held again for no reason")?;
-                let is_unreviewed = release(intent).by != Authority::People;
+                let is_retried = release(intent).by != Authority::People
+                    && !needs_review_of_amount(intent, &self.judge_with(intent, view.lookup));
                 // Reviewers see these too, if the reasons list them.
                 let exceeded = self.without_room(intent, &self.judge_with(intent, view.lookup));
                 self.intent(view.name)
@@ -56,7 +57,7 @@ impl Model {
                     .objections
                     .splice(0..0, exceeded.into_iter().map(|(_, one)| one));
                 self.ask_again(view);
-                if is_unreviewed {
+                if is_retried {
                     self.begin_retries(view);
                 }
             }
@@ -164,7 +165,7 @@ impl Model {
         )?;
         let is_reviewed = release(intent).by != Authority::Policy;
         WhatWasShown.forbids(
-            is_reviewed && now.declared_amount != intent.shown.declared_amount,
+            is_reviewed && shows_other_amount(intent, &now),
             "a write ran although its declared amount changed after its approval",
         )?;
         self.check_pins(release(intent).sample_lookup, &now)?;
@@ -266,6 +267,22 @@ impl Model {
             }
         }
     }
+}
+
+/// Whether the review page would show another declared amount. It shows none for a rollback.
+fn shows_other_amount(intent: &Intent, now: &Verdict) -> bool {
+    now.declared_amount != intent.shown.declared_amount && !intent.request.is_rollback()
+}
+
+/// Whether people or a budget have relied on a declared amount that has changed.
+fn needs_review_of_amount(intent: &Intent, now: &Verdict) -> bool {
+    let Release { by, verdict: then, .. } = release(intent);
+    let differs = |new: &Charge| {
+        let mut booked = then.charges.iter().filter(|old| old.total.gate == new.total.gate);
+        booked
+            .any(|old| old.budget == new.budget && (old.total, old.value) != (new.total, new.value))
+    };
+    shows_other_amount(intent, now) && (*by != Authority::Policy || now.charges.iter().any(differs))
 }
 
 /// Whether a budget is new to an allowed intent, or may be stricter than the one that booked it.
