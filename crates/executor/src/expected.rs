@@ -11,10 +11,9 @@ use crate::scheduler::attempt::LeaderTerm;
 pub enum Expected {
     /// They were never read.
     Anything,
-    /// What was read before the decision: if anything differs, nothing is written.
-    Rows(Vec<TargetRow>),
-    /// The same, and the other fields that rules read of each record at the claim, by its id.
-    RowsAndJudged(Vec<TargetRow>, JudgedFields),
+    /// What was read before the decision, and the fields that rules read at the claim. If anything
+    /// differs, nothing is written.
+    Rows(Vec<TargetRow>, JudgedFields),
     /// What the records themselves say in `before`: fields that differ are left as they are.
     OwnWords,
     /// A statement may affect this many rows of these tables, and none of any other. Where a table
@@ -56,11 +55,6 @@ impl LeaderTerm {
         }
         let chunks = (preview.number, read.chunks);
         let rows = self.gate.preview_rows(namespace, intent, chunks)?;
-        let judged = self.gate.fields_judged_at_claim(namespace, intent)?;
-        Ok(if judged.is_empty() {
-            Expected::Rows(rows)
-        } else {
-            Expected::RowsAndJudged(rows, judged)
-        })
+        Ok(Expected::Rows(rows, self.gate.fields_judged_at_claim(namespace, intent)?))
     }
 }

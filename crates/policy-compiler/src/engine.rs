@@ -284,7 +284,7 @@ impl Engine {
             by_value: None,
             declaration_fault: inspection.fault.clone().map(Box::new),
             has_other_meanings: false,
-            identifies_reasons: !self.declarations.is_frozen,
+            has_level_17: !self.declarations.is_frozen,
             resembles: selection.resembles,
             misspellings: selection.misspellings,
         }

@@ -3,7 +3,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use crate::coverage::coverage;
+use crate::coverage::resembled_coverage;
 use crate::set::{GateRules, PolicySet};
 use crate::visibility::Restriction;
 
@@ -38,10 +38,7 @@ impl PolicySet {
         resource: &str,
         trigger: Option<&str>,
     ) -> impl Iterator<Item = &'a GateRules> + use<'a> {
-        let mut found = coverage(self, resource, trigger, None);
-        if found.trigger_unmatched {
-            found = coverage(self, resource, None, None);
-        }
+        let found = resembled_coverage(self, resource, trigger);
         let gates = found.scopes.into_iter().filter_map(move |scope| self.gate(scope));
         gates.filter(|gate| gate.visible_to.is_some())
     }

@@ -151,6 +151,13 @@ pub fn coverage(
     found
 }
 
+/// The same without a named policy, where a trigger that the gates do not list matches them all.
+#[must_use]
+pub fn resembled_coverage(set: &PolicySet, resource: &str, trigger: Option<&str>) -> Coverage {
+    let found = coverage(set, resource, trigger, None);
+    if found.trigger_unmatched { coverage(set, resource, None, None) } else { found }
+}
+
 /// The gates in shadow mode that match a resource and a trigger. They never cover the resource.
 #[must_use]
 pub fn shadow_coverage(set: &PolicySet, resource: &str, trigger: Option<&str>) -> Coverage {

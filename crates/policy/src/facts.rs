@@ -94,9 +94,10 @@ pub struct Facts {
     /// from feature level 16 on.
     #[cbor(n(23), skip_if = "types::codec::is_false")]
     pub has_other_meanings: bool,
-    /// Whether its reasons get an identity, as they do from feature level 17 on.
+    /// Whether they were extracted at feature level 17 or later. Then reasons get an identity, and
+    /// a near miss has the findings of what it resembles.
     #[cbor(n(24), skip_if = "types::codec::is_false")]
-    pub identifies_reasons: bool,
+    pub has_level_17: bool,
     /// The resources that it nearly names, and whose rules judge it too; from feature level 17 on.
     #[cbor(n(25), skip_if = "Vec::is_empty")]
     pub resembles: Vec<String>,

@@ -44,6 +44,13 @@ pub(crate) struct Matched<'r> {
     pub(crate) params: Params,
 }
 
+#[derive(Clone, Copy)]
+struct Candidate<'r> {
+    route: &'r Route,
+    pattern: &'r Pattern,
+    is_exact: bool,
+}
+
 /// Finds the route of a request. The error is the reason of a route that refuses it.
 pub(crate) fn find<'r>(
     routes: &'r [Route],
@@ -68,22 +75,8 @@ fn first<'r>(
     method: &str,
     segments: &[String],
 ) -> Result<Option<Matched<'r>>, &'r str> {
-    for route in routes {
-        let mut patterns = route.patterns.iter().filter(|pattern| pattern.has_method(method));
-        let exact = patterns.clone().find(|pattern| pattern.fits(segments, glob::matches));
-        if exact.is_none() && (route.read || !patterns.any(|one| one.fits(segments, resembles))) {
-            continue;
-        }
-        if let Some(reason) = &route.refuse {
-            return Err(reason);
-        }
-        return Ok(exact.map(|pattern| Matched {
-            route,
-            pattern: &pattern.path,
-            params: pattern.params(segments),
-        }));
-    }
-    Ok(None)
+    let Some(found) = candidates(routes, method, segments).next() else { return Ok(None) };
+    Ok(Some(found.matched(segments)?).filter(|_| found.is_exact))
 }
 
 /// Every write route that a lenient server could take a request for, up to one that fits exactly.
@@ -94,21 +87,39 @@ pub(crate) fn resembled<'r>(
     segments: &[String],
 ) -> Result<Vec<Matched<'r>>, &'r str> {
     let mut found = Vec::new();
-    for route in routes {
-        let mut patterns = route.patterns.iter().filter(|pattern| pattern.has_method(method));
-        let exact = patterns.clone().find(|pattern| pattern.fits(segments, glob::matches));
-        let near = exact.or_else(|| patterns.find(|pattern| pattern.fits(segments, resembles)));
-        if let Some(pattern) = near.filter(|_| !route.read) {
-            if let Some(reason) = &route.refuse {
-                return Err(reason);
-            }
-            found.push(Matched { route, pattern: &pattern.path, params: pattern.params(segments) });
+    for candidate in candidates(routes, method, segments) {
+        if !candidate.route.read {
+            found.push(candidate.matched(segments)?);
         }
-        if exact.is_some() {
+        if candidate.is_exact {
             break;
         }
     }
     Ok(found)
+}
+
+/// The routes that fit a request exactly, and those other than reads that it resembles.
+fn candidates<'r>(
+    routes: &'r [Route],
+    method: &str,
+    segments: &[String],
+) -> impl Iterator<Item = Candidate<'r>> {
+    routes.iter().filter_map(move |route| {
+        let mut patterns = route.patterns.iter().filter(|pattern| pattern.has_method(method));
+        let exact = patterns.clone().find(|pattern| pattern.fits(segments, glob::matches));
+        let near = || patterns.find(|pattern| !route.read && pattern.fits(segments, resembles));
+        Some(Candidate { route, pattern: exact.or_else(near)?, is_exact: exact.is_some() })
+    })
+}
+
+impl<'r> Candidate<'r> {
+    fn matched(self, segments: &[String]) -> Result<Matched<'r>, &'r str> {
+        let Self { route, pattern, .. } = self;
+        match &route.refuse {
+            Some(reason) => Err(reason),
+            None => Ok(Matched { route, pattern: &pattern.path, params: pattern.params(segments) }),
+        }
+    }
 }
 
 /// Many servers ignore letter case, surrounding spaces, and a suffix such as `.json`.

@@ -66,7 +66,7 @@ impl Get {
                 let base = if has_id { url::collection(&target.url) } else { target.url.clone() };
                 (url::joined(&base, &url::filled(parts, keys)?), None)
             }
-            (LookupSource::Before(_), _) => return Err(super::NEEDS_INTENT.into()),
+            (LookupSource::Before(_), _) => unreachable!("`before` is read like a preview"),
             (LookupSource::Row(_) | LookupSource::Rows(_), _) => {
                 return Err("`query` needs a PostgreSQL destination; use `id` or `path`".into());
             }

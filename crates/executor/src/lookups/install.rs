@@ -48,25 +48,11 @@ impl LookupReader for GateReader {
         namespace: NamespaceId,
         destination: &'a Destination,
         request: &'a LookupRequest,
-    ) -> BoxFuture<'a, LookupResult> {
-        Box::pin(async move {
-            match self.namespace_name(namespace) {
-                Ok(name) => self.lookups.read(&name, destination, request).await,
-                Err(why) => LookupResult::Failed(why),
-            }
-        })
-    }
-
-    fn read_before<'a>(
-        &'a self,
-        namespace: NamespaceId,
-        destination: &'a Destination,
-        request: &'a LookupRequest,
         asker: Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async move {
             match self.namespace_name(namespace) {
-                Ok(name) => self.lookups.read_before(&name, destination, request, asker).await,
+                Ok(name) => self.lookups.read(&name, destination, request, asker).await,
                 Err(why) => LookupResult::Failed(why),
             }
         })

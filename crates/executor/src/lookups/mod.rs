@@ -19,10 +19,11 @@ mod url;
 
 use std::time::Duration;
 
+use gate::Asker;
 use outbound::{Client, KeptConnection, Redactor, Secrets};
 use serde_json::Value;
 use types::limits::LOOKUP_ANSWER_BYTES_MAX;
-use types::{Connector, Destination, Incomplete, LookupRequest, LookupResult};
+use types::{Connector, Destination, Incomplete, LookupRequest, LookupResult, LookupSource};
 
 use self::meters::LookupMeters;
 use self::pool::Pools;
@@ -39,9 +40,6 @@ pub use self::url::path;
 /// Sessions of one node at one database. Each is a process of a server that allows few of them.
 const SQL_SESSIONS_MAX: u16 = 8;
 
-/// Why [`Lookups::read`] fails for a request that is meant for [`Lookups::read_before`].
-const NEEDS_INTENT: &str = "`before` can only be read for an intent";
-
 /// The JSON text of a record, `None` if there is no such record, or why it could not be read.
 type ReadResult = Result<Option<String>, String>;
 
@@ -57,7 +55,7 @@ impl Lookups {
     /// A reader that connects through this client and fills in these secrets.
     #[must_use]
     pub fn new(client: Client, secrets: Secrets) -> Self {
-        let (connections, sessions) = (Pools::new(), Pools::new());
+        let (connections, sessions) = (Pools::new(u16::MAX), Pools::new(SQL_SESSIONS_MAX));
         let context =
             Context { client, secrets, retries: RetryPolicy::default(), drain: Duration::ZERO };
         Self { context, connections, sessions, meters: LookupMeters::default() }
@@ -70,19 +68,16 @@ impl Lookups {
         namespace: &str,
         destination: &Destination,
         request: &LookupRequest,
-    ) -> LookupResult {
-        let reading = self.read_by_kind(namespace, destination, request);
-        self.measured(namespace, destination, reading).await
-    }
-
-    async fn measured(
-        &self,
-        namespace: &str,
-        destination: &Destination,
-        reading: impl Future<Output = ReadResult>,
+        asker: Asker<'_>,
     ) -> LookupResult {
         let measurement = self.meters.start(namespace, &destination.name);
-        let result = match reading.await {
+        let read = match &request.source {
+            LookupSource::Before(names) => {
+                self.read_before(namespace, destination, &request.keys, names, asker).await
+            }
+            _ => self.read_by_kind(namespace, destination, request).await,
+        };
+        let result = match read {
             Ok(Some(json)) if json.len() > LOOKUP_ANSWER_BYTES_MAX => {
                 LookupResult::Failed(too_large())
             }
@@ -111,8 +106,7 @@ impl Lookups {
             Connector::Http(target) => (http::Get::from_http(target, request)?, &**target),
             Connector::Rest(target) => (http::Get::from_rest(target, request)?, &target.write),
             Connector::Postgres(target) => {
-                let size = destination.concurrency.min(SQL_SESSIONS_MAX);
-                let pool = self.sessions.get(namespace, destination, size);
+                let pool = self.sessions.get(namespace, destination);
                 let context = SessionContext { client, secrets, target, namespace };
                 return postgres::read(&context, &mut pool.lease().await.connection, request).await;
             }
@@ -123,7 +117,7 @@ impl Lookups {
                 ));
             }
         };
-        let pool = self.connections.get(namespace, destination, destination.concurrency);
+        let pool = self.connections.get(namespace, destination);
         let keeps = LOOKUP_ANSWER_BYTES_MAX;
         let transport = Transport { client, secrets, namespace, retries: None, keeps };
         get.read(&transport, write, &pool).await

@@ -27,7 +27,11 @@ pub(super) trait Pooled {
 type PoolKey = (String, String, Digest);
 
 /// The pools of all destinations that were read lately.
-pub(super) struct Pools<C>(Mutex<HashMap<PoolKey, Arc<Pool<C>>>>);
+pub(super) struct Pools<C> {
+    pools: Mutex<HashMap<PoolKey, Arc<Pool<C>>>>,
+    /// The most reads at a time, whatever a destination's `concurrency` allows.
+    size_max: u16,
+}
 
 /// The connections of one destination.
 pub(super) struct Pool<C> {
@@ -48,29 +52,25 @@ pub(super) struct Lease<'p, C> {
 }
 
 impl<C> Pools<C> {
-    pub(super) fn new() -> Self {
-        Self(Mutex::new(HashMap::new()))
+    pub(super) fn new(size_max: u16) -> Self {
+        Self { pools: Mutex::default(), size_max }
     }
 
-    /// The pool of a destination. A new one allows `size` reads at a time.
-    pub(super) fn get(
-        &self,
-        namespace: &str,
-        destination: &Destination,
-        size: u16,
-    ) -> Arc<Pool<C>> {
+    /// The pool of a destination.
+    pub(super) fn get(&self, namespace: &str, destination: &Destination) -> Arc<Pool<C>> {
+        let size = destination.concurrency.min(self.size_max);
         let key = (namespace.to_owned(), destination.name.clone(), destination.digest);
         let new = || Pool {
             permits: Semaphore::new(size.into()),
             idle: Mutex::default(),
             resumes: Mutex::new(Instant::now()),
         };
-        self.0.lock().entry(key).or_insert_with(|| Arc::new(new())).clone()
+        self.pools.lock().entry(key).or_insert_with(|| Arc::new(new())).clone()
     }
 
     /// Closes connections that were idle for this long, and forgets pools that nothing uses.
     pub(super) fn close_idle(&self, idle_max: Duration) {
-        self.0.lock().retain(|_, pool| {
+        self.pools.lock().retain(|_, pool| {
             // This is read first: a read that ends now returns its connection before its pool.
             let is_in_use = Arc::strong_count(pool) > 1;
             let mut idle = pool.idle.lock();

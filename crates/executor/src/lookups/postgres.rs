@@ -114,7 +114,7 @@ impl<'a> Query<'a> {
             LookupSource::Path(_) => {
                 return Err("`path` needs an HTTP destination; use `id` or `query`".into());
             }
-            LookupSource::Before(_) => return Err(super::NEEDS_INTENT.into()),
+            LookupSource::Before(_) => unreachable!("`before` is read like a preview"),
             LookupSource::Row(query) | LookupSource::Rows(query) => {
                 Some(statement::as_json(query, is_single)?)
             }

@@ -23,10 +23,12 @@ impl Gate {
         intent: IntentId,
     ) -> Result<JudgedFields, GateError> {
         let (reading, _) = self.look(|state, _| {
+            let Some(row) = query::lookups(state, namespace, intent, None)? else {
+                return Ok(None);
+            };
             let claimed_at = query::head(state, namespace, intent)?.map(|head| head.changed_at);
             // The rules in force may no longer need an earlier reading.
-            Ok(query::lookups(state, namespace, intent, None)?
-                .filter(|row| Some(row.at) >= claimed_at))
+            Ok((Some(row.at) >= claimed_at).then_some(row))
         })?;
         let mut judged = JudgedFields::new();
         for LookupAnswer { request, result } in reading.into_iter().flat_map(|row| row.answers) {

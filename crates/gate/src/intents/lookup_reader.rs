@@ -50,18 +50,8 @@ pub trait LookupReader: Send + Sync {
         namespace: NamespaceId,
         destination: &'a Destination,
         request: &'a LookupRequest,
+        asker: Asker<'a>,
     ) -> BoxFuture<'a, LookupResult>;
-
-    /// Reads once for a request whose source is [`types::LookupSource::Before`].
-    fn read_before<'a>(
-        &'a self,
-        namespace: NamespaceId,
-        destination: &'a Destination,
-        request: &'a LookupRequest,
-        _asker: Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        self.read(namespace, destination, request)
-    }
 
     /// Reads the current values of records that a rollback would restore.
     fn read_records<'a>(

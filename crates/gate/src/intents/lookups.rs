@@ -15,7 +15,7 @@ use types::levels::LOOKUP_OPTIONS_LEVEL;
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{Incomplete, LookupAnswer, LookupRequest, LookupResult, LookupSource, NamespaceId};
+use types::{Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -131,11 +131,8 @@ impl Lookups<'_> {
             return LookupResult::Failed("this node cannot read destinations".into());
         };
         let reading = timeout_at(self.deadline, async {
-            if matches!(request.source, LookupSource::Before(_)) {
-                return reader.read_before(self.namespace, destination, request, asker).await;
-            }
             match self.at_level(request).await {
-                Ok(request) => reader.read(self.namespace, destination, &request).await,
+                Ok(request) => reader.read(self.namespace, destination, &request, asker).await,
                 Err(why) => LookupResult::Failed(why),
             }
         });

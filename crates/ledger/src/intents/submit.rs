@@ -235,7 +235,7 @@ pub(crate) fn judgement(
         judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
     }
     // No `when` was evaluated, so any gate of the resource may be meant.
-    let skips_gates = facts.trigger_unmatched && !facts.identifies_reasons;
+    let skips_gates = facts.trigger_unmatched && !facts.has_level_17;
     if scope.skips_rules || skips_gates || facts.breaks_schema() {
         let resources = [&command.proposal.destination].into_iter().chain(&facts.resembles);
         let gates = resources.flat_map(|resource| policy.set.restricting_gates(resource, None));

@@ -159,15 +159,6 @@ impl<R: Read> Comparison<'_, R> {
         now != booked
     }
 
-    /// The same at feature level 16, where a rule that counts nothing now is a change too.
-    pub(super) fn has_other_or_fewer_bookings(&self, judged: &Judged) -> bool {
-        let booked = bookings(self.earlier.grounds.as_deref());
-        let rules: BTreeSet<_> = booked.keys().map(AccountGroup::from_account).collect();
-        let mut now = bookings(judged.grounds.as_deref());
-        now.retain(|account, _| rules.contains(&AccountGroup::from_account(account)));
-        now != booked
-    }
-
     /// Whether an order rule has a new objection to an intent that was allowed.
     pub(super) fn breaks_order(&self, grounds: Option<&Grounds>) -> Result<bool, Fault> {
         let Some(grounds) = grounds.filter(|grounds| !grounds.stakes.is_empty()) else {
@@ -252,7 +243,7 @@ fn may_lack_digest(head: &Head) -> bool {
 }
 
 /// The amount and the distinct values for each account that is charged or marked.
-fn bookings(grounds: Option<&Grounds>) -> BTreeMap<Digest, (Quantity, &[Digest])> {
+pub(super) fn bookings(grounds: Option<&Grounds>) -> BTreeMap<Digest, (Quantity, &[Digest])> {
     let Some(grounds) = grounds else { return BTreeMap::new() };
     let charges = grounds.stakes.iter().flat_map(|stake| &stake.charges);
     let charges = charges.map(|one| (one.account, (one.amount, one.values.as_slice())));

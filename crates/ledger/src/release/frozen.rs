@@ -5,7 +5,7 @@
 
 use alloc::collections::{BTreeMap, BTreeSet};
 
-use policy::budgets::Charge;
+use policy::budgets::{AccountGroup, Charge};
 use policy::{Facts, PolicySet, RuleKind};
 use types::{Outcome, Phase};
 
@@ -13,7 +13,7 @@ use crate::intents::judge::{Judged, judge_again, policy_in_force};
 use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::release::changes::{Comparison, has_other_groups};
+use crate::release::changes::{Comparison, bookings, has_other_groups};
 use crate::release::context::Context;
 use crate::release::review::{Claimant, MEANINGS_CHANGED, Review, VALUES_CHANGED};
 use crate::release::undo;
@@ -76,7 +76,7 @@ pub(super) fn level_16(
             || (is_outdated && comparison.has_unseen_hold(&policy.set, &judged)?)
             || (head.phase != Phase::Held && comparison.breaks_order(judged.grounds.as_deref())?)
     };
-    if review.has_other_meanings(facts, comparison.has_other_or_fewer_bookings(&judged)) {
+    if review.has_other_meanings(facts, || has_other_bookings(&comparison, &judged)) {
         judged.reasons.push(preview::reason("rules_changed", MEANINGS_CHANGED.into()));
     } else if !is_void && !has_other_values && !review.has_unseen_destination() {
         return Ok(review.refusal());
@@ -137,6 +137,15 @@ fn refusal(review: &Review<'_, impl Read>) -> Option<Transition> {
         refusal.cause = RuleCause::Unchecked;
     }
     Some(refused)
+}
+
+/// [`Comparison::has_other_bookings`] at level 16, where counting nothing now is a change too.
+fn has_other_bookings(comparison: &Comparison<'_, impl Read>, judged: &Judged) -> bool {
+    let booked = bookings(comparison.earlier.grounds.as_deref());
+    let rules: BTreeSet<_> = booked.keys().map(AccountGroup::from_account).collect();
+    let mut now = bookings(judged.grounds.as_deref());
+    now.retain(|account, _| rules.contains(&AccountGroup::from_account(account)));
+    now != booked
 }
 
 /// [`Comparison::has_new_objection`] up to level 15.

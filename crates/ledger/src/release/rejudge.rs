@@ -60,7 +60,7 @@ pub(super) fn run(
     let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
     let changes = changes(&review, &policy.set, &judged, facts, rebooking.as_ref())?;
     let fits = rebooking.as_ref().is_none_or(|rebooking| rebooking.fits);
-    if review.has_other_meanings(facts, review.comparison().has_other_bookings(&judged)) {
+    if review.has_other_meanings(facts, || review.comparison().has_other_bookings(&judged)) {
         judged.reasons.push(preview::reason("rules_changed", MEANINGS_CHANGED.into()));
     } else if fits && !changes.rules && !changes.values && !review.has_unseen_destination() {
         return Ok(match review.refusal() {

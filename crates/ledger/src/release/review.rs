@@ -128,10 +128,14 @@ impl<'r, R: Read> Review<'r, R> {
     }
 
     /// Whether a declaration has changed what people saw, or what was booked.
-    pub(super) fn has_other_meanings(&self, facts: &Facts, has_other_bookings: bool) -> bool {
+    pub(super) fn has_other_meanings(
+        &self,
+        facts: &Facts,
+        has_other_bookings: impl FnOnce() -> bool,
+    ) -> bool {
         facts.rules_digest != self.content.decision.rules_digest
             && facts.has_other_meanings
-            && (self.involves_people() || has_other_bookings)
+            && (self.involves_people() || has_other_bookings())
     }
 
     fn involves_people(&self) -> bool {

@@ -6,7 +6,7 @@
 
 use payloads::Subject;
 use payloads::http::resembled_routes;
-use policy::coverage::{Coverage, coverage};
+use policy::coverage::{Coverage, resembled_coverage};
 use policy::facts::{Misspelling, ScopeRef};
 use serde_json::Value;
 
@@ -49,10 +49,7 @@ impl Engine {
 
         let resembles = self.resembled_with(&near, subject.metadata);
         for name in own.trigger_unmatched.then_some(resource).into_iter().chain(&resembles) {
-            let mut other = coverage(&self.set, name, trigger.as_deref(), None);
-            if other.trigger_unmatched {
-                other = coverage(&self.set, name, None, None);
-            }
+            let mut other = resembled_coverage(&self.set, name, trigger.as_deref());
             other.scopes.retain(|scope| !own.scopes.contains(scope));
             own.scopes.extend(other.scopes);
         }

@@ -17,7 +17,7 @@ use super::pieces::Piece;
 use super::session::{Session, Value};
 use super::sql::{COLUMNS, Rows, STORED_COLUMNS, misfit, name, quoted};
 use super::{Differing, values};
-use crate::connectors::records::{Differences, Fault, Fields, Record, place, refused};
+use crate::connectors::records::{Differences, Fault, Fields, Record, only_alike, place, refused};
 
 const ROWS_SKIPPED: &str = "a trigger or a policy of the table left rows unchanged";
 
@@ -56,9 +56,8 @@ impl<'t> Table<'t> {
 
     /// The column of this name, or else the only one that has it in another letter case.
     pub(super) fn column_like(&self, name: &str) -> Option<&str> {
-        let mut alike = self.types.keys().filter(|column| column.eq_ignore_ascii_case(name));
-        let only = alike.next().filter(|_| alike.next().is_none());
-        self.types.get_key_value(name).map(|(column, _)| column).or(only).map(String::as_str)
+        let found = self.types.get_key_value(name).or_else(|| only_alike(&self.types, name));
+        found.map(|(column, _)| column.as_str())
     }
 
     /// Whether the columns of all records exist.

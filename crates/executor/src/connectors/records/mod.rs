@@ -8,6 +8,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use gate::JudgedFields;
 use gate::restore::Hints;
 use ledger::TargetRow;
 use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
@@ -150,17 +151,7 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
     match expected {
         Expected::Anything | Expected::Refused(_) => {}
         Expected::AtMost(_) => return Err("it was approved as a statement".into()),
-        Expected::Rows(rows) => expect_rows(records, rows),
-        Expected::RowsAndJudged(rows, judged) => {
-            expect_rows(records, rows);
-            for record in records {
-                let fields = judged.get(&record.id).into_iter().flatten();
-                let unset = fields.filter(|(name, _)| !record.set.0.contains_key(*name));
-                let raw =
-                    |(name, value): (&String, _)| Some((name.clone(), to_raw_value(value).ok()?));
-                record.judged = Fields(unset.filter_map(raw).collect());
-            }
-        }
+        Expected::Rows(rows, judged) => expect_rows(records, rows, judged),
         Expected::OwnWords => {
             for (at, record) in records.iter_mut().enumerate() {
                 let reported = record.said_before.as_deref().map_or("{}", RawValue::get);
@@ -175,7 +166,7 @@ pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), 
     Ok(())
 }
 
-fn expect_rows(records: &mut [Record], rows: &[TargetRow]) {
+fn expect_rows(records: &mut [Record], rows: &[TargetRow], judged: &JudgedFields) {
     for (record, row) in records.iter_mut().zip(rows) {
         record.expected_whole = row.whole;
         match row.before.as_deref().map(serde_json::from_str) {
@@ -183,6 +174,21 @@ fn expect_rows(records: &mut [Record], rows: &[TargetRow]) {
             _ => record.was_missing = true,
         }
     }
+    for record in records {
+        let fields = judged.get(&record.id).into_iter().flatten();
+        let unset = fields.filter(|(name, _)| !record.set.0.contains_key(*name));
+        let raw = |(name, value): (&String, _)| Some((name.clone(), to_raw_value(value).ok()?));
+        record.judged = Fields(unset.filter_map(raw).collect());
+    }
+}
+
+/// The entry whose name differs from this one at most in letter case, unless there are several.
+pub(crate) fn only_alike<'a, V>(
+    entries: impl IntoIterator<Item = (&'a String, V)>,
+    name: &str,
+) -> Option<(&'a String, V)> {
+    let mut alike = entries.into_iter().filter(|(theirs, _)| theirs.eq_ignore_ascii_case(name));
+    alike.next().filter(|_| alike.next().is_none())
 }
 
 /// Checks that a destination allows the operation of every record.

@@ -19,7 +19,9 @@ use types::{Digest, IntentId, destination};
 
 use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
-use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
+use crate::connectors::records::{
+    Current, Fault, Fields, Record, only_alike, refused, shown, shows_a_secret,
+};
 use crate::connectors::request::{Rendered, Transport, Unanswered};
 use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
 use crate::connectors::url::Origin;
@@ -358,10 +360,7 @@ impl<'a> Reading<'a> {
         name: &str,
     ) -> Option<&'j Json> {
         let name = self.place.target.their_name(name);
-        fields.get(name).or_else(|| {
-            let mut alike = fields.iter().filter(|(theirs, _)| theirs.eq_ignore_ascii_case(name));
-            alike.next().filter(|_| alike.next().is_none()).map(|(_, value)| value)
-        })
+        fields.get(name).or_else(|| Some(only_alike(fields, name)?.1))
     }
 
     fn items_of<'j>(&self, body: &'j Json) -> Result<&'j Vec<Json>, Fault> {

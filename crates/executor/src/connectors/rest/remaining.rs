@@ -117,7 +117,7 @@ mod tests {
                 is_rollback: false,
                 set: fields(r#"{"a":2}"#),
                 expected: expected.map(fields),
-judged: Fields::default(),
+                judged: Fields::default(),
                 was_missing: false,
                 expected_whole: None,
                 said_before: None,

@@ -12,7 +12,7 @@ use types::LookupSource::{self, Record};
 use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUP_PAGES_MAX};
 use types::{LookupOptions, LookupRequest};
 
-use super::{assert_fails, destination, request, shown};
+use super::{asker, assert_fails, destination, request, shown};
 use crate::http::support::{Bench, CANARY, answer, request_of};
 
 const PLAIN: &str = "kind: http\nurl: BASE/orders\n";
@@ -38,7 +38,7 @@ impl Shop {
 
     async fn read(&self, yaml: &str, source: LookupSource, keys: &[&str]) -> String {
         let destination = destination(&yaml.replace("BASE", &self.base));
-        shown(self.lookups.read("default", &destination, &request(source, keys)).await)
+        shown(self.lookups.read("default", &destination, &request(source, keys), asker()).await)
     }
 
     /// Reads order 7 while the shop gives these answers; returns the result and the requests.
@@ -53,7 +53,7 @@ impl Shop {
             self.accept(b"").await.1
         };
         let result = tokio::select! {
-            result = self.lookups.read("default", &destination, &request) => result,
+            result = self.lookups.read("default", &destination, &request, asker()) => result,
             extra = server => panic!("one request too many: {extra}"),
         };
         (shown(result), sent)

@@ -3,7 +3,13 @@
 mod http;
 mod postgres;
 
-use types::{Destination, LookupOptions, LookupRequest, LookupResult, LookupSource};
+use std::sync::LazyLock;
+
+use gate::Asker;
+use types::codec::{decode, encode};
+use types::{
+    Destination, IntentId, LookupOptions, LookupRequest, LookupResult, LookupSource, Proposal,
+};
 
 #[track_caller]
 fn destination(yaml: &str) -> Destination {
@@ -21,6 +27,21 @@ fn request(source: LookupSource, keys: &[&str]) -> LookupRequest {
         keys,
         options: LookupOptions::default(),
     }
+}
+
+fn asker() -> Asker<'static> {
+    static PROPOSAL: LazyLock<Proposal> = LazyLock::new(proposal);
+    Asker { intent: IntentId(1), agent: None, proposal: &PROPOSAL }
+}
+
+/// A proposal with only the fields that it must have.
+fn proposal() -> Proposal {
+    let none = None::<u8>;
+    let fields = (
+        "shop", "write", none, none, 0, none, none, none, none, [0_u8; 0], none, none, 9, none,
+        none, false,
+    );
+    decode(&encode(&fields), "proposal").unwrap()
 }
 
 /// A result as one line that a table can compare.

@@ -5,14 +5,11 @@ use std::time::Duration;
 
 use executor::lookups::Lookups;
 use futures::future::join_all;
-use gate::Asker;
 use outbound::{AddressRule, Client, Roots};
 use types::LookupSource::{self, Record};
-use types::codec::{decode, encode};
 use types::{Incomplete, LookupOptions, LookupRequest};
-use types::{IntentId, Proposal};
 
-use super::{assert_fails, destination, request, shown};
+use super::{asker, assert_fails, destination, request, shown};
 use crate::postgres::support::{CANARY, Scene};
 
 const TABLE: &str = "read_only: true\ntable: SCHEMA.contacts\nkey: id";
@@ -60,22 +57,8 @@ impl Database {
         };
         let destination = destination(&yaml.replace("SCHEMA", schema));
         let request = LookupRequest { options: self.options.clone(), ..request(source, keys) };
-        if matches!(request.source, LookupSource::Before(_)) {
-            let asker = Asker { intent: IntentId(1), agent: None, proposal: &proposal() };
-            return shown(self.lookups.read_before(namespace, &destination, &request, asker).await);
-        }
-        shown(self.lookups.read(namespace, &destination, &request).await)
+        shown(self.lookups.read(namespace, &destination, &request, asker()).await)
     }
-}
-
-/// A proposal with only the fields that it must have.
-fn proposal() -> Proposal {
-    let none = None::<u8>;
-    let fields = (
-        "shop", "write", none, none, 0, none, none, none, none, [0_u8; 0], none, none, 9, none,
-        none, false,
-    );
-    decode(&encode(&fields), "proposal").unwrap()
 }
 
 fn row(query: &str) -> LookupSource {

@@ -30,7 +30,7 @@ async fn preview(scene: &Scene, all: &Value) -> Expected {
         whole: now.whole,
         literals: now.literals,
     };
-    Expected::Rows(rows.into_iter().map(row).collect())
+    Expected::Rows(rows.into_iter().map(row).collect(), gate::JudgedFields::new())
 }
 
 async fn ids(scene: &Scene) -> Value {

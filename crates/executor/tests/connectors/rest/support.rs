@@ -136,7 +136,7 @@ impl Scene {
                 literals: None,
             }
         };
-        Expected::Rows(all.as_array().unwrap().iter().map(row).collect())
+        Expected::Rows(all.as_array().unwrap().iter().map(row).collect(), gate::JudgedFields::new())
     }
 
     /// What the executor reads for a preview.
@@ -151,7 +151,10 @@ impl Scene {
             whole: now.whole,
             literals: now.literals,
         };
-        Expected::Rows(rows.of(&records).await.unwrap().into_iter().map(row).collect())
+        Expected::Rows(
+            rows.of(&records).await.unwrap().into_iter().map(row).collect(),
+            gate::JudgedFields::new(),
+        )
     }
 
     /// Passes the outcome of a claim to the next one, as the log would.

@@ -32,6 +32,7 @@ impl gate::LookupReader for CountedReads {
         _: NamespaceId,
         _: &'a Destination,
         _: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         self.0.fetch_add(1, Ordering::Relaxed);
         Box::pin(async { LookupResult::Found(r#"{"has_left":false}"#.into()) })

@@ -75,6 +75,7 @@ impl gate::LookupReader for Files {
         _: NamespaceId,
         _: &'a Destination,
         _: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async { LookupResult::Found(r#"{"note":"zebulon-lookup"}"#.into()) })
     }

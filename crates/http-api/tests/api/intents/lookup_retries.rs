@@ -35,6 +35,7 @@ impl gate::LookupReader for Shop {
         _: NamespaceId,
         _: &'a Destination,
         request: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         self.reads.fetch_add(1, Ordering::SeqCst);
         Box::pin(ready(if self.is_up.load(Ordering::SeqCst) && request.keys[0] != "broken" {

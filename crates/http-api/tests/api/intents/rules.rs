@@ -51,6 +51,7 @@ impl gate::LookupReader for Shop {
         _: NamespaceId,
         _: &'a Destination,
         request: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         Box::pin(async move {
             self.reads.fetch_add(1, Ordering::SeqCst);

@@ -81,6 +81,7 @@ impl LookupReader for Target {
         _: NamespaceId,
         _: &'a Destination,
         request: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         *self.was_read.lock() = true;
         let account = request.keys[0].parse().expect("the key is the number of an account");

@@ -164,6 +164,7 @@ impl gate::LookupReader for Crm {
         _: NamespaceId,
         _: &'a Destination,
         request: &'a LookupRequest,
+        _: gate::Asker<'a>,
     ) -> BoxFuture<'a, LookupResult> {
         self.reads.fetch_add(1, Ordering::SeqCst);
         let record = json!({ "limit": self.limit.load(Ordering::SeqCst) });
