@@ -12,6 +12,7 @@ use failpoints::Bug;
 use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Window, shown_time};
 use policy::judge::{unchecked_reason, with_message};
 use policy::{PolicySet, RuleKind, ScopeRef};
+use types::levels::PRESENT_RULES_LEVEL;
 use types::limits::HITS_MAX;
 use types::{Cause, Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
@@ -20,6 +21,7 @@ use crate::read::{Fault, Read};
 use crate::rows::Head;
 use crate::rules::accounts::Accounts;
 use crate::rules::grounds::{Grounds, Stake};
+use crate::rules::room::{Demand, values_without_place};
 
 /// What the earlier intents of the same command will book. A decision on many intents is recorded
 /// only after all of them were checked.
@@ -118,7 +120,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let mut found = Vec::new();
             for charge in &stake.charges {
                 let objection = match &rule.kind {
-                    RuleKind::Budget(budget) => self.against_budget(budget, charge)?,
+                    RuleKind::Budget(budget) => self.against_budget(budget, stake, charge)?,
                     RuleKind::Order(order) => self.against_order(order, charge)?,
                     _ => None,
                 };
@@ -138,7 +140,10 @@ impl<R: Read + ?Sized> Checker<'_, R> {
 
     /// How a charge fits its account.
     pub(crate) fn fit(&self, span: Span, charge: &Charge) -> Result<Fit, Fault> {
-        let asked = self.asked(span, charge)?;
+        self.fit_with(span, charge, self.asked(span, charge)?)
+    }
+
+    fn fit_with(&self, span: Span, charge: &Charge, asked: Quantity) -> Result<Fit, Fault> {
         let (mut used, mut rows) = (Quantity::ZERO, Vec::new());
         for account in charge.accounts() {
             let mut booked = self.pending.amount(account);
@@ -175,17 +180,44 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         Ok(asked)
     }
 
-    fn against_budget(&self, budget: &Budget, charge: &Charge) -> Result<Option<Finding>, Fault> {
+    /// What a charge asks whose distinct values are all in use. While the total is above the limit,
+    /// a value that only waiting intents have booked under earlier terms counts as new.
+    fn asked_beyond_limit(&self, demand: Demand<'_>) -> Result<Quantity, Fault> {
+        let (Accounts { ledger, namespace }, charge) = (&self.accounts, demand.charge);
+        if charge.values.is_empty() || state::feature_level(*ledger)? < PRESENT_RULES_LEVEL {
+            return Ok(Quantity::ZERO);
+        }
+        let used = self.fit_with(demand.budget.window.at(self.now), charge, Quantity::ZERO)?.used;
+        if charge.max.is_none_or(|max| used <= max) {
+            return Ok(Quantity::ZERO);
+        }
+        let accounts = Accounts { ledger: *ledger, namespace: *namespace };
+        let values = values_without_place(accounts, self.now, demand)?;
+        let new = values.difference(&self.pending.values);
+        Ok(new.fold(Quantity::ZERO, |sum, _| sum.plus(Quantity::ONE)))
+    }
+
+    fn against_budget(
+        &self,
+        budget: &Budget,
+        stake: &Stake,
+        charge: &Charge,
+    ) -> Result<Option<Finding>, Fault> {
         let span = budget.window.at(self.now);
         // Most charges fit even with the expired bookings that are still in the total.
         let mut stored = Quantity::ZERO;
         for account in charge.accounts() {
             stored = stored.plus(self.accounts.total(account)?).plus(self.pending.amount(account));
         }
-        if fits(charge, stored, self.asked(span, charge)?) {
+        let mut asked = self.asked(span, charge)?;
+        if asked == Quantity::ZERO && charge.max.is_some_and(|max| stored > max) {
+            asked =
+                self.asked_beyond_limit(Demand { budget, environment: stake.environment, charge })?;
+        }
+        if fits(charge, stored, asked) {
             return Ok(None);
         }
-        let fit = Some(self.fit(span, charge)?).filter(|fit| fit.is_exceeded);
+        let fit = Some(self.fit_with(span, charge, asked)?).filter(|fit| fit.is_exceeded);
         let Some((Fit { used, asked, room_at, .. }, max)) = fit.zip(charge.max) else {
             return Ok(None);
         };

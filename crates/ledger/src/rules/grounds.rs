@@ -46,7 +46,7 @@ pub struct Grounds {
     /// from feature level 16 on.
     #[n(9)]
     pub previous_lookups: Option<Digest>,
-    /// See [`Facts::identifies_reasons`].
+    /// Whether its reasons get an identity; see [`Facts::has_level_17`].
     #[cbor(n(10), skip_if = "types::codec::is_false")]
     pub identifies_reasons: bool,
     /// See [`policy::Evidence::is_volatile`].
@@ -110,7 +110,7 @@ impl Grounds {
             objections: Vec::new(),
             bindings: Vec::new(),
             previous_lookups: None,
-            identifies_reasons: facts.identifies_reasons,
+            identifies_reasons: facts.has_level_17,
             is_volatile: evidence.is_volatile,
             has_failed_lookup: evidence
                 .answers

@@ -12,5 +12,6 @@ pub(crate) mod grounds;
 pub(crate) mod queries;
 mod record;
 pub(crate) mod refusal;
+pub(crate) mod room;
 mod undone;
 pub(crate) mod verdict;

@@ -124,9 +124,7 @@ impl Model {
     /// intents that still wait under a looser form of a budget.
     fn without_room(&self, intent: &Intent, now: &Verdict) -> Vec<(Charge, Objection)> {
         let lacks_room = |(charge, _): &(Charge, Objection)| {
-            let counts = |other: &Intent, old: &Charge| {
-                other.phase != Phase::Allowed || !is_stricter(charge.budget, old.budget)
-            };
+            let counts = |other: &Intent, old: &Charge| keeps_place(other, old, charge);
             needs_booking(intent, now) && self.exceeds_with(intent, *charge, counts) == Some(true)
         };
         now.charges.iter().copied().zip(now.if_exceeded.clone()).filter(lacks_room).collect()
@@ -297,6 +295,11 @@ fn is_booked(intent: &Intent, new: &Charge) -> bool {
             && !is_lower
             && !is_stricter(new.budget, old.budget)
     })
+}
+
+/// Whether a booking is sure of its room: its intent does not wait under a looser form of a budget.
+pub(super) fn keeps_place(intent: &Intent, booked: &Charge, now: &Charge) -> bool {
+    intent.phase != Phase::Allowed || !is_stricter(now.budget, booked.budget)
 }
 
 fn is_stricter(new: Budget, old: Budget) -> bool {

@@ -2,8 +2,10 @@
 //!
 //! A rule is broken, is kept, or cannot be evaluated. `Option<bool>` stands for these three.
 
+use std::collections::BTreeSet;
 use std::ops::Add as _;
 
+use super::claim::keeps_place;
 use super::verdict::{Cause, Charge, Objection, Severity, Total, Verdict};
 use super::{Intent, Model, Moment};
 use crate::scenario::*;
@@ -180,21 +182,21 @@ impl Model {
         charge: Charge,
         counts: impl Fn(&Intent, &Charge) -> bool,
     ) -> Option<bool> {
-        let mut booked: Vec<usize> = self
+        let booked: Vec<_> = self
             .others(intent)
             .filter_map(|other| Some((other, &other.release.as_ref()?.verdict)))
             .filter(|(_, then)| self.is_in_window(then.at))
             .flat_map(|(other, then)| then.charges.iter().map(move |old| (other, old)))
             .filter(|(other, old)| old.total == charge.total && counts(other, old))
-            .map(|(_, old)| old.value)
             .collect();
-        let max = charge.max?;
+        let (values, max) = (booked.iter().map(|(_, old)| old.value), charge.max?);
         if charge.total.measure != Measure::DistinctAccounts {
-            return Some(booked.iter().sum::<usize>() + charge.value > max);
+            return Some(values.sum::<usize>() + charge.value > max);
         }
-        booked.sort_unstable();
-        booked.dedup();
-        Some(!booked.contains(&charge.value) && booked.len() >= max)
+        let has_place = booked
+            .iter()
+            .any(|(other, old)| old.value == charge.value && keeps_place(other, old, &charge));
+        Some(!has_place && values.chain([charge.value]).collect::<BTreeSet<_>>().len() > max)
     }
 
     fn has_earlier_success(&self, intent: &Intent, order: Order) -> bool {

@@ -98,6 +98,17 @@ fn a_lowered_budget_of_distinct_values_admits_those_that_are_claimed_first() {
 }
 
 #[test]
+fn a_value_that_only_waiting_intents_booked_is_not_free_under_a_lowered_budget() {
+    let rule = "{budgets: [{name: b, distinct: payload.to, max: 9, within: 1h}]}";
+    let mut scene = scene(rule);
+    let [ann, ..] = ["ann", "bob", "cy"].map(|to| scene.submit(&json!({ "to": to })));
+    scene.apply(&gates(&rule.replace('9', "1")));
+    assert_eq!(scene.claim(ann), "claimed");
+    let later = ["ann", "bob", "cy"].map(|to| scene.submit(&json!({ "to": to })));
+    assert_eq!(later.map(|one| scene.phase(one)), ["allowed", "held", "held"]);
+}
+
+#[test]
 fn an_intent_that_is_held_again_is_not_blocked_for_a_value_that_it_shares() {
     let rule = "{budgets: [{name: b, distinct: payload.to, max: 1, within: 1h, over: block}]}";
     let mut scene = scene(rule);
