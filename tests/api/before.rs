@@ -81,6 +81,22 @@ async fn a_change_between_the_claim_and_the_write_stops_the_write() {
     assert_eq!(crm.rows()[0]["total"], 5);
 }
 
+#[tokio::test]
+async fn a_resumed_write_leaves_a_record_that_has_changed_since_the_claim() {
+    let (mut node, crm, _home) = start().await;
+    crm.change("2", "status", json!("draft"));
+    crm.state().faults.insert(1, Fault::Held);
+    let id = submit(&node, &["1", "2"]).await;
+    execute(&node, &id).await;
+    crm.holds_an_answer().await;
+    node.kill_9();
+    crm.change("2", "status", json!("posted"));
+    node.start_again().await;
+    node.in_phase(&id, "failed").await;
+    let totals: Vec<_> = crm.rows().iter().map(|row| row["total"].clone()).collect();
+    assert_eq!(totals, [9, 5]);
+}
+
 // The CRM must answer while `qgate undo` blocks the test's thread.
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn an_undo_restores_the_records_that_no_rule_blocks() {

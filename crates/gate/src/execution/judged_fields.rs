@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::query;
+use ledger::{Head, query};
 use serde_json::{Map, Value};
 use types::{IntentId, LookupAnswer, LookupResult, LookupSource, NamespaceId};
 
@@ -13,7 +13,7 @@ use crate::handle::Gate;
 pub type JudgedFields = BTreeMap<String, Map<String, Value>>;
 
 impl Gate {
-    /// The fields that rules looked up of a claimed intent's records when it was claimed.
+    /// The fields that rules looked up of a claimed intent's records when it was first claimed.
     ///
     /// # Errors
     /// [`GateError::Fault`].
@@ -26,9 +26,10 @@ impl Gate {
             let Some(row) = query::lookups(state, namespace, intent, None)? else {
                 return Ok(None);
             };
-            let claimed_at = query::head(state, namespace, intent)?.map(|head| head.changed_at);
-            // The rules in force may no longer need an earlier reading.
-            Ok((Some(row.at) >= claimed_at).then_some(row))
+            // The rules in force may no longer need a reading from before the claim. Only the first
+            // attempt is judged, so later ones keep its reading.
+            let is_outdated = |head: Head| head.attempts <= 1 && row.at < head.changed_at;
+            Ok((!query::head(state, namespace, intent)?.is_some_and(is_outdated)).then_some(row))
         })?;
         let mut judged = JudgedFields::new();
         for LookupAnswer { request, result } in reading.into_iter().flat_map(|row| row.answers) {
