@@ -1,6 +1,7 @@
 //! Recording decisions on intents and changes of their phase: head, lists, windows, leaf.
 
 use types::codec::decode;
+use types::levels::PRESENT_RULES_LEVEL;
 use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
@@ -232,8 +233,11 @@ impl<R: Read> Recorder<R> {
         if phase.is_terminal() {
             self.unlist_joinable(namespace, &mut head)?;
         }
-        let change = windows::change(&head, phase);
         if head.has_windows {
+            let is_held_again = (head.phase, phase) == (Phase::Allowed, Phase::Held)
+                && state::feature_level(&self.ledger)? >= PRESENT_RULES_LEVEL;
+            let change =
+                if is_held_again { Change::HeldAgain } else { windows::change(&head, phase) };
             self.change_windows(stamp.time, namespace, &head, change)?;
             if change == Change::Released {
                 head.has_windows = false;

@@ -15,6 +15,8 @@ use crate::rows::{Head, WindowRow};
 pub(crate) enum Change {
     /// They stay open until the phase changes again.
     Pinned,
+    /// The same for an intent that was allowed. A span that has run out does not begin again.
+    HeldAgain,
     /// They stay open until the phase changes again; the span then runs from now.
     Claimed,
     /// The span restarts now.
@@ -47,10 +49,10 @@ pub(crate) fn change(head: &Head, phase: Phase) -> Change {
 pub(crate) fn changed(row: &WindowRow, change: Change, now: LogTime) -> Option<WindowRow> {
     let since = match change {
         Change::Restarted | Change::Claimed => now,
-        Change::Pinned | Change::Resumed => row.since,
+        Change::Pinned | Change::HeldAgain | Change::Resumed => row.since,
         Change::Released => return None,
     };
-    let pinned = matches!(change, Change::Pinned | Change::Claimed);
+    let pinned = matches!(change, Change::Pinned | Change::HeldAgain | Change::Claimed);
     let ends_at = (!pinned).then(|| since.plus_ms(row.window_ms));
     Some(WindowRow { since, ends_at, ..row.clone() })
 }
@@ -66,6 +68,9 @@ pub(crate) fn reopened(
     let over = WindowRow { first, window_ms, since: now, ends_at: None };
     match change {
         Change::Pinned | Change::Claimed | Change::Restarted => changed(&over, change, now),
+        Change::HeldAgain => {
+            Some(WindowRow { since: LogTime(now.0.saturating_sub(window_ms)), ..over })
+        }
         Change::Resumed | Change::Released => None,
     }
 }

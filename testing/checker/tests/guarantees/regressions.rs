@@ -230,6 +230,21 @@ fn a_new_declaration_holds_no_intent_that_a_rule_has_stopped_counting() {
     assert_eq!(phases_under(policy, &steps), [Phase::Claimed]);
 }
 
+#[test]
+fn a_second_hold_does_not_restart_the_timer_of_a_dedup_window() {
+    let steps = [
+        submit(1, Resource::Payout, Fields::PLAIN),
+        approve(1),
+        Step::Wait(60),
+        Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::HoldWhen(Condition::AmountOver(0))) },
+        Claim(1),
+        Step::Wait(30),
+        submit(2, Resource::Payout, Fields::PLAIN),
+    ];
+    let rules = [Rule::Dedup, Rule::ExpiresSoon, Rule::HoldAlways];
+    assert_eq!(phases(&rules, &steps), [Phase::Expired, Phase::Held]);
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request = Request { agent: 0, resource, account: 0, fields, extra: None, second: None };
     Step::Submit(name, request, SubmitMode::Plain)
