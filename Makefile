@@ -108,8 +108,9 @@ $(RELEASE_CHECKS): release-tools
 release-tools:
 	@scripts/install-tools test test-packages faults proxy-clients
 
+# The random histories use one core, so they come first, while the other groups use the rest.
 release-models: build-long simulator ## check planted bugs in the simulator, random histories and fuzzed inputs
-	@nice -n 19 $(call checks,planted-bugs guarantees fuzz)
+	@nice -n 19 $(call checks,guarantees planted-bugs fuzz)
 
 release-clusters: build build-tests build-long build-releases ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
 	@$(call checks,test-old-upgrades test-packages moments faults planted-faults)
