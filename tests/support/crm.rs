@@ -232,6 +232,9 @@ impl State {
             }
             let fence = asked.headers.get("gate-fence").and_then(|fence| fence.parse().ok());
             self.written.entry(id.to_owned()).or_default().push(fence.unwrap_or_default());
+            if asked.method == "PUT" {
+                self.records.get_mut(id).unwrap().retain(|field, _| field == "id");
+            }
             self.set(id, set);
         }
         done

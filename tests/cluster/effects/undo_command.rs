@@ -75,11 +75,13 @@ async fn an_undo_restores_what_was_confirmed_and_can_be_repeated() {
     crm.change("b", "score", json!(55));
     let plan = undo("--dry-run", 0);
     assert_eq!(plan["counts"], json!({ "blocked": 1, "changed": 1, "pending": 2 }));
+    let late = write(&node, "a", 3, "held").await;
     let first = undo(&confirming(&plan), 17);
     assert_eq!(first["counts"], json!({ "blocked": 1, "changed": 1, "restored": 2 }));
     assert_eq!(first["phase"], "failed");
     assert_eq!(scores(&crm), json!([70, 55, 1, 70]));
     node.in_phase(&held, "cancelled").await;
+    node.in_phase(&late, "cancelled").await;
     let shown = node.qgate(&node.keys[0], &["intent", "show", &last]);
     assert!(String::from_utf8_lossy(&shown.stdout).contains("undone by"), "{shown:?}");
     let budgets = node.admin.send(Request::get(&["v1", "budgets"])).await.unwrap().body;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use payload_views::diff::{is_same, operation};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use types::Operation;
+use types::{Operation, RestTarget};
 
 use super::account::Account;
 
@@ -21,6 +21,9 @@ pub struct Hints {
     /// Values that the record had in between, and can take while a swap is reversed.
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub via: Map<String, Value>,
+    /// The other fields that the writes sent to a target that may replace a record as a whole.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub resent: Vec<String>,
     /// The fields that the target filled in, and none of the writes set.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) generated: Vec<String>,
@@ -41,6 +44,12 @@ pub(super) enum Remainder {
 impl Hints {
     /// Their name in `before`.
     pub const MEMBER: &'static str = "qgate.hints";
+
+    /// Whether a target may drop the fields that a write leaves out, and so needs `resent`.
+    #[must_use]
+    pub fn needs_resending(target: &RestTarget) -> bool {
+        target.write.method == "PUT"
+    }
 
     pub(super) fn from_record(record: &Value) -> Self {
         Self::deserialize(&record["before"][Self::MEMBER]).unwrap_or_default()

@@ -9,6 +9,7 @@ use types::{Connector, IntentId, LogIndex, NamespaceId, PostgresTarget, RestTarg
 
 use super::account::Report;
 use super::aliases::Aliases;
+use super::hints::Hints;
 use super::net::{NetChange, net_changes};
 use super::write::Write;
 use crate::errors::GateError;
@@ -170,7 +171,10 @@ fn read_write(
     let proposal = content.proposal;
     let sent = proposal.metadata.as_deref().unwrap_or("{}");
     let serving = query::serving(state, namespace, &proposal.destination)?;
-    let (metadata, location) = match serving.as_ref().map(|found| found.writer()) {
+    let writer = serving.as_ref().map(|found| found.writer());
+    let replaces_records =
+        matches!(writer, Some(Connector::Rest(target)) if Hints::needs_resending(target));
+    let (metadata, location) = match writer {
         Some(Connector::Rest(target)) => {
             (named_in(target.texts(), sent), rest_location(target, &proposal.destination, sent))
         }
@@ -182,6 +186,7 @@ fn read_write(
         resource: proposal.destination,
         metadata,
         location,
+        replaces_records,
         order_key: head.order_key,
         payload: payload.unwrap_or_default(),
         rows,

@@ -71,6 +71,8 @@ struct Timeline<'w> {
     deletes: u32,
     /// The layers of each field, oldest first.
     fields: BTreeMap<String, Vec<Chain<'w>>>,
+    /// See [`Edit::sent`].
+    sent: BTreeSet<String>,
     /// Whether an older timeline of the record has something to restore.
     covers_another: bool,
 }
@@ -194,6 +196,7 @@ impl<'w> Timeline<'w> {
             exists,
             deletes: 0,
             fields: BTreeMap::new(),
+            sent: BTreeSet::new(),
             covers_another: false,
         }
     }
@@ -212,6 +215,7 @@ impl<'w> Timeline<'w> {
         }
         self.writes.push(write.intent);
         self.order_key = write.order_key;
+        self.sent.extend(edit.sent);
         self.deletes += u32::from(edit.operation == Operation::Delete);
         self.exists = edit.operation != Operation::Delete;
         for FieldEdit { name, before, after, is_set } in edit.fields {
@@ -344,6 +348,7 @@ impl<'w> Timeline<'w> {
                 hints.via.extend(via.map(|value| (name.to_owned(), value)));
             }
         }
+        hints.resent.extend(self.sent.iter().filter(|name| !set.contains_key(*name)).cloned());
         let (op, id) = (operation.name(), &self.id);
         let mut record = match operation {
             Operation::Update => json!({ "id": id, "set": set, "before": before }),

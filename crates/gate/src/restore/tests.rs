@@ -25,6 +25,7 @@ fn write(record: &Value, found: Option<u8>) -> Write {
         resource: "crm".into(),
         metadata: Map::new(),
         location: String::new(),
+        replaces_records: false,
         order_key: None,
         payload: payload(record),
         rows: vec![TargetRow { id: "7".into(), before, whole: None, literals: None }],

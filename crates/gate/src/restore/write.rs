@@ -17,6 +17,8 @@ pub(super) struct Write {
     pub(super) metadata: Map<String, Value>,
     /// Where its records are. Resources that write to the same place have the same text.
     pub(super) location: String,
+    /// Whether its destination may drop the fields that a write leaves out.
+    pub(super) replaces_records: bool,
     pub(super) order_key: Option<Digest>,
     pub(super) payload: Vec<u8>,
     pub(super) rows: Vec<TargetRow>,
@@ -31,6 +33,8 @@ pub(super) struct Edit {
     pub(super) id: Value,
     pub(super) operation: Operation,
     pub(super) fields: Vec<FieldEdit>,
+    /// All fields that it sent, changed or not, if the target may have replaced the record.
+    pub(super) sent: Vec<String>,
     /// What the target then changed by itself.
     pub(super) reactions: Vec<FieldEdit>,
     /// What the target replaced in a row that a rollback inserted, and is still to be restored.
@@ -69,6 +73,7 @@ impl Write {
             id: if is_as_reported { record["id"].clone() } else { row.id.as_str().into() },
             operation,
             fields: Vec::new(),
+            sent: if self.replaces_records { self.sent(record) } else { Vec::new() },
             reactions: Vec::new(),
             resets: Vec::new(),
             is_certain: self.report.is_final,
@@ -88,6 +93,12 @@ impl Write {
         edit.add_generated(record, &row.id, account);
         let is_empty = edit.fields.is_empty() && edit.reactions.is_empty();
         (operation != Operation::Update || !is_empty).then_some(edit)
+    }
+
+    fn sent(&self, record: &Value) -> Vec<String> {
+        let resent = self.is_rollback.then(|| Hints::from_record(record).resent);
+        let set = record["set"].as_object().into_iter().flat_map(Map::keys).cloned();
+        set.chain(resent.into_iter().flatten()).collect()
     }
 
     fn add_set(

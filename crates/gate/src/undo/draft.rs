@@ -171,6 +171,7 @@ impl Draft {
             work,
             warning: None,
             follows_alias: false,
+            columns: Vec::new(),
         };
         self.calls.push((claimed_at, step));
         Ok(None)

@@ -45,6 +45,9 @@ pub struct Step {
     /// Whether an earlier step may write the same records through another resource.
     #[serde(default)]
     pub follows_alias: bool,
+    /// The only fields that people are shown, if its destination is limited to some columns.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<String>,
 }
 
 /// What a step restores.

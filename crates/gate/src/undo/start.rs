@@ -6,7 +6,7 @@ use std::sync::Arc;
 use ledger::{Command, PeopleRefusal, Refusal, Reply, RequestKey, StartUndo, UndoRow, query};
 use policy::ApprovalRule;
 use policy::coverage::UNDO_RESOURCE;
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use types::codec::encode;
 use types::levels::UNDO_LEVEL;
 use types::limits::BODY_BYTES_MAX;
@@ -107,8 +107,7 @@ impl Gate {
             let Draft { plan, mut row, rule, leaves_seen, .. } = draft;
             row.steps = plan.steps.len() as u64;
             let rule = row.strictest_rule(in_force.engine.set(), rule);
-            // The plan has no selection yet, so `--since 2h` gives the same digest a minute later.
-            let digest = Digest::of_parts(&[b"undo", &plan.to_bytes(), &encode(&row.targets)]);
+            let digest = digest_of_steps(&plan, &row);
             Ok(PlannedUndo { plan, row, rule, digest, leaves_seen })
         });
         planning.await
@@ -183,4 +182,14 @@ impl Gate {
         }
         Err(GateError::NoFreeId)
     }
+}
+
+/// Covers only what will be restored, and where. A frozen agent can still submit, and that must
+/// not outdate a plan.
+fn digest_of_steps(plan: &Plan, row: &UndoRow) -> Digest {
+    let written: BTreeSet<_> = plan.steps.iter().map(|step| &step.resource).collect();
+    let targets = row.targets.iter().filter(|target| written.contains(&target.resource));
+    let places: BTreeMap<_, _> = targets.map(|one| (&one.resource, one.destination)).collect();
+    let steps = payloads::json::canonical(&json!(plan.steps));
+    Digest::of_parts(&[b"undo", steps.as_bytes(), &encode(&places)])
 }

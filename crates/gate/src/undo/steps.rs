@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::{Read, query};
 use policy::judge::BLOCK_UNCHECKED;
 use types::limits::BODY_BYTES_MAX;
-use types::{IntentId, LogTime, Outcome};
+use types::{Connector, Destination, IntentId, LogTime, Outcome};
 
 use crate::errors::GateError;
 use crate::intents::candidate::Candidate;
@@ -72,7 +72,11 @@ impl Cutter<'_> {
     }
 
     fn add_records(&mut self, changes: &[NetChange]) -> Result<(), GateError> {
-        let (step, middle) = (merged(changes), changes.len() / 2);
+        let (mut step, middle) = (merged(changes), changes.len() / 2);
+        let writer = self.in_force.serving(&step.resource).map(Destination::writer);
+        if let Some(Connector::Postgres(table)) = writer {
+            step.columns.clone_from(&table.columns);
+        }
         let forecast = self.forecast(&step)?;
         let passes = match forecast {
             Forecast::Passes => true,
@@ -159,6 +163,7 @@ fn merged(changes: &[NetChange]) -> Step {
             .collect(),
         warning: None,
         follows_alias: changes[0].round > 0,
+        columns: Vec::new(),
         work: Work::Records {
             records: changes.iter().map(|change| change.record.clone()).collect(),
             written_by: newest.map(ToString::to_string).collect(),

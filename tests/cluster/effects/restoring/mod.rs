@@ -1,6 +1,7 @@
 //! What undos and repeated rollbacks leave at real targets.
 
 mod exactness;
+mod harmless;
 mod histories;
 mod scenarios;
 mod tables;

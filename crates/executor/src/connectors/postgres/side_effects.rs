@@ -3,14 +3,15 @@
 //! Nobody has seen those rows, and a rollback does not restore them. Bookkeeping that grows with
 //! the records, such as a history or a total, is permitted.
 //! Invariant: unless the destination declares its table, no row is deleted but those of records.
+//! A rollback's delete never cascades, whatever the destination declares.
 
 use tokio_postgres::types::Type;
-use types::PostgresTarget;
+use types::{Operation, PostgresTarget};
 
 use super::changes::{Changes, Counters, WITH_STORAGE, root_name, row_sources, storage};
 use super::session::Session;
 use super::sql::quoted;
-use crate::connectors::records::{Fault, refused};
+use crate::connectors::records::{Fault, Record, refused};
 
 /// Returns a row if a write to `stored` may reach further. Foreign keys act through triggers too.
 const REACTIONS: &str = "SELECT '' FROM stored WHERE EXISTS (\
@@ -18,6 +19,11 @@ const REACTIONS: &str = "SELECT '' FROM stored WHERE EXISTS (\
      SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = id AND ev_type <> '1' UNION ALL \
      SELECT FROM pg_catalog.pg_constraint WHERE confrelid = id \
      AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd'))) LIMIT 1";
+
+/// The values of `confdeltype` for `SET NULL` and `SET DEFAULT`.
+const DETACHES: &str = "'n', 'd'";
+/// The same, and `CASCADE`.
+const CASCADES: &str = "'c', 'n', 'd'";
 
 /// Returns a row if `$1` is a view.
 const IS_VIEW: &str =
@@ -33,6 +39,8 @@ pub(super) struct SideEffects<'s> {
     target: &'s PostgresTarget,
     /// The tables in which the records may be stored.
     own: Vec<String>,
+    /// For a rollback that deletes: the tables that its deletes would cascade to.
+    protected: Vec<String>,
     before: Counters,
 }
 
@@ -41,9 +49,16 @@ impl<'s> SideEffects<'s> {
     pub(super) async fn watch(
         session: &'s Session,
         target: &'s PostgresTarget,
+        records: &[Record],
     ) -> Result<Option<Self>, Fault> {
+        let undoes_insert = |one: &Record| one.is_rollback && one.operation == Operation::Delete;
+        let protected = if records.iter().any(undoes_insert) {
+            referring(session, target, CASCADES).await?
+        } else {
+            Vec::new()
+        };
         let (query, table) = (format!("{WITH_STORAGE} {REACTIONS}"), quoted(&target.table));
-        if target.also_changes.iter().any(|name| name == PostgresTarget::ANY_TABLE)
+        if (permits_everything(target) && protected.is_empty())
             || session.texts(&query, &[(&table, Type::TEXT)]).await?.is_empty()
         {
             return Ok(None);
@@ -52,21 +67,23 @@ impl<'s> SideEffects<'s> {
         for source in row_sources(session, &table).await? {
             own.extend(storage(session, &source).await?);
         }
-        let before = Counters::read(session).await.map_err(advised)?;
-        Ok(Some(Self { session, target, own, before }))
+        let before = Counters::read(session).await.map_err(|fault| advised(fault, &protected))?;
+        Ok(Some(Self { session, target, own, protected, before }))
     }
 
     /// Forgets the changes so far.
     pub(super) async fn restart(&mut self) -> Result<(), Fault> {
-        self.before = Counters::read(self.session).await.map_err(advised)?;
+        let counters = Counters::read(self.session).await;
+        self.before = counters.map_err(|fault| advised(fault, &self.protected))?;
         Ok(())
     }
 
     /// Refuses changes that are out of proportion to the `written` records, which set this many
     /// `fields`.
     pub(super) async fn check(&self, written: Changes, fields: u64) -> Result<(), Fault> {
-        let Self { session, target, own, before } = self;
-        let mut changed = Vec::from_iter(before.since(session).await.map_err(advised)?);
+        let Self { session, target, own, protected, before } = self;
+        let changed = before.since(session).await.map_err(|fault| advised(fault, protected))?;
+        let mut changed = Vec::from_iter(changed);
         // Of a join's tables, the one with the fewest changes is taken to hold the records.
         changed.sort_by_key(|(_, changes)| changes.total());
         let name = quoted(&target.table);
@@ -75,12 +92,20 @@ impl<'s> SideEffects<'s> {
         } else {
             session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?
         };
-        let detached = if written.deleted > 0 { self.detached().await? } else { Vec::new() };
+        let detached = if written.deleted > 0 {
+            referring(session, target, DETACHES).await?
+        } else {
+            Vec::new()
+        };
         let updates_view = written.updated > 0
             && !session.texts(IS_VIEW, &[(&name, Type::TEXT)]).await?.is_empty();
         let mut unmatched = written;
-        for (table, mut changes) in changed.into_iter().filter(|(name, _)| !declared.contains(name))
-        {
+        for (table, mut changes) in changed {
+            let is_declared = permits_everything(target) || declared.contains(&table);
+            let is_protected = written.deleted > 0 && protected.contains(&table);
+            if is_declared && !is_protected {
+                continue;
+            }
             // Further updates behind a view overwrite more records than were counted.
             let is_behind_view = updates_view && own.contains(&table) && unmatched.updated > 0;
             if own.contains(&table) {
@@ -88,6 +113,14 @@ impl<'s> SideEffects<'s> {
                 // An update that moves a row to another partition is a delete and an insert.
                 let moved = changes.deleted.min(changes.inserted).min(unmatched.updated);
                 changes = changes.beyond(Changes { inserted: moved, updated: 0, deleted: moved });
+            }
+            let reached =
+                changes.deleted + if detached.contains(&table) { changes.updated } else { 0 };
+            if is_protected && reached > 0 {
+                return Err(refused(format!(
+                    "deleting it would cascade to {reached} rows of {table}; delete or change \
+                     those first, and then repeat"
+                )));
             }
             // A history may have a row for each field, and an update may move an amount between
             // two totals.
@@ -100,7 +133,7 @@ impl<'s> SideEffects<'s> {
                 },
                 deleted: 0,
             };
-            if changes.beyond(bookkeeping).total() > 0 {
+            if !is_declared && changes.beyond(bookkeeping).total() > 0 {
                 return Err(refused(format!(
                     "the write would cascade to {} rows of {table}, which a rollback cannot \
                      restore; change those first, or list the table in the destination's \
@@ -111,20 +144,33 @@ impl<'s> SideEffects<'s> {
         }
         Ok(())
     }
+}
 
-    /// The tables whose rows lose their reference to a deleted record.
-    async fn detached(&self) -> Result<Vec<String>, Fault> {
-        let query = format!(
-            "{WITH_STORAGE} SELECT DISTINCT {} FROM stored JOIN pg_catalog.pg_constraint AS k \
-             ON k.confrelid = id WHERE k.confdeltype IN ('n', 'd')",
-            root_name("k.conrelid")
-        );
-        self.session.texts(&query, &[(&quoted(&self.target.table), Type::TEXT)]).await
-    }
+fn permits_everything(target: &PostgresTarget) -> bool {
+    target.also_changes.iter().any(|name| name == PostgresTarget::ANY_TABLE)
+}
+
+/// The tables whose foreign keys have one of these actions when a record is deleted.
+async fn referring(
+    session: &Session,
+    target: &PostgresTarget,
+    actions: &str,
+) -> Result<Vec<String>, Fault> {
+    let query = format!(
+        "{WITH_STORAGE} SELECT DISTINCT {} FROM stored JOIN pg_catalog.pg_constraint AS k \
+         ON k.confrelid = id WHERE k.confdeltype IN ({actions})",
+        root_name("k.conrelid")
+    );
+    session.texts(&query, &[(&quoted(&target.table), Type::TEXT)]).await
 }
 
 /// Adds the remedy to a refusal to count.
-fn advised(fault: Fault) -> Fault {
+fn advised(fault: Fault, protected: &[String]) -> Fault {
     let Fault::Refused(refusal) = fault else { return fault };
-    refused(format!("{}; to write without counting, set `also_changes: [\"*\"]`", refusal.why))
+    let remedy = if protected.is_empty() {
+        "to write without counting, set `also_changes: [\"*\"]`"
+    } else {
+        "a delete could cascade unnoticed, so delete the inserted rows by hand"
+    };
+    refused(format!("{}; {remedy}", refusal.why))
 }

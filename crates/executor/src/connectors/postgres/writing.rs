@@ -58,7 +58,7 @@ pub(super) async fn write(
         }
     }
     changes.sort_by_key(|change| change.at);
-    let side_effects = SideEffects::watch(session, target).await?;
+    let side_effects = SideEffects::watch(session, target, records).await?;
     let mut applier = Applier { session, table, wanted, side_effects };
     let mut written = Written { records: records.len() as u64, ..Written::default() };
     let is_rollback = records.iter().all(|record| record.is_rollback);

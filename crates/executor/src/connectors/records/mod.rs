@@ -236,6 +236,8 @@ pub struct Current {
     pub literals: Option<String>,
     /// Whether one of the record's [judged](Record::judged) fields has another value.
     pub has_other_judged: bool,
+    /// The values that a rollback sends again, because the target may drop what a write leaves out.
+    pub resent: Fields,
 }
 
 impl Record {
@@ -273,6 +275,7 @@ impl Current {
             whole: None,
             literals: None,
             has_other_judged: false,
+            resent: Fields::default(),
         }
     }
 }

@@ -348,7 +348,10 @@ impl Writing<'_> {
         let honours_key = target.write.honours_idempotency_key;
         // A record is sent completely, so that a target that replaces it drops nothing.
         let set = |at: usize, left: &'_ RemainingWrite| match self.leaves {
-            true => left.open.clone(),
+            true => {
+                let resent = chunk.seen[at].current.resent.0.clone();
+                Fields(resent.into_iter().chain(left.open.0.clone()).collect())
+            }
             false => chunk.records[at].set.clone(),
         };
         let sets: Vec<(&str, Fields)> =

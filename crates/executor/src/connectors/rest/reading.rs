@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use gate::canonical;
+use gate::restore::Hints;
 use minijinja::Value;
 use outbound::{OutboundAnswer, Redactor, SecretError, SendError};
 use serde_json::Value as Json;
@@ -203,11 +204,11 @@ impl<'a> Reading<'a> {
     async fn fetch(&self, records: &[Record], wanted: &dyn CallGuard) -> Result<Fetched, Fault> {
         let RestContext { client, secrets, target, namespace, intent, .. } = self.place;
         let read = &target.read;
-        let with_judged = |record: &Record| {
-            let both = record.set.0.iter().chain(&record.judged.0);
-            Fields(both.map(|(name, value)| (name.clone(), value.clone())).collect())
+        let to_read = |record: &Record| {
+            let resent = self.resent_names(record).map(|name| (name, RawValue::NULL.to_owned()));
+            Fields(resent.chain(record.set.0.clone()).chain(record.judged.0.clone()).collect())
         };
-        let asked: Vec<_> = records.iter().map(with_judged).collect();
+        let asked: Vec<_> = records.iter().map(to_read).collect();
         let named: Vec<_> = records.iter().map(|record| &*record.id).zip(&asked).collect();
         let context = self.context(&named, read.at_a_time);
         let rendered = Rendered::of("read", &read.request, &context).map_err(refused)?;
@@ -342,7 +343,10 @@ impl<'a> Reading<'a> {
         let is_other = |(name, seen): (String, Json)| {
             *self.value_of(fields, &name).unwrap_or(&Json::Null) != seen
         };
+        let present =
+            self.resent_names(record).filter(|name| self.value_of(fields, name).is_some());
         Current {
+            resent: Fields(present.map(|name| (name.clone(), value(&name))).collect()),
             has_other_judged: record.judged.values().into_iter().any(is_other),
             id: record.id.clone(),
             found: true,
@@ -350,6 +354,13 @@ impl<'a> Reading<'a> {
             whole,
             literals: None,
         }
+    }
+
+    /// The fields that a rollback must send even where it does not change them.
+    fn resent_names(&self, record: &Record) -> impl Iterator<Item = String> + use<> {
+        let is_needed = record.is_rollback && Hints::needs_resending(self.place.target);
+        let names = || [record.hints().resent, record.set.0.keys().cloned().collect()].concat();
+        is_needed.then(names).into_iter().flatten()
     }
 
     /// The value of a field that a payload names. Many targets accept names in any case and answer

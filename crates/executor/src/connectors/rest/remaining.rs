@@ -145,6 +145,7 @@ mod tests {
             whole: None,
             literals: None,
             has_other_judged: false,
+            resent: Fields::default(),
         };
         let before = row(r#"{"a":0,"b":"x","c":"bob@x","d":5}"#);
         let made =

@@ -101,7 +101,8 @@ impl Items {
             intent_id: write.clone(),
             step_id: rollback.map(|id| id.to_string()),
             reason: result.reason.or_else(|| step.warning.clone().filter(|_| rollback.is_none())),
-            fields: result.fields.into_iter().filter(is_shown).map(field).collect(),
+            fields:
+                result.fields.into_iter().filter(|one| is_shown(step, one)).map(field).collect(),
         }));
     }
 
@@ -150,9 +151,11 @@ impl Items {
     }
 }
 
-/// An insert or a delete also names the fields that are null.
-fn is_shown(field: &FieldResult) -> bool {
-    field.changed || !(field.written.is_null() && field.restores.is_null())
+/// An insert or a delete names its whole row, with the fields that are null and those that belong
+/// to other resources.
+fn is_shown(step: &Step, field: &FieldResult) -> bool {
+    (step.columns.is_empty() || step.columns.contains(&field.field))
+        && (field.changed || !(field.written.is_null() && field.restores.is_null()))
 }
 
 fn field(FieldResult { field, written, restores, current, changed }: FieldResult) -> UndoField {
