@@ -57,6 +57,9 @@ test("wrong writes", async (t) => {
         await checkScreen(page, "undo-plan");
         const late = await gate.submit(write("crm.contacts", "sunday", ["c1", "c2"], 0), bot.key);
         await gate.previewed(late);
+        // Only a write that has run outdates a plan, and a frozen agent makes none.
+        const outdate = (route) => route.continue({ postData: { ...route.request().postDataJSON(), digest: "old" } });
+        await page.route("**/v1/undos", outdate, { times: 1 });
         await confirm(page);
         await reads(page, /Nothing was started.* Starting it cancels 1 intent/);
         assert.equal(crm.writes, 62);
