@@ -234,10 +234,7 @@ impl<R: Read> Recorder<R> {
             self.unlist_joinable(namespace, &mut head)?;
         }
         if head.has_windows {
-            let is_held_again = (head.phase, phase) == (Phase::Allowed, Phase::Held)
-                && state::feature_level(&self.ledger)? >= PRESENT_RULES_LEVEL;
-            let change =
-                if is_held_again { Change::HeldAgain } else { windows::change(&head, phase) };
+            let change = self.window_change(&head, phase)?;
             self.change_windows(stamp.time, namespace, &head, change)?;
             if change == Change::Released {
                 head.has_windows = false;
@@ -246,6 +243,13 @@ impl<R: Read> Recorder<R> {
         mark(&mut head, stamp, phase);
         self.ledger.put_encoded(inline::intent(namespace, id), &head);
         Ok(())
+    }
+
+    /// What entering `phase` does to the windows of an intent, also in shadow mode.
+    pub(crate) fn window_change(&self, head: &Head, phase: Phase) -> Result<Change, Fault> {
+        let is_held_again = (head.phase, phase) == (Phase::Allowed, Phase::Held)
+            && state::feature_level(&self.ledger)? >= PRESENT_RULES_LEVEL;
+        Ok(if is_held_again { Change::HeldAgain } else { windows::change(head, phase) })
     }
 
     pub(crate) fn change_windows(

@@ -24,7 +24,7 @@ use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::reply::Refusal;
 use crate::rows::Head;
-use crate::sameness::windows::{self, Change};
+use crate::sameness::windows::Change;
 use crate::trial::forms::{Share, TrialVerdict};
 
 impl TrialVerdict {
@@ -80,7 +80,7 @@ impl<R: Read> Recorder<R> {
             self.settle_grounds((namespace, now), &mut own, phase, booked)?;
             share.booked_at = own.booked_at;
         }
-        let change = windows::change(head, phase);
+        let change = self.window_change(head, phase)?;
         self.change_held_windows((namespace, now), head, &share.windows, change)?;
         if change == Change::Released {
             share.windows.clear();
