@@ -200,3 +200,4 @@ nav:
           - development/decisions/0034-http-proxy.md
           - development/decisions/0035-continuous-backup.md
           - development/decisions/0036-archive.md
+          - development/decisions/0037-write-effects.md

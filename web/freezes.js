@@ -1,7 +1,7 @@
 // What is allowed and not carried out for now: freezes, which people start and end, and
 // destinations that do not answer.
 
-import { agentAddress } from "./address.js";
+import { address, agentAddress } from "./address.js";
 import { ask, every, skip } from "./api.js";
 import { askPerson } from "./dialog.js";
 import { button, el, facts, fill, head, prose, refill, table } from "./dom.js";
@@ -126,10 +126,29 @@ export async function beginFreeze({ scope, match, name: known }, me) {
     ];
 }
 
+/** The allowed intents that a freeze holds back. `freeze` is undefined if it could not be read. */
+function aboutToRun(freeze) {
+    if (!freeze) return el("p", null, "Intents that were allowed during the freeze will run immediately.");
+    const { waiting = [], waiting_more: isMore } = freeze, total = waiting.reduce((sum, one) => sum + one.intents, 0);
+    if (total === 0 && !isMore) return el("p", null, "No allowed intent is waiting for it.");
+    const cells = ({ agent_id: agent, agent_name: name, resource, intents }) => ({
+        cells: [
+            el("span", { "data-sent": true }, name), el("code", { class: "wraps", "data-sent": true }, resource),
+            el("a", { href: address("intents", { agent, resource, outcome: "allowed" }) }, counted(intents, "intent")),
+        ],
+    });
+    return [
+        el("p", { class: "notice warn" },
+            `${isMore ? "At least " : ""}${counted(total, "allowed intent")} will run immediately.`),
+        table("Waiting intents", ["Agent", "Resource", "Waiting"], waiting.map(cells)),
+    ];
+}
+
 export async function endFreeze(row) {
+    const current = await ask("GET", ["v1", "freezes", row.id]).catch(skip);
     const answer = await askPerson({
         title: "End this freeze?", action: "End the freeze", reason: "Reason, for the audit log (optional)",
-        about: el("p", null, "Intents that were allowed during the freeze will run immediately."),
+        about: aboutToRun(current),
         send: ({ reason }, once) =>
             ask("POST", ["v1", "freezes", row.id, "unfreeze"], { body: { reason }, once }),
     });

@@ -130,6 +130,13 @@ export function verifiedMark() {
 /** The resource of the intents that are undos. */
 export const UNDO_RESOURCE = "qgate.undo";
 
+/** The message of a rule that cannot count a payload, for an intent whose rows the target has counted. */
+export function besideCount(message) {
+    return message
+        .replace(/^Record count is unknown: \S+ holds a filter/, "The statement selects its rows with a filter")
+        .replace(/^Record count is unknown/, "The rule cannot count its rows without the target");
+}
+
 /** The effect of a failure. */
 export const EFFECTS = {
     none: "nothing was done",

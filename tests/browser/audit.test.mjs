@@ -131,6 +131,7 @@ test("the audit page", async (t) => {
 
     await t.test("keeps every filter in the address, and links to the intent", async () => {
         await shown("kind=held");
+        await page.getByText("More filters").click();
         for (const [label, value] of Object.entries({
             Agent: "crm-bot", Actor: "crm-bot", Resource: "crm.contacts", Gate: "contacts",
             Intent: bulk, "Minimum records": "500", Since: "2025-07-01T09:30",
@@ -147,7 +148,7 @@ test("the audit page", async (t) => {
             since: "2025-07-01T07:30:00.000Z", until: "2998-12-31T23:00:00.000Z",
         });
         assert.equal(await page.getByLabel("Since").inputValue(), "2025-07-01T09:30");
-        await rows.getByRole("link", { name: /records (in|to) crm.contacts$/ }).click();
+        await rows.getByRole("link", { name: /records (in|to) crm.contacts$| on \d+ contacts$/ }).click();
         await page.locator("main .head", { hasText: bulk }).waitFor();
 
         await shown("actor=nobody");

@@ -47,9 +47,10 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
     const sample = page.getByRole("table", { name: "Sample of the rows" });
     await reads(page, /DELETE FROM tickets WHERE email = \$1 \$1 ann@shop.example/);
     await reads(tables, "public.tickets 10 counted without running it");
-    await reads(sample, '"subject":"<b>xxx');
-    assert.equal(await sample.getByRole("cell").count(), 10);
-    await reads(page, /Records at most 10, by the target In the payload unknown: \S+ holds a filter/);
+    await reads(sample, /2 Parcel 2 delete subject "Parcel 2" no row email "ann@shop.example" no row/);
+    await reads(sample, '"<b>xxx');
+    assert.equal(await sample.getByRole("rowheader").count(), 10);
+    await reads(page, /so it can be undone.*Records at most 10, by the target|Records at most 10.*it can be undone/);
     await checkScreen(page, "statement-held");
 
     await approve(page, "At most 10 rows in 1 table");
@@ -66,13 +67,43 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
 
     const link = await gate.ask("POST", `/v1/intents/${id}/approval-link`, {}, { key: gate.keys.reviewer });
     const linked = await openPage(t, gate, { key: null, hash: `#/link/${link.approvalLinkToken}` });
-    await reads(linked, "At most 500 rows. A statement cannot be rolled back afterwards.");
+    await reads(linked, /At most 500 rows. This cannot be undone completely: .* public.comments/);
 
     await approve(page, "At most 500 rows in 2 tables");
     await reads(page, "The statement changed 500 rows.");
     assert.equal(sql("SELECT count(*) FROM comments"), "0");
     assert.doesNotMatch(await textOf(page), /Roll back …/);
     await checkScreen(page, "statement-succeeded");
+});
+
+test("an update shows its new values, and is undone apart from a row that is left out", async (t) => {
+    const { gate, sql, submit } = await shop(t, "statements: [update]\neffects: public.effects");
+    const rules = "gates: [{name: shop, resource: shop, policies: [require_approval_over: 5]}]";
+    await gate.ask("PUT", "/v1/policies", { policies: { gates: rules } }, { key: gate.keys.admin });
+    const id = await submit({ sql: "UPDATE tickets SET email = NULL WHERE id > 1" });
+    const page = await openPage(t, gate);
+    await reads(page, /9 fields cleared.* 19 records/);
+    assert.doesNotMatch(await textOf(page), /count is unknown/);
+    await visit(page, id);
+    await reads(page.getByRole("table", { name: "Sample of the rows" }),
+        '2 Parcel 2 email "ann@shop.example" null cleared');
+    await reads(page.locator("#notices"), "This clears 9 fields");
+    assert.doesNotMatch(await textOf(page), /count is unknown/);
+    await checkScreen(page, "statement-update");
+    await approve(page, "At most 19 rows in 1 table");
+    await page.getByRole("button", { name: "Roll back …" }).waitFor();
+
+    await page.goto(`${gate.url}/#/undo?resource=shop`);
+    await page.getByLabel("Leave out 3").check();
+    await press(page, "Update the plan");
+    await reads(page, "To restore 8 Left out 1");
+    await checkScreen(page, "undo-statement");
+    await press(page, "Undo …");
+    await press(page, "Start and approve");
+    await reads(page, "Restored 8 of 9");
+    assert.equal(sql("SELECT string_agg(id::text, ' ') FROM tickets WHERE id <= 10 AND email IS NULL"), "3");
+    await page.goto(`${gate.url}/#/intents?agent=${(await gate.intent(id)).sender_agent_id}`);
+    await reads(page.getByRole("table", { name: "Totals" }), "1 intent 1 undone 19");
 });
 
 test("inserts and deletes are not shown as changes from or to null", async (t) => {

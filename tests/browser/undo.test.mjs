@@ -117,7 +117,11 @@ test("wrong writes", async (t) => {
         await press(page, "Approve");
         await reads(page, "It is waiting for the end of the freeze");
         await checkScreen(page, "undo-progress");
-        await gate.ask("POST", `/v1/freezes/${freeze.id}/unfreeze`, {});
+        const admin = await openPage(t, gate, { key: gate.keys.admin, hash: "#/freezes" });
+        await admin.locator(`#${freeze.id}`).click();
+        await reads(admin.getByRole("dialog"), /1 allowed intent will run immediately.* crm.deals 1 intent/);
+        await checkScreen(admin, "freeze-end");
+        await press(admin, "End the freeze");
         await reads(page, "Restored 2 of 2");
         assert.deepEqual(scores(crm), [20, 21]);
     });

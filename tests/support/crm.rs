@@ -227,7 +227,10 @@ impl State {
                 return (412, String::new(), json!({}));
             }
             let set = one["set"].as_object().unwrap();
-            if let Some(bad) = set.keys().find(|field| !self.records[id].contains_key(*field)) {
+            // A `PUT` has all the fields of a record, which may have lost some before.
+            let is_unknown =
+                |field: &&String| asked.method != "PUT" && !self.records[id].contains_key(*field);
+            if let Some(bad) = set.keys().find(is_unknown) {
                 return (422, String::new(), json!({ "error": format!("no field {bad}") }));
             }
             let fence = asked.headers.get("gate-fence").and_then(|fence| fence.parse().ok());

@@ -12,3 +12,4 @@ mod samples;
 mod snapshots;
 #[path = "../support/mod.rs"]
 mod support;
+mod undo;

@@ -6,6 +6,7 @@ import { inWords } from "../intent/trail.js";
 import { TOPICS } from "./sentences.js";
 
 const OF_ENTRIES = ["actor", "gate", "intent", "phase", "min_records", "kind"];
+const RARE = ["run", "subject", "record", "outcome", "approver", "gate", "intent", "phase", "min_records"];
 /** Kinds whose names would mislead. */
 const KIND_NAMES = {
     policy_changed: "judged again", approved: "allowed after a hold", lineage: "cluster restored",
@@ -26,7 +27,8 @@ export function filterForm(filters) {
         labelled("Phase entered", phaseMenu(filters, "phase")),
         labelled("Minimum records", el("input", least)),
     ];
-    return selectionForm({ view: "audit", filters, fields, below: kindChoice(filters.kind?.split(",") ?? []) });
+    const below = kindChoice(filters.kind?.split(",") ?? []);
+    return selectionForm({ view: "audit", filters, fields, rare: RARE, below });
 }
 
 function kindChoice(chosen) {

@@ -59,17 +59,23 @@ export function selectionLine(selection) {
 }
 
 /**
- * The form of a view's filters: those of every selection, and then the view's own `fields`.
+ * The form of a view's filters: those of every selection, and then the view's own `fields`. The filters that `rare`
+ * names are folded away unless one of them is set.
  *
- * @param {{view: string, filters: Filters, fields: unknown, below?: unknown}} parts
+ * @param {{view: string, filters: Filters, fields: HTMLElement[], rare?: string[], below?: unknown}} parts
  */
-export function selectionForm({ view, filters, fields, below }) {
-    const common = Object.entries(FILTERS).map(([name, { title, hint }]) => labelled(title,
+export function selectionForm({ view, filters, fields, rare = [], below }) {
+    /** @type {HTMLElement[]} */
+    const all = Object.entries(FILTERS).map(([name, { title, hint }]) => labelled(title,
         name === "outcome" ? phaseMenu(filters, name)
-            : TIMES.includes(name) ? timeInput(filters, name) : textInput(filters, name, hint)));
+            : TIMES.includes(name) ? timeInput(filters, name) : textInput(filters, name, hint))).concat(fields);
+    const isRare = (/** @type {HTMLElement} */ field) => rare.includes(field.querySelector("[name]")?.id ?? "");
+    const more = rare.length > 0 && el("details", { open: rare.some((name) => filters[name]) },
+        el("summary", null, "More filters"), el("div", { class: "choice" }, all.filter(isRare)));
     const submit = el("button", { type: "submit", id: "find", class: "act" }, "Search");
     /** @type {HTMLFormElement} */
-    const form = el("form", { role: "search" }, el("div", { class: "choice" }, common, fields, submit), below);
+    const form = el("form", { role: "search" },
+        el("div", { class: "choice" }, all.filter((field) => !isRare(field)), submit), more, below);
     form.addEventListener("submit", (event) => {
         event.preventDefault();
         const before = location.hash;

@@ -47,6 +47,7 @@ export function addGroups(known, groups) {
 function addGroup(total, older) {
     total.intents += older.intents;
     total.records += older.records;
+    total.undone = (total.undone ?? 0) + (older.undone ?? 0);
     total.unknown_amounts += older.unknown_amounts;
     total.first_at = older.first_at;
     for (const [phase, number] of Object.entries(older.outcomes)) {

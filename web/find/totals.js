@@ -150,7 +150,9 @@ export class TotalsTable {
     /** @param {TotalsGroup} group */
     #intents(group) {
         const part = this.names.length > 0 && this.#narrowed(group), text = counted(group.intents, "intent");
-        const outcomes = Object.entries(group.outcomes).sort(([, one], [, other]) => other - one)
+        const { undone = 0 } = group, succeeded = (group.outcomes.succeeded ?? 0) - undone;
+        const outcomes = Object.entries({ ...group.outcomes, succeeded, undone })
+            .filter(([, number]) => number > 0).sort(([, one], [, other]) => other - one)
             .map(([phase, number]) => `${count(number)} ${phaseNames(phase).toLowerCase()}`);
         return el("div", null, part ? el("a", { href: address("intents", part) }, text) : text,
             !this.names.includes("outcome") && el("p", { class: "fine" }, outcomes.join(", ")));

@@ -3,7 +3,7 @@
 import { el } from "../dom.js";
 import { count, counted, localTime } from "../words.js";
 import { batchOf, unfilledOf } from "./payload.js";
-import { deletions, isRead } from "./summary.js";
+import { deletions, isRead, isStatement } from "./summary.js";
 
 const TEMPLATE_RULE = "require_approval_if_template_error";
 
@@ -54,7 +54,7 @@ function placeholders({ intent, diff }) {
 }
 
 function losses({ diff }) {
-    const { cleared_fields: cleared } = diff.summary, deleted = deletions(diff);
+    const { cleared_fields: cleared } = isStatement(diff) ? diff.counts : diff.summary, deleted = deletions(diff);
     if (deleted) return el("strong", null, `This deletes ${deleted}.`);
     if (!(cleared > 0)) return null;
     return isRead(diff)

@@ -25,7 +25,8 @@ export function decision(shown, me, act) {
     const isHeld = phase === "held", mayDecide = me.decides && isHeld;
     const isOpen = isHeld || phase === "allowed" && intent.execution_id === null;
     const isWritten = phase === "succeeded" || phase === "failed" && intent.effect === "partial";
-    const hasEarlierValues = diff.state === "observed" && !diff.statement || order?.undo_function;
+    const hasEarlierValues = order?.undo_function
+        || diff.state === "observed" && (!diff.statement || diff.statement.reversible && me.decides);
     const isMine = me.decides || intent.sender_agent_id === me.id;
     const counts = mayDecide && approvesInOwnName(intent);
     const mayApprove = counts || mayDecide && approval?.on_behalf_of.length > 0;

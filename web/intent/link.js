@@ -10,6 +10,7 @@ import { concerns } from "./concerns.js";
 import { answers, mainButtons } from "./decisions.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
 import { asked, heading, reasons } from "./question.js";
+import { reversibility } from "./statement.js";
 import { fieldTable, inShort, isStatement, missing, source, tense, tiles } from "./summary.js";
 
 /** The token is stored in this tab once it is read, until the tab is closed. */
@@ -60,7 +61,7 @@ function preview({ intent, diff }, me) {
     return el("section", { "aria-labelledby": "changes" },
         el("h2", { id: "changes" }, words.title),
         el("p", { class: "quiet" }, source(diff)),
-        isStatement(diff) ? el("p", null, inShort(diff), ". A statement cannot be rolled back afterwards.")
+        isStatement(diff) ? [el("p", null, inShort(diff), "."), reversibility(intent.irreversible_reason)]
             : [tiles(diff, words), fieldTable(diff, words)],
         el("p", { class: "quiet" }, "To see the current values, ",
             el("a", { href: `#/intent/${intent.id}` }, me ? "open the intent" : "sign in"), "."));

@@ -2,9 +2,10 @@
 
 import { address, agentAddress, ruleAddress } from "../address.js";
 import { el, facts, prose } from "../dom.js";
-import { count, counted, decimal, exact, localTime, mark, verifiedMark, when } from "../words.js";
+import { besideCount, count, counted, decimal, exact, localTime, mark, verifiedMark, when } from "../words.js";
 import { ROOM, sent } from "../sent/sent.js";
 import { undoOf } from "./story.js";
+import { isStatement } from "./summary.js";
 
 /** Places of a reason that are shown at once. */
 const HITS = 3;
@@ -69,15 +70,16 @@ function phaseMark({ intent, undo }) {
     const { phase, changes_requested: wantsChanges, rollback_result: result } = intent;
     if (wantsChanges) return el("span", { class: "mark bad" }, "Changes requested");
     const { restored, total = result?.records } = undo?.status ?? result ?? {};
-    if (["succeeded", "failed"].includes(phase) && restored < total) {
+    if (["succeeded", "failed"].includes(phase) && restored < total && !undo?.status.complete) {
         return el("span", { class: "mark warn" }, restored > 0 ? "Partly restored" : "Not restored");
     }
     return mark(undo && phase === "allowed" ? "claimed" : phase);
 }
 
 /** The result of each rule, the most severe first. */
-export function reasons({ intent }, me) {
-    const { phase, reasons: all } = intent;
+export function reasons({ intent, diff }, me) {
+    const { phase } = intent, isCounted = Boolean(diff) && isStatement(diff);
+    const all = intent.reasons.map((one) => (isCounted ? { ...one, message: besideCount(one.message) } : one));
     const title = isBlockedNow(intent) ? "Why it cannot be approved"
         : TITLES[phase] ?? (all[0]?.outcome === "hold" ? "Why it was held" : "Policy result");
     const isMixed = all.some(({ outcome }) => outcome !== "hold");
@@ -187,7 +189,7 @@ export function facing(shown, me) {
             [shown.undo ? "Started by" : "Agent", me.reads ? el("a", { href: agentAddress(agent) }, name) : name],
             ["Run", run && el("a", { href: address("intents", { agent, run }), "data-sent": true }, run)],
             ["Records", recordCount(intent, diff)],
-            ["In the payload", intent.counted && prose(intent.counted)],
+            ["In the payload", !diff.statement && intent.counted && prose(intent.counted)],
             ["Value", value !== null && `${decimal(exact(value))} USD, as reported by the agent`],
             ["Tags", JSON.parse(intent.sensitivity_tags).join(", ")],
             ["Requested", localTime(intent.created_at)],

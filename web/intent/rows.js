@@ -9,6 +9,7 @@ import { tense } from "./summary.js";
 
 const VALUE_CHARS = 300;
 const NAME_CHARS = 120;
+const LABEL_CHARS = 40;
 /** Fields of a record that are drawn at a time. */
 const FIELDS_SHOWN = 30;
 
@@ -30,12 +31,12 @@ export function rows(records, label, look) {
         el("colgroup", null, [1, 2, 3, 4].map(() => el("col"))),
         el("thead", { role: "rowgroup" }, el("tr", { role: "row" },
             titles(look).map((title) => el("th", { role: "columnheader", scope: "col" }, el("span", null, title))))),
-        records.map((record) => group(record, look, FIELDS_SHOWN)));
+        records.map((record) => group(record, look, look.fieldsShown ?? FIELDS_SHOWN)));
 }
 
 /** One record: its id is next to the first of its fields. */
 function group(record, look, most) {
-    const { op, exists, fields, path, place } = record;
+    const { op, exists, fields, path, place, label } = record;
     const isGone = exists === false && op !== "insert", { mark, isDone } = look.outcome(place);
     const own = isDone ? { ...look, words: tense({ phase: "succeeded" }) } : look;
     const wide = (content) => [el("td", { role: "cell", colspan: 3, class: "quiet" }, content)];
@@ -54,6 +55,7 @@ function group(record, look, most) {
     }
     const head = el("th", { role: "rowheader", scope: "rowgroup", rowspan: lines.length },
         el("code", null, long(nameOf(record), NAME_CHARS)), " ",
+        label && [el("span", { "data-sent": true }, long(label, LABEL_CHARS)), " "],
         op && [el("span", { class: op === "delete" ? "mark bad" : "mark" }, op), " "],
         isGone ? el("span", { class: "mark bad" }, "not found") : mark);
     const body = el("tbody", { role: "rowgroup", class: "item" },
@@ -65,7 +67,7 @@ const tone = ({ clears, stays }) => (clears ? "clears" : stays ? "stays" : null)
 
 function values({ field, before, after, clears, stays, unfilled }, op, { words, isRead }) {
     // A value that was not read is unknown; null would mean that it is empty.
-    const isKnown = isRead || before !== null;
+    const isKnown = before !== undefined && (isRead || before !== null);
     const [was, is] = isKnown ? differing(exact(before), exact(after)) : [null, long(exact(after), VALUE_CHARS)];
     const word = stays ? "changed since: stays as it is"
         : clears ? (isKnown ? words.cleared : words.empty) : unfilled && "not filled in";
@@ -76,7 +78,8 @@ function values({ field, before, after, clears, stays, unfilled }, op, { words, 
         el("td", { role: "cell", class: "field" }, long(field, NAME_CHARS)),
         el("td", { role: "cell", class: "before" },
             isNew ? quiet("no row") : isKnown ? el("code", null, was) : quiet("unknown")),
-        el("td", { role: "cell", class: "after" }, isDeleted ? "no row" : el("code", null, is),
+        el("td", { role: "cell", class: "after" },
+            isDeleted ? "no row" : after === undefined ? quiet("known once it runs") : el("code", null, is),
             word && !isDeleted && [" ", el("span", { class: `mark ${stays ? "warn" : "bad"}` }, word)]),
     ];
 }

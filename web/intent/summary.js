@@ -43,7 +43,7 @@ export const isRead = ({ counts }) => counts !== null;
 
 /** Whether it is the diff of a SQL statement. A link lacks `statement`, and has only the count of rows. */
 export function isStatement({ statement, summary, counts }) {
-    return Boolean(statement) || summary.records === 0 && counts?.changed_records > 0 && counts.changed_fields === 0;
+    return Boolean(statement) || summary.records === 0 && counts?.changed_records > 0;
 }
 
 /** How many of the records that the page has read have this operation. */
@@ -64,7 +64,8 @@ export function inShort(diff) {
     const { summary } = diff;
     if (diff.statement) {
         const { rows, tables } = diff.statement;
-        return `At most ${counted(rows, "row")} in ${counted(tables.length, "table")}`;
+        const lasts = diff.statement.reversible ? "" : ", which cannot be undone completely";
+        return `At most ${counted(rows, "row")} in ${counted(tables.length, "table")}${lasts}`;
     }
     if (isStatement(diff)) return `At most ${counted(diff.counts.records, "row")}`;
     if (summary.records === 0) return null;

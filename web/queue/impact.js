@@ -2,7 +2,7 @@
 
 import { ruleAddress } from "../address.js";
 import { el, prose } from "../dom.js";
-import { count, counted, later, when } from "../words.js";
+import { besideCount, count, counted, later, when } from "../words.js";
 import { outlierMark } from "./amounts.js";
 
 /** Less time than this to decide stands out. */
@@ -84,11 +84,13 @@ export function askerOf({ agent_name: name, agent_id: id, resource, action, trig
 }
 
 /** Why a kind is held. Each reason links to its rule. */
-export function why({ rules }) {
+export function why({ rules, impact }) {
+    const isCounted = impact.preview === "observed" && impact.records !== null;
     const withLink = (reason) => {
         const { rule: key, gate, file, line, message, policy_version: version } = reason;
         const href = ruleAddress(reason, version, { key, gate });
-        return [prose(message), file && [" · ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
+        return [prose(isCounted ? besideCount(message) : message),
+            file && [" · ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
     };
     return rules.map((reason, at) => [at > 0 && "; ", withLink(reason)]);
 }

@@ -6,7 +6,7 @@ import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { button, el, fill, problem, prose, refill, table } from "../dom.js";
 import { keepFocus } from "../messages.js";
-import { count, localTime, mark, when } from "../words.js";
+import { UNDO_RESOURCE, count, localTime, mark, when } from "../words.js";
 import { titleOf } from "./request.js";
 
 const PAGE = 50;
@@ -24,7 +24,9 @@ const clamped = (...children) => el("span", { class: "clamp" }, children);
 
 /** By title: what a cell shows of a row. */
 const COLUMNS = {
-    Status: (row) => mark(row.phase),
+    // An undo also fails if it has restored all but one record.
+    Status: (row) => (row.resource === UNDO_RESOURCE && row.phase === "failed"
+        ? el("span", { class: "mark warn" }, "Incomplete") : mark(row.phase)),
     "Why it is held": (row) => clamped(prose(row.reason_detail)),
     Records: (row) => row.estimated_records === null ? null : count(row.estimated_records),
     Agent: (row) => clamped(row.agent_name ?? row.sender_agent_id),

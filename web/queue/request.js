@@ -27,11 +27,16 @@ export function fieldsOf(intent, differing = [], isDifferingFirst = false) {
     const listed = isDifferingFirst ? [...keys.filter(differs), ...others, ...keys.filter((one) => !differs(one))]
         : [...keys, ...others];
     const field = ({ name, value, omitted_characters: omitted }) => [
-        el("span", { class: "value" }, el("span", { "data-sent": true }, `${name} `, el("b", null, value)),
+        el("span", { class: "value" }, el("span", { "data-sent": true }, `${inRecord(name)} `, el("b", null, value)),
             omitted > 0 && ` (${counted(omitted, "more character")})`), " "];
     const verified = user
         && [el("span", { class: "value" }, verifiedMark(), " ", el("b", { "data-sent": true }, user)), " "];
     return [verified, listed.map(field), more > 0 && `and ${counted(more, "more value")}`];
+}
+
+/** A name within a list of records, in which each record begins with its id. */
+function inRecord(name) {
+    return name.replace(/^records\.\d+\.id$/, "record").replace(/^records\.\d+\.(set\.(?!(record|op|before)\b))?/, "");
 }
 
 /** Whether the lists show nothing of its payload. */

@@ -9,9 +9,10 @@ import { button, el, fill, long, prose } from "../dom.js";
 import { differing } from "../intent/rows.js";
 import { keep } from "../intent/trail.js";
 import { BLOCK, Windowed } from "../intent/windowed.js";
-import { count, exact } from "../words.js";
+import { count, counted, exact } from "../words.js";
 
 /** @import { UndoField, UndoItem } from "../api-types.js" */
+/** @import { Exceptions } from "./exceptions.js" */
 
 /** @type {Record<string, {title: string, tone: string}>} */
 const STATES = {
@@ -25,10 +26,13 @@ const STATES = {
     failed: { title: "Failed", tone: "bad" },
     deferred: { title: "Not attempted", tone: "warn" },
     unchecked: { title: "Hidden or erased", tone: "warn" },
+    left_out: { title: "Left out", tone: "" },
 };
 const COLUMNS = ["Record", "Field", "As written", "Value to restore"];
 const CSV_COLUMNS =
     ["state", "resource", "record", "operation", "intent", "reason", "field", "written", "restores", "current"];
+/** In a longer list, the Tab key skips the boxes that leave records out. */
+const TABBED_MAX = 30;
 const NAME_CHARS = 120, VALUE_CHARS = 300;
 
 /** @param {string} state */
@@ -52,12 +56,14 @@ export function stateTiles(counts) {
  * @param {string} title
  * @param {UndoItem[]} items
  * @param {number} total The number of items, including those that the gate did not send.
+ * @param {Exceptions} [exceptions] With these, records can be left out.
  */
-export function itemList(title, items, total) {
+export function itemList(title, items, total, exceptions) {
     if (items.length === 0) return null;
+    const listed = items.reduce((sum, item) => sum + (item.rows ?? 1), 0);
     const list = el("div"), range = el("span"), found = el("p", { role: "status", class: "found" });
     const states = [...new Set(items.map(({ state }) => state))];
-    const hasResources = items.some(({ resource }) => resource !== items[0].resource);
+    const hasPlaces = items.some((item) => placeOf(item) !== placeOf(items[0]));
     /** @type {string[] | undefined} */
     let texts;
     const select = () => {
@@ -67,10 +73,15 @@ export function itemList(title, items, total) {
         fill(found, some.length < items.length
             && `${count(some.length)} of ${count(items.length)} match. This narrows only the list, not the undo.`);
         fill(range);
+        /** @param {UndoItem} item */
+        const about = (item) => [
+            hasPlaces && [el("span", { class: "fine", "data-sent": true }, placeOf(item)), " "],
+            items.length > 1 && exceptions?.box(item, some.length <= TABBED_MAX),
+        ];
         fill(list, some.length > 0 && new Windowed({
             total: some.length, start: 0, label: "Records",
             header: el("div", { class: "titles", "aria-hidden": "true" }, COLUMNS.map((one) => el("span", null, one))),
-            draw: (/** @type {number} */ block) => rows(some.slice(block * BLOCK, (block + 1) * BLOCK), hasResources),
+            draw: (/** @type {number} */ block) => rows(some.slice(block * BLOCK, (block + 1) * BLOCK), about),
             moved: (/** @type {number} */ from, /** @type {number} */ to) =>
                 fill(range, `${count(from + 1)} to ${count(to + 1)} of ${count(some.length)}`),
         }).node);
@@ -87,14 +98,18 @@ export function itemList(title, items, total) {
     const save = () => keep("undo.csv", spreadsheet([CSV_COLUMNS, ...items.flatMap(csvRows)]), "text/csv");
     return el("section", { class: "undo-items", "aria-labelledby": "changes" },
         el("h2", { id: "changes", tabindex: "-1" }, title),
-        total > items.length && el("p", { class: "notice warn" },
-            `Only the first ${count(items.length)} of ${count(total)} are listed.`),
+        total > listed && el("p", { class: "notice warn" },
+            `Only the first ${count(listed)} of ${count(total)} are listed.`),
+        exceptions && items.length > 1 && el("p", { class: "quiet" }, "Tick a record to leave it out of the undo."),
         items.length > 1 && el("div", { class: "sieve", role: "search" }, menu, search), found, list,
         el("div", { class: "pages" }, range, button("Export CSV", save)));
 }
 
 /** @param {UndoItem} item */
-const textOf = (item) => [...csvRows(item).flat(), item.arguments].join("\n").toLowerCase();
+const placeOf = ({ resource, table }) => table ?? resource;
+
+/** @param {UndoItem} item */
+const textOf = (item) => [...csvRows(item).flat(), item.arguments, item.table].join("\n").toLowerCase();
 
 /** @param {UndoItem} item */
 function csvRows({ state, resource, record, operation, intent_id: id, reason, fields }) {
@@ -106,24 +121,24 @@ function csvRows({ state, resource, record, operation, intent_id: id, reason, fi
 
 /**
  * @param {UndoItem[]} items
- * @param {boolean} hasResources
+ * @param {(item: UndoItem) => unknown} about What stands beside its id.
  */
-function rows(items, hasResources) {
+function rows(items, about) {
     return el("table", { role: "table", class: "diff", "aria-label": "Net changes" },
         el("colgroup", null, COLUMNS.map(() => el("col"))),
         el("thead", { role: "rowgroup" }, el("tr", { role: "row" },
             COLUMNS.map((title) => el("th", { role: "columnheader", scope: "col" }, el("span", null, title))))),
-        items.map((item) => group(item, hasResources)));
+        items.map((item) => group(item, about)));
 }
 
 /**
  * Only what needs attention is a link, so that the Tab key gets past thousands of records.
  *
  * @param {UndoItem} item
- * @param {boolean} hasResources
+ * @param {(item: UndoItem) => unknown} about What stands beside its id.
  */
-function group(item, hasResources) {
-    const { state, resource, record, operation, intent_id: write, step_id: step, reason, fields } = item;
+function group(item, about) {
+    const { state, record, operation, intent_id: write, step_id: step, reason, fields } = item;
     const lines = fields.map((field) => cells(field, operation));
     const isUsual = state === "pending" || state === "restored";
     if (reason || !isUsual || lines.length === 0) {
@@ -133,12 +148,13 @@ function group(item, hasResources) {
                 step && [" · ", el("a", { href: intentAddress(step) }, "View the rollback")]])]);
     }
     const head = el("th", { role: "rowheader", scope: "rowgroup", rowspan: lines.length },
-        el("code", { "data-sent": true }, long(record ?? write, NAME_CHARS)), " ",
+        item.rows ? counted(item.rows, "row") : el("code", { "data-sent": true }, long(record ?? write, NAME_CHARS)),
+        " ",
         item.arguments && [el("code", { "data-sent": true }, long(item.arguments, NAME_CHARS)), " "],
-        hasResources && [el("span", { class: "fine", "data-sent": true }, resource), " "],
         state !== "pending" ? stateMark(state)
             : operation === "delete" ? el("span", { class: "mark bad" }, "To delete")
-                : operation === "insert" && el("span", { class: "mark" }, "To insert again"));
+                : operation === "insert" && el("span", { class: "mark" }, "To insert again"),
+        " ", about(item));
     return el("tbody", { role: "rowgroup", class: "item" },
         lines.map((line, at) => el("tr", { role: "row" }, at === 0 && head, line)));
 }

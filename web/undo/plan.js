@@ -25,8 +25,14 @@ export async function describeSelection(selection, signal) {
         el("a", { href: address("intents", selection), class: "to-selection" }, "View the intents"));
 }
 
+/** @param {Record<string, number>} [added] By table. */
+export function addedRows(added = {}) {
+    return Object.entries(added).map(([table, rows]) => el("p", null,
+        `Triggers added ${counted(rows, "row")} to `, el("code", null, table), ", which an undo does not remove."));
+}
+
 /** @param {UndoPlan} plan */
-export function planSummary({ counts, items, warning }) {
+export function planSummary({ counts, items, warning, added_rows: added }) {
     const pending = items.filter(({ state }) => state === "pending");
     const deletes = pending.filter(({ operation }) => operation === "delete").length;
     const unread = pending.filter(({ operation, reason, fields }) =>
@@ -34,6 +40,7 @@ export function planSummary({ counts, items, warning }) {
     return el("div", null, stateTiles(counts), warning && el("p", { class: "notice warn" }, warning),
         deletes > 0 && el("p", null, el("strong", { class: "cleared" },
             `This deletes ${counted(deletes, "record")}`), " that the selected intents created."),
+        addedRows(added),
         unread > 0 && el("p", null, `The gate has not read the current values of ${counted(unread, "record")}.`),
         pending.length > 0 && el("p", { class: "quiet" },
             "Each value is checked right before it is restored. If somebody else has changed it, it stays."));

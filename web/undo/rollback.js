@@ -13,7 +13,8 @@ const ROWS_SHOWN = 10;
 /** @param {Intent} intent */
 export function rollbackResult({ rollback_result: result }) {
     if (!result) return null;
-    const { records, restored, left } = result, unlisted = records - restored - left.length;
+    const { records, restored, left, side_effects: further = [] } = result;
+    const unlisted = records - restored - left.length;
     /** @param {UnrestoredRecord[]} some */
     const rows = (some) => table("Not restored", ["Record", "State", "Fields", "Reason"], some.map((one) => ({
         cells: [
@@ -24,7 +25,13 @@ export function rollbackResult({ rollback_result: result }) {
     return el("section", { "aria-labelledby": "restored" },
         el("h2", { id: "restored" }, `Restored ${count(restored)} of ${counted(records, "record")}`),
         left.length > 0 && paged(left, ROWS_SHOWN, "record", rows),
-        unlisted > 0 && el("p", { class: "quiet" }, `It left ${counted(unlisted, "more record")}.`));
+        unlisted > 0 && el("p", { class: "quiet" }, `It left ${counted(unlisted, "more record")}.`),
+        further.length > 0 && [
+            el("p", { class: "notice warn" }, "Triggers or cascades have changed these rows, which are not restored."),
+            table("Side effects", ["Table", "Inserted", "Updated", "Deleted"], further.map((one) => ({
+                cells: [sentText(one.table), count(one.inserted), count(one.updated), count(one.deleted)],
+            }))),
+        ]);
 }
 
 /**

@@ -7,8 +7,9 @@ import { button, el, fill, problem, refill } from "../dom.js";
 import { undoButton } from "../find/totals.js";
 import { say } from "../messages.js";
 import { count, counted } from "../words.js";
+import { exceptParameter } from "./exceptions.js";
 import { itemList, stateTiles } from "./items.js";
-import { ITEMS_MAX, describeSelection, planSummary } from "./plan.js";
+import { ITEMS_MAX, addedRows, describeSelection, planSummary } from "./plan.js";
 
 /** @import { Undo, UndoPlan } from "../api-types.js" */
 /** @import { Me } from "../view.js" */
@@ -50,7 +51,7 @@ export class StartedUndo {
         if (JSON.stringify(status) === JSON.stringify(before)) return;
         this.#selection ??= status.selection && await describeSelection(status.selection, signal);
         if (status.done) {
-            const rest = status.complete ? [] : (await this.#read(ITEMS_MAX)).rest;
+            const rest = status.restored === status.total ? [] : (await this.#read(ITEMS_MAX)).rest;
             fill(this.list, itemList("Not restored", rest, status.total - status.restored));
             if (before) say(result(status));
         } else if (status.phase !== "held") {
@@ -87,14 +88,16 @@ export class StartedUndo {
     /** @param {Undo} status */
     #draw(status) {
         const { phase, done, complete, selection, reason, withdrawn, counts } = status, isHeld = phase === "held";
+        const except = exceptParameter(status.except);
         refill(this.summary,
             el("h2", { id: "undo" }, isHeld ? "What this undo would do" : done ? result(status) : "Restoring …"),
             this.isRunning && progress(status), isHeld ? this.about() : stateTiles(counts),
+            !isHeld && addedRows(status.added_rows),
             !isHeld && status.warning && el("p", { class: "notice warn" }, status.warning),
             withdrawn > 0 && el("p", null, `Starting it cancelled ${counted(withdrawn, "intent")} that had not run.`),
             this.#selection, reason && el("p", { class: "claim said", "data-sent": true }, `“${reason}”`),
             done && selection && this.me.decides && el("p", { class: "actions" },
-                !complete && undoButton("Repeat for the rest …", selection, { id: "repeat" }),
+                !complete && undoButton("Repeat for the rest …", { ...selection, except }, { id: "repeat" }),
                 button("Show all records", () => this.#compare(), { id: "all-records" })));
     }
 }

@@ -2,17 +2,18 @@
 //
 // Invariant: looking at a plan changes no data, and a confirmation names the digest of the plan on the screen.
 
-import { address, intentAddress } from "../address.js";
+import { address, go, intentAddress, place } from "../address.js";
 import { ask, skip } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { button, el, fill, head, notice, problem } from "../dom.js";
 import { selectionOf } from "../find/selection.js";
 import { keepFocus } from "../messages.js";
 import { counted, isPast, later } from "../words.js";
+import { Exceptions, exceptParameter } from "./exceptions.js";
 import { itemList } from "./items.js";
 import { ITEMS_MAX, describeSelection, planSummary } from "./plan.js";
 
-/** @import { Undo, UndoPlan } from "../api-types.js" */
+/** @import { Undo, UndoException, UndoPlan } from "../api-types.js" */
 /** @import { Filters, ViewParts } from "../view.js" */
 
 /**
@@ -27,11 +28,17 @@ export async function undo({ root, query, signal }) {
         if (signal.aborted) return;
         fill(root, el("p", { class: "quiet", role: "status" }, "Comparing the writes with the current values …"));
         try {
+            /** @type {UndoException[]} */
+            const except = JSON.parse(query.get("except") ?? "[]");
+            const body = { selection, except, limit: ITEMS_MAX };
             /** @type {UndoPlan} */
-            const plan = await ask("POST", ["v1", "undos", "plan"], { body: { selection, limit: ITEMS_MAX }, signal });
-            const start = () => confirm(selection, plan).then(
+            const plan = await ask("POST", ["v1", "undos", "plan"], { body, signal });
+            const start = () => confirm(selection, except, plan).then(
                 (id) => id && !signal.aborted && location.replace(intentAddress(id)),
                 () => show(planChanged(selection)));
+            const aside = el("aside", null, decision(plan, start));
+            const exceptions = new Exceptions(plan.items,
+                () => fill(aside, exceptions.arePlanned ? decision(plan, start) : replanning(exceptions)));
             fill(root,
                 el("div", { class: "head titled" }, el("h1", { tabindex: "-1", "data-sent": true }, plan.title),
                     el("span", { class: "mark" }, "Not started"), described),
@@ -40,8 +47,8 @@ export async function undo({ root, query, signal }) {
                     el("div", null, el("section", null, el("h2", null, "What this undo would do"), planSummary(plan),
                         plan.total === 0 && el("p", null, plan.selected === 0 ? "No intent matches the selection."
                             : "The selected intents have left nothing to restore."))),
-                    el("aside", null, decision(plan, start)),
-                    el("div", null, itemList("Net change of each record", plan.items, plan.total))));
+                    aside,
+                    el("div", null, itemList("Net change of each record", plan.items, plan.total, exceptions))));
         } catch (error) {
             if (signal.aborted) return;
             fill(root, head("Undo"), problem(error, button("Try again", () => show(warning)),
@@ -58,9 +65,22 @@ export async function undo({ root, query, signal }) {
  * @param {Filters} selection
  */
 function planChanged(selection) {
-    const href = address("undo", { ...selection, until: later(0) });
+    const href = address("undo", { ...Object.fromEntries(place().query), until: later(0) });
     return notice("warn", "Nothing was started, because the selected intents have changed. This is the new plan. ",
         !isPast(selection.until) && el("a", { href }, "Leave out intents that arrive from now on"));
+}
+
+/**
+ * Stands in for the decision while the chosen records are not those of the plan.
+ *
+ * @param {Exceptions} exceptions
+ */
+function replanning({ all }) {
+    return el("section", { class: "sheet", id: "decision", "aria-labelledby": "decide" },
+        el("h2", { id: "decide" }, "Decision"),
+        el("p", { role: "status" }, `You have chosen ${counted(all.length, "record")} to leave out.`),
+        el("p", { class: "actions first" },
+            button("Update the plan", () => go({ except: exceptParameter(all) }), { class: "act" })));
 }
 
 /**
@@ -94,15 +114,16 @@ function terms({ open, approvals_required: needed, approver_groups: groups, star
  * Returns the id of the undo, unless the person goes back. It fails only if the plan has changed.
  *
  * @param {Filters} selection
+ * @param {UndoException[]} except
  * @param {UndoPlan} plan
  * @returns {Promise<string | undefined>}
  */
-function confirm(selection, plan) {
+function confirm(selection, except, plan) {
     /** @type {(values: {reason?: string}, once: string) => Promise<string>} */
     const send = async ({ reason }, once) => {
         /** @type {Undo} */
         const { intent_id: id, approval_digest: digest } =
-            await ask("POST", ["v1", "undos"], { body: { selection, digest: plan.digest, reason }, once });
+            await ask("POST", ["v1", "undos"], { body: { selection, except, digest: plan.digest, reason }, once });
         if (!plan.starter_may_approve) return id;
         // Without this vote the undo waits in the queue, and its page says who may approve it.
         await ask("POST", ["v1", "intents", id, "approve"], { body: { digest, repeat: true } }).catch(skip);

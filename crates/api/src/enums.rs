@@ -71,6 +71,7 @@ open_enums! {
         Failed = "failed",
         Deferred = "deferred",
         Unchecked = "unchecked",
+        LeftOut = "left_out",
     }
 
     /// Where an intent is in its life cycle.

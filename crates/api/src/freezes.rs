@@ -59,10 +59,30 @@ pub struct Freeze {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub running_more: Option<bool>,
+    /// The allowed intents of the caller's namespace that run once it ends. It is present when one
+    /// freeze is read, if any is waiting.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting: Vec<WaitingIntents>,
+    /// Whether more intents may be waiting than are counted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub waiting_more: bool,
     /// Whether the freeze has ended. It is present in the response to an unfreeze request.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub ended: Option<bool>,
+}
+
+/// The intents of one agent and one resource that a freeze keeps from running.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct WaitingIntents {
+    /// The id of the agent.
+    pub agent_id: String,
+    /// The name of the agent.
+    pub agent_name: String,
+    /// The resource.
+    pub resource: String,
+    /// The number of intents.
+    pub intents: u64,
 }
 
 /// A vote to end a freeze.

@@ -56,6 +56,10 @@ pub struct LinkView {
     /// The number of records, if the gate can count them.
     #[schema(required)]
     pub record_count: Option<u64>,
+    /// Why its SQL statement cannot be undone completely, if it has such a statement.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub irreversible_reason: Option<String>,
     /// The named policy that the agent asked for.
     #[schema(required)]
     pub policy: Option<String>,

@@ -388,6 +388,27 @@ pub struct StatementPreview {
     pub unidentified_tables: Vec<String>,
     /// Some of the affected rows.
     pub sample: Vec<Value>,
+    /// For each row of the sample, the values that an `UPDATE` assigns, as far as the gate can
+    /// compute them without running it. Only callers that may read all intents get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub new_values: Vec<Value>,
+    /// `insert`, `update` or `delete`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub operation: Option<String>,
+    /// The columns of the primary key of the statement's table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub key: Vec<String>,
+    /// The columns that its `SET` names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub assigned: Vec<String>,
+    /// Whether an undo can restore all rows that it overwrites.
+    #[serde(default)]
+    pub reversible: bool,
+    /// Why it cannot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub irreversible_reason: Option<String>,
 }
 
 /// A table that a SQL statement affects.

@@ -99,6 +99,9 @@ pub struct TotalsGroup {
     pub records: u64,
     /// The number of intents in each phase.
     pub outcomes: BTreeMap<String, u64>,
+    /// How many of the succeeded intents have been undone since, at least in part.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub undone: u64,
     /// When the oldest intent was submitted.
     #[schema(format = DateTime)]
     pub first_at: String,
@@ -120,4 +123,9 @@ pub struct AmountSum {
     pub sum: String,
     /// The number of intents in the sum.
     pub intents: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_zero(number: &u64) -> bool {
+    *number == 0
 }

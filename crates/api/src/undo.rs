@@ -13,9 +13,28 @@ use crate::{Phase, Selection, UndoState};
 pub struct UndoPlanRequest {
     /// The intents to undo. At least one filter is required.
     pub selection: Selection,
+    /// Records that the undo must not restore.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub except: Option<Vec<UndoException>>,
     /// The maximum number of items to return. The default is 200.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub limit: Option<u64>,
+}
+
+/// Names records to leave out of an undo.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct UndoException {
+    /// The id of the record, as the plan shows it.
+    pub record: String,
+    /// Its resource. By default, records with this id are left out in every resource.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub resource: Option<String>,
+    /// Its table, if a SQL statement wrote it. By default, it is any table.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub table: Option<String>,
 }
 
 /// A request to start an undo.
@@ -23,6 +42,9 @@ pub struct UndoPlanRequest {
 pub struct UndoRequest {
     /// The selection that the plan was made for.
     pub selection: Selection,
+    /// The records that the plan has left out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub except: Option<Vec<UndoException>>,
     /// The `digest` of the plan that you reviewed.
     pub digest: String,
     /// The reason, which approvers see.
@@ -54,10 +76,13 @@ pub struct UndoPlan {
     /// What the selection may have missed besides its `unchecked` items, for people.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
-    /// The number of items, including those beyond the limit.
+    /// The number of items, including those beyond the limit. One with `rows` counts that often.
     pub total: u64,
     /// The number of items in each state that has any.
     pub counts: BTreeMap<String, u64>,
+    /// The number of rows that triggers have added to each table, such as a history. They stay.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub added_rows: BTreeMap<String, u64>,
     /// The items, beginning with those that will not be restored.
     pub items: Vec<UndoItem>,
     /// Present if archived intents are left out. All of them were submitted before this time.
@@ -90,7 +115,7 @@ pub struct Undo {
     pub approvals_required: u32,
     /// Whether it has ended, and none of its steps is running.
     pub done: bool,
-    /// Whether it is done and has restored every item.
+    /// Whether it is done and has restored every item that was not left out on request.
     pub complete: bool,
     /// The number of rollbacks in its plan.
     pub steps: u64,
@@ -112,6 +137,12 @@ pub struct Undo {
     pub total: u64,
     /// The number of items in each state that has any.
     pub counts: BTreeMap<String, u64>,
+    /// The number of rows that triggers have added to each table, such as a history. They stay.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub added_rows: BTreeMap<String, u64>,
+    /// The records that its starter asked to leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<UndoException>,
     /// The items that are neither restored nor pending, up to the limit.
     pub rest: Vec<UndoItem>,
 }
@@ -120,7 +151,7 @@ pub struct Undo {
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct UndoItem {
     /// One of `pending`, `restored`, `changed`, `in_doubt`, `running`, `irreversible`, `blocked`,
-    /// `failed`, `deferred` or `unchecked`.
+    /// `failed`, `deferred`, `unchecked` or `left_out`.
     #[schema(value_type = String)]
     pub state: UndoState,
     /// The resource. It is empty if the intent is unchecked, or hidden from the undo's starter.
@@ -128,6 +159,14 @@ pub struct UndoItem {
     /// The id of the record.
     #[schema(required)]
     pub record: Option<String>,
+    /// The record's table, if a SQL statement wrote it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub table: Option<String>,
+    /// The number of rows that it stands for, if the gate cannot name them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub rows: Option<u64>,
     /// What the undo does: `update`, `insert`, `delete` or `call`.
     #[schema(required)]
     pub operation: Option<String>,
@@ -144,6 +183,32 @@ pub struct UndoItem {
     pub reason: Option<String>,
     /// Its net change.
     pub fields: Vec<UndoField>,
+}
+
+impl UndoItem {
+    /// An item that names only an intent.
+    #[must_use]
+    pub fn new(state: UndoState, resource: &str, intent_id: &str) -> Self {
+        Self {
+            state,
+            resource: resource.into(),
+            record: None,
+            table: None,
+            rows: None,
+            operation: None,
+            arguments: None,
+            intent_id: intent_id.into(),
+            step_id: None,
+            reason: None,
+            fields: Vec::new(),
+        }
+    }
+
+    /// How often it counts in `total` and `counts`.
+    #[must_use]
+    pub fn weight(&self) -> u64 {
+        self.rows.unwrap_or(1)
+    }
 }
 
 /// The net change of one field.

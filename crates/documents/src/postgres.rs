@@ -131,6 +131,7 @@ fn read_target(
         operations: operations.unwrap_or_default(),
         takes_statements: fields.get(STATEMENTS).is_some(),
         also_changes: also_changes.unwrap_or_default(),
+        composite_key: Vec::new(),
     })
 }
 

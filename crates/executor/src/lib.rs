@@ -16,6 +16,7 @@ mod scheduler;
 mod token_store;
 
 pub use connectors::Outcome;
+pub use connectors::measurement::{EffectStore, Measurement};
 pub use connectors::retry::{CallGuard, RetryPolicy};
 pub use context::Context;
 pub use expected::Expected;

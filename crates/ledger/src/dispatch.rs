@@ -124,6 +124,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::SettleFreezes(command) => freeze::settle(ledger, stamp, command),
         Command::AskForRows(intent) => preview::ask(ledger, stamp, envelope, *intent),
         Command::KeepRows(command) => preview::keep(ledger, envelope, command),
+        Command::KeepEffect(command) => preview::keep_effect(ledger, envelope, command),
         Command::EndReading(command) => preview::end(ledger, stamp, envelope, command),
         Command::RetryLookups(command) => {
             retries::judge::retry(ledger, stamp, envelope.namespace, command)

@@ -78,7 +78,7 @@ pub use command::outward::{
     ReportDelivery, TakeOver,
 };
 pub use command::pack::{encode_command, unpacked_bytes};
-pub use command::preview::{EndReading, KeepRows, Reading};
+pub use command::preview::{EndReading, KeepEffect, KeepRows, Reading};
 pub use command::properties::{COMMANDS, LowSpace, Properties, Sender};
 pub use command::restore::{CopyOf, RestoreCluster};
 pub use command::retention::{LiftLegalHold, PlaceLegalHold};
@@ -137,6 +137,7 @@ pub use rows::audit::{AuditKeyRow, CheckpointRow, origin};
 pub use rows::audit::{CosignedRow, WitnessRow};
 pub use rows::breaker::BreakerRow;
 pub use rows::cluster::NodeRow;
+pub use rows::effect::{EffectSummary, SideEffect, StatementEffect};
 pub use rows::freeze::{FreezeRow, Running};
 pub use rows::labels::{Label, LabelIndex, Labels};
 pub use rows::link::{Factor, LinkMark, LinkRow};

@@ -48,6 +48,8 @@ pub struct Inputs<'a> {
     pub write_time: Option<LogTime>,
     /// The destination at which the gate can read the intent's records.
     pub target: Option<&'a str>,
+    /// Whether the preview at that destination has found that the write cannot be undone.
+    pub is_irreversible: bool,
     /// Who submits it.
     pub agent: Option<AgentView<'a>>,
     /// What the agent says about the call.

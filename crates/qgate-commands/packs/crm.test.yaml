@@ -29,6 +29,8 @@ tests:
     steps:
       - submit: { resource: crm.contacts.delete, payload: { id: c1 } }
         expect: hold
+      - submit: { resource: crm.contacts, payload: { records: [{ op: delete, id: c1 }] } }
+        expect: { decision: hold, message: Deleting or merging records needs approval. }
       - submit: { resource: crm.merge_contacts, payload: { id: c1, into: c2 } }
         expect: hold
 

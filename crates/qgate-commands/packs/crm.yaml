@@ -57,7 +57,7 @@ gates:
               size(fields) <= 1 && fields.all(field, field.matches("(^v?|_)id$|I[dD]$"))))
             || (expr.crm_records + (type(payload) == map ? [payload] : [])).exists(r, r.exists(field, value,
               type(value) in [list, map] && !(field in lists.crm_known_containers)
-              || !(value in [false, null])
+              || (type(value) == bool ? value : value != null)
               && field.matches("(?i)^(action|command|ids|method|mode|op|operation)$|(archive|delete|destroy|merge)d?$")))
           message: The policy does not know the shape of this call, which may do more than write fields.
 
@@ -83,7 +83,7 @@ resources:
           type: array
           items: { properties: { id: {}, set: *fields, properties: {} }, additionalProperties: true }
         inputs: *list
-  crm.*.update: &update { operation: update, schema: *records }
+  crm.*.update: { operation: update, schema: *records }
   crm.*.upsert: { operation: upsert, schema: *records }
   crm.*.archive: { operation: delete, schema: *records }
   crm.*.delete: { operation: delete, schema: *records }
@@ -91,13 +91,17 @@ resources:
   crm.*.read: { operation: read, schema: *records }
   crm.*.search: { operation: read, schema: *records }
 
-  # Your own tools, which take one record or a list in `records`.
-  crm.accounts: *update
-  crm.companies: *update
-  crm.contacts: *update
-  crm.deals: *update
-  crm.leads: *update
-  crm.notes: *update
+  # Your own tools, which take one record or a list in `records`. {"op": "delete", "id": 7} is a deletion.
+  crm.accounts: &own
+    schema: *records
+    operation: >-
+      type(payload) == map && has(payload.records)
+      && payload.records.exists(r, type(r) == map && has(r.op) && r.op == "delete") ? "delete" : "update"
+  crm.companies: *own
+  crm.contacts: *own
+  crm.deals: *own
+  crm.leads: *own
+  crm.notes: *own
   # Under any other name, only records such as {"id": 7, "set": {"title": "CTO"}} are an update.
   crm.*:
     schema: *records

@@ -65,6 +65,9 @@ pub(crate) struct UnfreezeArgs {
     /// Reason for ending the freeze, e.g. "vendor is back"
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
+    /// Only show the intents that will run once it ends
+    #[arg(long, conflicts_with = "reason")]
+    dry_run: bool,
 }
 
 fn freeze_id(text: &str) -> Result<String, String> {
@@ -139,9 +142,34 @@ fn say_running(freeze: &api::Freeze) {
     }
 }
 
+fn say_waiting(freeze: &api::Freeze) {
+    let count: u64 = freeze.waiting.iter().map(|group| group.intents).sum();
+    let least = if freeze.waiting_more { "at least " } else { "" };
+    note(&format!(
+        "{least}{} will run once it ends",
+        types::words::counted(count, "allowed intent")
+    ));
+    for api::WaitingIntents { agent_name, resource, intents, .. } in &freeze.waiting {
+        note(&harmless(&format!("{intents:>7}  by {agent_name} to {resource}")));
+    }
+}
+
 /// Runs `qgate unfreeze`.
 pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
+    let standing = client.fetch::<api::Freeze>(Request::get(&["v1", "freezes", &args.id])).await;
+    if args.dry_run {
+        let standing = standing?;
+        if output.is_json() {
+            qgate_terminal::output::json(&standing.body);
+        } else {
+            say_waiting(&standing.data);
+        }
+        return Ok(Exit::Done);
+    }
+    if let Some(standing) = standing.ok().filter(|_| !output.is_json()) {
+        say_waiting(&standing.data);
+    }
     let body = api::OptionalReason { reason: args.reason };
     let request = Request::post(&["v1", "freezes", &args.id, "unfreeze"], &body);
     let mut answer = client.fetch::<api::Freeze>(request).await?;

@@ -1,5 +1,6 @@
 //! `qgate undo`: shows the plan for a selection, starts and approves the undo, and follows it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use api::{Phase, UndoItem, UndoState};
@@ -9,9 +10,10 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, Output, cell, filled, harmless, json, narrow_table_of};
 use types::IntentId;
+use types::words::counted;
 
 use crate::people::{confirm, id};
-use crate::selection::{SelectionArgs, as_options};
+use crate::selection::{SelectionArgs, as_option, as_options};
 
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
@@ -19,11 +21,11 @@ const PAUSE_MAX: Duration = Duration::from_secs(1);
 const ITEMS: &[Column<UndoItem>] = &[
     ("state", |item| cell(&item.state)),
     ("resource", |item| filled(&item.resource)),
-    ("record", |item| Some(item.record.as_ref().unwrap_or(&item.intent_id).clone())),
+    ("record", |item| Some(record_name(item))),
     ("details", |item| filled(&details(item))),
 ];
 
-const STATES: [(UndoState, &str); 9] = [
+const STATES: [(UndoState, &str); 10] = [
     (UndoState::Pending, "will be restored"),
     (UndoState::Restored, "already restored"),
     (UndoState::Changed, "changed by others since; their values are kept"),
@@ -33,11 +35,17 @@ const STATES: [(UndoState, &str); 9] = [
     (UndoState::Blocked, "blocked by a rule"),
     (UndoState::Deferred, "left for another undo"),
     (UndoState::Unchecked, "hidden or erased, and may belong to the selection"),
+    (UndoState::LeftOut, "left out on request"),
 ];
 
 /// The states that repeating an undo does not change.
-const SETTLED: [UndoState; 4] =
-    [UndoState::Restored, UndoState::Changed, UndoState::Irreversible, UndoState::Unchecked];
+const SETTLED: [UndoState; 5] = [
+    UndoState::Restored,
+    UndoState::Changed,
+    UndoState::Irreversible,
+    UndoState::Unchecked,
+    UndoState::LeftOut,
+];
 
 /// Restore what a selection of intents wrote, and withdraw those that have not run.
 ///
@@ -52,6 +60,9 @@ const SETTLED: [UndoState; 4] =
 pub(crate) struct UndoArgs {
     #[command(flatten)]
     selection: SelectionArgs,
+    /// Leave this record as it is, e.g. 512. Repeat the option for several records
+    #[arg(long, value_name = "ID", allow_hyphen_values = true)]
+    except: Vec<String>,
     /// Only show the plan
     #[arg(long, conflicts_with_all = ["yes", "digest"])]
     dry_run: bool,
@@ -75,7 +86,7 @@ pub(crate) struct UndoArgs {
     limit: u64,
     /// Show an undo that has been started, and follow it, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "ID", value_parser = id::<IntentId>)]
-    #[arg(conflicts_with_all = ["dry_run", "digest", "yes", "reason", "no_approve"])]
+    #[arg(conflicts_with_all = ["dry_run", "digest", "yes", "reason", "no_approve", "except"])]
     show: Option<String>,
 }
 
@@ -96,7 +107,16 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
         }
         return follow(&client, output, id, &args).await;
     }
-    let request = api::UndoPlanRequest { selection: selection.clone(), limit: Some(args.limit) };
+    let exception =
+        |id: &String| api::UndoException { record: id.clone(), resource: None, table: None };
+    let except: Vec<_> = args.except.iter().map(exception).collect();
+    // An older node refuses the field.
+    let sent = (!except.is_empty()).then(|| except.clone());
+    let request = api::UndoPlanRequest {
+        selection: selection.clone(),
+        except: sent.clone(),
+        limit: Some(args.limit),
+    };
     let answer = client.plan_undo(&request).await?;
     let plan = &answer.data;
     if plan.selected == 0 {
@@ -106,12 +126,13 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     print_plan(output, plan);
     let approves = plan.starter_may_approve && !args.no_approve;
     let has_work = plan.open > 0 || has_values_to_restore(plan);
-    let command = format!("qgate undo{} --digest {}", as_options(&selection), plan.digest);
+    let command = format!("{} --digest {}", undo_command(&selection, &except), plan.digest);
     if args.dry_run || !has_work {
         if output.is_json() {
             json(&answer.body);
         }
-        let is_complete = count(plan, &UndoState::Restored) == plan.total;
+        let is_complete =
+            count(plan, &UndoState::Restored) + count(plan, &UndoState::LeftOut) == plan.total;
         let next = format!("to start it: {command}");
         output.say(if has_work { &next } else { "nothing can be restored or withdrawn" });
         return Ok(if args.dry_run || is_complete { Exit::Done } else { Exit::Incomplete });
@@ -121,7 +142,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
         confirm(output, &format!("{verbs} this undo?"), &command)?;
     }
     let digest = args.digest.clone().unwrap_or_else(|| plan.digest.clone());
-    let request = api::UndoRequest { selection, digest, reason: args.reason.clone() };
+    let request = api::UndoRequest { selection, except: sent, digest, reason: args.reason.clone() };
     let undo = client.start_undo(&request).await?.data;
     output.say(&format!("started {}", undo.intent_id));
     if approves {
@@ -161,6 +182,27 @@ async fn follow(client: &Client, output: Output, id: &str, args: &UndoArgs) -> O
     Ok(print_result(output, &answer.data))
 }
 
+fn undo_command(selection: &api::Selection, except: &[api::UndoException]) -> String {
+    let except = except.iter().map(|one| as_option("except", &one.record));
+    format!("qgate undo{}{}", as_options(selection), except.collect::<String>())
+}
+
+fn record_name(item: &UndoItem) -> String {
+    match (&item.record, &item.table) {
+        (Some(record), Some(table)) => format!("{table} {record}"),
+        (record, _) => record.as_ref().unwrap_or(&item.intent_id).clone(),
+    }
+}
+
+fn print_added_rows(output: Output, added: &BTreeMap<String, u64>) {
+    for (table, rows) in added {
+        output.say(&harmless(&format!(
+            "{} that triggers added to {table} will stay",
+            counted(*rows, "row")
+        )));
+    }
+}
+
 fn lost(id: &str, error: client::Error) -> Failure {
     Failure::from(error).next(format!("see how far the undo is with: qgate undo --show {id}"))
 }
@@ -197,6 +239,7 @@ pub(crate) fn print_plan(output: Output, plan: &api::UndoPlan) {
     if plan.items.iter().any(|item| item.arguments.is_some()) {
         output.say("The current state of calls was not read. A worker keeps any that has changed.");
     }
+    print_added_rows(output, &plan.added_rows);
     if let Some(warning) = &plan.warning {
         output.say(&harmless(warning));
     }
@@ -233,6 +276,7 @@ fn print_result(output: Output, undo: &api::Undo) -> Exit {
         0 => format!("restored {restored} of {total}"),
         partly => format!("restored {restored} of {total}, and {partly} in part"),
     });
+    print_added_rows(output, &undo.added_rows);
     if let Some(warning) = &undo.warning {
         output.say(&harmless(warning));
     }
@@ -249,7 +293,7 @@ fn print_result(output: Output, undo: &api::Undo) -> Exit {
     output.say(&if undo.counts.keys().all(is_settled) {
         "the undo has done all that it can; check the rest by hand".to_owned()
     } else {
-        harmless(&format!("to try the rest again: qgate undo{}", as_options(selection)))
+        harmless(&format!("to try the rest again: {}", undo_command(selection, &undo.except)))
     });
     Exit::Incomplete
 }
@@ -258,7 +302,7 @@ fn print_items(output: Output, items: &[UndoItem], total: u64) {
     if !items.is_empty() {
         output.say(&format!("\n{}", narrow_table_of(items, ITEMS)));
     }
-    match total.saturating_sub(items.len() as u64) {
+    match total.saturating_sub(items.iter().map(UndoItem::weight).sum()) {
         0 => output.say(""),
         more => output.say(&format!("and {more} more; raise --limit to see them\n")),
     }
@@ -274,5 +318,6 @@ fn details(item: &UndoItem) -> String {
     let operation = call.or_else(|| item.operation.clone().filter(|name| name != "update"));
     let is_explained = item.fields.iter().any(|one| one.changed && one.current.is_some());
     let reason = item.reason.clone().filter(|_| !is_explained || is_delete(item));
-    operation.into_iter().chain(fields).chain(reason).collect::<Vec<_>>().join("; ")
+    let rows = item.rows.map(|rows| counted(rows, "row"));
+    rows.into_iter().chain(operation).chain(fields).chain(reason).collect::<Vec<_>>().join("; ")
 }

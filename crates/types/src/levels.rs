@@ -113,3 +113,6 @@ pub const PRESENT_RULES_LEVEL: u32 = 17;
 pub const WRITE_TIME_LEVEL: u32 = 17;
 /// A write that is rolled back no longer satisfies `require_earlier`.
 pub const UNDONE_MARKS_LEVEL: u32 = 17;
+/// The ledger keeps what a write has done and lists its rollbacks, statements can be undone, and
+/// expressions have the variable `reversible`.
+pub const WRITE_EFFECTS_LEVEL: u32 = 17;

@@ -57,6 +57,10 @@ pub struct PostgresTarget {
     /// `schema.table`, or [`Self::ANY_TABLE`].
     #[cbor(n(15), skip_if = "Vec::is_empty")]
     pub also_changes: Vec<String>,
+    /// The columns of a key that has several. No document has them: they belong to the table of a
+    /// statement that is rolled back, and `key` then only names them in messages.
+    #[cbor(skip)]
+    pub composite_key: Vec<String>,
 }
 
 impl PostgresTarget {
@@ -68,6 +72,16 @@ impl PostgresTarget {
     #[must_use]
     pub fn has_table(&self) -> bool {
         !self.key.is_empty()
+    }
+
+    /// The columns that identify a row of its table.
+    #[must_use]
+    pub fn key_columns(&self) -> &[String] {
+        if self.composite_key.is_empty() {
+            core::slice::from_ref(&self.key)
+        } else {
+            &self.composite_key
+        }
     }
 
     /// Whether intents may use an operation.

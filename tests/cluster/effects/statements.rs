@@ -153,8 +153,7 @@ async fn a_delete_approved_for_10_rows_that_hits_500_changes_nothing_and_asks_ag
         let trail = succeeded(reviewer, &id).await;
         assert_eq!(trail.last().unwrap()["metadata"]["result"]["records"], 500);
         assert_eq!(scene.counts().await, left);
-        let undo = reviewer.post(&["v1", "intents", &id, "rollback"], &json!({})).await;
-        assert!(format!("{undo:?}").contains("no_rows"), "{undo:?}");
+        assert_eq!(again["statement"]["reversible"], owner == "ann", "comments are not restored");
     }
     scene.cluster.stop(&[1]);
 }

@@ -42,6 +42,7 @@ fn the_example_is_read_word_for_word() {
         operations: Vec::new(),
         takes_statements: false,
         also_changes: Vec::new(),
+        composite_key: Vec::new(),
     };
     assert_eq!(target(EXAMPLE), expected);
     let found = destination("crm.contacts", EXAMPLE.as_bytes()).unwrap();

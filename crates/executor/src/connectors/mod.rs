@@ -6,6 +6,7 @@ pub mod postgres;
 pub mod records;
 
 pub(crate) mod answer;
+pub(crate) mod measurement;
 pub(crate) mod request;
 pub(crate) mod retry;
 pub(crate) mod url;
@@ -26,6 +27,7 @@ use serde_json::Value;
 use templates::data::TemplateData;
 use types::{Destination, Effect, IntentId, LogIndex, limits};
 
+use crate::connectors::measurement::EffectStore;
 use crate::connectors::records::{Current, Fault, Fields, Record, refused};
 use crate::connectors::retry::CallGuard;
 use crate::context::Context;
@@ -246,6 +248,8 @@ pub struct Order<'a> {
     pub expected: &'a Expected,
     /// What an earlier claim reported of what it did, if there was one.
     pub account: Option<&'a str>,
+    /// Where the effect of the write is kept; `None` below feature level 17.
+    pub effects: Option<&'a dyn EffectStore>,
 }
 
 /// Carries out an order if that is still wanted right before it is written.

@@ -76,11 +76,11 @@ impl LookupReader for GateReader {
     fn table_facts<'a>(
         &'a self,
         namespace: NamespaceId,
-        destination: &'a Destination,
+        table: &'a types::PostgresTarget,
     ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async move {
             let name = self.namespace_name(namespace).ok()?;
-            self.lookups.table_facts(&name, destination).await
+            self.lookups.table_facts(&name, table).await
         })
     }
 }

@@ -1,9 +1,9 @@
 //! Reads the records of an undo's plan, in the same way as a preview.
 
-use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
+use gate::restore::{CurrentRows, RecordsToRead, StatementTable, TableFacts};
 use serde_json::Value;
 use templates::data::{Payload, TemplateData};
-use types::{Connector, Destination};
+use types::{Destination, PostgresTarget};
 
 use super::Lookups;
 use crate::connectors::postgres::{SessionContext, table_facts};
@@ -24,7 +24,9 @@ impl Lookups {
         let mut records = records(&payload)?;
         expect(&mut records, &Expected::OwnWords)?;
         let material = TemplateData { payload, metadata: read.metadata.clone().into(), intent };
-        let connector = crate::connectors::of(destination.writer());
+        let table = StatementTable::from_metadata(read.metadata);
+        let writer = StatementTable::writer(table.as_ref(), destination.writer());
+        let connector = crate::connectors::of(&writer);
         let reading =
             connector.preview(&self.context, (namespace, read.intent, &material), &records);
         let reading = reading.await.map_err(Fault::into_why)?;
@@ -37,9 +39,8 @@ impl Lookups {
     pub(super) async fn table_facts(
         &self,
         namespace: &str,
-        destination: &Destination,
+        target: &PostgresTarget,
     ) -> Option<TableFacts> {
-        let Connector::Postgres(target) = destination.writer() else { return None };
         let Context { client, secrets, .. } = &self.context;
         table_facts(&SessionContext { client, secrets, target, namespace }).await.ok()
     }

@@ -4,34 +4,28 @@
 //! during the term of the executor that claimed. An attempt's outcome is reported until it is
 //! acknowledged.
 
-use std::borrow::Cow;
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use failpoints::Bug;
-use gate::{Claimed, Gate, GateError, Pending, Work};
+use gate::{Claimed, Gate, GateError, Pending};
 use ledger::query::Step;
 use ledger::{AttemptEnd, OrderRow, Serving};
 use parking_lot::Mutex;
 use serde_json::Value;
-use types::levels::{CONDITIONAL_WRITES_LEVEL, SQL_EFFECTS_LEVEL};
-use types::{Connector, Destination, ExecutionId, IntentId, LogIndex, NamespaceId, PostgresTarget};
+use types::{Destination, ExecutionId, IntentId, LogIndex, NamespaceId};
 
-use crate::connectors::retry::CallGuard;
 use crate::connectors::{self, Outcome};
 use crate::context::Context;
-use crate::expected::Expected;
-use crate::material::material;
 use crate::meters::ExecutorMeters;
 use crate::scheduler::breakers::{Health, HealthSignal};
-use crate::scheduler::guard::OfOrder;
 use crate::scheduler::in_flight::InFlight;
 use crate::scheduler::lanes::LaneId;
 use crate::scheduler::queues::Job;
 use crate::scheduler::report::{counted, log, not_started, reported};
-use crate::scheduler::rollbacks::{self, RollbackTurns};
+use crate::scheduler::rollbacks::RollbackTurns;
 use crate::scheduler::spans;
 use crate::scheduler::waiting::Waiting;
 
@@ -61,7 +55,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) waiting: Waiting,
     pub(crate) meters: Arc<ExecutorMeters>,
     health: Health,
-    rollbacks: RollbackTurns,
+    pub(super) rollbacks: RollbackTurns,
     /// Calls that were started here and have no committed outcome: none is started twice.
     begun: Mutex<HashSet<ExecutionId>>,
     pub(super) in_flight: InFlight,
@@ -69,21 +63,6 @@ pub(crate) struct LeaderTerm {
     succeeded: Mutex<Vec<Job>>,
     /// Freezes are being settled.
     settling: AtomicBool,
-}
-
-/// The claim under which a call is made.
-struct CallClaim<'a> {
-    intent: IntentId,
-    fence: LogIndex,
-    attempt: u32,
-    account: Option<&'a str>,
-}
-
-impl<'a> CallClaim<'a> {
-    fn of(order: &'a OrderRow) -> Self {
-        let OrderRow { intent, fence, attempt, .. } = *order;
-        Self { intent, fence, attempt, account: order.account.as_deref() }
-    }
 }
 
 /// How an attempt leaves its intent.
@@ -289,10 +268,8 @@ impl LeaderTerm {
         let trace = span.context();
         let (ended, result, why) = match work {
             Ok(Some(work)) => {
-                let by = CallClaim::of(order);
-                let wanted = OfOrder { leader_term: self, namespace, order };
-                let outcome =
-                    spans::within(trace, self.call(&work, destination, by, &wanted)).await;
+                let call = self.call(work, destination, order);
+                let outcome = spans::within(trace, call).await;
                 let outcome = self.wait_if_unreachable(outcome, destination);
                 signal = HealthSignal::of(&outcome);
                 reported(outcome, &self.gate, destination)
@@ -353,50 +330,6 @@ impl LeaderTerm {
         }
     }
 
-    async fn call(
-        &self,
-        work: &Work,
-        destination: &Destination,
-        CallClaim { intent, fence, attempt, account }: CallClaim<'_>,
-        wanted: &dyn CallGuard,
-    ) -> Outcome {
-        let expected = match self.expected(work.namespace, work, destination) {
-            Ok(expected) => expected,
-            Err(error) => return Outcome::NotReady { why: error.to_string() },
-        };
-        let (namespace, material) = (&work.namespace_name, &material(work));
-        let expected = &expected;
-        let order =
-            connectors::Order { namespace, intent, fence, attempt, material, expected, account };
-        let writer = self.writer(destination);
-        let call = connectors::call(connectors::of(&writer), &self.context, &order, wanted);
-        if *expected != Expected::OwnWords {
-            return call.await;
-        }
-        let _turn = self.rollbacks.wait_for_turn(work.namespace, destination).await;
-        rollbacks::outcome(call.await, work, attempt)
-    }
-
-    /// The connector of a destination. Triggers and cascades are not limited until the feature
-    /// level lets a destination declare them.
-    fn writer<'d>(&self, destination: &'d Destination) -> Cow<'d, Connector> {
-        let is_below = |needed| self.gate.feature_level().is_ok_and(|level| level < needed);
-        match destination.writer() {
-            Connector::Postgres(target) if is_below(SQL_EFFECTS_LEVEL) => {
-                let mut target = target.clone();
-                target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
-                Cow::Owned(Connector::Postgres(target))
-            }
-            // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
-            Connector::Rest(target) if is_below(CONDITIONAL_WRITES_LEVEL) => {
-                let mut target = target.clone();
-                target.ignores_etags = true;
-                Cow::Owned(Connector::Rest(target))
-            }
-            unchanged => Cow::Borrowed(unchanged),
-        }
-    }
-
     /// Whether no freeze covers a call, as of the state applied here.
     pub(super) fn is_free(&self, namespace: NamespaceId, order: &OrderRow) -> bool {
         let (intent, execution) = (order.intent, order.id);
@@ -439,14 +372,6 @@ impl LeaderTerm {
         }
         let taken_back = self.in_flight.take_back(&mut freezes);
         self.gate.settle_freezes(self.epoch, freezes, taken_back).await
-    }
-
-    /// A planted bug: the call is made before its claim.
-    async fn call_first(&self, namespace: NamespaceId, intent: IntentId) {
-        let Ok(Some(work)) = self.gate.work(namespace, intent) else { return };
-        let Ok(Some(serving)) = self.serving(namespace, intent) else { return };
-        let by = CallClaim { intent, fence: self.epoch, attempt: 1, account: None };
-        _ = self.call(&work, &serving, by, &|| self.begins()).await;
     }
 
     /// Reports how an attempt ended until it is acknowledged, or until another executor has to.

@@ -2,6 +2,7 @@
 
 pub(crate) mod attempt;
 pub(crate) mod breakers;
+mod calling;
 mod dispatch;
 mod guard;
 pub(crate) mod in_flight;

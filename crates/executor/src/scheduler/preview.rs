@@ -8,10 +8,11 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use gate::restore::StatementTable;
 use gate::{Gate, GateError, Read, Work, count_changes};
 use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use tokio::time::{sleep, timeout};
-use types::levels::{SQL_EFFECTS_LEVEL, UNDO_LEVEL};
+use types::levels::{SQL_EFFECTS_LEVEL, UNDO_LEVEL, WRITE_EFFECTS_LEVEL};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
@@ -63,6 +64,8 @@ impl LeaderTerm {
         let serving = self.serving(namespace, intent)?;
         let (Some(reading), Some(work)) = (reading, work) else { return Ok(AttemptResult::Done) };
         let connector = serving.as_ref().map_or(&Connector::Worker, |serving| serving.writer());
+        let table = StatementTable::from_proposal(&work.content.proposal);
+        let connector = &*StatementTable::writer(table.as_ref(), connector);
         let mut span = spans::preview(&work);
         let rows =
             spans::within(span.context(), self.rows_with_patience(&work, connector, reading));
@@ -144,12 +147,16 @@ impl LeaderTerm {
         let measured = last.as_ref().and_then(|last| last.measured.as_deref());
         let counted = connector.preview_statement(&self.context, (namespace, &material), measured);
         if let Some(mut chunk) = counted.await? {
-            // An older node may run the statement, and would not compare its rows.
-            if self.gate.feature_level().map_err(|_| Stopped::Void)? < SQL_EFFECTS_LEVEL {
+            let level = self.gate.feature_level().map_err(|_| Stopped::Void)?;
+            // An older node may run the statement, and would neither compare nor keep its rows.
+            if level < SQL_EFFECTS_LEVEL {
                 chunk.tables.iter_mut().for_each(AffectedTable::forget_rows);
             }
-            let records = chunk.affected().unwrap_or_default();
-            keeping.counts = DiffCounts { records, changed_records: records, ..keeping.counts };
+            if level < WRITE_EFFECTS_LEVEL {
+                chunk.summary = None;
+                chunk.rows.iter_mut().for_each(|row| row.after = None);
+            }
+            keeping.counts = statement_counts(&chunk);
             keeping.chunk = chunk;
             self.keep(&mut keeping).await?;
             return Ok(keeping.read());
@@ -188,6 +195,18 @@ impl LeaderTerm {
             }
             sleep(REPORT_AGAIN_AFTER).await;
         }
+    }
+}
+
+fn statement_counts(preview: &TargetRows) -> DiffCounts {
+    let records = preview.affected().unwrap_or_default();
+    let statement = preview.summary.as_ref().and_then(|summary| summary.statement.as_ref());
+    DiffCounts {
+        records,
+        unknown: 0,
+        changed_records: records,
+        changed_fields: statement.map_or(0, |one| one.changed_fields),
+        cleared_fields: statement.map_or(0, |one| one.cleared_fields),
     }
 }
 
@@ -235,14 +254,15 @@ impl<'g> PreviewWriter<'g> {
         count_changes(&mut self.counts, asked, before.as_ref(), wrote.as_ref());
         let before = row.found.then(|| row.before.text());
         let literals = row.literals.filter(|_| self.keeps_literals);
-        let bytes = row.id.len() + before.iter().chain(&literals).map(String::len).sum::<usize>();
-        self.bytes += bytes;
-        self.bytes_in_all += bytes;
+        let row =
+            TargetRow { id: row.id, before, whole: row.whole, literals, ..Default::default() };
+        self.bytes += row.bytes();
+        self.bytes_in_all += row.bytes();
         if self.bytes_in_all > ROWS_BYTES_MAX {
             let mib = ROWS_BYTES_MAX >> 20;
             return Err(refused(format!("its rows hold more than {mib} MiB")));
         }
-        self.chunk.rows.push(TargetRow { id: row.id, before, whole: row.whole, literals });
+        self.chunk.rows.push(row);
         Ok(())
     }
 

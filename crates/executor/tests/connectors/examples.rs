@@ -87,6 +87,7 @@ async fn attempt(
         material: &material,
         expected: &Expected::Anything,
         account: account.as_deref(),
+        effects: None,
     };
     call(connectors::of(&destination.connector), &context(secrets), &order, &|| true).await
 }

@@ -3,7 +3,9 @@
 use futures::future::BoxFuture;
 use ledger::AgentRow;
 use serde_json::{Map, Value};
-use types::{Destination, IntentId, LookupRequest, LookupResult, NamespaceId, Proposal};
+use types::{
+    Destination, IntentId, LookupRequest, LookupResult, NamespaceId, PostgresTarget, Proposal,
+};
 
 /// The current fields of each record, `None` if it does not exist; or why they were not read.
 pub type CurrentRows = Result<Vec<Option<Map<String, Value>>>, String>;
@@ -15,7 +17,7 @@ pub struct RecordsToRead<'a> {
     pub resource: &'a str,
     /// An intent that wrote some of them. Requests to the target name it.
     pub intent: IntentId,
-    /// The metadata that the destination's templates read.
+    /// The metadata of the rollback.
     pub metadata: &'a Map<String, Value>,
     /// Entries of a rollback's `records`.
     pub records: &'a [Value],
@@ -63,11 +65,11 @@ pub trait LookupReader: Send + Sync {
         Box::pin(async { Err("this node does not read records".to_owned()) })
     }
 
-    /// How a destination's table is related to others; `None` if that is not known.
+    /// How a table is related to others; `None` if that is not known.
     fn table_facts<'a>(
         &'a self,
         _namespace: NamespaceId,
-        _destination: &'a Destination,
+        _table: &'a PostgresTarget,
     ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async { None })
     }

@@ -1,5 +1,7 @@
 //! Rollbacks: builds the intent that restores what another one changed.
 
+use std::sync::Arc;
+
 use ledger::{Read, Refusal, Reply, RequestKey, query};
 use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
@@ -32,7 +34,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn roll_back(
-        &self,
+        self: &Arc<Self>,
         caller: &Caller,
         id: IntentId,
         reason: Option<String>,
@@ -48,7 +50,7 @@ impl Gate {
     }
 
     async fn submit_rollback(
-        &self,
+        self: &Arc<Self>,
         caller: &Caller,
         id: IntentId,
         reason: Option<String>,
@@ -64,6 +66,7 @@ impl Gate {
         let (source, point) = self.read(Freshness::default(), read).await?;
         let request = match source {
             Source::Records { history, phase, earlier, last } => {
+                let (history, _) = self.with_later_writes(caller, history).await?;
                 let bytes = history.bytes();
                 let build = move || restore(history, id, earlier, last.is_none(), reason);
                 let request = self.pool().run(bytes, build).await?;
@@ -103,6 +106,10 @@ impl Source {
         }
         let (mut history, phase) = (History::default(), head.phase);
         Ok(match history.add(state, namespace, &head)? {
+            // An agent would read the rows of its statement in the rollback.
+            None if history.is_statement(id) && !caller.agent.role.may_decide() => {
+                Self::Refused(Refusal::NoRows { id })
+            }
             None => {
                 let may_repeat = query::feature_level(state)? >= UNDO_LEVEL;
                 let earlier =
@@ -123,7 +130,7 @@ impl Source {
                 let (resource, payload) = (content.proposal.destination, json!({ "records": [] }));
                 Self::Ready(Box::new(rollback_request(resource, id, payload, Map::new(), None)))
             }
-            Some(Unrestorable::Statement | Unrestorable::NoRows) => {
+            Some(Unrestorable::Statement { .. } | Unrestorable::NoRows) => {
                 match guarded_rollback::request(state, namespace, &head, reason)? {
                     Some(request) => Self::Ready(Box::new(request)),
                     None => Self::Refused(Refusal::NoRows { id }),

@@ -36,6 +36,7 @@ pub(crate) struct Material {
     /// The policies of the submit, if it is still open.
     first_policies: Option<Arc<PolicySet>>,
     has_rows: bool,
+    is_irreversible: bool,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
     /// Whether its look-ups are retried, after which a standing approval may cover it too.
@@ -55,6 +56,7 @@ pub(crate) type Chunks = (u32, u32);
 pub(crate) struct Reading {
     rows: Vec<TargetRow>,
     affected: Option<u64>,
+    is_irreversible: bool,
 }
 
 impl Reading {
@@ -64,12 +66,17 @@ impl Reading {
         intent: IntentId,
         chunks: Chunks,
     ) -> Result<Self, GateError> {
-        let affected = match chunks {
-            // A statement has one chunk.
-            (number, 1) => query::preview_rows(state, namespace, intent, (number, 0))?.affected(),
-            _ => None,
-        };
-        Ok(Self { rows: query::all_preview_rows(state, namespace, intent, chunks)?, affected })
+        let (number, count) = chunks;
+        let first = query::preview_rows(state, namespace, intent, (number, 0))?;
+        let affected = first.affected();
+        // The preview of a statement has no summary below feature level 17.
+        let is_irreversible =
+            first.summary.map_or(affected.is_some(), |summary| summary.obstacle().is_some());
+        let mut rows = first.rows;
+        for chunk in 1..count {
+            rows.extend(query::preview_rows(state, namespace, intent, (number, chunk))?.rows);
+        }
+        Ok(Self { rows, affected, is_irreversible })
     }
 }
 
@@ -99,6 +106,7 @@ impl Material {
             agent: query::agent(state, namespace, head.agent)?,
             now: content.decision.grounds.map_or(head.submitted_at, |grounds| grounds.now),
             has_rows: false,
+            is_irreversible: false,
             is_held: head.phase == Phase::Held,
             is_retried: false,
             is_count_measured: false,
@@ -135,7 +143,8 @@ impl Material {
     }
 
     /// Puts the target's rows into the payload.
-    pub(crate) fn add_reading(&mut self, Reading { rows, affected }: Reading) {
+    pub(crate) fn add_reading(&mut self, Reading { rows, affected, is_irreversible }: Reading) {
+        self.is_irreversible = is_irreversible;
         // Rules on counts use the larger of the stated count and their own, so the rows that a
         // statement affects are stated here.
         let claim = self.proposal.record_count_claim;
@@ -172,6 +181,7 @@ impl Material {
                 submitted: self.submitted.as_deref(),
                 write_time: self.write_time,
                 target: None,
+                is_irreversible: self.is_irreversible,
             },
         }
     }

@@ -1,13 +1,12 @@
 //! What a connector has reported about the records of an intent.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
-use ledger::{Head, Read, query};
+use ledger::{Fault, Head, Read, query};
 use serde_json::{Map, Value};
 use types::{NamespaceId, Phase};
 
-use crate::errors::GateError;
+use super::report::{FieldList, RecordValues, WriteReport};
 
 /// The result of an intent's last attempt, as it is stored.
 #[derive(Clone, Default)]
@@ -18,7 +17,7 @@ pub(super) struct Report {
     pub(super) has_succeeded: bool,
 }
 
-/// A parsed [`Report`].
+/// A [`WriteReport`] in which records can be looked up.
 pub(super) struct Account {
     /// Whether it is known which fields were written. Otherwise any of them may have been.
     pub(super) is_exact: bool,
@@ -26,26 +25,19 @@ pub(super) struct Account {
     /// Why the target refused the first records, by their positions.
     refusals: BTreeMap<usize, String>,
     /// The positions of all refused records.
-    refused: Vec<RangeInclusive<usize>>,
+    refused: Vec<[usize; 2]>,
     /// The positions of the written records, from 1 and ascending; `None` means all.
-    written: Option<Vec<RangeInclusive<usize>>>,
-    /// The fields that were skipped because others had changed them.
+    written: Option<Vec<[usize; 2]>>,
+    pub(super) records: u64,
     pub(super) left: FieldsByRecord,
-    /// The fields whose new values the target accepted and dropped.
     pub(super) ignored: FieldsByRecord,
-    /// What the target stored in place of the values that were sent.
+    pub(super) unrestored: FieldsByRecord,
     pub(super) kept_as: ValuesByRecord,
-    /// The values of columns that an insert did not set, unless `generated` has others.
     pub(super) defaults: Map<String, Value>,
-    /// What the target stored in fields that were not set.
     pub(super) generated: ValuesByRecord,
-    /// What those fields were before an update.
     pub(super) replaced: ValuesByRecord,
-    /// The SQL text of overwritten values that JSON does not express.
     pub(super) literals: ValuesByRecord,
-    /// The columns of inserted rows that the destination's view does not show.
     pub(super) hidden: Vec<String>,
-    /// The fields in `kept_as` that the target rewrites on every update.
     pub(super) rewritten: Vec<String>,
 }
 
@@ -64,7 +56,7 @@ impl Report {
         state: &dyn Read,
         namespace: NamespaceId,
         head: &Head,
-    ) -> Result<Self, GateError> {
+    ) -> Result<Self, Fault> {
         let Some(id) = head.execution else { return Ok(Self::default()) };
         let Some(order) = query::order(state, namespace, id)? else { return Ok(Self::default()) };
         Ok(Self {
@@ -76,53 +68,42 @@ impl Report {
 }
 
 impl Account {
-    pub(super) fn new(report: &Report) -> Self {
-        let result = report.result.as_deref().and_then(|text| serde_json::from_str(text).ok());
+    /// With a report that cannot be read, any record may have been written.
+    pub(super) fn new(stored: &Report) -> Self {
+        let result = stored.result.as_deref().and_then(|text| serde_json::from_str(text).ok());
         let result: Value = result.unwrap_or_default();
-        // A failure has the account next to its error.
-        let account = result.get("answer").unwrap_or(&result);
-        let position = |value: &Value| usize::try_from(value.as_u64()?).ok();
-        let range = |range: &Value| Some(position(&range[0])?..=position(&range[1])?);
-        let written = account["written"].as_array().filter(|_| report.is_final);
-        let left = FieldsByRecord::new(&account["left"]);
-        let is_recovered = account["written_before"] == true && account["compared"] != true;
-        let refusals = items(&account["answers"]).filter_map(|one| {
-            let why = match one["error"].as_str() {
-                Some(error) => error.to_owned(),
-                None if one["http_status"].as_u64()? < 400 => {
-                    format!("the target refused it: {}", one["body"])
-                }
-                None => format!("the target refused it with status {}", one["http_status"]),
-            };
-            Some((position(&one["record"])?, why))
-        });
+        let report = WriteReport::from_result(&result);
+        let (is_read, report) = (report.is_some(), report.unwrap_or_default());
+        let written = report.written.filter(|_| stored.is_final);
+        let left = FieldsByRecord::new(&report.left);
+        let is_recovered = report.written_before == Some(true) && !report.compared;
         Self {
-            refusals: refusals.collect(),
-            is_exact: report.is_final
-                && (report.has_succeeded || written.is_some())
+            is_exact: is_read
+                && stored.is_final
+                && (stored.has_succeeded || written.is_some())
                 && left.is_complete
                 && !is_recovered,
             error: result["error"].as_str().map(str::to_owned),
-            written: written.map(|ranges| ranges.iter().filter_map(range).collect()),
+            refusals: report.answers.iter().flatten().filter_map(refusal).collect(),
+            refused: report.refused.unwrap_or_default(),
+            written,
+            records: report.records,
             left,
-            ignored: FieldsByRecord::new(&account["ignored"]),
-            refused: items(&account["refused"]).filter_map(range).collect(),
-            kept_as: ValuesByRecord::new(&account["kept_as"]),
-            generated: ValuesByRecord::new(&account["generated"]),
-            replaced: ValuesByRecord::new(&account["replaced"]),
-            literals: ValuesByRecord::new(&account["literals"]),
-            hidden: names(&account["hidden"]),
-            rewritten: names(&account["rewritten"]),
-            defaults: account["defaults"].as_object().cloned().unwrap_or_default(),
+            ignored: FieldsByRecord::new(&report.ignored),
+            unrestored: FieldsByRecord::new(&report.unrestored),
+            kept_as: ValuesByRecord::new(report.kept_as),
+            generated: ValuesByRecord::new(report.generated),
+            replaced: ValuesByRecord::new(report.replaced),
+            literals: ValuesByRecord::new(report.literals),
+            hidden: report.hidden,
+            rewritten: report.rewritten,
+            defaults: report.defaults,
         }
     }
 
     /// Whether the record at this index may have been written.
     pub(super) fn has_written(&self, index: usize) -> bool {
-        self.written.as_ref().is_none_or(|ranges| {
-            let next = ranges.partition_point(|range| *range.end() <= index);
-            ranges.get(next).is_some_and(|range| range.contains(&(index + 1)))
-        })
+        self.written.as_ref().is_none_or(|ranges| includes(ranges, index + 1))
     }
 
     /// Why the record at this index was not written, or else why the intent failed.
@@ -131,7 +112,7 @@ impl Account {
         match self.refusals.get(&position) {
             Some(why) => Some(why.as_str()),
             // The intent's error may be about another record.
-            None if self.refused.iter().any(|range| range.contains(&position)) => {
+            None if includes(&self.refused, position) => {
                 Some("the target refused it; see the rollback's result")
             }
             None => self.error.as_deref(),
@@ -140,11 +121,8 @@ impl Account {
 }
 
 impl ValuesByRecord {
-    fn new(listed: &Value) -> Self {
-        let records = items(listed).filter_map(|one| {
-            Some((one["id"].as_str()?.to_owned(), one["fields"].as_object()?.clone()))
-        });
-        Self(records.collect())
+    fn new(listed: Vec<RecordValues>) -> Self {
+        Self(listed.into_iter().map(|one| (one.id, one.fields)).collect())
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -161,18 +139,22 @@ impl ValuesByRecord {
 }
 
 impl FieldsByRecord {
-    pub(super) fn new(listed: &Value) -> Self {
+    pub(super) fn new(listed: &FieldList) -> Self {
         let mut fields: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         let mut count = 0;
-        for (id, field) in listed_fields(listed) {
+        for (id, field) in listed.entries() {
             fields.entry(id.to_owned()).or_default().insert(field.to_owned());
             count += 1;
         }
-        Self { fields, is_complete: count >= listed["count"].as_u64().unwrap_or(0) }
+        Self { fields, is_complete: count >= listed.count }
     }
 
     pub(super) fn has_record(&self, id: &str) -> bool {
         self.fields.contains_key(id)
+    }
+
+    pub(super) fn of_record(&self, id: &str) -> impl Iterator<Item = &str> {
+        self.fields.get(id).into_iter().flatten().map(String::as_str)
     }
 
     pub(super) fn has(&self, id: &str, field: &str) -> bool {
@@ -180,20 +162,8 @@ impl FieldsByRecord {
     }
 }
 
-/// The record's id and the field's name of each entry in a report's `left` or `ignored`.
-#[must_use]
-pub fn listed_fields(listed: &Value) -> Vec<(&str, &str)> {
-    let first = items(&listed["fields"]);
-    let mut all: Vec<_> =
-        first.filter_map(|one| one["id"].as_str().zip(one["field"].as_str())).collect();
-    for (field, ids) in listed["more"].as_object().into_iter().flatten() {
-        all.extend(items(ids).filter_map(|id| Some((id.as_str()?, field.as_str()))));
-    }
-    all
-}
-
 /// The text by which reports name a record.
-pub(super) fn id_text(id: &Value) -> String {
+pub(crate) fn id_text(id: &Value) -> String {
     id.as_str().map_or_else(|| id.to_string(), str::to_owned)
 }
 
@@ -206,10 +176,19 @@ pub(super) fn records(payload: &[u8]) -> Vec<Value> {
     }
 }
 
-fn names(list: &Value) -> Vec<String> {
-    items(list).filter_map(Value::as_str).map(str::to_owned).collect()
+/// The position of a refused record, and the reason.
+fn refusal(answer: &Value) -> Option<(usize, String)> {
+    let why = match answer["error"].as_str() {
+        Some(error) => error.to_owned(),
+        None if answer["http_status"].as_u64()? < 400 => {
+            format!("the target refused it: {}", answer["body"])
+        }
+        None => format!("the target refused it with status {}", answer["http_status"]),
+    };
+    Some((usize::try_from(answer["record"].as_u64()?).ok()?, why))
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
+fn includes(ranges: &[[usize; 2]], position: usize) -> bool {
+    let next = ranges.partition_point(|[_, last]| *last < position);
+    ranges.get(next).is_some_and(|[first, _]| *first <= position)
 }

@@ -22,6 +22,8 @@ pub(super) struct Chain<'w> {
     pub(super) is_in_doubt: bool,
     /// Whether any write has named the field in its `set`.
     pub(super) is_set: bool,
+    /// Whether a write of somebody else has set the last value again.
+    pub(super) is_superseded: bool,
 }
 
 impl Cell {
@@ -38,7 +40,7 @@ impl PartialEq for Cell {
 
 impl<'w> Chain<'w> {
     pub(super) fn new(write: &'w Write) -> Self {
-        Self { values: Vec::new(), write, is_in_doubt: false, is_set: false }
+        Self { values: Vec::new(), write, is_in_doubt: false, is_set: false, is_superseded: false }
     }
 
     pub(super) fn first(&self) -> Option<&Cell> {

@@ -2,21 +2,24 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use payload_views::diff::operation;
 use serde_json::Value;
 use tokio::time::{Instant, timeout_at};
 use types::limits::ROWS_AT_A_TIME;
-use types::{Connector, Destination, NamespaceId, Operation};
+use types::{Connector, NamespaceId, Operation, PostgresTarget};
 
 use super::aliases::Aliases;
 use super::history::History;
-use super::net::NetChange;
+use super::place::StatementTable;
 use super::results::{RecordResult, RecordState};
+use super::timeline::NetChange;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::lookup_reader::{CurrentRows, RecordsToRead, TableFacts};
+use crate::people::caller::Caller;
 
 /// How long a plan waits for targets to describe their tables.
 const READING_MAX: Duration = Duration::from_secs(10);
@@ -61,6 +64,20 @@ impl Gate {
         results
     }
 
+    /// Adds the later writes of others to a history, and says whether all were checked.
+    pub(crate) async fn with_later_writes(
+        self: &Arc<Self>,
+        caller: &Caller,
+        mut history: History,
+    ) -> Result<(History, bool), GateError> {
+        let namespace = caller.namespace;
+        let reading = self.read_aside(caller.reader(), move |_, state, _| {
+            let is_complete = history.add_later_writes(state, namespace)?;
+            Ok((history, is_complete))
+        });
+        reading.await
+    }
+
     /// The net changes of some writes, grouped by resource in an order that foreign keys permit.
     /// Where a target does not tell its foreign keys, the resource written last comes first.
     pub(crate) async fn ordered_changes(
@@ -69,19 +86,20 @@ impl Gate {
         history: History,
     ) -> Result<Vec<NetChange>, GateError> {
         let deadline = Instant::now() + READING_MAX;
-        let resources = history.resources();
+        let places = history.places();
         let (mut tables, mut aliases) = (Vec::new(), Aliases::default());
-        for &resource in &resources {
-            let serving = self.serving(namespace, resource)?.filter(|_| resources.len() > 1);
+        for place in &places {
+            let serving = self.serving(namespace, &place.resource)?.filter(|_| places.len() > 1);
             let Some(serving) = serving else { continue };
-            match serving.writer() {
+            let table = StatementTable::from_metadata(&place.metadata);
+            match &*StatementTable::writer(table.as_ref(), serving.writer()) {
                 Connector::Postgres(target) => {
-                    let facts = timeout_at(deadline, self.table_facts(namespace, &serving)).await;
-                    tables.push((resource.to_owned(), target.key.clone(), facts.ok().flatten()));
+                    let facts = timeout_at(deadline, self.table_facts(namespace, target)).await;
+                    tables.push((place.route.clone(), target.key.clone(), facts.ok().flatten()));
                 }
                 Connector::Rest(target) => {
                     let urls = target.requests().map(|(_, request)| fixed_part(&request.url));
-                    aliases.add(resource, "", urls.into());
+                    aliases.add(&place.route, "", urls.into());
                 }
                 _ => {}
             }
@@ -107,7 +125,11 @@ impl Gate {
         reader.read_records(namespace, &serving, read).await
     }
 
-    async fn table_facts(&self, namespace: NamespaceId, table: &Destination) -> Option<TableFacts> {
+    async fn table_facts(
+        &self,
+        namespace: NamespaceId,
+        table: &PostgresTarget,
+    ) -> Option<TableFacts> {
         self.lookup_reader.get()?.table_facts(namespace, table).await
     }
 }
@@ -124,14 +146,14 @@ pub(super) fn in_order(
 ) -> Vec<NetChange> {
     let deepest = depths.values().copied().max().unwrap_or(0);
     let group = |change: &NetChange| {
-        (change.resource.clone(), Value::Object(change.metadata.clone()).to_string())
+        (change.route.clone(), Value::Object(change.metadata.clone()).to_string())
     };
     let mut firsts = BTreeMap::new();
     for (index, change) in changes.iter().enumerate() {
         firsts.entry(group(change)).or_insert(index);
     }
     changes.sort_by_cached_key(|change| {
-        let depth = depths.get(&change.resource).copied().unwrap_or(0);
+        let depth = depths.get(&change.route).copied().unwrap_or(0);
         let pass = if operation(&change.record) == Operation::Delete && depth < deepest {
             Pass::ChildrenFirst(Reverse(depth))
         } else {

@@ -2,12 +2,12 @@
 //!
 //! Hints are a member of `before`, so neither rules nor older nodes take them for a written field.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use payload_views::diff::{is_same, operation};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
-use types::{Operation, RestTarget};
+use types::{Digest, Operation, RestTarget};
 
 use super::account::Account;
 
@@ -24,11 +24,34 @@ pub struct Hints {
     /// The other fields that the writes sent to a target that may replace a record as a whole.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub resent: Vec<String>,
+    /// The [fingerprints](Self::fingerprint) of the fields that such a target had after the writes
+    /// although they did not send them, if that was measured.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unsent: Option<BTreeMap<String, String>>,
+    /// The other fields that the target changed along with the writes, if that was measured. Those
+    /// that the rollback may not show have no values.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reactions: Option<BTreeMap<String, Option<Reaction>>>,
+    /// The fields that somebody else has written through the gate since, whatever they hold now.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub superseded: BTreeSet<String>,
     /// The fields that the target filled in, and none of the writes set.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(super) generated: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) remainder: Option<Remainder>,
+}
+
+/// A value that a trigger changed along with a write.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub struct Reaction {
+    /// What it was before.
+    pub before: Value,
+    /// The SQL text of that, if JSON does not express it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub literal: Option<String>,
+    /// What the write left.
+    pub after: Value,
 }
 
 /// What a rollback does not undo, because somebody else acted between the writes.
@@ -49,6 +72,12 @@ impl Hints {
     #[must_use]
     pub fn needs_resending(target: &RestTarget) -> bool {
         target.write.method == "PUT"
+    }
+
+    /// A short text that is equal for equal values.
+    #[must_use]
+    pub fn fingerprint(value: &Value) -> String {
+        types::hex(&Digest::of(payloads::json::canonical(value).as_bytes()).0[..8])
     }
 
     pub(super) fn from_record(record: &Value) -> Self {
@@ -81,5 +110,30 @@ impl Remainder {
                  this undo afterwards"
             }
         }
+    }
+}
+
+/// Whether a change looks like that of a field which every write renews: a time or a version.
+#[must_use]
+pub fn looks_renewed(before: &Value, after: &Value) -> bool {
+    let is_time = |value: &Value| {
+        let date = value.as_str().and_then(|text| text.as_bytes().get(..10));
+        let fits = |(at, byte): (usize, &u8)| match at {
+            4 | 7 => *byte == b'-',
+            _ => byte.is_ascii_digit(),
+        };
+        date.is_some_and(|date| date.iter().enumerate().all(fits))
+    };
+    let has_grown = before.as_u64().zip(after.as_u64()).is_some_and(|(old, new)| new > old);
+    has_grown || (is_time(before) && is_time(after))
+}
+
+/// Whether a field has nothing that could be lost.
+#[must_use]
+pub fn is_blank(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.is_empty(),
+        Value::Object(members) => members.is_empty(),
+        _ => payloads::text::path::is_missing(value),
     }
 }

@@ -7,19 +7,29 @@ mod account;
 mod aliases;
 mod chain;
 mod current;
+mod edit;
+mod effect;
 mod hints;
 mod history;
+mod later;
 mod net;
+mod place;
+mod report;
 mod results;
 #[cfg(test)]
 mod tests;
+mod timeline;
 mod write;
 
 pub use crate::intents::lookup_reader::{CurrentRows, RecordsToRead, TableFacts};
-pub use account::listed_fields;
-pub use hints::Hints;
-pub use history::{History, Unrestorable};
-pub use net::NetChange;
+pub(crate) use account::id_text;
+pub use effect::{effect_summary, statement_rows};
+pub use hints::{Hints, Reaction, is_blank, looks_renewed};
+pub use history::History;
+pub use place::StatementTable;
+pub use report::{FieldList, FieldOfRecord, RecordValues, WriteReport};
 pub use results::{
     FieldResult, RecordResult, RecordState, RollbackOutcome, has_left_everything, rollback_results,
 };
+pub use timeline::NetChange;
+pub use write::Unrestorable;

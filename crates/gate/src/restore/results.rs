@@ -1,13 +1,15 @@
 //! The state of each record of a rollback: by the target's values before it runs, and by its report
 //! afterwards.
 
-use ledger::{Head, Read, query};
+use ledger::{Head, Read, SideEffect, query};
 use payload_views::diff::{is_same, operation};
 use serde_json::{Map, Value};
 use types::{NamespaceId, Operation, Phase};
 
 use super::account::{Account, FieldsByRecord, Report, id_text, records};
-use super::hints::{Hints, Remainder};
+use super::effect::effect_summary;
+use super::hints::{Hints, Remainder, looks_renewed};
+use super::report::WriteReport;
 use crate::errors::GateError;
 
 const CHANGED: &str = "it has been changed since";
@@ -15,6 +17,8 @@ const ROW_CHANGED: &str =
     "it has been changed since, and stays unless the table rewrites those fields on every update";
 const DELETED: &str = "it has been deleted since";
 const CHANGED_OR_DELETED: &str = "it has been changed or deleted since";
+const SUPERSEDED: &str =
+    "a later write has set it again; to undo that write too, select both together";
 const TAKEN: &str = "another record has its id now";
 const NOT_REPORTED: &str = "it is not known whether the rollback wrote it";
 
@@ -68,6 +72,8 @@ pub struct RollbackOutcome {
     pub(super) phase: Phase,
     pub(super) has_written: bool,
     pub(super) report: Report,
+    /// The rows that triggers and cascades changed when it ran.
+    pub side_effects: Vec<SideEffect>,
 }
 
 /// The result for each record of a rollback; none if it is redacted or has no records.
@@ -86,7 +92,9 @@ pub fn rollback_results(
 /// Whether a connector's answer says that a rollback with this payload has restored nothing.
 #[must_use]
 pub fn has_left_everything(payload: &[u8], answer: &Value) -> bool {
-    answer.get("left").map(FieldsByRecord::new).is_some_and(|left| {
+    let left = WriteReport::from_result(answer).map(|report| report.left);
+    left.filter(|left| left.count > 0).is_some_and(|left| {
+        let left = FieldsByRecord::new(&left);
         records(payload).iter().all(|record| RecordResult::pending(record).is_all_in(&left))
     })
 }
@@ -98,7 +106,8 @@ impl RollbackOutcome {
     /// [`GateError::Fault`].
     pub fn read(state: &dyn Read, namespace: NamespaceId, head: &Head) -> Result<Self, GateError> {
         let report = Report::read(state, namespace, head)?;
-        Ok(Self { phase: head.phase, has_written: head.has_written(), report })
+        let side_effects = effect_summary(state, namespace, head)?.unwrap_or_default().side_effects;
+        Ok(Self { phase: head.phase, has_written: head.has_written(), report, side_effects })
     }
 
     /// The result for each record of the rollback's payload.
@@ -123,6 +132,7 @@ impl RollbackOutcome {
         let is_written = self.has_written && account.has_written(index);
         if record.is_all_in(&account.left) || is_written && account.left.has_record(id) {
             let reason = match record.operation {
+                _ if !Hints::from_record(entry).superseded.is_empty() => SUPERSEDED,
                 Operation::Insert => TAKEN,
                 Operation::Update => CHANGED_OR_DELETED,
                 Operation::Delete => CHANGED,
@@ -152,7 +162,8 @@ impl RecordResult {
             current: None,
             changed: false,
         };
-        let fields = named.as_object().into_iter().flat_map(Map::keys).map(field).collect();
+        let names = named.as_object().into_iter().flat_map(Map::keys);
+        let fields = names.filter(|name| *name != Hints::MEMBER).map(field).collect();
         let id = id_text(&record["id"]);
         let reason = Hints::from_record(record).remainder.map(|one| one.reason().to_owned());
         Self { id, operation, state: RecordState::Pending, reason, fields }
@@ -179,6 +190,9 @@ impl RecordResult {
             let what = self.operation.name();
             failures.push(format!("the target does not show the {what}, so check it by hand"));
         }
+        failures.extend(account.unrestored.of_record(&self.id).map(|field| {
+            format!("the target changed `{field}` along with the write, so repair that by hand")
+        }));
         if is_insert && !account.hidden.is_empty() {
             let columns = account.hidden.join("`, `");
             failures.push(format!("the view does not show `{columns}`, so repair that by hand"));
@@ -194,16 +208,18 @@ impl RecordResult {
 
     /// Compares such an entry with its row at the target; `None` if there is no such row.
     pub(super) fn compared(record: &Value, row: Option<&Map<String, Value>>) -> Self {
-        let mut result = Self::pending(record);
+        let (mut result, hints) = (Self::pending(record), Hints::from_record(record));
         let Some(row) = row else {
             return match result.operation {
+                Operation::Insert if !hints.superseded.is_empty() => {
+                    result.with(RecordState::Changed, SUPERSEDED)
+                }
                 Operation::Insert => result,
                 Operation::Update => result.with(RecordState::Changed, DELETED),
                 Operation::Delete => Self { state: RecordState::Restored, ..result },
             };
         };
         let is_delete = result.operation == Operation::Delete;
-        let hints = Hints::from_record(record);
         // Only the step compares the SQL text of values.
         let mut is_restored = !is_delete && hints.literals.is_empty();
         for field in &mut result.fields {
@@ -212,7 +228,8 @@ impl RecordResult {
             // Two values may differ only in their SQL text.
             let is_as_written = expected.is_some_and(|value| is_same(value, current));
             let is_back = !is_delete && !is_as_written && is_same(current, &field.restores);
-            field.changed = !is_back && !is_as_written && expected.is_some();
+            let is_others = !is_as_written || hints.superseded.contains(&field.field);
+            field.changed = !is_back && is_others && expected.is_some();
             field.current = Some(current.clone());
             is_restored &= is_back;
         }
@@ -222,11 +239,28 @@ impl RecordResult {
             Self { state: RecordState::Restored, ..result }
         } else if result.operation == Operation::Insert {
             result.with(RecordState::Changed, TAKEN)
+        } else if !hints.superseded.is_empty() {
+            result.with(RecordState::Changed, SUPERSEDED)
         } else if result.fields.iter().any(|field| field.changed) {
             result.with(RecordState::Changed, if is_delete { ROW_CHANGED } else { CHANGED })
         } else {
-            result
+            result.with_reactions(&hints)
         }
+    }
+
+    /// Names the fields that are restored besides those of `set`.
+    fn with_reactions(mut self, hints: &Hints) -> Self {
+        let lasting = hints.reactions.iter().flatten().filter(|(_, values)| {
+            values.as_ref().is_some_and(|values| !looks_renewed(&values.before, &values.after))
+        });
+        let names: Vec<&str> = lasting.map(|(name, _)| name.as_str()).collect();
+        if !names.is_empty() {
+            let note =
+                format!("it also restores `{}`, which the table changed", names.join("`, `"));
+            self.reason =
+                Some(self.reason.map_or(note.clone(), |other| format!("{other}; {note}")));
+        }
+        self
     }
 
     pub(super) fn with(self, state: RecordState, reason: &str) -> Self {

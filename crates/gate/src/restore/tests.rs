@@ -10,7 +10,8 @@ use super::account::Report;
 use super::aliases::Aliases;
 use super::current::in_order;
 use super::net::net_changes;
-use super::write::Write;
+use super::place::Place;
+use super::write::{Role, Write};
 use super::{Hints, NetChange, RecordResult, RollbackOutcome};
 
 fn payload(record: &Value) -> Vec<u8> {
@@ -22,16 +23,14 @@ fn write(record: &Value, found: Option<u8>) -> Write {
     let before = found.map(|value| json!({ "a": value }).to_string());
     Write {
         intent: IntentId(1),
-        resource: "crm".into(),
-        metadata: Map::new(),
-        location: String::new(),
-        replaces_records: false,
+        place: Place::new("crm", None, "{}", None),
         order_key: None,
         payload: payload(record),
-        rows: vec![TargetRow { id: "7".into(), before, whole: None, literals: None }],
+        rows: vec![TargetRow { id: "7".into(), before, ..TargetRow::default() }],
+        measured: None,
         report: Report { result: None, is_final: true, has_succeeded: true },
         is_rollback: false,
-        is_selected: true,
+        role: Role::Selected,
     }
 }
 
@@ -62,11 +61,16 @@ fn delete(value: u8) -> Write {
 
 fn rollback(record: &Value) -> Write {
     let found = (record["op"] != "insert").then_some(98);
-    Write { is_rollback: true, is_selected: false, ..write(record, found) }
+    Write { is_rollback: true, role: Role::EarlierRollback, ..write(record, found) }
 }
 
 fn leaving(remainder: &str, mut record: Value) -> Option<Value> {
     record["before"][Hints::MEMBER] = json!({ "remainder": remainder });
+    Some(record)
+}
+
+fn superseded(mut record: Value) -> Option<Value> {
+    record["before"][Hints::MEMBER] = json!({ "superseded": ["a"] });
     Some(record)
 }
 
@@ -89,7 +93,8 @@ fn writes_of_one_record_have_one_net_change() {
     let unwritten = json!({ "answer": { "written": [[2, 3]] } });
     let rewritten = json!({ "kept_as": kept_as(4)["kept_as"], "rewritten": ["a"] });
     let in_doubt = |write| Write { report: Report::default(), ..write };
-    let selected = |write| Write { is_selected: true, ..write };
+    let selected = |write| Write { role: Role::Selected, ..write };
+    let other = |write| Write { role: Role::Other, ..write };
     let generated = write(&json!({ "op": "insert", "id": 7, "set": {} }), None);
     let cases = [
         (vec![update(70, 1), update(1, 2)],                            Some(changes(2, 70))),
@@ -104,6 +109,13 @@ fn writes_of_one_record_have_one_net_change() {
         (vec![insert(1), delete(5)],               leaving("row", inserts(5))),
         (vec![update(70, 1), insert(2)],           Some(deletes(2))),
         (vec![delete(70), update(5, 2)],           leaving("overwritten", changes(2, 5))),
+        // Somebody else wrote the same value through the gate.
+        (vec![update(70, 1), other(update(1, 1))],                     superseded(changes(1, 70))),
+        (vec![update(70, 1), other(update(1, 5))],                     Some(changes(1, 70))),
+        (vec![insert(1), other(update(1, 1))],                         superseded(deletes(1))),
+        (vec![delete(70), other(insert(5)), other(delete(5))],         superseded(inserts(70))),
+        (vec![update(70, 1), other(update(1, 1)), update(1, 2)],
+                                                   leaving("overwritten", changes(2, 1))),
         // A repeat reaches the writes before that.
         (vec![update(70, 1), update(5, 2), rollback(&changes(2, 5))],  Some(changes(1, 70))),
         (vec![insert(1), delete(5), rollback(&inserts(5))],            Some(deletes(1))),
@@ -135,7 +147,7 @@ fn writes_of_one_record_have_one_net_change() {
 
 #[test]
 fn writes_through_an_alias_are_undone_in_reverse_order() {
-    let by_view = |write| Write { resource: "view".into(), location: "view".into(), ..write };
+    let by_view = |write| Write { place: Place::new("view", None, "{}", None), ..write };
     let mut writes = vec![update(70, 1), by_view(update(1, 2)), update(2, 3)];
     let mut expected = vec![changes(3, 2), changes(2, 1), changes(1, 70)];
     for done in [rollback(&expected[0]), by_view(rollback(&expected[1])), rollback(&expected[2])] {
@@ -151,6 +163,7 @@ fn writes_through_an_alias_are_undone_in_reverse_order() {
 fn parents_are_inserted_first_and_deleted_last() {
     let change = |resource: &str, record| NetChange {
         resource: resource.into(),
+        route: resource.into(),
         metadata: Map::new(),
         record,
         writes: Vec::new(),
@@ -199,12 +212,14 @@ fn only_a_complete_report_shows_a_record_as_restored() {
         (Phase::Failed,    json!({ "answer": { "written": [[1, 1]] } }),        "restored"),
         (Phase::Failed,    json!({ "answer": { "written": [[2, 2]] } }),        "failed"),
         (Phase::Failed,    json!({ "answer": ignored }),                        "failed"),
+        (Phase::Succeeded, json!({ "unrestored": left()["left"] }),             "failed"),
+        (Phase::Succeeded, json!({ "kept_as": "unreadable" }),                  "in_doubt"),
         (Phase::InDoubt,   json!({}),                                           "in_doubt"),
     ];
     for (phase, result, expected) in cases {
         let has_succeeded = phase == Phase::Succeeded;
         let report = Report { result: Some(result.to_string()), is_final: true, has_succeeded };
-        let outcome = RollbackOutcome { phase, has_written: true, report };
+        let outcome = RollbackOutcome { phase, has_written: true, report, side_effects: Vec::new() };
         let results = outcome.results(&payload(&changes(1, 70)));
         assert_eq!(results[0].state.name(), expected, "{result}");
     }

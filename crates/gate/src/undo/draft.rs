@@ -6,9 +6,10 @@ use policy::visibility::Restriction;
 use types::{Effect, IntentId, LogIndex, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
-use crate::restore::History;
+use crate::restore::{History, Unrestorable};
 use crate::undo::earlier;
-use crate::undo::plan::{Cause, Omitted, Plan, Step, Work};
+use crate::undo::exceptions::Exception;
+use crate::undo::plan::{Cause, Omitted, Plan, Step, Work, side_effect_reason};
 
 /// The bytes of payloads and earlier values that one plan is made from.
 const LOADED_BYTES_MAX: usize = 256 * 1024 * 1024;
@@ -33,6 +34,8 @@ const ATTEMPTED: &str = "Another rollback of it is open or may have run; check t
 pub struct Draft {
     /// The restricted intents whose content the plan discloses.
     pub restricted: Vec<IntentId>,
+    /// The records that the plan is to leave out.
+    pub except: Vec<Exception>,
     pub(super) plan: Plan,
     pub(super) row: UndoRow,
     /// A rule with the restrictions of the intents.
@@ -116,7 +119,43 @@ impl Draft {
 
     pub(super) fn omit(&mut self, id: IntentId, resource: &str, cause: Cause, reason: &str) {
         let (intent, resource, reason) = (id.to_string(), resource.into(), reason.into());
-        self.plan.omitted.push(Omitted { intent, resource, cause, reason });
+        self.plan.omitted.push(Omitted { intent, resource, cause, reason, rows: None });
+    }
+
+    fn omit_rows(&mut self, id: IntentId, resource: &str, reason: String, rows: Option<u64>) {
+        let (intent, resource, cause) = (id.to_string(), resource.into(), Cause::Irreversible);
+        self.plan.omitted.push(Omitted { intent, resource, cause, reason, rows });
+    }
+
+    /// Adds the records of a write, and lists what an undo cannot restore of it.
+    fn add_records(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: &Head,
+        resource: &str,
+    ) -> Result<(), GateError> {
+        match self.history.add(state, namespace, head)? {
+            Some(Unrestorable::Statement { rows: 0, .. }) | None => {}
+            Some(Unrestorable::Statement { rows, reason }) => {
+                self.omit_rows(head.id, resource, reason, Some(rows));
+            }
+            Some(why) => self.omit(head.id, resource, Cause::Irreversible, why.reason()),
+        }
+        let summary = self.history.summary(head.id).cloned().unwrap_or_default();
+        if let Some(reason) = summary.irreversible {
+            self.omit_rows(head.id, resource, reason, None);
+        }
+        for effect in summary.side_effects {
+            if effect.overwritten() > 0 {
+                let reason = side_effect_reason("the write", &effect);
+                self.omit_rows(head.id, resource, reason, Some(effect.overwritten()));
+            }
+            if effect.inserted > 0 {
+                *self.plan.added_rows.entry(effect.table).or_default() += effect.inserted;
+            }
+        }
+        Ok(())
     }
 
     fn add_write(
@@ -140,8 +179,8 @@ impl Draft {
             {
                 return Ok(Some((Cause::Irreversible, NO_DESTINATION)));
             }
-            let refused = self.history.add(state, namespace, head)?;
-            return Ok(refused.map(|why| (Cause::Irreversible, why.reason())));
+            self.add_records(state, namespace, head, resource)?;
+            return Ok(None);
         };
         let rollback = head.undone_by.map(|id| query::head(state, namespace, id)).transpose()?;
         let is_restored = rollback.flatten().is_some_and(|one| one.phase == Phase::Succeeded);

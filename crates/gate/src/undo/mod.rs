@@ -5,12 +5,14 @@
 
 mod draft;
 pub(crate) mod earlier;
+mod exceptions;
 mod plan;
 mod run;
 mod start;
 mod steps;
 
 pub use draft::Draft;
-pub use plan::{Cause, Omitted, Plan, Step, Work};
+pub use exceptions::{Exception, LeftOut};
+pub use plan::{Cause, Omitted, Plan, Step, Work, side_effect_reason};
 pub use run::{Advance, awaited, run_undos};
 pub use start::{Confirmation, PlannedUndo};

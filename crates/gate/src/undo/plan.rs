@@ -2,15 +2,20 @@
 //!
 //! Invariant: members are only added, because a leader of a later release may run the plan.
 
-use ledger::{Head, Read, query};
+use std::collections::BTreeMap;
+
+use ledger::{Head, Read, SideEffect, query};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use types::words::counted;
 use types::{IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::intents::candidate::SubmitRequest;
 use crate::intents::guarded_rollback;
 use crate::intents::rollback::rollback_request;
+use crate::restore::Hints;
+use crate::undo::exceptions::{Exception, LeftOut};
 
 /// What an undo does, and what it leaves out. Intents appear by their ids.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -29,6 +34,15 @@ pub struct Plan {
     pub selected: u64,
     /// What the selection may have missed, besides the omitted intents.
     pub warning: Option<String>,
+    /// What its starter asked to leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub except: Vec<Exception>,
+    /// The records that this has left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub left_out: Vec<LeftOut>,
+    /// The rows that the triggers of its writes have added, by table.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub added_rows: BTreeMap<String, u64>,
 }
 
 /// One rollback.
@@ -76,7 +90,7 @@ pub enum Work {
     },
 }
 
-/// An intent that an undo does not restore.
+/// An intent, or a part of its effect, that an undo does not restore.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Omitted {
     /// Its id.
@@ -87,6 +101,9 @@ pub struct Omitted {
     pub cause: Cause,
     /// The reason, for people.
     pub reason: String,
+    /// The number of rows that this is about, if it is known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rows: Option<u64>,
 }
 
 /// Why an undo leaves an intent out.
@@ -117,6 +134,22 @@ impl Plan {
     ) -> Result<Option<Self>, GateError> {
         let payload = query::payload(state, namespace, undo.id, undo.revision)?;
         Ok(payload.and_then(|bytes| serde_json::from_slice(&bytes).ok()))
+    }
+
+    /// A stored plan as people may read it: without the values of columns that are only compared.
+    #[must_use]
+    pub fn masked(stored: Vec<u8>) -> Vec<u8> {
+        let plan = serde_json::from_slice::<Self>(&stored).ok();
+        let is_limited = |plan: &Self| plan.all_steps().any(|step| !step.columns.is_empty());
+        let Some(mut plan) = plan.filter(is_limited) else { return stored };
+        let blocked = plan.blocked.iter_mut().map(|(step, _)| step);
+        for step in plan.steps.iter_mut().chain(blocked).filter(|step| !step.columns.is_empty()) {
+            let Work::Records { records, .. } = &mut step.work else { continue };
+            for record in records {
+                mask(record, &step.columns);
+            }
+        }
+        plan.to_bytes()
     }
 
     /// The writes whose values it contains, each once.
@@ -162,6 +195,36 @@ impl Step {
         }
         let Some(call) = query::head(state, namespace, write)? else { return Ok(None) };
         guarded_rollback::request(state, namespace, &call, None)
+    }
+}
+
+/// What an undo says about the rows that triggers and cascades have overwritten.
+#[must_use]
+pub fn side_effect_reason(cause: &str, effect: &SideEffect) -> String {
+    let rows = |count: u64| counted(count, "row");
+    let what = match (effect.updated, effect.deleted) {
+        (updated, 0) => format!("updated {}", rows(updated)),
+        (0, deleted) => format!("deleted {}", rows(deleted)),
+        (updated, deleted) => format!("updated {updated} and deleted {}", rows(deleted)),
+    };
+    format!(
+        "Through triggers or cascades, {cause} {what} of {}, which the gate does not restore; \
+         check that table by hand",
+        effect.table
+    )
+}
+
+fn mask(record: &mut Value, columns: &[String]) {
+    let keep = |fields: Option<&mut Value>| {
+        if let Some(Value::Object(fields)) = fields {
+            fields.retain(|name, _| name == Hints::MEMBER || columns.contains(name));
+        }
+    };
+    keep(record.get_mut("set"));
+    keep(record.get_mut("before"));
+    if let Some(hints) = record.get_mut("before").and_then(|before| before.get_mut(Hints::MEMBER)) {
+        keep(hints.get_mut("literals"));
+        keep(hints.get_mut("via"));
     }
 }
 

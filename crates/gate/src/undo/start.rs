@@ -20,11 +20,15 @@ use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 use crate::undo::draft::Draft;
+use crate::undo::exceptions::{Excepted, leave_out};
 use crate::undo::plan::{Plan, Work, ids};
 use crate::undo::steps::Cutter;
 
 /// The time in which an undo must be approved and run.
 const EXPIRES_IN_MS: u64 = 24 * 60 * 60 * 1_000;
+
+const NOT_ALL_LATER_WRITES: &str = "Too many writes have followed to check them all. If one of the \
+    older ones has set a value again, the undo does not notice.";
 
 /// A plan, with what the ledger needs to know about it.
 pub struct PlannedUndo {
@@ -38,6 +42,8 @@ pub struct PlannedUndo {
     pub digest: Digest,
     /// The size of the audit log when its writes were read.
     pub leaves_seen: u64,
+    /// The position of the first exception that names no record of the plan.
+    pub unmatched_exception: Option<usize>,
 }
 
 /// A person's request to start an undo.
@@ -90,10 +96,15 @@ impl Gate {
     ) -> Result<PlannedUndo, GateError> {
         self.need_level(UNDO_LEVEL, "an undo").await?;
         let history = std::mem::take(&mut draft.history);
-        let changes = self.ordered_changes(caller.namespace, history).await?;
+        let (history, is_checked) = self.with_later_writes(caller, history).await?;
+        let mut changes = self.ordered_changes(caller.namespace, history).await?;
+        draft.plan.warning = (!is_checked).then(|| NOT_ALL_LATER_WRITES.into());
         let (starter, now) = (caller.clone(), self.known_time().await?);
         let planning = self.read_aside(caller.reader(), move |gate, state, _| {
             let in_force = gate.engines.in_view(state, starter.namespace)?;
+            let Excepted { left_out, unmatched } = leave_out(&mut changes, &draft.except);
+            draft.plan.left_out = left_out;
+            draft.plan.except = std::mem::take(&mut draft.except);
             let cutter = Cutter {
                 state,
                 starter: &starter,
@@ -108,7 +119,7 @@ impl Gate {
             row.steps = plan.steps.len() as u64;
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             let digest = digest_of_steps(&plan, &row);
-            Ok(PlannedUndo { plan, row, rule, digest, leaves_seen })
+            Ok(PlannedUndo { plan, row, rule, digest, leaves_seen, unmatched_exception: unmatched })
         });
         planning.await
     }

@@ -72,11 +72,7 @@ impl Cutter<'_> {
     }
 
     fn add_records(&mut self, changes: &[NetChange]) -> Result<(), GateError> {
-        let (mut step, middle) = (merged(changes), changes.len() / 2);
-        let writer = self.in_force.serving(&step.resource).map(Destination::writer);
-        if let Some(Connector::Postgres(table)) = writer {
-            step.columns.clone_from(&table.columns);
-        }
+        let (step, middle) = (self.merged(changes), changes.len() / 2);
         let forecast = self.forecast(&step)?;
         let passes = match forecast {
             Forecast::Passes => true,
@@ -103,7 +99,10 @@ impl Cutter<'_> {
     /// A rule that cannot read a merged step may be able to read its parts.
     fn each_write_passes(&self, changes: &[NetChange]) -> Result<bool, GateError> {
         for part in changes.chunk_by(|a, b| a.writes.last() == b.writes.last()) {
-            if matches!(self.forecast(&merged(part))?, Forecast::Unknown | Forecast::Blocked(_)) {
+            if matches!(
+                self.forecast(&self.merged(part))?,
+                Forecast::Unknown | Forecast::Blocked(_)
+            ) {
                 return Ok(false);
             }
         }
@@ -146,28 +145,32 @@ impl Cutter<'_> {
             Some(_) => Forecast::Unknown,
         })
     }
-}
 
-/// One step for changes of one resource, of which there is at least one.
-fn merged(changes: &[NetChange]) -> Step {
-    let mut writes: BTreeSet<_> = changes.iter().flat_map(|change| &change.writes).collect();
-    let newest = changes.iter().filter_map(|change| change.writes.last());
-    // The step takes its `order_by` key from the first of its writes.
-    let named = newest.clone().max().and_then(|id| writes.take(id));
-    Step {
-        resource: changes[0].resource.clone(),
-        writes: named
-            .into_iter()
-            .chain(writes.into_iter().rev())
-            .map(ToString::to_string)
-            .collect(),
-        warning: None,
-        follows_alias: changes[0].round > 0,
-        columns: Vec::new(),
-        work: Work::Records {
-            records: changes.iter().map(|change| change.record.clone()).collect(),
-            written_by: newest.map(ToString::to_string).collect(),
-            metadata: changes[0].metadata.clone(),
-        },
+    /// One step for changes of one resource, of which there is at least one.
+    fn merged(&self, changes: &[NetChange]) -> Step {
+        let mut writes: BTreeSet<_> = changes.iter().flat_map(|change| &change.writes).collect();
+        let newest = changes.iter().filter_map(|change| change.writes.last());
+        // The step takes its `order_by` key from the first of its writes.
+        let named = newest.clone().max().and_then(|id| writes.take(id));
+        let columns = match self.in_force.serving(&changes[0].resource).map(Destination::writer) {
+            Some(Connector::Postgres(table)) => table.columns.clone(),
+            _ => Vec::new(),
+        };
+        Step {
+            resource: changes[0].resource.clone(),
+            writes: named
+                .into_iter()
+                .chain(writes.into_iter().rev())
+                .map(ToString::to_string)
+                .collect(),
+            warning: None,
+            follows_alias: changes[0].round > 0,
+            columns,
+            work: Work::Records {
+                records: changes.iter().map(|change| change.record.clone()).collect(),
+                written_by: newest.map(ToString::to_string).collect(),
+                metadata: changes[0].metadata.clone(),
+            },
+        }
     }
 }

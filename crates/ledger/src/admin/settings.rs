@@ -146,6 +146,14 @@ pub struct Serving {
     pub version: u64,
 }
 
+impl Serving {
+    /// All destinations of its set.
+    #[must_use]
+    pub fn all(&self) -> &[Destination] {
+        &self.set
+    }
+}
+
 impl core::ops::Deref for Serving {
     type Target = Destination;
 

@@ -40,7 +40,7 @@ use crate::command::outward::{
     ApplyChannels, ApplyDestinations, Claim, RegisterWebhook, ReportAttempt, ReportDelivery,
     TakeOver,
 };
-use crate::command::preview::{EndReading, KeepRows};
+use crate::command::preview::{EndReading, KeepEffect, KeepRows};
 pub use crate::command::request_key::{BoundKey, RequestKey};
 use crate::command::restore::RestoreCluster;
 use crate::command::retention::{LiftLegalHold, PlaceLegalHold, Redact};
@@ -182,6 +182,9 @@ pub enum Command {
     /// It has read all of it, or cannot.
     #[n(33)]
     EndReading(#[n(0)] Box<EndReading>),
+    /// The executor has measured a part of what a write does; from feature level 17 on.
+    #[n(130)]
+    KeepEffect(#[n(0)] Box<KeepEffect>),
     /// The leader has read a held intent's failed look-ups again; from feature level 16 on.
     #[n(94)]
     RetryLookups(#[n(0)] Box<crate::retries::forms::RetryLookups>),

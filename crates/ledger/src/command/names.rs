@@ -100,6 +100,7 @@ fn are_short(command: &Command) -> bool {
         | Command::Heartbeat(_)
         | Command::AskForRows(_)
         | Command::KeepRows(_)
+        | Command::KeepEffect(_)
         | Command::EndReading(_)
         | Command::RetryLookups(_)
         | Command::EndorseKey(_)

@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::Facts;
-use types::{IntentId, LogIndex};
+use types::{ExecutionId, IntentId, LogIndex};
 
 use crate::rows::preview::RowsRead;
 
@@ -37,6 +37,23 @@ pub struct KeepRows {
     pub chunk: u32,
     /// Encoded [`crate::TargetRows`].
     #[cbor(n(2), with = "minicbor::bytes")]
+    pub rows: Vec<u8>,
+}
+
+/// See [`crate::Command::KeepEffect`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct KeepEffect {
+    /// The intent that is being written.
+    #[n(0)]
+    pub intent: IntentId,
+    /// The attempt that writes it; refused once that has ended.
+    #[n(1)]
+    pub execution: ExecutionId,
+    /// Which chunk, from 0. The first one replaces all that were kept before.
+    #[n(2)]
+    pub chunk: u32,
+    /// Encoded [`crate::TargetRows`].
+    #[cbor(n(3), with = "minicbor::bytes")]
     pub rows: Vec<u8>,
 }
 

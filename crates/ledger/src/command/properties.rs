@@ -135,6 +135,7 @@ commands! {
     ChangeTokens       "change_tokens"        Client  Continues  Always
     ReportSecrets      "report_secrets"       Leader  Continues  Never
     Archive            "archive"              Client  Continues  Never
+    KeepEffect         "keep_effect"          Leader  Continues  Never
 }
 
 impl Command {

@@ -63,6 +63,7 @@ pub(super) fn first_head(
         stated_join_key: None,
         key_lifetime_ms: None,
         revokes: None,
+        rollbacks: None,
         revocations: None,
     }
 }

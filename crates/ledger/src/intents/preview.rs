@@ -20,7 +20,7 @@ use types::{
 use crate::admin::settings;
 use crate::admin::unknown_time::{Occasion, take_precaution};
 use crate::command::Envelope;
-use crate::command::preview::{EndReading, KeepRows, Reading};
+use crate::command::preview::{EndReading, KeepEffect, KeepRows, Reading};
 use crate::credential::{current, principal_who};
 use crate::event::Event;
 use crate::event::parts::Judgement;
@@ -37,6 +37,7 @@ use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
+use crate::rows::effect::MEASURED;
 use crate::rows::preview::{EarlierPreview, PreviewRow, RowsRead, RowsWanted};
 use crate::rows::{ApprovalState, Content, Decision, Head};
 use crate::rules::verdict;
@@ -193,6 +194,24 @@ pub(crate) fn keep(
         }],
         effects: Vec::new(),
     })
+}
+
+/// Stores a chunk of what a running write does.
+///
+/// # Errors
+/// Refused unless its attempt is still running, so that it cannot replace a later one's effect.
+pub(crate) fn keep_effect(
+    ledger: &impl Read,
+    envelope: &Envelope,
+    command: &KeepEffect,
+) -> Result<Transition, Stop> {
+    let KeepEffect { intent: id, execution, chunk, .. } = *command;
+    let head = state::head(ledger, envelope.namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
+    if head.phase != Phase::Claimed || head.execution != Some(execution) {
+        return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
+    }
+    let event = Event::RowsKept { intent: id, number: MEASURED, chunk, rows: command.rows.clone() };
+    Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: Vec::new() })
 }
 
 /// The intent and the state of its reading, if this is the next one.

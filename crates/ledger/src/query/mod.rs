@@ -4,6 +4,7 @@ mod archived_terms;
 pub(crate) mod audit;
 mod bisect;
 mod earlier;
+pub(crate) mod effects;
 pub(crate) mod feed;
 pub(crate) mod freezes;
 pub(crate) mod holdups;
@@ -41,6 +42,7 @@ pub use crate::people::queries::{
     delegations, group, groups, principal_of, standing_approval, standing_approvals,
 };
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
+pub use crate::query::effects::{effect_chunk, effect_chunks};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
     freeze, freeze_marks, freezes, frozen_by, running_under, unsettled_freezes,

@@ -73,7 +73,8 @@ pub fn succeeded_rollback(
     Ok(rollback.filter(|by| by.phase == Phase::Succeeded).map(|by| by.id))
 }
 
-/// Every rollback of an intent that was ever requested, the newest last. It can occur twice.
+/// Every rollback of an intent that was ever requested, oldest first. Below feature level 17, only
+/// its audit trail records them.
 ///
 /// # Errors
 /// Fails if the ledger cannot be read.
@@ -83,7 +84,10 @@ pub fn rollbacks_of(
     head: &Head,
 ) -> Result<Vec<IntentId>, Fault> {
     let Some(newest) = head.undone_by else { return Ok(Vec::new()) };
-    let (mut rollbacks, mut after) = (alloc::vec![newest], None);
+    if let Some(recorded) = &head.rollbacks {
+        return Ok(recorded.clone());
+    }
+    let (mut rollbacks, mut after) = (Vec::new(), None);
     loop {
         let page = trail_of(ledger, namespace, head, after, TRAIL_PAGE)?;
         rollbacks.extend(page.entries.iter().filter_map(|(leaf, _)| match leaf.body {
@@ -92,6 +96,8 @@ pub fn rollbacks_of(
         }));
         after = page.next;
         if after.is_none() {
+            rollbacks.retain(|id| *id != newest);
+            rollbacks.push(newest);
             return Ok(rollbacks);
         }
     }

@@ -5,6 +5,7 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use types::codec::encode;
+use types::levels::WRITE_EFFECTS_LEVEL;
 use types::limits::REQUEST_KEY_KEPT_MS;
 use types::{IntentId, LogTime, NamespaceId, Phase, Stamp};
 
@@ -15,11 +16,14 @@ use crate::event::parts::Judgement;
 use crate::execution::claim::EXECUTOR;
 use crate::execution::deliveries::Attribution;
 use crate::intents::{invalid_statement, preview};
+use crate::query::effects::effect_chunks;
 use crate::query::state;
+use crate::query::undone::rollbacks_of;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, mark};
 use crate::reply::Effect;
 use crate::rows::Head;
+use crate::rows::effect::MEASURED;
 use crate::rows::order::OrderStatus;
 use crate::rows::preview::{PreviewRow, RowsWanted};
 use crate::sameness::keys::needed_until;
@@ -35,6 +39,11 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         match event {
             Event::RowsKept { intent, number, chunk, rows } => {
+                if (*number, *chunk) == (MEASURED, 0) {
+                    for old in 1..effect_chunks(&self.ledger, namespace, *intent)? {
+                        self.ledger.delete(table::preview_chunk(namespace, *intent, MEASURED, old));
+                    }
+                }
                 let key = table::preview_chunk(namespace, *intent, *number, *chunk);
                 self.ledger.put(key, rows.as_slice());
                 Ok(())
@@ -52,6 +61,10 @@ impl<R: Read> Recorder<R> {
             }
             Event::RollbackBegan { intent, rollback, by, name } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
+                if state::feature_level(&self.ledger)? >= WRITE_EFFECTS_LEVEL {
+                    let earlier = rollbacks_of(&self.ledger, namespace, &head)?;
+                    head.rollbacks = Some([earlier, alloc::vec![*rollback]].concat());
+                }
                 head.undone_by = Some(*rollback);
                 self.note_undone(namespace, &head, *rollback)?;
                 self.ledger.put(table::intent(namespace, *intent), encode(&head));

@@ -50,6 +50,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
         Command::Claim(command) => Some(command.intent),
         Command::ClaimOrder(command) => Some(command.issue.intent),
         Command::KeepRows(command) => Some(command.reading.intent),
+        Command::KeepEffect(command) => Some(command.intent),
         Command::EndReading(command) => Some(command.reading.intent),
         Command::DecideInSlack(command) => Some(command.selected.intent),
         Command::ReportOrder(report) => order(report.execution)?.map(|row| row.intent),

@@ -5,6 +5,7 @@ pub(crate) mod audit;
 pub(crate) mod breaker;
 pub(crate) mod cluster;
 mod decision;
+pub(crate) mod effect;
 pub(crate) mod freeze;
 mod key;
 pub(crate) mod labels;
@@ -255,6 +256,9 @@ pub struct Head {
     /// How many rollbacks have taken back its marks; from feature level 17 on.
     #[n(45)]
     pub revocations: Option<u32>,
+    /// All its rollbacks, oldest first, once one was requested at feature level 17 or later.
+    #[n(46)]
+    pub rollbacks: Option<Vec<IntentId>>,
 }
 
 impl Head {

@@ -1,11 +1,14 @@
 //! Durable rows of previews: the target's current values of the records that an intent would
 //! change. The rules of [`crate::rows`] hold.
 
+use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::{Digest, LogTime};
+
+use crate::rows::effect::EffectSummary;
 
 /// The state of the reading of a target's rows for an intent. There is none before the first
 /// request.
@@ -99,8 +102,11 @@ pub struct DiffCounts {
     pub cleared_fields: u64,
 }
 
-/// A chunk of rows, in the order of the intent's records. A statement has one chunk, whose rows are
-/// a sample.
+/// A chunk of a write's effect, as it is previewed or as it was measured.
+///
+/// A preview has a row for each record of the intent, in their order, or one chunk with a sample of
+/// a statement's rows. A measurement has every row that a statement wrote, or the records in which
+/// the target changed fields by itself.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Encode, Decode)]
 pub struct TargetRows {
     /// Which record the first of them is for, from 0.
@@ -112,6 +118,9 @@ pub struct TargetRows {
     /// The tables that a statement affects, its own first; empty for records.
     #[cbor(n(2), skip_if = "Vec::is_empty")]
     pub tables: Vec<AffectedTable>,
+    /// Present in the first chunk, except in a preview of records.
+    #[n(3)]
+    pub summary: Option<Box<EffectSummary>>,
 }
 
 /// How many rows of one table a statement affects. Once approved, this is the table's ceiling.
@@ -149,14 +158,14 @@ impl TargetRows {
     }
 }
 
-/// The target's current values of one record.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+/// The images of one record around a write.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct TargetRow {
-    /// The id, as the intent names it.
+    /// The id, as the intent names it. That of a composite key is a JSON list of texts.
     #[n(0)]
     pub id: String,
-    /// The fields that the intent would set, as a JSON object; `None` where there is no such
-    /// record.
+    /// The fields that the write sets or changes, or all that it deletes, as a JSON object; `None`
+    /// where there is no such record.
     #[n(1)]
     pub before: Option<String>,
     /// Digest over all that the target returned of it, where nothing of that may change.
@@ -166,6 +175,21 @@ pub struct TargetRow {
     /// level 16 on.
     #[n(3)]
     pub literals: Option<String>,
+    /// The fields after the write; `None` for a deleted row, and where the payload has them.
+    #[n(4)]
+    pub after: Option<String>,
+    /// Like `literals`, for `after`.
+    #[n(5)]
+    pub after_literals: Option<String>,
+}
+
+impl TargetRow {
+    /// The size of its texts.
+    #[must_use]
+    pub fn bytes(&self) -> usize {
+        let texts = [&self.before, &self.literals, &self.after, &self.after_literals];
+        texts.into_iter().flatten().chain([&self.id]).map(String::len).sum()
+    }
 }
 
 impl PreviewRow {

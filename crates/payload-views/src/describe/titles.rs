@@ -59,6 +59,15 @@ pub(super) fn default(
     if proposal.payload_kind == PayloadKind::Reference {
         return format!("Send the file {} to {resource}", quoted(payload));
     }
+    // Records that name their own operations do what those say, whatever the resource is for.
+    let records = layout.part("records").and_then(|part| part.value.as_array());
+    let names_operation = |record: &Value| record["op"] == "delete" || record["op"] == "insert";
+    if records.is_some_and(|all| all.iter().any(names_operation))
+        && declared.amount.is_none()
+        && let Some(title) = records_title(layout, &resource)
+    {
+        return title;
+    }
     if let Some(title) = declared_title(proposal, layout, declared) {
         return title;
     }
@@ -246,16 +255,21 @@ fn records_title(layout: &Layout<'_>, resource: &str) -> Option<String> {
     let part = layout.part("records")?;
     let items = part.value.as_array()?;
     let records = counted(items.len(), "record");
-    let is_update = |item: &Value| item["set"].is_object() && item.get("op").is_none();
+    let is_update =
+        |item: &Value| item["set"].is_object() && item.get("op").is_none_or(|op| op == "update");
     let is_delete = |item: &Value| item["op"] == "delete" && item.get("set").is_none();
-    let is_insert = |item: &Value| item["op"] == "insert";
+    let count = |fits: &dyn Fn(&Value) -> bool| items.iter().filter(|item| fits(item)).count();
+    let (updates, deletes) = (count(&is_update), count(&is_delete));
+    let inserts = count(&|item| item["op"] == "insert");
     Some(match part.path.last().copied() {
-        Some("records") if items.iter().all(is_update) => format!("Update {records} in {resource}"),
-        Some("records") if items.iter().all(is_delete) => {
-            format!("Delete {records} from {resource}")
-        }
-        Some("records") if items.iter().all(is_insert) => {
-            format!("Insert {records} into {resource}")
+        Some("records") if updates == items.len() => format!("Update {records} in {resource}"),
+        Some("records") if deletes == items.len() => format!("Delete {records} from {resource}"),
+        Some("records") if inserts == items.len() => format!("Insert {records} into {resource}"),
+        Some("records") if updates + deletes + inserts == items.len() => {
+            let parts = [("delete", deletes), ("insert", inserts), ("update", updates)];
+            let parts = parts.iter().filter(|(_, count)| *count > 0);
+            let words = joined(parts.map(|(verb, count)| format!("{verb} {count}")).collect());
+            format!("{}{} of {records} in {resource}", words[..1].to_uppercase(), &words[1..])
         }
         None | Some("data" | "items" | "records" | "rows") => {
             format!("Send {records} to {resource}")

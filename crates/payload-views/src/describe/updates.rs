@@ -1,4 +1,4 @@
-//! The title of an update of a few records, which names them and their fields, but no new value.
+//! The title of an update of records, which names their fields and a few ids, but no new value.
 
 use serde_json::Value;
 use types::Proposal;
@@ -32,9 +32,6 @@ pub(super) fn title(
         None if layout.kind == Kind::Fields => core::slice::from_ref(payload),
         _ => return None,
     };
-    if records.len() > NAMED_MAX {
-        return None;
-    }
     let updates = records.iter().map(|record| Update::read(record, is_declared));
     let updates: Vec<Update<'_>> = updates.collect::<Option<_>>()?;
     let first = updates.first()?;
@@ -43,20 +40,35 @@ pub(super) fn title(
     }
     let mut fields = updates.iter().flat_map(|update| &update.fields);
     let clears = fields.all(|(_, value)| value.is_null() || value.as_str() == Some(""));
-    Some(format!(
-        "{} {} of {} {} in {}",
-        if clears { "Clear" } else { "Update" },
-        listed(first.names().map(|name| quoted(&name.into())), "field"),
-        if updates.len() == 1 { "record" } else { "records" },
-        listed(updates.iter().map(|update| quoted(update.id)), "record"),
-        plain(&proposal.destination),
-    ))
+    let verb = if clears { "Clear" } else { "Update" };
+    let fields = listed(first.names().map(|name| quoted(&name.into())), "field");
+    let resource = plain(&proposal.destination);
+    if updates.len() > NAMED_MAX {
+        return Some(format!("{verb} {fields} on {}", many(updates.len(), &resource)));
+    }
+    let noun = if updates.len() == 1 { "record" } else { "records" };
+    let ids = listed(updates.iter().map(|update| quoted(update.id)), "record");
+    Some(format!("{verb} {fields} of {noun} {ids} in {resource}"))
+}
+
+/// `30 contacts` for a resource such as `crm.contacts`, and otherwise `30 records in crm.update`.
+fn many(count: usize, resource: &str) -> String {
+    let name = resource.rsplit('.').next().unwrap_or_default();
+    let is_plural = name.ends_with('s') && !["ss", "us"].iter().any(|end| name.ends_with(end));
+    if is_plural && name.bytes().all(|letter| letter.is_ascii_lowercase()) {
+        format!("{count} {name}")
+    } else {
+        format!("{count} records in {resource}")
+    }
 }
 
 impl<'v> Update<'v> {
     /// Only a declaration makes an update of a record that has no `set`.
     fn read(record: &'v Value, is_declared: bool) -> Option<Self> {
-        let members = record.as_object()?.iter();
+        if record.get("op").is_some_and(|op| op != "update") {
+            return None;
+        }
+        let members = record.as_object()?.iter().filter(|(name, _)| *name != "op");
         let members = members.filter(|(name, value)| *name != "before" || !value.is_object());
         let (ids, others): (Vec<_>, Vec<_>) =
             members.partition(|(name, _)| name.eq_ignore_ascii_case("id"));

@@ -10,7 +10,8 @@ use policy::visibility::VISIBLE_TO;
 use types::levels::{
     CONDITIONS_LEVEL, DECLARATIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, PRIVACY_LEVEL,
     QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, SHELL_TARGETS_LEVEL,
-    SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL, WRITE_TIME_LEVEL,
+    SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL, WRITE_EFFECTS_LEVEL,
+    WRITE_TIME_LEVEL,
 };
 
 use super::Problem;
@@ -129,12 +130,13 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
 
 /// Each use of a variable or a syntax that is newer than conditions, with its level and place.
 fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
-    const NEWER: [(&str, u32); 5] = [
+    const NEWER: [(&str, u32); 6] = [
         ("shell", STATEMENTS_LEVEL),
         ("sql", STATEMENTS_LEVEL),
         ("user", VERIFIED_USERS_LEVEL),
         ("rollback", RELEASE_CHECKS_LEVEL),
         ("write_time", WRITE_TIME_LEVEL),
+        ("reversible", WRITE_EFFECTS_LEVEL),
     ];
     let declarations = Declarations::new(&set.named_lists, &set.lookups);
     let mut found = BTreeSet::new();

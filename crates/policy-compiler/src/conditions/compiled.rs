@@ -15,9 +15,9 @@ use crate::schema::StoredSchema;
 
 /// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
 #[rustfmt::skip]
-pub(crate) const VARIABLES: [&str; 14] = [
+pub(crate) const VARIABLES: [&str; 15] = [
     "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
-    "sql", "shell", "user", "rollback", "write_time",
+    "sql", "shell", "user", "rollback", "write_time", "reversible",
 ];
 
 /// The variable that the keys of a look-up with `for_each` have in addition.

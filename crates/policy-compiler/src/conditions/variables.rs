@@ -68,6 +68,7 @@ impl<'a> Variables<'a> {
             "context" => self.inputs.context.unwrap_or_else(empty),
             "count" => return self.count().map(Operand::from_u64).map_err(EvalError::new),
             "rollback" => return Ok(Operand::from_bool(self.view.get().is_rollback)),
+            "reversible" => return Ok(Operand::from_bool(self.is_reversible())),
             "now" => return Ok(timestamp(self.inputs.now)),
             "write_time" => return Ok(timestamp(self.write_time())),
             "agent" => {
@@ -102,6 +103,11 @@ impl<'a> Variables<'a> {
             .and_then(|sql| sql.as_ref().ok())
             .map(sql::unknown_functions)
             .unwrap_or_default()
+    }
+
+    /// A statement counts as reversible until its preview, after which it is always judged again.
+    fn is_reversible(&self) -> bool {
+        self.inputs.target.is_some() && !self.inputs.is_irreversible
     }
 
     /// The node that judges an intent again may lag behind the one that took it.

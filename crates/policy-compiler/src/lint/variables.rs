@@ -264,6 +264,7 @@ fn built_in(set: &PolicySet) -> Shape {
         ("now", Type::Timestamp.into()),
         ("write_time", Type::Timestamp.into()),
         ("rollback", flag()),
+        ("reversible", flag()),
         ("agent", Shape::map(agent.into_iter().chain([("metadata", Type::Map.into())]))),
         ("user", Shape::map(user)),
         ("recipients", Shape::list(recipient)),

@@ -96,7 +96,16 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
         let preview = preview.unwrap_or_default();
         output.say(&format!("revision {}{preview}, which has been replaced", diff.revision));
     }
-    output.say(&in_short(&diff.preview, diff.redacted.as_ref()));
+    match (&diff.statement, &diff.preview.read_at) {
+        (Some(statement), Some(at)) if diff.preview.state == PreviewState::Observed => {
+            let cleared = diff.preview.counts.as_ref().map_or(0, |counts| counts.cleared_fields);
+            let cleared = (cleared > 0).then(|| format!(", {cleared} values are cleared"));
+            let rows = types::words::counted(statement.rows, "row");
+            output
+                .say(&format!("read at the target at {at}: {rows}{}", cleared.unwrap_or_default()));
+        }
+        _ => output.say(&in_short(&diff.preview, diff.redacted.as_ref())),
+    }
     if diff.preview.state == PreviewState::Redacted {
         return Ok(Exit::Done);
     }
@@ -161,11 +170,18 @@ fn print(output: Output, diff: &api::Diff) -> Result<(), client::Error> {
 /// The rows that a SQL statement affects.
 fn print_statement(output: Output, statement: &api::StatementPreview) {
     output.say(&table_of(&statement.tables, TABLES));
-    if !statement.sample.is_empty() {
+    if !statement.new_values.is_empty() {
+        output.say(&format!("\n{}", table_of(&assignments(statement), CHANGES)));
+    } else if !statement.sample.is_empty() {
         let sample = table_of(&statement.sample, &[("sample", |row| Some(row.to_string()))]);
         output.say(&format!("\n{sample}"));
     }
     output.say("\nthe statement is rolled back if it affects more rows, cascades included");
+    output.say(&qgate_terminal::output::harmless(&match &statement.irreversible_reason {
+        Some(reason) => format!("it cannot be undone completely: {reason}"),
+        None if statement.reversible => "it can be undone".into(),
+        None => "it cannot be undone".into(),
+    }));
     if !statement.unidentified_tables.is_empty() {
         output.say(&format!(
             "the gate cannot identify the rows of {}: an approval limits how many change there, \
@@ -173,6 +189,22 @@ fn print_statement(output: Output, statement: &api::StatementPreview) {
             statement.unidentified_tables.join(", ")
         ));
     }
+}
+
+/// The values that an `UPDATE` assigns in the rows of its sample.
+fn assignments(statement: &api::StatementPreview) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for (row, new) in statement.sample.iter().zip(&statement.new_values) {
+        let key: Vec<_> = statement.key.iter().map(|column| shown(&row[column])).collect();
+        changes.extend(statement.assigned.iter().map(|column| Change {
+            record: key.join(", ").into(),
+            field: Some(column.clone()),
+            before: Some(row.get(column).map_or("?".into(), shown)),
+            after: Some(new.get(column).map_or("?".into(), shown)),
+            note: if new.get(column).is_some() { "" } else { "computed when it runs" }.into(),
+        }));
+    }
+    changes
 }
 
 /// As JSON, so that null and "" are visible.

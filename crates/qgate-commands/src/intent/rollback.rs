@@ -20,6 +20,13 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("reason", |row| cell(&row.intent.created.as_ref()?.block_reason)),
 ];
 
+const SIDE_EFFECTS: &[Column<api::SideEffect>] = &[
+    ("table", |row| cell(&row.table)),
+    ("inserted", |row| cell(&row.inserted)),
+    ("updated", |row| cell(&row.updated)),
+    ("deleted", |row| cell(&row.deleted)),
+];
+
 const LEFT: &[Column<api::UnrestoredRecord>] = &[
     ("not restored", |row| cell(&row.record)),
     ("fields", |row| filled(&row.fields.join(", "))),
@@ -69,7 +76,13 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
         }
     }
     print_result(output, &intent);
-    let is_complete = intent.summary.phase == Phase::Succeeded && !has_left_records(&intent);
+    let is_complete = intent.summary.phase == Phase::Succeeded
+        && !has_left_records(&intent)
+        && intent
+            .rollback_result
+            .iter()
+            .flat_map(|result| &result.side_effects)
+            .all(|one| one.updated + one.deleted == 0);
     Ok(if is_complete { Exit::Done } else { Exit::Incomplete })
 }
 
@@ -82,6 +95,10 @@ fn has_left_records(intent: &api::Intent) -> bool {
 pub(super) fn print_result(output: Output, intent: &api::Intent) {
     let (Some(result), Some(original)) = (&intent.rollback_result, &intent.undoes) else { return };
     output.say(&format!("\nrestored {} of {} records", result.restored, result.records));
+    if !result.side_effects.is_empty() {
+        output.say("triggers or cascades have changed these rows, which are not restored:");
+        output.say(&table_of(&result.side_effects, SIDE_EFFECTS));
+    }
     if has_left_records(intent) {
         output.say(&table_of(&result.left, LEFT));
         output.say(&format!("\nto try the rest again: qgate intent rollback {original} --wait"));

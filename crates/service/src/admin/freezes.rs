@@ -170,7 +170,12 @@ async fn one(call: Authed) -> Answered<api::Freeze> {
         // Intents of other namespaces are shown only to operators of the cluster.
         let runs_the_cluster = namespace == NamespaceId::DEFAULT && reader.role.may_operate();
         let only = (!runs_the_cluster).then_some(namespace);
-        Ok(with_running(&row, &running(state, &row, only)?))
+        let (waiting, waiting_more) = waiting(state, namespace, id, progress.time)?;
+        Ok(api::Freeze {
+            waiting,
+            waiting_more,
+            ..with_running(&row, &running(state, &row, only)?)
+        })
     })
     .await
 }
@@ -195,6 +200,33 @@ fn running(
 ) -> Result<(Vec<Running>, bool), Problem> {
     let rows = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
     Ok(query::running_under(state, row, only, rows, PAGE_LOOKS_MAX)?)
+}
+
+/// The allowed intents that a freeze holds back, most first, and whether there may be more.
+fn waiting(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    freeze: FreezeId,
+    now: LogTime,
+) -> Result<(Vec<api::WaitingIntents>, bool), Problem> {
+    let phases = &[types::Phase::Allowed];
+    let filter = query::IntentFilter { phases, limit: PAGE_LOOKS_MAX, ..Default::default() };
+    let page = query::intents(state, namespace, filter)?;
+    let mut counts = std::collections::BTreeMap::<_, u64>::new();
+    for head in page.heads.iter().filter(|head| head.expires_at > now) {
+        if query::frozen_by(state, namespace, head.id, now)?.is_some_and(|row| row.id == freeze) {
+            let content = query::content(state, namespace, head.id, head.revision)?;
+            *counts.entry((head.agent, content.proposal.destination)).or_default() += 1;
+        }
+    }
+    let mut groups = Vec::new();
+    for ((agent, resource), intents) in counts {
+        let agent_name = query::agent(state, namespace, agent)?.map(|row| row.name);
+        let (agent_id, agent_name) = (agent.to_string(), agent_name.unwrap_or_default());
+        groups.push(api::WaitingIntents { agent_id, agent_name, resource, intents });
+    }
+    groups.sort_by_key(|group| std::cmp::Reverse(group.intents));
+    Ok((groups, page.next.is_some()))
 }
 
 fn with_running(row: &FreezeRow, (running, more): &(Vec<Running>, bool)) -> api::Freeze {
@@ -230,6 +262,8 @@ fn view(row: &FreezeRow) -> api::Freeze {
         votes: row.votes.iter().map(vote).collect(),
         running: None,
         running_more: None,
+        waiting: Vec::new(),
+        waiting_more: false,
         ended: None,
     }
 }

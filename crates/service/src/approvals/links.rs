@@ -199,6 +199,7 @@ impl LinkRows {
             reason_detail: explanation(&content.decision).map(Into::into),
             reasons: reasons.collect(),
             preview: diff::summary(preview.as_ref()),
+            irreversible_reason: self.source.statement()?.and_then(|one| one.irreversible_reason),
             summary: diff::overview(&self.source)?,
             agent_name: self.agent_name.clone(),
             reviewer_name: self.reviewer_name.clone(),

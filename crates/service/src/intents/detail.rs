@@ -4,7 +4,6 @@
 
 use std::sync::Arc;
 
-use gate::restore::RollbackOutcome;
 use gate::{Audience, describe, outline};
 use ledger::query::{Holdup, TrailPage};
 use ledger::{Content, Delegated, Head, NO_KEY, Vote, VoteOrigin};
@@ -49,7 +48,7 @@ pub(crate) struct Rows {
     /// The rollback that may have changed its write.
     pub(crate) undone_by: Option<IntentId>,
     /// Its outcome, if it is a rollback that has run.
-    pub(crate) rollback: Option<RollbackOutcome>,
+    pub(crate) rollback: Option<rollback_result::Ran>,
     /// The agent's equal intents.
     pub(crate) equal: Vec<Head>,
     /// The rejection of an equal request.
@@ -127,10 +126,7 @@ impl Rows {
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             undone_by: self.undone_by.map(|id| id.to_string()),
-            rollback_result: self
-                .rollback
-                .as_ref()
-                .and_then(|outcome| rollback_result::view(outcome, payload.as_deref()?)),
+            rollback_result: self.rollback.as_ref().and_then(|ran| ran.view(payload.as_deref()?)),
             equal_intents: equals::view(&self.equal),
             rejected_before: self.rejected_before.clone(),
             preview: self.preview.clone(),

@@ -14,6 +14,7 @@ use crate::approvals::evidence::{EvidenceKey, read_evidence};
 use crate::intents::detail::Rows;
 use crate::intents::grounds::GroundsRows;
 use crate::intents::rejections::rejected_before;
+use crate::intents::rollback_result;
 use crate::intents::status::read_status;
 use crate::intents::{diff, equals};
 use crate::operation::{Operation, get};
@@ -134,6 +135,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
     let read = call.read_at(freshness, |state, reader, progress| {
         let head = reader.intent(state, id)?;
         let (content, payload) = query::content_and_payload(state, namespace, id, head.revision)?;
+        let payload = if head.is_undo() { payload.map(gate::undo::Plan::masked) } else { payload };
         let original = head.revised.map(|_| query::content_and_payload(state, namespace, id, 1));
         let limit = usize::try_from(PAGE_ROWS_MAX).unwrap_or(usize::MAX);
         let trail = query::trail_of(state, namespace, &head, None, limit)?;
@@ -150,7 +152,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let preview = preview.map(|row| diff::summary(Some(&row)));
         let has_run = matches!(head.phase, Phase::Succeeded | Phase::Failed);
         let rollback = (has_run && content.proposal.undoes.is_some())
-            .then(|| gate::restore::RollbackOutcome::read(state, namespace, &head));
+            .then(|| rollback_result::Ran::read(state, namespace, &head, &content));
         let (approval, why_not) =
             people::for_reader(state, &call.caller, reader.role, &head, &content, progress.time)?;
         let decider = decider_by_link(state, namespace, &head)?;

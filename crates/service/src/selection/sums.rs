@@ -20,6 +20,7 @@ impl Sums {
         };
         group.intents += part.intents;
         group.records = group.records.saturating_add(part.records);
+        group.undone += part.undone;
         group.unknown_amounts += part.unknown_amounts;
         // The gate writes all times in one form, which sorts as text.
         if part.first_at < group.first_at {

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use ledger::{Fault, query};
+use ledger::{Fault, Read, query};
 use payload_views::with_decimals;
-use types::IntentId;
+use types::{IntentId, NamespaceId, Phase};
 
 use crate::access::permission::Permission;
 use crate::operation::{Operation, get};
@@ -79,7 +79,9 @@ async fn totals(call: Authed) -> Answered<api::Totals> {
                 restricted += 1;
                 return Ok(());
             }
-            let mut part = totals_of(&StoredIntent::read(&matcher.source, &head)?, &keys, &zone)?;
+            let intent = StoredIntent::read(&matcher.source, &head)?;
+            let mut part = totals_of(&intent, &keys, &zone)?;
+            add_effect(&mut part, state, reader.namespace, &intent)?;
             if keys.contains(&Key::Agent) {
                 let agent = query::agent(state, reader.namespace, head.agent)?;
                 part.agent_name = agent.map(|agent| agent.name);
@@ -113,11 +115,33 @@ fn totals_of(
         intents: 1,
         records: content.proposal.record_count_claim.max(content.record_count).unwrap_or(0),
         outcomes: [(head.phase.name().to_owned(), 1)].into(),
+        undone: 0,
         first_at: iso(head.submitted_at),
         last_at: iso(head.submitted_at),
         amounts: amount.into_iter().collect(),
         unknown_amounts,
     })
+}
+
+/// Adds what the request does not say: the rows of a statement, and whether it was undone.
+fn add_effect(
+    part: &mut api::TotalsGroup,
+    state: &dyn Read,
+    namespace: NamespaceId,
+    intent: &StoredIntent<'_>,
+) -> Result<(), Fault> {
+    let (head, proposal) = (intent.head, &intent.content.proposal);
+    if intent.content.decision.rows.is_some()
+        && proposal.undoes.is_none()
+        && query::serving(state, namespace, &proposal.destination)?
+            .is_some_and(|found| found.takes_statements())
+    {
+        part.records = gate::restore::statement_rows(state, namespace, head)?;
+    }
+    if head.phase == Phase::Succeeded && head.undone_by.is_some() {
+        part.undone = query::undone_by(state, namespace, head)?.is_some().into();
+    }
+    Ok(())
 }
 
 impl Key {

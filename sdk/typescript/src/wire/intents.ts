@@ -333,10 +333,17 @@ interface components {
             left: components["schemas"]["UnrestoredRecord"][];
             records: number;
             restored: number;
+            side_effects?: components["schemas"]["SideEffect"][];
         };
         ShadowDecision: {
             outcome: string;
             reasons: components["schemas"]["Reason"][];
+        };
+        SideEffect: {
+            deleted: number;
+            inserted: number;
+            table: string;
+            updated: number;
         };
         TooFewApprovers: {
             needed: number;

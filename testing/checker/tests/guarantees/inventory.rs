@@ -45,6 +45,8 @@ inventory! {
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
         RetryLookups StartUndo AdvanceUndo RotateKey;
+    excluded "it stores what a running write does, and changes no intent":
+        KeepEffect;
     excluded "it concerns authentication, and every step has a known caller":
         SignIn SignOut ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":

@@ -1,9 +1,13 @@
 //! What undos and repeated rollbacks leave at real targets.
 
+mod dumps;
 mod exactness;
+mod generated;
 mod harmless;
 mod histories;
+mod others;
 mod scenarios;
+mod statements;
 mod tables;
 
 use client::{Client, Decision};
@@ -15,6 +19,9 @@ use crate::support::postgres::Postgres;
 /// Allows every small write.
 const POLICY: &str =
     "gates: [{name: all, resource: crm.*, policies: [require_approval_over: 100]}]";
+/// The same for statements, by their counted rows.
+const STATEMENT_POLICY: &str = "gates: [{name: all, resource: crm.*, one_record: true, \
+     policies: [require_approval_over: 200000]}]";
 
 async fn set_policy(admin: &Client, policy: &str) {
     admin.put(&["v1", "policies"], &json!({ "policies": { "gates": policy } })).await.unwrap();
@@ -43,6 +50,27 @@ fn destination(server: &Postgres, table: &str) -> String {
          connect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, tls: off}}\n",
         server.port
     )
+}
+
+/// The document of a destination that takes statements.
+fn statements(port: u16) -> String {
+    format!(
+        "kind: postgres\nstatements: [insert, update, delete]\neffects: public.effects\n\
+         connect: {{host: 127.0.0.1, port: {port}, database: postgres, user: open, tls: off}}\n"
+    )
+}
+
+/// Has a statement run through `crm.sql`, and returns the id of its intent.
+async fn run_sql(agent: &Client, run: &str, sql: &str) -> String {
+    let intent = json!({ "resource": "crm.sql", "payload": { "sql": sql }, "run": run });
+    let id = agent.submit(&intent, None).await.unwrap().id;
+    let intent = ended(agent, &id).await;
+    assert_eq!(intent["phase"], "succeeded", "{sql}: {intent}");
+    id
+}
+
+async fn undo_run(reviewer: &Client, run: &str) -> Value {
+    finished(reviewer, &start_selection(reviewer, &json!({ "run": run })).await).await
 }
 
 async fn rows(database: &tokio_postgres::Client, table: &str) -> Vec<Value> {

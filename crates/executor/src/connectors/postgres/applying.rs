@@ -7,11 +7,14 @@
 use std::collections::BTreeMap;
 use std::slice;
 
+use ledger::TargetRow;
 use serde_json::value::to_raw_value;
 use types::Operation;
 
 use super::changes::Changes;
-use super::pieces::{Piece, pieces_of};
+use super::images::target_row;
+use super::pieces::{Change, Piece, pieces_of};
+use super::reactions::{Images, Reactions, Verdict};
 use super::session::Session;
 use super::side_effects::SideEffects;
 use super::table::Table;
@@ -22,25 +25,56 @@ use crate::connectors::retry::CallGuard;
 /// After this many refusals, a rollback stops dividing the groups of records that are refused.
 const REFUSALS_MAX: usize = 4_000;
 
-/// A record that is to be written.
-pub(super) struct Change<'r> {
-    /// Its position in the payload.
-    pub(super) at: usize,
-    pub(super) record: &'r Record,
-    pub(super) columns: Vec<&'r str>,
-}
-
 pub(super) struct Applier<'a> {
     pub(super) session: &'a Session,
     pub(super) table: &'a Table<'a>,
     pub(super) wanted: &'a dyn CallGuard,
     pub(super) side_effects: Option<SideEffects<'a>>,
+    /// Present if an update may change other columns of its row.
+    pub(super) reactions: Option<Reactions<'a>>,
+    /// Whether a rollback will have the SQL text of deleted values.
+    pub(super) keeps_literals: bool,
+    /// One entry for each group of changes that was applied.
+    pub(super) applied: Vec<Applied>,
+}
+
+/// What some changes have done besides writing their own values.
+#[derive(Default)]
+pub(super) struct Applied {
+    /// The further rows that they changed, by table.
+    pub(super) side_effects: Vec<(String, Changes)>,
+    pub(super) is_uncounted: bool,
+    /// The further columns that they changed in their own rows.
+    pub(super) images: Vec<TargetRow>,
+    pub(super) lacks_images: bool,
+    /// See [`Verdict::unrestored`].
+    pub(super) unrestored: Vec<(String, String)>,
 }
 
 impl Applier<'_> {
     /// Applies all changes. After an error, the transaction must not be committed.
-    pub(super) async fn apply(&self, changes: &[Change<'_>]) -> Result<(), Fault> {
+    pub(super) async fn apply(&mut self, changes: &[Change<'_>]) -> Result<(), Fault> {
+        let mut updates: Vec<&Change<'_>> = changes.iter().collect();
+        updates.retain(|change| change.record.operation == Operation::Update);
+        let mut applied = Applied::default();
+        match self.reactions.as_ref().filter(|_| !updates.is_empty()) {
+            Some(reactions) => {
+                let before = reactions.read(&updates).await?;
+                self.write(changes, &mut applied).await?;
+                self.follow(reactions, &updates, before, &mut applied).await?;
+            }
+            None => self.write(changes, &mut applied).await?,
+        }
+        self.applied.push(applied);
+        Ok(())
+    }
+
+    async fn write(&self, changes: &[Change<'_>], applied: &mut Applied) -> Result<(), Fault> {
         let Self { session, table, .. } = *self;
+        let counters = match &self.side_effects {
+            Some(side_effects) => side_effects.start().await?,
+            None => None,
+        };
         for piece in &pieces(changes, Operation::Delete) {
             self.check_wanted()?;
             self.check_restorable(piece).await?;
@@ -62,7 +96,48 @@ impl Applier<'_> {
         let [inserted, updated, deleted] =
             [Operation::Insert, Operation::Update, Operation::Delete].map(count);
         let fields = changes.iter().map(|change| change.columns.len() as u64).sum();
-        side_effects.check(Changes { inserted, updated, deleted }, fields).await
+        match side_effects.check(counters, Changes { inserted, updated, deleted }, fields).await? {
+            Some(found) => applied.side_effects.extend(found),
+            None => applied.is_uncounted = true,
+        }
+        Ok(())
+    }
+
+    /// Measures the other columns of rows that were just updated. A rollback also restores them.
+    async fn follow(
+        &self,
+        reactions: &Reactions<'_>,
+        updates: &[&Change<'_>],
+        before: Option<Images>,
+        applied: &mut Applied,
+    ) -> Result<(), Fault> {
+        let Some((before, mut after)) = before.zip(reactions.read(updates).await?) else {
+            applied.lacks_images = true;
+            let is_judged = updates.iter().any(|one| one.record.hints().reactions.is_some());
+            return if is_judged {
+                Err(refused("its row is too large to compare"))
+            } else {
+                Ok(())
+            };
+        };
+        let Verdict { restoring, unrestored } = reactions.judge(updates, &before, &after).await?;
+        applied.unrestored = unrestored;
+        if !restoring.is_empty() {
+            let changes = restoring.iter().map(|(at, record)| Change {
+                at: *at,
+                record,
+                columns: record.set.0.keys().map(String::as_str).collect(),
+            });
+            self.write(&changes.collect::<Vec<_>>(), applied).await?;
+            after = reactions.read(updates).await?.unwrap_or(after);
+        }
+        for Change { at, record, .. } in updates {
+            let images = before.get(at).zip(after.get(at));
+            if let Some([old, new]) = images.and_then(|(old, new)| old.differences(new, &[])) {
+                applied.images.push(target_row(record.id.clone(), Some(old), Some(new)));
+            }
+        }
+        Ok(())
     }
 
     /// Applies as many changes as possible, and returns why each of the others was refused. They
@@ -132,7 +207,7 @@ impl Applier<'_> {
         }
         let aside = Change { at: first.at, record: &record, columns };
         session.run("SAVEPOINT swap").await.map_err(|error| session.fault(&error))?;
-        let (mut applied, mut moved) = (vec![first.at], Vec::new());
+        let (mut applied, mut moved, groups) = (vec![first.at], Vec::new(), self.applied.len());
         if self.try_group(slice::from_ref(&aside)).await?.is_none() {
             moved.push(first.record);
         }
@@ -150,6 +225,9 @@ impl Applier<'_> {
             }
         }
         let is_closed = self.try_group(slice::from_ref(first)).await?.is_none();
+        if !is_closed {
+            self.applied.truncate(groups);
+        }
         let end = if is_closed { "RELEASE swap" } else { "ROLLBACK TO swap; RELEASE swap" };
         session.run(end).await.map_err(|error| session.fault(&error))?;
         Ok(if is_closed { applied } else { Vec::new() })
@@ -158,9 +236,6 @@ impl Applier<'_> {
     /// Applies all of a group or none of it; returns why it was refused.
     async fn try_group(&mut self, group: &[Change<'_>]) -> Result<Option<String>, Fault> {
         let session = self.session;
-        if let Some(side_effects) = &mut self.side_effects {
-            side_effects.restart().await?;
-        }
         session.run("SAVEPOINT records").await.map_err(|error| session.fault(&error))?;
         let (end, why) = match self.apply(group).await {
             Ok(()) => ("RELEASE records", None),
@@ -174,7 +249,7 @@ impl Applier<'_> {
     }
 
     async fn check_restorable(&self, deletes: &Piece<'_>) -> Result<(), Fault> {
-        if deletes.records.iter().all(|(_, record)| record.is_rollback) {
+        if self.keeps_literals || deletes.records.iter().all(|(_, record)| record.is_rollback) {
             return Ok(());
         }
         let columns = self.table.stored_columns(self.session).await?;

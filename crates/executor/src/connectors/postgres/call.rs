@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use gate::restore::WriteReport;
 use serde_json::{Value, json};
 use templates::data::Payload;
 use tokio::time::{Instant, sleep, timeout};
@@ -24,7 +25,7 @@ pub(super) async fn attempt(
     retries: RetryPolicy,
     wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Order { intent, fence, attempt, material, expected, .. } = *order;
+    let Order { intent, fence, attempt, material, expected, effects, .. } = *order;
     let differing = match expected {
         Expected::OwnWords => Differing::Leave,
         _ => Differing::Refuse,
@@ -44,14 +45,14 @@ pub(super) async fn attempt(
         }
         _ => match read(&material.payload, expected) {
             Ok(records) => {
-                let write = Write { intent, fence, records: &records, differing };
+                let write = Write { intent, fence, records: &records, differing, effects };
                 with_patience(retries, wanted, || execute(&place, &write, wanted)).await
             }
             Err(why) => Err(refused(why)),
         },
     };
     let refused = match written {
-        Ok(written) => return committed(&written),
+        Ok(written) => return committed(written),
         Err(Fault::NotReady { why } | Fault::NoSecret { why }) => return Outcome::NotReady { why },
         // Nothing was written for certain, and a failover may take minutes.
         Err(Fault::OverQuota { why, .. } | Fault::Down { why }) => {
@@ -82,7 +83,7 @@ pub(super) async fn after(
     match probed.unwrap_or_else(|_| Err(slow())) {
         Ok(Probed::RuledOut) => Outcome::RuledOut { why, answer },
         Ok(Probed::Done { records }) => {
-            committed(&Written { records, before: true, ..Written::default() })
+            committed(Written { records, before: true, ..Written::default() })
         }
         Err(fault) => {
             tracing::info!(%intent, attempt, ?fault, "earlier attempts are still in doubt");
@@ -123,46 +124,34 @@ async fn with_patience<T, F: Future<Output = Result<T, Fault>>>(
     }
 }
 
-fn committed(written: &Written) -> Outcome {
-    let Written { records, before, left, is_compared, refused, stored, shortfall } = written;
-    let mut answer = json!({ "records": records, "written_before": before });
-    for (name, fields) in [("left", left), ("ignored", &shortfall.ignored)] {
-        if fields.count > 0 {
-            answer[name] = fields.shown_in_full();
-        }
-    }
-    for (name, columns) in [("hidden", &shortfall.hidden), ("rewritten", &shortfall.rewritten)] {
-        if !columns.is_empty() {
-            answer[name] = json!(columns);
-        }
-    }
-    if *is_compared {
-        answer["compared"] = true.into();
-    }
-    for (name, records) in [
-        ("kept_as", &stored.kept_as),
-        ("generated", &stored.generated),
-        ("replaced", &stored.replaced),
-        ("literals", &stored.literals),
-    ] {
-        if !records.is_empty() {
-            answer[name] = json!(records);
-        }
-    }
-    if !stored.defaults.is_empty() {
-        answer["defaults"] = json!(stored.defaults);
-    }
-    let Some(first) = refused.values().next() else {
-        return Outcome::Succeeded { status: 0, answer };
+fn committed(written: Written) -> Outcome {
+    let Written { records, before, left, is_compared, refused, stored, shortfall, .. } = written;
+    let mut report = WriteReport {
+        records,
+        written_before: Some(before),
+        left: left.listed(),
+        ignored: shortfall.ignored.listed(),
+        unrestored: shortfall.unrestored.listed(),
+        hidden: shortfall.hidden,
+        rewritten: shortfall.rewritten,
+        compared: is_compared,
+        kept_as: stored.kept_as,
+        generated: stored.generated,
+        replaced: stored.replaced,
+        literals: stored.literals,
+        defaults: stored.defaults,
+        ..WriteReport::default()
     };
-    let positions = 1..=usize::try_from(*records).unwrap_or_default();
+    let Some(first) = refused.values().next() else {
+        return Outcome::Succeeded { status: 0, answer: json!(report) };
+    };
+    let positions = 1..=usize::try_from(records).unwrap_or_default();
     let (unwritten, written): (Vec<_>, Vec<_>) =
         positions.partition(|position| refused.contains_key(&(position - 1)));
-    answer["written"] = json!(ranges(&written));
-    answer["refused"] = json!(ranges(&unwritten));
+    (report.written, report.refused) = (Some(ranges(&written)), Some(ranges(&unwritten)));
     let reasons = refused.iter().take(DIFFERENCES_MAX);
-    answer["answers"] =
-        reasons.map(|(at, why)| json!({ "record": at + 1, "error": short(why.clone()) })).collect();
+    let reasons = reasons.map(|(at, why)| json!({ "record": at + 1, "error": short(why.clone()) }));
+    report.answers = Some(reasons.collect());
     let why = short(format!("the table refused {} of {records} records; {first}", refused.len()));
-    Outcome::Failed { effect: Effect::Partial, why, answer: Some(answer) }
+    Outcome::Failed { effect: Effect::Partial, why, answer: Some(json!(report)) }
 }

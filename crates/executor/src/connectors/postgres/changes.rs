@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use ledger::SideEffect;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
@@ -55,6 +56,28 @@ impl Changes {
             deleted: self.deleted.saturating_sub(other.deleted),
         }
     }
+
+    /// Takes the rows that were `written` out of the changes of the table that stores them, and
+    /// leaves in `written` what this table does not account for.
+    pub(super) fn besides(self, written: &mut Self) -> Self {
+        let rest = self.beyond(*written);
+        *written = written.beyond(self);
+        // An update that moves a row to another partition is a delete and an insert.
+        let moved = rest.deleted.min(rest.inserted).min(written.updated);
+        rest.beyond(Self { inserted: moved, updated: 0, deleted: moved })
+    }
+}
+
+/// Adds up further changes by table, and leaves out tables that have none.
+pub(super) fn side_effects(all: impl IntoIterator<Item = (String, Changes)>) -> Vec<SideEffect> {
+    let mut sums: BTreeMap<String, SideEffect> = BTreeMap::new();
+    for (table, changes) in all.into_iter().filter(|(_, changes)| changes.total() > 0) {
+        let sum = sums.entry(table.clone()).or_insert(SideEffect { table, ..Default::default() });
+        sum.inserted += changes.inserted;
+        sum.updated += changes.updated;
+        sum.deleted += changes.deleted;
+    }
+    sums.into_values().collect()
 }
 
 impl Counters {

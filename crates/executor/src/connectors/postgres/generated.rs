@@ -5,11 +5,13 @@
 
 use std::collections::HashMap;
 
+use ledger::TargetRow;
 use serde_json::Value;
 use tokio_postgres::types::Type;
 use types::Operation;
 use types::limits::SQL_READ_BYTES_MAX;
 
+use super::images::IMAGE_BYTES_MAX;
 use super::pieces::{Piece, pieces_of};
 use super::sql::quoted;
 use super::stored::{ReadBack, Row, Stored, parse};
@@ -21,15 +23,12 @@ const PERMITTED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribu
      AND attgenerated = '' AND attidentity <> 'a' \
      AND pg_catalog.has_column_privilege(attrelid, attnum, $2::text) ORDER BY attnum";
 
-/// The JSON of all rows that are kept in memory for one comparison.
-const TOTAL_BYTES_MAX: usize = 4 * SQL_READ_BYTES_MAX;
-
 /// Rows by the positions of their records.
 type Rows = HashMap<usize, Row>;
 
 impl ReadBack<'_> {
     /// Reads the columns that records do not set, in a table into which the gate may insert.
-    pub(super) async fn unset(&self, records: &[(usize, &Record)]) -> Result<Rows, Fault> {
+    async fn unset(&self, records: &[(usize, &Record)]) -> Result<Rows, Fault> {
         if records.is_empty() || !self.target.allows(Operation::Insert) {
             return Ok(Rows::new());
         }
@@ -74,24 +73,15 @@ impl ReadBack<'_> {
         Ok(())
     }
 
-    /// Adds how the [`Self::unset`] columns of updated rows differ from what they were `before`.
-    pub(super) async fn add_reactions(
-        &self,
-        updates: &[(usize, &Record)],
-        mut before: Rows,
-        stored: &mut Stored,
-    ) -> Result<(), Fault> {
-        let (mut after, mut bytes) = (self.unset(updates).await?, 0);
-        for (at, record) in updates {
-            let Some((mut old, mut new)) = before.remove(at).zip(after.remove(at)) else {
-                continue;
-            };
-            new.retain(|column, value| old.get(column) != Some(&*value));
-            old.retain(|column, _| new.contains_key(column));
-            stored.replaced.extend(self.entry(&record.id, &old, &mut bytes));
-            stored.generated.extend(self.entry(&record.id, &new, &mut bytes));
+    /// Reports the other columns that updates have changed, if rows may have been inserted.
+    pub(super) fn add_reactions(&self, images: &[TargetRow], stored: &mut Stored) {
+        let mut bytes = 0;
+        for row in images.iter().filter(|_| self.target.allows(Operation::Insert)) {
+            let [old, new] =
+                [&row.before, &row.after].map(|text| parse(text.as_deref().unwrap_or("")));
+            stored.replaced.extend(self.entry(&row.id, &old, &mut bytes));
+            stored.generated.extend(self.entry(&row.id, &new, &mut bytes));
         }
-        Ok(())
     }
 
     /// The positions of the locked rows in which every update rewrites all columns of the piece,
@@ -130,7 +120,7 @@ impl ReadBack<'_> {
 
     async fn readable_columns(&self) -> Result<Vec<String>, Fault> {
         let mut columns = self.permitted_columns("SELECT").await?;
-        columns.retain(|column| *column != self.target.key);
+        columns.retain(|column| !self.target.key_columns().contains(column));
         Ok(columns)
     }
 
@@ -148,7 +138,7 @@ impl ReadBack<'_> {
             let mut bytes = 0;
             let found = self.table.current(self.session, piece, &mut bytes).await;
             total += bytes;
-            if bytes > SQL_READ_BYTES_MAX || total > TOTAL_BYTES_MAX {
+            if bytes > SQL_READ_BYTES_MAX || total > IMAGE_BYTES_MAX {
                 break;
             }
             rows.extend(found?.into_iter().map(|(at, text)| (at, parse(&text))));

@@ -16,7 +16,9 @@ mod call;
 mod changes;
 mod effects;
 mod generated;
+mod images;
 mod pieces;
+mod reactions;
 mod reading;
 mod shortfall;
 mod side_effects;
@@ -41,6 +43,7 @@ use types::{IntentId, LogIndex, Operation, PostgresTarget, destination};
 use self::effects::{Effect, EffectState, begin};
 use self::session::Session;
 use self::sql::Isolation;
+use crate::connectors::measurement::{EffectStore, Measurement};
 use crate::connectors::records::{Differences, Fault, Record, check_operations, place, refused};
 use crate::connectors::retry::CallGuard;
 use crate::connectors::{Connector, Order, Outcome, Rows};
@@ -52,6 +55,9 @@ pub(crate) use self::reading::table_facts;
 pub use self::session::SessionContext;
 pub use self::shortfall::Shortfall;
 pub use self::stored::Stored;
+
+/// How long a transaction may wait for the ledger, even if its statements must be quicker.
+const KEEPING_MS_MAX: u32 = 30_000;
 
 impl Connector for PostgresTarget {
     fn check_secrets(&self, secrets: &Secrets) -> Result<(), String> {
@@ -132,6 +138,8 @@ pub struct Write<'a> {
     pub records: &'a [Record],
     /// How fields are treated that are not as expected.
     pub differing: Differing,
+    /// See [`Order::effects`].
+    pub effects: Option<&'a dyn EffectStore>,
 }
 
 /// How fields are treated that are not as expected.
@@ -160,6 +168,8 @@ pub struct Written {
     pub stored: Stored,
     /// Where the rows of a rollback fall short of their earlier state.
     pub shortfall: Box<Shortfall>,
+    /// What is to be kept in the ledger before the commit.
+    pub measured: Option<Box<Measurement>>,
 }
 
 /// The outcome of older attempts.
@@ -189,12 +199,7 @@ pub async fn execute(
     let session = Session::begin(place).await?;
     let prepared = timeout_at(deadline, prepare(&session, place.target, write, wanted)).await;
     let mut written = prepared.map_err(|_| refused("the server timed out"))??;
-    if !written.before {
-        if !wanted.starts() {
-            return Err(taken_back());
-        }
-        commit(&session, place.target).await?;
-    }
+    finish(&session, place.target, &mut written, write.effects, wanted).await?;
     session.end().await;
     // If this fails, those columns count as not restored.
     let measuring = shortfall::rewritten_columns(place, write.records, &written.stored);
@@ -242,7 +247,8 @@ fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
     for (at, record) in records.iter().enumerate() {
         let is_any_allowed = target.columns.is_empty() || undoes_row(record);
         let may_be_written = |column: &String| {
-            *column != target.key && (is_any_allowed || target.columns.contains(column))
+            !target.key_columns().contains(column)
+                && (is_any_allowed || target.columns.contains(column))
         };
         if let Some(column) = record.set.0.keys().find(|column| !may_be_written(column)) {
             let record = place(at, record);
@@ -283,6 +289,32 @@ async fn begin_once(
         }
         EffectState::GivenUp => Err(refused("a newer attempt has abandoned this one")),
     }
+}
+
+/// Keeps the effect of a write in the ledger and then commits it, unless an older attempt has. In
+/// this order, no leader can be lost between a write and the images that undo it.
+async fn finish(
+    session: &Session,
+    target: &PostgresTarget,
+    written: &mut Written,
+    effects: Option<&dyn EffectStore>,
+    wanted: &dyn CallGuard,
+) -> Result<(), Fault> {
+    if written.before {
+        return Ok(());
+    }
+    if let Some((effects, measured)) = effects.zip(written.measured.take()) {
+        if target.statement_timeout_ms < KEEPING_MS_MAX {
+            let longer =
+                format!("SET LOCAL idle_in_transaction_session_timeout = {KEEPING_MS_MAX}");
+            session.run(&longer).await.map_err(|error| session.fault(&error))?;
+        }
+        effects.keep(*measured).await?;
+    }
+    if !wanted.starts() {
+        return Err(taken_back());
+    }
+    commit(session, target).await
 }
 
 /// Runs deferred constraints and triggers now, where a violation is still reported in detail.

@@ -7,6 +7,14 @@ use types::limits::{SQL_BYTES_MAX, SQL_RECORDS_MAX};
 
 use crate::connectors::records::Record;
 
+/// A record that is to be written.
+pub(super) struct Change<'r> {
+    /// Its position in the payload.
+    pub(super) at: usize,
+    pub(super) record: &'r Record,
+    pub(super) columns: Vec<&'r str>,
+}
+
 /// Records with the same columns, few enough for one statement.
 pub(super) struct Piece<'r> {
     /// In order.

@@ -71,21 +71,21 @@ impl Rows for Reading<'_> {
                 let columns = self.table.stored_columns(&self.session).await?;
                 all_pieces.extend(pieces_of(deletes.into_iter().map(|one| (columns.clone(), one))));
             }
-            for piece in all_pieces {
-                for (at, values) in self.current(&piece, &mut bytes).await? {
+            for piece in &all_pieces {
+                for (at, values) in self.current(piece, &mut bytes).await? {
                     (all[at].before, all[at].found) = (values, true);
                 }
                 if self.whole_rows {
-                    for (at, whole) in self.table.whole(&self.session, &piece).await? {
+                    for (at, whole) in self.table.whole(&self.session, piece).await? {
                         all[at].whole = Some(whole);
                     }
                 }
             }
             // The write reads these too, but its report is lost with the answer to its COMMIT.
-            for piece in pieces(&placed(records, Operation::Update)) {
+            for piece in &all_pieces {
                 let known: Vec<_> =
                     piece.records.iter().map(|one| Some(&all[one.0].before)).collect();
-                let literals = self.table.literals(&self.session, &piece, &known).await?;
+                let literals = self.table.literals(&self.session, piece, &known).await?;
                 for (at, record) in &piece.records {
                     all[*at].literals = literals.get(&record.id).map(|row| json!(row).to_string());
                 }

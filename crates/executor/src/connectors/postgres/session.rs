@@ -213,6 +213,14 @@ impl Session {
         self.redactor.text(error.message())
     }
 
+    /// Whether the images of a row contain the password.
+    pub(super) fn holds_secret(&self, row: &ledger::TargetRow) -> bool {
+        [&row.before, &row.after]
+            .into_iter()
+            .flatten()
+            .any(|text| self.redactor.text(text) != *text)
+    }
+
     /// Closes a session in order.
     pub(super) async fn end(mut self) {
         drop(self.client.take());

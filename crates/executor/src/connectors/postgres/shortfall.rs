@@ -32,6 +32,8 @@ const HIDDEN_COLUMNS: &str = "WITH live AS (SELECT attrelid, attname, attnum, at
 pub struct Shortfall {
     /// What the table accepted and does not have. The key stands for a whole row.
     pub ignored: Differences,
+    /// What triggers have changed along with the undone writes, and the rollback has left.
+    pub unrestored: Differences,
     /// The columns of inserted rows that the destination's view does not show.
     pub hidden: Vec<String>,
     /// The columns with other values than were sent, which every update rewrites.
@@ -61,8 +63,7 @@ impl ReadBack<'_> {
     ) -> Differences {
         let left_rows: HashSet<&str> = left.all().map(|one| &*one.id).collect();
         let left: HashSet<(&str, &str)> = left.all().map(|one| (&*one.id, &*one.field)).collect();
-        let reported: HashSet<&str> =
-            stored.kept_as.iter().filter_map(|one| one["id"].as_str()).collect();
+        let reported: HashSet<&str> = stored.kept_as.iter().map(|one| one.id.as_str()).collect();
         let mut ignored = Differences::default();
         for (at, record) in records {
             let id = record.id.as_str();
@@ -111,8 +112,8 @@ pub(super) async fn rewritten_columns(
 fn samples<'r>(records: &'r [Record], stored: &'r Stored) -> Vec<Piece<'r>> {
     let mut ids = BTreeMap::new();
     for entry in &stored.kept_as {
-        for column in entry["fields"].as_object().into_iter().flat_map(|fields| fields.keys()) {
-            ids.insert(column.as_str(), &entry["id"]);
+        for column in entry.fields.keys() {
+            ids.insert(column.as_str(), &entry.id);
         }
     }
     let pieces = ids.into_iter().filter_map(|(column, id)| {

@@ -6,6 +6,7 @@
 //! A rollback's delete never cascades, whatever the destination declares.
 
 use tokio_postgres::types::Type;
+use types::words::counted;
 use types::{Operation, PostgresTarget};
 
 use super::changes::{Changes, Counters, WITH_STORAGE, root_name, row_sources, storage};
@@ -13,127 +14,149 @@ use super::session::Session;
 use super::sql::quoted;
 use crate::connectors::records::{Fault, Record, refused};
 
-/// Returns a row if a write to `stored` may reach further. Foreign keys act through triggers too.
-const REACTIONS: &str = "SELECT '' FROM stored WHERE EXISTS (\
+/// How a write to `stored` may reach further: `triggers`, which include rules, `keys` and `view`.
+const REACH: &str = "SELECT 'triggers' FROM stored WHERE EXISTS (\
      SELECT FROM pg_catalog.pg_trigger WHERE tgrelid = id AND NOT tgisinternal UNION ALL \
-     SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = id AND ev_type <> '1' UNION ALL \
-     SELECT FROM pg_catalog.pg_constraint WHERE confrelid = id \
-     AND (confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd'))) LIMIT 1";
+     SELECT FROM pg_catalog.pg_rewrite WHERE ev_class = id AND ev_type <> '1') UNION \
+     SELECT 'keys' FROM stored JOIN pg_catalog.pg_constraint ON confrelid = id \
+     WHERE confdeltype IN ('c', 'n', 'd') OR confupdtype IN ('c', 'n', 'd') UNION \
+     SELECT 'view' FROM pg_catalog.pg_class WHERE oid = $1::text::regclass AND relkind = 'v'";
 
 /// The values of `confdeltype` for `SET NULL` and `SET DEFAULT`.
 const DETACHES: &str = "'n', 'd'";
 /// The same, and `CASCADE`.
 const CASCADES: &str = "'c', 'n', 'd'";
 
-/// Returns a row if `$1` is a view.
-const IS_VIEW: &str =
-    "SELECT '' FROM pg_catalog.pg_class WHERE oid = $1::text::regclass AND relkind = 'v'";
-
 /// Names as the counters spell them. `$1`: each as `schema.table`.
 const COUNTED_NAMES: &str = "SELECT pg_catalog.format('%I.%I', split_part(t, '.', 1), \
      split_part(t, '.', 2)) FROM unnest($1::text[]) AS t";
+
+/// How a write to a table may change more than it names.
+#[derive(Clone, Copy)]
+pub(super) struct Reach {
+    pub(super) has_triggers: bool,
+    has_cascades: bool,
+    pub(super) is_view: bool,
+}
 
 /// The measurement of one transaction.
 pub(super) struct SideEffects<'s> {
     session: &'s Session,
     target: &'s PostgresTarget,
+    is_view: bool,
     /// The tables in which the records may be stored.
     own: Vec<String>,
+    /// The tables of the destination's `also_changes`.
+    declared: Vec<String>,
+    /// The tables whose references a delete would clear.
+    detached: Vec<String>,
     /// For a rollback that deletes: the tables that its deletes would cascade to.
     protected: Vec<String>,
-    before: Counters,
+}
+
+impl Reach {
+    /// `table` is spelled as in a statement.
+    pub(super) async fn read(session: &Session, table: &str) -> Result<Self, Fault> {
+        let found =
+            session.texts(&format!("{WITH_STORAGE} {REACH}"), &[(&table, Type::TEXT)]).await?;
+        let has = |way: &str| found.iter().any(|one| one == way);
+        Ok(Self { has_triggers: has("triggers"), has_cascades: has("keys"), is_view: has("view") })
+    }
 }
 
 impl<'s> SideEffects<'s> {
-    /// Starts to count, unless nothing reacts to a write or the destination permits everything.
+    /// Prepares to count, unless nothing reacts to a write.
     pub(super) async fn watch(
         session: &'s Session,
         target: &'s PostgresTarget,
+        reach: Reach,
         records: &[Record],
     ) -> Result<Option<Self>, Fault> {
-        let undoes_insert = |one: &Record| one.is_rollback && one.operation == Operation::Delete;
-        let protected = if records.iter().any(undoes_insert) {
-            referring(session, target, CASCADES).await?
-        } else {
-            Vec::new()
-        };
-        let (query, table) = (format!("{WITH_STORAGE} {REACTIONS}"), quoted(&target.table));
-        if (permits_everything(target) && protected.is_empty())
-            || session.texts(&query, &[(&table, Type::TEXT)]).await?.is_empty()
-        {
+        if !reach.has_triggers && !reach.has_cascades {
             return Ok(None);
         }
-        let mut own = Vec::new();
-        for source in row_sources(session, &table).await? {
-            own.extend(storage(session, &source).await?);
+        let [own, declared, detached, protected] = Default::default();
+        let mut watch =
+            Self { session, target, is_view: reach.is_view, own, declared, detached, protected };
+        for source in row_sources(session, &quoted(&target.table)).await? {
+            watch.own.extend(storage(session, &source).await?);
         }
-        let before = Counters::read(session).await.map_err(|fault| advised(fault, &protected))?;
-        Ok(Some(Self { session, target, own, protected, before }))
+        if !target.also_changes.is_empty() {
+            let names = [(&target.also_changes as _, Type::TEXT_ARRAY)];
+            watch.declared = session.texts(COUNTED_NAMES, &names).await?;
+        }
+        if let Some(delete) = records.iter().find(|one| one.operation == Operation::Delete) {
+            watch.detached = referring(session, target, DETACHES).await?;
+            if delete.is_rollback {
+                watch.protected = referring(session, target, CASCADES).await?;
+            }
+        }
+        Ok(Some(watch))
     }
 
-    /// Forgets the changes so far.
-    pub(super) async fn restart(&mut self) -> Result<(), Fault> {
-        let counters = Counters::read(self.session).await;
-        self.before = counters.map_err(|fault| advised(fault, &self.protected))?;
-        Ok(())
+    /// Reads the counters before a write.
+    pub(super) async fn start(&self) -> Result<Option<Counters>, Fault> {
+        self.unless_optional(Counters::read(self.session).await)
     }
 
-    /// Refuses changes that are out of proportion to the `written` records, which set this many
-    /// `fields`.
-    pub(super) async fn check(&self, written: Changes, fields: u64) -> Result<(), Fault> {
-        let Self { session, target, own, protected, before } = self;
-        let changed = before.since(session).await.map_err(|fault| advised(fault, protected))?;
+    /// If the destination permits everything, a write does not need to be counted.
+    fn unless_optional<T>(&self, counted: Result<T, Fault>) -> Result<Option<T>, Fault> {
+        match counted {
+            Err(Fault::Refused(_))
+                if permits_everything(self.target) && self.protected.is_empty() =>
+            {
+                Ok(None)
+            }
+            counted => counted.map(Some).map_err(|fault| advised(fault, &self.protected)),
+        }
+    }
+
+    /// Returns what has changed since [`Self::start`] besides the `written` records, which set this
+    /// many `fields`, if that can be counted. Refuses changes that are out of proportion to them.
+    pub(super) async fn check(
+        &self,
+        before: Option<Counters>,
+        written: Changes,
+        fields: u64,
+    ) -> Result<Option<Vec<(String, Changes)>>, Fault> {
+        let Self { session, target, is_view, own, declared, detached, protected } = self;
+        let Some(before) = before else { return Ok(None) };
+        let Some(changed) = self.unless_optional(before.since(session).await)? else {
+            return Ok(None);
+        };
+        let is_declared = |table: &String| permits_everything(target) || declared.contains(table);
         let mut changed = Vec::from_iter(changed);
         // Of a join's tables, the one with the fewest changes is taken to hold the records.
-        changed.sort_by_key(|(_, changes)| changes.total());
-        let name = quoted(&target.table);
-        let declared = if target.also_changes.is_empty() {
-            Vec::new()
-        } else {
-            session.texts(COUNTED_NAMES, &[(&target.also_changes, Type::TEXT_ARRAY)]).await?
-        };
-        let detached = if written.deleted > 0 {
-            referring(session, target, DETACHES).await?
-        } else {
-            Vec::new()
-        };
-        let updates_view = written.updated > 0
-            && !session.texts(IS_VIEW, &[(&name, Type::TEXT)]).await?.is_empty();
+        changed.sort_by_key(|(table, changes)| (is_declared(table), changes.total()));
         let mut unmatched = written;
-        for (table, mut changes) in changed {
-            let is_declared = permits_everything(target) || declared.contains(&table);
-            let is_protected = written.deleted > 0 && protected.contains(&table);
-            if is_declared && !is_protected {
-                continue;
-            }
+        for (table, changes) in &mut changed {
+            let is_protected = written.deleted > 0 && protected.contains(table);
+            let is_detached = written.deleted > 0 && detached.contains(table);
             // Further updates behind a view overwrite more records than were counted.
-            let is_behind_view = updates_view && own.contains(&table) && unmatched.updated > 0;
-            if own.contains(&table) {
-                (changes, unmatched) = (changes.beyond(unmatched), unmatched.beyond(changes));
-                // An update that moves a row to another partition is a delete and an insert.
-                let moved = changes.deleted.min(changes.inserted).min(unmatched.updated);
-                changes = changes.beyond(Changes { inserted: moved, updated: 0, deleted: moved });
+            let is_behind_view = *is_view && own.contains(table) && unmatched.updated > 0;
+            if own.contains(table) {
+                *changes = changes.besides(&mut unmatched);
             }
-            let reached =
-                changes.deleted + if detached.contains(&table) { changes.updated } else { 0 };
+            let reached = changes.deleted + if is_detached { changes.updated } else { 0 };
             if is_protected && reached > 0 {
                 return Err(refused(format!(
-                    "deleting it would cascade to {reached} rows of {table}; delete or change \
-                     those first, and then repeat"
+                    "deleting it would cascade to {} of {table}; delete or change those first, \
+                     and then repeat",
+                    counted(reached, "row")
                 )));
             }
             // A history may have a row for each field, and an update may move an amount between
             // two totals.
             let bookkeeping = Changes {
                 inserted: written.total() + fields,
-                updated: if is_behind_view || detached.contains(&table) {
+                updated: if is_behind_view || is_detached {
                     0
                 } else {
                     written.total() + written.updated
                 },
                 deleted: 0,
             };
-            if !is_declared && changes.beyond(bookkeeping).total() > 0 {
+            if !is_declared(table) && changes.beyond(bookkeeping).total() > 0 {
                 return Err(refused(format!(
                     "the write would cascade to {} rows of {table}, which a rollback cannot \
                      restore; change those first, or list the table in the destination's \
@@ -142,7 +165,7 @@ impl<'s> SideEffects<'s> {
                 )));
             }
         }
-        Ok(())
+        Ok(Some(changed))
     }
 }
 

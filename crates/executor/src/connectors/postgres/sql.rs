@@ -16,9 +16,20 @@ const SPELLING: &str = "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, 
 /// SQL that users wrote means what it means in their own sessions, for example in `current_date`.
 pub(crate) const DATABASE_TIME_ZONE: &str = "SET LOCAL TimeZone TO DEFAULT";
 
-/// The columns of a table: name, type with its length, type without.
+/// The columns of a table: name, type with its length, type without, whether it is generated, and
+/// the name of its [`Spelling`]. Domains and arrays are followed to their base types.
 pub(super) const COLUMNS: &str = "SELECT a.attname::text, \
-     pg_catalog.format_type(a.atttypid, a.atttypmod), pg_catalog.format_type(a.atttypid, -1) \
+     pg_catalog.format_type(a.atttypid, a.atttypmod), pg_catalog.format_type(a.atttypid, -1), \
+     a.attgenerated <> '', (WITH RECURSIVE parts(id) AS (SELECT a.atttypid UNION \
+     SELECT CASE y.typtype WHEN 'd' THEN y.typbasetype ELSE y.typelem END FROM parts \
+     JOIN pg_catalog.pg_type AS y ON y.oid = id WHERE y.typtype = 'd' OR y.typcategory = 'A') \
+     SELECT CASE WHEN bool_or(id = 'pg_catalog.json'::regtype OR y.typtype = 'c' \
+     OR id <> 'pg_catalog.jsonb'::regtype AND EXISTS (SELECT FROM pg_catalog.pg_cast \
+     WHERE castsource = id AND casttarget = 'pg_catalog.json'::regtype)) THEN 'opaque' \
+     WHEN bool_or(y.typcategory = 'A') THEN 'array' \
+     WHEN bool_or(id = 'pg_catalog.jsonb'::regtype) THEN 'jsonb' \
+     WHEN bool_or(y.typcategory = 'D') THEN 'time' ELSE 'plain' END \
+     FROM parts JOIN pg_catalog.pg_type AS y ON y.oid = id) \
      FROM pg_catalog.pg_attribute AS a \
      WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND NOT a.attisdropped";
 
@@ -83,36 +94,133 @@ pub(crate) fn name(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
+/// How well JSON expresses the values of a column.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Spelling {
+    Plain,
+    /// Like `Plain`, for a date or a time.
+    Time,
+    /// Not the JSON value `null`.
+    Jsonb,
+    /// Neither that value as an element, nor indexes that do not start at 1.
+    Array,
+    /// No value is sure to return from JSON as it was, as with `json`, `hstore` or a composite.
+    Opaque,
+}
+
+impl Spelling {
+    pub(super) fn from_name(name: &str) -> Self {
+        match name {
+            "plain" => Self::Plain,
+            "time" => Self::Time,
+            "jsonb" => Self::Jsonb,
+            "array" => Self::Array,
+            _ => Self::Opaque,
+        }
+    }
+
+    /// An expression for the SQL text of a column's value, which is null if JSON expresses it.
+    /// `None` if JSON always does.
+    pub(super) fn literal(self, column: &str) -> Option<String> {
+        let column = format!("t.{}", name(column));
+        let condition = match self {
+            Self::Plain | Self::Time => return None,
+            Self::Jsonb => format!("to_jsonb({column}) = 'null'"),
+            Self::Array => format!("{column}::text LIKE ANY (ARRAY['[%', '%\"null\"%'])"),
+            Self::Opaque => "true".into(),
+        };
+        Some(format!("CASE WHEN {condition} THEN {column}::text END"))
+    }
+}
+
+/// A column of a key.
+pub(super) struct KeyColumn {
+    /// Quoted.
+    pub(super) name: String,
+    /// Its type, without a length that would cut an id off.
+    pub(super) kind: String,
+    pub(super) is_generated: bool,
+}
+
 /// The parts that all statements about rows share.
 pub(super) struct Rows {
     /// The table.
     pub(super) table: String,
-    /// The key's name.
-    pub(super) key: String,
-    /// The key's type, without a length that would cut an id off.
-    pub(super) key_type: String,
+    key: Vec<KeyColumn>,
+    /// The condition that the row `t` has the id `w.id`.
+    pub(super) matches: String,
 }
 
 impl Rows {
+    pub(super) fn new(table: String, key: Vec<KeyColumn>) -> Self {
+        let mut rows = Self { table, key, matches: String::new() };
+        let equal = rows.key_values().map(|(column, value)| format!("t.{} = {value}", column.name));
+        rows.matches = equal.collect::<Vec<_>>().join(" AND ");
+        rows
+    }
+
+    /// Each column of the key, with its value in `w.id`.
+    fn key_values(&self) -> impl Iterator<Item = (&KeyColumn, String)> {
+        self.key.iter().enumerate().map(|(at, column)| match self.key.len() {
+            1 => (column, format!("w.id::{}", column.kind)),
+            _ => (column, format!("(w.id::jsonb ->> {at})::{}", column.kind)),
+        })
+    }
+
+    /// An expression for the id of a row of the table, which goes by this name.
+    pub(super) fn id(&self, row: &str) -> String {
+        let texts: Vec<_> =
+            self.key.iter().map(|one| format!("{row}.{}::text", one.name)).collect();
+        match texts.as_slice() {
+            [only] => only.clone(),
+            all => format!("to_json(ARRAY[{}])::text", all.join(", ")),
+        }
+    }
+
+    /// For each id that has a row: its place, its id as the server spells it, some columns as JSON,
+    /// and the SQL text of those that need it. `ids` is an expression for an array of texts.
+    pub(super) fn images(&self, ids: &str, columns: &[(&str, Spelling)]) -> String {
+        let Self { table, matches, .. } = self;
+        let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
+        let literals = columns.iter().filter_map(|(column, spelling)| {
+            Some(format!("{} AS {}", spelling.literal(column)?, name(column)))
+        });
+        let literals = match literals.collect::<Vec<_>>().join(", ") {
+            none if none.is_empty() => "NULL".to_owned(),
+            some => format!(
+                "(SELECT nullif(jsonb_strip_nulls(to_jsonb(s.*)), '{{}}') FROM (SELECT {some}) AS s)"
+            ),
+        };
+        format!(
+            "SELECT w.at, {}, (SELECT to_jsonb(s.*) FROM (SELECT {}) AS s)::text, {literals}::text \
+             FROM unnest({ids}) WITH ORDINALITY AS w(id, at) JOIN {table} AS t ON {matches}",
+            self.id("t"),
+            listed(&names, |column| format!("t.{column}")),
+        )
+    }
+
     /// Locks rows in the order of their keys; returns the place of each id that has one.
     /// `$1`: ids.
     pub(super) fn lock(&self) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, key, matches } = self;
+        let order: Vec<_> = key.iter().map(|column| format!("t.{}", column.name)).collect();
         format!(
-            "SELECT w.at, t.{key}::text FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
-             JOIN {table} AS t ON t.{key} = w.id::{key_type} ORDER BY t.{key} FOR UPDATE OF t"
+            "SELECT w.at, {} FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
+             JOIN {table} AS t ON {matches} ORDER BY {} FOR UPDATE OF t",
+            self.id("t"),
+            order.join(", ")
         )
     }
 
     /// The current values of some columns, as JSON, of each row that exists.
     /// `$1`: ids.
     pub(super) fn current(&self, columns: &[&str]) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         let columns = listed(columns, |column| format!("t.{column}"));
         format!(
             "SELECT w.at, (SELECT to_jsonb(s.*) FROM (SELECT {columns}) AS s)::text \
              FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
-             JOIN {table} AS t ON t.{key} = w.id::{key_type}"
+             JOIN {table} AS t ON {matches}"
         )
     }
 
@@ -120,7 +228,7 @@ impl Rows {
     /// so it is also compared as the server would return it, if that is requested.
     /// `$1`: ids, `$2`: for each the expected values by column.
     pub(super) fn differing(&self, columns: &[(&str, &str)], as_written: bool) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
         let (typed, given) = match as_written {
             true => (
@@ -137,7 +245,7 @@ impl Rows {
         format!(
             "SELECT w.at, e.column_name \
              FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS w(id, expected, at) \
-             JOIN {table} AS t ON t.{key} = w.id::{key_type} \
+             JOIN {table} AS t ON {matches} \
              CROSS JOIN LATERAL (SELECT to_jsonb(s.*) FROM (SELECT {columns}) AS s) AS n(found) \
              CROSS JOIN LATERAL jsonb_each(w.expected::jsonb) AS e(column_name, value) {typed} \
              WHERE n.found -> e.column_name IS DISTINCT FROM e.value {given} ORDER BY 1, 2"
@@ -147,13 +255,13 @@ impl Rows {
     /// Writes columns, except in rows that would not keep a value as it was approved.
     /// `$1`: ids, `$2`: for each its new values by column.
     pub(super) fn update(&self, columns: &[(&str, &str)], is_rollback: bool) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
         let names = listed(&names, |column| column);
         let set = format!("({names}) = ROW({})", new_values(columns, is_rollback));
         format!(
             "UPDATE {table} AS t SET {set} FROM unnest($1::text[], $2::text[]) AS w(id, fields) \
-             CROSS JOIN LATERAL {} WHERE t.{key} = w.id::{key_type} AND NOT EXISTS ({})",
+             CROSS JOIN LATERAL {} WHERE {matches} AND NOT EXISTS ({})",
             record(columns),
             unkept(columns)
         )
@@ -163,29 +271,25 @@ impl Rows {
     /// supplies values for identity columns that are `GENERATED ALWAYS`.
     /// `$1`: ids, `$2`: for each its values by column.
     pub(super) fn insert(&self, columns: &[(&str, &str)], is_rollback: bool) -> String {
-        let Self { table, key, key_type } = self;
         let overriding = if is_rollback { "OVERRIDING SYSTEM VALUE" } else { "" };
-        let given = "unnest($1::text[], $2::text[]) AS w(id, fields)";
-        if columns.is_empty() {
-            return format!(
-                "INSERT INTO {table} ({key}) {overriding} SELECT w.id::{key_type} FROM {given}"
-            );
+        let key = self.key_values().filter(|(column, _)| !(is_rollback && column.is_generated));
+        let (mut names, mut values): (Vec<_>, Vec<_>) =
+            key.map(|(column, value)| (column.name.clone(), value)).unzip();
+        let mut source = "unnest($1::text[], $2::text[]) AS w(id, fields)".to_owned();
+        if !columns.is_empty() {
+            names.extend(columns.iter().map(|(column, _)| name(column)));
+            values.push(new_values(columns, is_rollback));
+            let (record, unkept) = (record(columns), unkept(columns));
+            source = format!("{source} CROSS JOIN LATERAL {record} WHERE NOT EXISTS ({unkept})");
         }
-        let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
-        format!(
-            "INSERT INTO {table} ({key}, {}) {overriding} SELECT w.id::{key_type}, {} \
-             FROM {given} CROSS JOIN LATERAL {} WHERE NOT EXISTS ({})",
-            listed(&names, |column| column),
-            new_values(columns, is_rollback),
-            record(columns),
-            unkept(columns)
-        )
+        let (table, names, values) = (&self.table, names.join(", "), values.join(", "));
+        format!("INSERT INTO {table} ({names}) {overriding} SELECT {values} FROM {source}")
     }
 
     /// The first row with a value that does not return from JSON as it is, and that column. A
     /// `json` column may return in another spelling. `$1`: ids.
     pub(super) fn unrestorable(&self, columns: &[(&str, &str)]) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         let names: Vec<&str> = columns.iter().map(|(name, _)| *name).collect();
         let differs = |&(column, kind): &(&str, &str)| {
             let cast = match kind {
@@ -198,7 +302,7 @@ impl Rows {
         };
         format!(
             "SELECT w.at, c.at FROM unnest($1::text[]) WITH ORDINALITY AS w(id, at) \
-             JOIN {table} AS t ON t.{key} = w.id::{key_type} \
+             JOIN {table} AS t ON {matches} \
              CROSS JOIN LATERAL (SELECT to_jsonb(s.*) FROM (SELECT {}) AS s) AS j(stored) \
              CROSS JOIN LATERAL jsonb_to_record(j.stored) AS n({}) \
              CROSS JOIN LATERAL unnest(ARRAY[{}]) WITH ORDINALITY AS c(differs, at) \
@@ -209,38 +313,32 @@ impl Rows {
         )
     }
 
-    /// The values of a column that JSON does not express, each as `[id, SQL text]`: the JSON value
-    /// `null`, also in an array, and an array whose indexes do not start at 1. `$1`: ids.
-    pub(super) fn literals(&self, column: &str, kind: &str) -> String {
-        let Self { table, key, key_type } = self;
-        let column = format!("t.{}", name(column));
-        let condition = if kind.ends_with("[]") {
-            format!("{column}::text LIKE ANY (ARRAY['[%', '%\"null\"%'])")
-        } else {
-            format!("to_jsonb({column}) = 'null'")
-        };
+    /// The values of a column that JSON does not express, each as `[id, SQL text]`. `literal` is
+    /// from [`Spelling::literal`]. `$1`: ids.
+    pub(super) fn literals(&self, literal: &str) -> String {
+        let Self { table, matches, .. } = self;
         format!(
-            "SELECT jsonb_build_array(w.id, {column}::text)::text FROM unnest($1::text[]) AS w(id) \
-             JOIN {table} AS t ON t.{key} = w.id::{key_type} WHERE {condition}"
+            "SELECT jsonb_build_array(w.id, {literal})::text FROM unnest($1::text[]) AS w(id) \
+             JOIN {table} AS t ON {matches} WHERE {literal} IS NOT NULL"
         )
     }
 
     /// Sets a column to the value that it has. `$1`: ids.
     pub(super) fn touch(&self, column: &str) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         let column = name(column);
         format!(
             "UPDATE {table} AS t SET {column} = t.{column} FROM unnest($1::text[]) AS w(id) \
-             WHERE t.{key} = w.id::{key_type}"
+             WHERE {matches}"
         )
     }
 
     /// Removes rows. `$1`: ids.
     pub(super) fn delete(&self) -> String {
-        let Self { table, key, key_type } = self;
+        let Self { table, matches, .. } = self;
         format!(
             "DELETE FROM {table} AS t USING unnest($1::text[]) AS w(id) \
-             WHERE t.{key} = w.id::{key_type}"
+             WHERE {matches}"
         )
     }
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use gate::is_same;
+use gate::restore::RecordValues;
 use serde_json::{Map, Value, json};
 use tokio_postgres::types::Type;
 use types::limits::KEPT_AS_BYTES_MAX;
@@ -13,7 +14,7 @@ use types::{IntentId, Operation, PostgresTarget};
 
 use super::pieces::{Piece, pieces};
 use super::session::Session;
-use super::sql::{name, quoted};
+use super::sql::quoted;
 use super::table::Table;
 use crate::connectors::records::{Differences, Fault, Record};
 
@@ -22,16 +23,16 @@ pub(super) type Row = Map<String, Value>;
 /// How the written rows differ from their records.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Stored {
-    /// The values that differ from those that were sent, each as `id` and `fields`.
-    pub kept_as: Vec<Value>,
+    /// The values that differ from those that were sent.
+    pub kept_as: Vec<RecordValues>,
     /// What new rows have in the columns that they did not set, unless `generated` says otherwise.
     pub defaults: Map<String, Value>,
-    /// What the table stored in columns that were not set, in the form of `kept_as`.
-    pub generated: Vec<Value>,
+    /// What the table stored in columns that were not set.
+    pub generated: Vec<RecordValues>,
     /// What updated rows had in those columns before.
-    pub replaced: Vec<Value>,
+    pub replaced: Vec<RecordValues>,
     /// The SQL text of overwritten values that JSON does not express.
-    pub literals: Vec<Value>,
+    pub literals: Vec<RecordValues>,
 }
 
 /// Reads rows after a write.
@@ -66,19 +67,19 @@ impl ReadBack<'_> {
     }
 
     /// An entry of a list in [`Stored`], unless it is empty or the list has too many `bytes`.
-    pub(super) fn entry(&self, id: &str, fields: &Row, bytes: &mut usize) -> Option<Value> {
+    pub(super) fn entry(&self, id: &str, fields: &Row, bytes: &mut usize) -> Option<RecordValues> {
         if fields.is_empty() {
             return None;
         }
         let entry = self.session.redactor.json(json!({ "id": id, "fields": fields }));
         *bytes += entry.to_string().len();
-        (*bytes <= KEPT_AS_BYTES_MAX).then_some(entry)
+        serde_json::from_value(entry).ok().filter(|_| *bytes <= KEPT_AS_BYTES_MAX)
     }
 
-    /// Reads the values that updates are about to overwrite, where JSON does not express them.
-    pub(super) async fn literals(&self, updates: &[Piece<'_>]) -> Result<Vec<Value>, Fault> {
+    /// Reads the values that are about to be overwritten or deleted, where JSON does not express them.
+    pub(super) async fn literals(&self, pieces: &[Piece<'_>]) -> Result<Vec<RecordValues>, Fault> {
         let mut rows: BTreeMap<String, Row> = BTreeMap::new();
-        for piece in updates {
+        for piece in pieces {
             let known: Vec<_> = piece.records.iter().map(|one| one.1.expected.as_ref()).collect();
             rows.extend(self.table.literals(self.session, piece, &known).await?);
         }
@@ -94,11 +95,10 @@ impl ReadBack<'_> {
         records: &[(usize, &Record)],
     ) -> Result<Stored, Fault> {
         let query = format!(
-            "SELECT w.id FROM unnest($1::text[]) AS w(id) JOIN {} AS t ON t.{} = w.id::{} \
+            "SELECT w.id FROM unnest($1::text[]) AS w(id) JOIN {} AS t ON {} \
              JOIN {} AS e ON e.intent = $2 WHERE t.xmin = e.xmin",
             quoted(&self.target.table),
-            name(&self.target.key),
-            self.table.key_type(),
+            self.table.rows.matches,
             quoted(&self.target.effects),
         );
         let ids: Vec<&str> = records.iter().map(|(_, record)| record.id.as_str()).collect();

@@ -15,7 +15,7 @@ use types::{Digest, PostgresTarget};
 use super::blame::FailedStatement;
 use super::pieces::Piece;
 use super::session::{Session, Value};
-use super::sql::{COLUMNS, Rows, STORED_COLUMNS, misfit, name, quoted};
+use super::sql::{COLUMNS, KeyColumn, Rows, STORED_COLUMNS, Spelling, misfit, name, quoted};
 use super::{Differing, values};
 use crate::connectors::records::{Differences, Fault, Fields, Record, only_alike, place, refused};
 
@@ -27,6 +27,7 @@ pub(super) struct Table<'t> {
     pub(super) rows: Rows,
     /// By column.
     types: BTreeMap<String, String>,
+    spellings: BTreeMap<String, Spelling>,
 }
 
 impl<'t> Table<'t> {
@@ -34,24 +35,34 @@ impl<'t> Table<'t> {
     pub(super) async fn of(session: &Session, target: &'t PostgresTarget) -> Result<Self, Fault> {
         let table = quoted(&target.table);
         let columns = session.rows(COLUMNS, &[(&table, Type::TEXT)]).await;
-        let (mut types, mut key_type) = (BTreeMap::new(), None);
+        let (mut types, mut spellings, mut keys) =
+            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for row in columns.map_err(|error| session.fault(&error))? {
-            let read = || Ok((row.try_get(0)?, row.try_get(1)?, row.try_get(2)?));
-            let (column, whole, bare): (String, String, String) =
-                read().map_err(|error| session.fault(&error))?;
-            if column == target.key {
-                key_type = Some(bare);
-            }
-            types.insert(column, whole);
+            let mut read = || {
+                let column: String = row.try_get(0)?;
+                let (kind, is_generated) = (row.try_get(2)?, row.try_get(3)?);
+                keys.insert(column.clone(), KeyColumn { name: name(&column), kind, is_generated });
+                spellings.insert(column.clone(), Spelling::from_name(row.try_get(4)?));
+                types.insert(column, row.try_get(1)?);
+                Ok(())
+            };
+            read().map_err(|error| session.fault(&error))?;
         }
-        let Some(key_type) = key_type else {
-            return Err(refused(format!("{} has no column `{}`", target.table, target.key)));
-        };
-        Ok(Self { target, rows: Rows { table, key: name(&target.key), key_type }, types })
+        let key = target.key_columns().iter().map(|column| {
+            keys.remove(column)
+                .ok_or_else(|| refused(format!("{} has no column `{column}`", target.table)))
+        });
+        let rows = Rows::new(table, key.collect::<Result<_, _>>()?);
+        Ok(Self { target, rows, types, spellings })
     }
 
-    pub(super) fn key_type(&self) -> &str {
-        &self.rows.key_type
+    pub(super) fn spelling(&self, column: &str) -> Spelling {
+        self.spellings.get(column).copied().unwrap_or(Spelling::Plain)
+    }
+
+    /// The type of a column, if the table has it.
+    pub(super) fn kind(&self, column: &str) -> Option<&str> {
+        self.types.get(column).map(String::as_str)
     }
 
     /// The column of this name, or else the only one that has it in another letter case.
@@ -116,7 +127,7 @@ impl<'t> Table<'t> {
             let Some((column, _)) = self.types.get_key_value(column) else {
                 return Err(Fault::Later { why: "the table is being altered".into() });
             };
-            if *column != self.target.key {
+            if !self.target.key_columns().contains(column) {
                 columns.push(column.as_str());
             }
         }
@@ -161,7 +172,7 @@ impl<'t> Table<'t> {
     }
 
     /// The SQL text of the values of a piece that JSON does not express, by id and column. It reads
-    /// arrays, and the columns that are null in the `known` fields of each of the piece's records.
+    /// only those among the `known` fields of each of the piece's records that may need it.
     pub(super) async fn literals(
         &self,
         session: &Session,
@@ -169,18 +180,20 @@ impl<'t> Table<'t> {
         known: &[Option<&Fields>],
     ) -> Result<BTreeMap<String, Map<String, Json>>, Fault> {
         let mut rows: BTreeMap<String, Map<String, Json>> = BTreeMap::new();
-        for (column, kind) in self.typed(piece) {
+        for &column in &piece.columns {
+            let spelling = self.spelling(column);
+            let Some(literal) = spelling.literal(column) else { continue };
             let mut ids: Vec<&str> = Vec::new();
             for (index, (_, record)) in piece.records.iter().enumerate() {
                 let value = known[index].and_then(|fields| fields.0.get(column));
-                if value.is_some_and(|value| kind.ends_with("[]") || value.get() == "null") {
+                if value.is_some_and(|value| spelling != Spelling::Jsonb || value.get() == "null") {
                     ids.push(&record.id);
                 }
             }
             if ids.is_empty() {
                 continue;
             }
-            let query = self.rows.literals(column, kind);
+            let query = self.rows.literals(&literal);
             for pair in session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await? {
                 if let Ok((id, text)) = serde_json::from_str::<(String, Json)>(&pair) {
                     rows.entry(id).or_default().insert(column.to_owned(), text);
@@ -215,7 +228,13 @@ impl<'t> Table<'t> {
         (differences, differing): (&mut Differences, Differing),
     ) -> Result<HashMap<usize, Vec<String>>, Fault> {
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
-        let columns = self.typed(piece);
+        let mut columns = self.typed(piece);
+        // These cannot be converted back from JSON, so they are compared as JSON.
+        for (column, kind) in &mut columns {
+            if self.spelling(column) == Spelling::Opaque {
+                *kind = "jsonb";
+            }
+        }
         let expected: Vec<String> =
             piece.records.iter().map(|(_, record)| expected_of(record, &columns)).collect();
         let values: [Value<'_>; 2] = [(&ids, Type::TEXT_ARRAY), (&expected, Type::TEXT_ARRAY)];
@@ -251,7 +270,7 @@ impl<'t> Table<'t> {
     }
 
     /// Refuses to delete a row that a rollback, which has it as JSON, would not restore as it is.
-    /// For example, it could not tell the JSON value `null` from SQL's `NULL`.
+    /// Below feature level 17, it could not tell the JSON value `null` from SQL's `NULL`.
     pub(super) async fn check_restorable(
         &self,
         session: &Session,
@@ -368,6 +387,6 @@ fn expected_of(record: &Record, columns: &[(&str, &str)]) -> String {
 }
 
 /// The server counts from 1.
-fn position(ordinality: i64) -> usize {
+pub(super) fn position(ordinality: i64) -> usize {
     usize::try_from(ordinality - 1).expect("the place of what the server was given")
 }

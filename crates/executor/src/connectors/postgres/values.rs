@@ -40,6 +40,8 @@ pub(super) fn to_write(record: &Record, columns: &[(&str, &str)]) -> String {
     }
     let listed: Vec<_> = columns.iter().map(|(column, _)| literals.get(*column)).collect();
     let mut fields = record.set.clone();
+    // Their JSON may not convert to the column's type at all.
+    fields.0.extend(literals.keys().map(|column| (column.clone(), RawValue::NULL.to_owned())));
     fields.0.insert(String::new(), to_raw_value(&listed).expect("texts are JSON"));
     text(&fields, columns)
 }

@@ -7,13 +7,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use types::{Operation, PostgresTarget};
 
-use super::applying::{Applier, Change};
-use super::pieces::{Piece, pieces, pieces_of, placed};
+use super::applying::{Applied, Applier};
+use super::changes::side_effects;
+use super::pieces::{Change, Piece, pieces, pieces_of, placed};
+use super::reactions::Reactions;
 use super::session::Session;
-use super::side_effects::SideEffects;
+use super::side_effects::{Reach, SideEffects};
 use super::stored::ReadBack;
 use super::table::Table;
 use super::{Differing, Write, Written, taken_back};
+use crate::connectors::measurement::{Measurement, too_many_reactions};
 use crate::connectors::records::{Differences, Fault, Record, place, refused};
 use crate::connectors::retry::CallGuard;
 
@@ -34,7 +37,7 @@ struct Writer<'w> {
 pub(super) async fn write(
     session: &Session,
     target: &PostgresTarget,
-    &Write { records, differing, .. }: &Write<'_>,
+    &Write { records, differing, effects, .. }: &Write<'_>,
     wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     let table = &Table::of(session, target).await?;
@@ -42,15 +45,17 @@ pub(super) async fn write(
     let left = Differences::default();
     let mut writer = Writer { session, target, table, wanted, differing, left };
     let (updated, deletes) = writer.lock(records).await?;
-    let updates = writer.compare_updates(pieces(&updated)).await?;
+    let (updates, deletes) = (writer.own_columns(&updated), writer.own_rows(deletes));
+    let inserts = writer.own_rows(placed(records, Operation::Insert));
+    let updates = writer.compare_updates(updates).await?;
     let deletes = writer.compare_deletes(deletes).await?;
-    let inserts = writer.compare_inserts(placed(records, Operation::Insert)).await?;
+    let inserts = writer.compare_inserts(inserts).await?;
     if differing == Differing::Refuse && writer.left.count > 0 {
         return Err(Fault::Refused(writer.left.refusal()));
     }
     let rows = ReadBack { session, target, table };
-    let literals = rows.literals(&updates).await?;
-    let unset = rows.unset(&updated).await?;
+    let mut literals = rows.literals(&updates).await?;
+    literals.extend(rows.literals(&whole_rows(&deletes)).await?);
     let mut changes = Vec::with_capacity(records.len());
     for piece in [pieces(&deletes), updates, pieces(&inserts)].into_iter().flatten() {
         for (at, record) in piece.records {
@@ -58,8 +63,15 @@ pub(super) async fn write(
         }
     }
     changes.sort_by_key(|change| change.at);
-    let side_effects = SideEffects::watch(session, target, records).await?;
-    let mut applier = Applier { session, table, wanted, side_effects };
+    let reach = Reach::read(session, &table.rows.table).await?;
+    let side_effects = SideEffects::watch(session, target, reach, records).await?;
+    let mut reactions = None;
+    if (reach.has_triggers || reach.is_view) && !updated.is_empty() {
+        reactions = Some(Reactions::new(session, target, table).await?);
+    }
+    let (keeps_literals, applied) = (effects.is_some(), Vec::new());
+    let mut applier =
+        Applier { session, table, wanted, side_effects, reactions, keeps_literals, applied };
     let mut written = Written { records: records.len() as u64, ..Written::default() };
     let is_rollback = records.iter().all(|record| record.is_rollback);
     if is_rollback {
@@ -79,8 +91,43 @@ pub(super) async fn write(
     if is_rollback {
         written.shortfall.ignored = rows.ignored(&accepted, &found, &written.left, &written.stored);
     }
-    rows.add_reactions(&updated, unset, &mut written.stored).await?;
+    for (id, column) in applier.applied.iter().flat_map(|group| &group.unrestored) {
+        written.shortfall.unrestored.add(id, column);
+    }
+    let mut measured = measurement(applier.applied);
+    rows.add_reactions(&measured.rows, &mut written.stored);
+    // A rollback would show a secret, and write it.
+    measured.rows.retain(|row| !session.holds_secret(row));
+    measured.limit(too_many_reactions);
+    // An empty measurement proves that the triggers changed nothing.
+    let is_telling =
+        measured != Measurement::default() || reach.has_triggers && !updated.is_empty();
+    written.measured = (is_telling && effects.is_some()).then(|| Box::new(measured));
     Ok(written)
+}
+
+/// Deletes with the columns that their previews have read.
+fn whole_rows<'r>(deletes: &[Placed<'r>]) -> Vec<Piece<'r>> {
+    pieces_of(deletes.iter().map(|&(at, record)| {
+        let columns = record.expected.iter().flat_map(|fields| fields.0.keys());
+        (columns.map(String::as_str).collect(), (at, record))
+    }))
+}
+
+fn measurement(groups: Vec<Applied>) -> Measurement {
+    let (mut measured, mut further) = (Measurement::default(), Vec::new());
+    for group in groups {
+        measured.rows.extend(group.images);
+        further.extend(group.side_effects);
+        if group.is_uncounted {
+            let why = "the rows that its triggers changed could not be counted; check them by hand";
+            measured.summary.irreversible = Some(why.into());
+        } else if group.lacks_images {
+            measured.summary.irreversible = Some(too_many_reactions());
+        }
+    }
+    measured.summary.side_effects = side_effects(further);
+    measured
 }
 
 /// Finds out from the rows what an `earlier` attempt would have reported, had it not been cut off.
@@ -107,6 +154,27 @@ pub(super) async fn recover(
 impl Writer<'_> {
     fn check_wanted(&self) -> Result<(), Fault> {
         if self.wanted.still() { Ok(()) } else { Err(taken_back()) }
+    }
+
+    /// The columns of updates, apart from those that a later write of somebody else has set.
+    fn own_columns<'r>(&mut self, updates: &[Placed<'r>]) -> Vec<Piece<'r>> {
+        let own = updates.iter().map(|&(at, record)| {
+            let superseded = record.hints().superseded;
+            superseded.iter().for_each(|field| self.left.add(&record.id, field));
+            let columns = record.set.0.keys().filter(|column| !superseded.contains(*column));
+            (columns.map(String::as_str).collect::<Vec<_>>(), (at, record))
+        });
+        pieces_of(own.filter(|(columns, _)| !columns.is_empty()))
+    }
+
+    /// The inserts or deletes whose rows no later write of somebody else has reached.
+    fn own_rows<'r>(&mut self, mut records: Vec<Placed<'r>>) -> Vec<Placed<'r>> {
+        records.retain(|(_, record)| {
+            let superseded = record.hints().superseded;
+            superseded.iter().for_each(|field| self.left.add(&record.id, field));
+            superseded.is_empty()
+        });
+        records
     }
 
     /// Locks the rows that must exist; returns the updates and the deletes.

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use gate::restore::{FieldList, FieldOfRecord};
 use serde_json::{Value, json};
 use types::limits::DIFFERENCES_MAX;
 
@@ -99,15 +100,15 @@ impl Differences {
         json!({ "count": self.count, "fields": fields.collect::<Vec<_>>() })
     }
 
-    /// The same, with the ids of the other records under `more`, by field. An undo needs them all.
-    pub(crate) fn shown_in_full(&self) -> Value {
-        let mut more: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        self.more.iter().for_each(|one| more.entry(&one.field).or_default().push(&one.id));
-        let mut shown = self.shown();
-        if !more.is_empty() {
-            shown["more"] = json!(more);
+    /// The same, with the ids of the other records. An undo needs them all.
+    pub(crate) fn listed(&self) -> FieldList {
+        let mut more: BTreeMap<String, Vec<String>> = BTreeMap::new();
+        for one in &self.more {
+            more.entry(one.field.clone()).or_default().push(one.id.clone());
         }
-        shown
+        let named =
+            |one: &Difference| FieldOfRecord { id: one.id.clone(), field: one.field.clone() };
+        FieldList { count: self.count, fields: self.first.iter().map(named).collect(), more }
     }
 }
 

@@ -238,6 +238,10 @@ pub struct Current {
     pub has_other_judged: bool,
     /// The values that a rollback sends again, because the target may drop what a write leaves out.
     pub resent: Fields,
+    /// The fields that somebody has added, and that such a target could drop.
+    pub endangered: Vec<String>,
+    /// The fields that the record does not set, if they were read for a write.
+    pub others: Map<String, Value>,
 }
 
 impl Record {
@@ -276,6 +280,8 @@ impl Current {
             literals: None,
             has_other_judged: false,
             resent: Fields::default(),
+            endangered: Vec::new(),
+            others: Map::new(),
         }
     }
 }

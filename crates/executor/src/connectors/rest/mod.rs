@@ -9,9 +9,11 @@
 //! it honours `If-Match`, else except in the time between a read and its write.
 
 mod call;
+mod current;
 mod reading;
 mod remaining;
 mod results;
+mod sending;
 mod settle;
 mod tally;
 mod versions;

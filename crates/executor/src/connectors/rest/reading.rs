@@ -7,8 +7,6 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use gate::canonical;
-use gate::restore::Hints;
 use minijinja::Value;
 use outbound::{OutboundAnswer, Redactor, SecretError, SendError};
 use serde_json::Value as Json;
@@ -16,13 +14,12 @@ use serde_json::value::RawValue;
 use templates::data::{RECORD, of_text, variables};
 use tokio::time::{Instant, sleep};
 use types::limits::{REST_ANSWER_BYTES_MAX, REST_MS_MAX, REST_READS_AT_A_TIME, ROWS_AT_A_TIME};
-use types::{Digest, IntentId, destination};
+use types::{IntentId, destination};
 
+use super::current::{Purpose, RecordFields, resent_names};
 use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
-use crate::connectors::records::{
-    Current, Fault, Fields, Record, only_alike, refused, shown, shows_a_secret,
-};
+use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
 use crate::connectors::request::{Rendered, Transport, Unanswered};
 use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
 use crate::connectors::url::Origin;
@@ -44,8 +41,7 @@ pub(super) struct Reading<'a> {
     known: BTreeMap<&'static str, Value>,
     /// Nothing more is started after this.
     until: Instant,
-    /// Whether a field that an answer lacks is left out, instead of being null.
-    omits_absent_fields: bool,
+    purpose: Purpose,
 }
 
 /// What was found of a record.
@@ -57,6 +53,8 @@ pub(super) struct FetchedRecord {
     /// If it was not found: the first ids of the records that the target returned instead, as
     /// after a merge. Nobody has reviewed those records.
     pub(super) answered_as: Vec<String>,
+    /// Why the target refused to show it to a rollback, which goes on with its other records.
+    pub(super) unreadable: Option<String>,
 }
 
 /// The answer to one read.
@@ -81,7 +79,7 @@ impl Rows for Reading<'_> {
     ) -> BoxFuture<'a, Result<Vec<Option<Fields>>, Fault>> {
         Box::pin(async move {
             let records: Vec<_> = ids.iter().map(|id| Record::naming(id, names)).collect();
-            let reading = Reading { omits_absent_fields: true, ..Reading::of_place(self.place) };
+            let reading = Reading { purpose: Purpose::Rules, ..Reading::of_place(self.place) };
             let found = reading.of(&records).await?;
             Ok(found.into_iter().map(|one| one.found.then_some(one.before)).collect())
         })
@@ -91,7 +89,11 @@ impl Rows for Reading<'_> {
 impl<'a> Reading<'a> {
     pub(super) fn of_place(place: RestContext<'a>) -> Self {
         let until = Instant::now() + Duration::from_millis(REST_MS_MAX);
-        Self { place, known: variables(place.material), until, omits_absent_fields: false }
+        Self { place, known: variables(place.material), until, purpose: Purpose::Preview }
+    }
+
+    pub(super) fn for_write(place: RestContext<'a>) -> Self {
+        Self { purpose: Purpose::Write, ..Self::of_place(place) }
     }
 
     /// Its time-out was reached.
@@ -183,7 +185,17 @@ impl<'a> Reading<'a> {
         records: &[Record],
         wanted: &dyn CallGuard,
     ) -> Result<Vec<FetchedRecord>, Fault> {
-        let Fetched { records: mut seen, mut other_ids } = self.fetch(records, wanted).await?;
+        let Fetched { records: mut seen, mut other_ids } =
+            match (self.fetch(records, wanted).await, records) {
+                (Err(Fault::Refused(refusal)), [record])
+                    if record.is_rollback && self.purpose == Purpose::Write =>
+                {
+                    let mut missing = Fetched::new([Current::missing(record)].into_iter(), None);
+                    missing.records[0].unreadable = Some(refusal.why);
+                    missing
+                }
+                (fetched, _) => fetched?,
+            };
         let missing: Vec<usize> = (0..seen.len()).filter(|at| !seen[*at].current.found).collect();
         if !missing.is_empty() && missing.len() < records.len() {
             // A record that was merged into another one of this request leaves no trace in the
@@ -205,7 +217,9 @@ impl<'a> Reading<'a> {
         let RestContext { client, secrets, target, namespace, intent, .. } = self.place;
         let read = &target.read;
         let to_read = |record: &Record| {
-            let resent = self.resent_names(record).map(|name| (name, RawValue::NULL.to_owned()));
+            let resent = resent_names(target, record, &record.hints())
+                .into_iter()
+                .map(|name| (name, RawValue::NULL.to_owned()));
             Fields(resent.chain(record.set.0.clone()).chain(record.judged.0.clone()).collect())
         };
         let asked: Vec<_> = records.iter().map(to_read).collect();
@@ -292,7 +306,7 @@ impl<'a> Reading<'a> {
                 check_strong(version).map_err(refused)?;
             }
             let fields = self.fields_of(&body)?;
-            let seen = records.iter().map(|record| self.current(record, fields));
+            let seen = records.iter().map(|record| self.fetched(fields).current(record));
             return Ok(Fetched::new(seen, version));
         }
         let mut by_id = BTreeMap::new();
@@ -309,7 +323,7 @@ impl<'a> Reading<'a> {
             by_id.insert(id, self.fields_of(item)?);
         }
         let seen = |record: &Record| match by_id.get(&record.id) {
-            Some(fields) => self.current(record, fields),
+            Some(fields) => self.fetched(fields).current(record),
             None => Current::missing(record),
         };
         let fetched = Fetched::new(records.iter().map(seen), None);
@@ -321,57 +335,17 @@ impl<'a> Reading<'a> {
 
     /// The record that the answer to a write shows; `None` unless it has every field that was set.
     pub(super) fn shown_in(&self, record: &Record, answer: &Json) -> Option<Current> {
-        let fields = self.fields_of(answer).ok()?;
-        let has_all = record.set.0.keys().all(|name| self.value_of(fields, name).is_some());
-        has_all.then(|| self.current(record, fields))
+        let fetched = self.fetched(self.fields_of(answer).ok()?);
+        record
+            .set
+            .0
+            .keys()
+            .all(|name| fetched.value(name).is_some())
+            .then(|| fetched.current(record))
     }
 
-    /// The fields that a record sets; targets leave out those that have no value.
-    fn current(&self, record: &Record, fields: &serde_json::Map<String, Json>) -> Current {
-        let value = |name: &String| match self.value_of(fields, name) {
-            Some(value) => RawValue::from_string(value.to_string()).expect("a value is JSON"),
-            None => RawValue::NULL.to_owned(),
-        };
-        let is_kept =
-            |name: &&String| !self.omits_absent_fields || self.value_of(fields, name).is_some();
-        let before =
-            record.set.0.keys().filter(is_kept).map(|name| (name.clone(), value(name))).collect();
-        let whole = self.place.target.whole_rows.then(|| {
-            // In whatever order the target names them.
-            Digest::of(canonical(&Json::Object(fields.clone())).as_bytes())
-        });
-        let is_other = |(name, seen): (String, Json)| {
-            *self.value_of(fields, &name).unwrap_or(&Json::Null) != seen
-        };
-        let present =
-            self.resent_names(record).filter(|name| self.value_of(fields, name).is_some());
-        Current {
-            resent: Fields(present.map(|name| (name.clone(), value(&name))).collect()),
-            has_other_judged: record.judged.values().into_iter().any(is_other),
-            id: record.id.clone(),
-            found: true,
-            before: Fields(before),
-            whole,
-            literals: None,
-        }
-    }
-
-    /// The fields that a rollback must send even where it does not change them.
-    fn resent_names(&self, record: &Record) -> impl Iterator<Item = String> + use<> {
-        let is_needed = record.is_rollback && Hints::needs_resending(self.place.target);
-        let names = || [record.hints().resent, record.set.0.keys().cloned().collect()].concat();
-        is_needed.then(names).into_iter().flatten()
-    }
-
-    /// The value of a field that a payload names. Many targets accept names in any case and answer
-    /// with their own spelling.
-    fn value_of<'j>(
-        &self,
-        fields: &'j serde_json::Map<String, Json>,
-        name: &str,
-    ) -> Option<&'j Json> {
-        let name = self.place.target.their_name(name);
-        fields.get(name).or_else(|| Some(only_alike(fields, name)?.1))
+    fn fetched<'j>(&'j self, fields: &'j serde_json::Map<String, Json>) -> RecordFields<'j> {
+        RecordFields { target: self.place.target, purpose: self.purpose, fields }
     }
 
     fn items_of<'j>(&self, body: &'j Json) -> Result<&'j Vec<Json>, Fault> {
@@ -403,6 +377,7 @@ impl Fetched {
             current,
             version: version.map(str::to_owned),
             answered_as: Vec::new(),
+            unreadable: None,
         };
         Self { records: currents.map(record).collect(), other_ids: Vec::new() }
     }

@@ -32,6 +32,7 @@ impl RemainingWrite {
     pub(super) fn of_fields(record: &Record, current: &Current, may_be_written: bool) -> Self {
         let mut remaining = Self::default();
         let expected = record.expected.as_ref().map(|fields| &fields.0);
+        let superseded = record.hints().superseded;
         for (name, after) in &record.set.0 {
             let now = current.before.0.get(name);
             let holds = |value: &RawValue| now.is_some_and(|now| same(now, value));
@@ -39,7 +40,7 @@ impl RemainingWrite {
                 continue;
             }
             let is_as_seen = match expected.and_then(|fields| fields.get(name)) {
-                Some(value) => holds(value),
+                Some(value) => holds(value) && !superseded.contains(name),
                 None => !record.was_missing,
             };
             if is_as_seen || Bug::DriftIgnored.is_planted() {
@@ -138,15 +139,8 @@ mod tests {
     #[test]
     fn a_target_may_ignore_a_field_or_write_it_in_its_own_way() {
         let set = fields(r#"{"a":1,"b":null,"c":"Ann@X","d":5}"#);
-        let row = |text| Current {
-            id: "1".into(),
-            found: true,
-            before: fields(text),
-            whole: None,
-            literals: None,
-            has_other_judged: false,
-            resent: Fields::default(),
-        };
+        let missing = Current::missing(&Record::naming("1", &[]));
+        let row = |text| Current { found: true, before: fields(text), ..missing.clone() };
         let before = row(r#"{"a":0,"b":"x","c":"bob@x","d":5}"#);
         let made =
             WriteDeviation::of(&set, &before, &row(r#"{"a":1.0,"b":"x","c":"ann@x","d":5}"#));

@@ -2,15 +2,18 @@
 
 use std::time::Duration;
 
+use gate::restore::Hints;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use types::limits::REST_TRIES_MAX;
 
-use super::call::{Chunk, OF_ALL, WriteResponse, Writing, of_fault};
+use super::call::{Chunk, OF_ALL, Writing, of_fault};
+use super::current::{lacks_fields, reactions, unrestored};
 use super::reading::FetchedRecord;
 use super::remaining::{RemainingWrite, WriteDeviation};
+use super::sending::WriteResponse;
 use super::tally::{State, Stopped, Tally};
-use crate::connectors::records::{Fields, Record, shown as shown_id};
+use crate::connectors::records::{Current, Fields, Record, shown as shown_id};
 use crate::connectors::retry::pause;
 use crate::connectors::short;
 
@@ -50,7 +53,7 @@ impl Writing<'_> {
         let before = chunk.seen.clone();
         let mut shown = match &heard {
             WriteResponse::Taken { shown: Some(shown), .. } if places.len() == 1 => {
-                self.reading.shown_in(&chunk.records[places[0]], shown)
+                self.shown(&chunk.records[places[0]], &before[places[0]].current, shown)
             }
             _ => None,
         };
@@ -73,6 +76,10 @@ impl Writing<'_> {
                             places.iter().for_each(|at| tally.unverified(chunk.first + at));
                         }
                     })?;
+                    if let Some(why) = chunk.seen.iter().find_map(|seen| seen.unreadable.clone()) {
+                        tally.because(|| why);
+                        return Ok(());
+                    }
                 }
             }
             places.retain(|at| {
@@ -98,6 +105,7 @@ impl Writing<'_> {
                 if is_written {
                     tally.touched();
                     tally.set(chunk.first + at, State::Written);
+                    self.measure(record, &before[*at].current, now, tally);
                 }
                 !is_written
             });
@@ -138,6 +146,37 @@ impl Writing<'_> {
                 tally.because(|| not_shown(record, &unchanged));
                 Ok(())
             }
+        }
+    }
+
+    /// The record in the answer to its write, unless only a read can tell what has become of it.
+    fn shown(
+        &self,
+        record: &Record,
+        before: &Current,
+        answer: &serde_json::Value,
+    ) -> Option<Current> {
+        let mut shown = self.reading.shown_in(record, answer)?;
+        let is_watched = Hints::needs_resending(self.target) || record.hints().reactions.is_some();
+        if is_watched && lacks_fields(before, &shown) {
+            return None;
+        }
+        // An answer may have other fields than a read.
+        let known = before.others.iter().map(|(name, value)| {
+            (name.clone(), shown.others.swap_remove(name).unwrap_or_else(|| value.clone()))
+        });
+        let mut others: serde_json::Map<_, _> = known.collect();
+        if Hints::needs_resending(self.target) {
+            others.append(&mut shown.others);
+        }
+        Some(Current { others, ..shown })
+    }
+
+    /// Notes what a write has done to the other fields of a record.
+    fn measure(&self, record: &Record, before: &Current, now: &Current, tally: &mut Tally) {
+        tally.images.extend(reactions(self.target, before, now).filter(|_| now.found));
+        for field in unrestored(record, before, now) {
+            tally.unrestored.add(&record.id, &field);
         }
     }
 

@@ -5,7 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use gate::restore::listed_fields;
+use gate::restore::{RecordValues, WriteReport};
+use ledger::TargetRow;
 use serde_json::{Value, json};
 use types::{Effect, limits};
 
@@ -71,12 +72,16 @@ pub(super) struct Tally {
     /// fields of a rollback for which `own` has no room.
     ignored: Differences,
     /// Values that the target converted, by record, as many as are kept.
-    own: Vec<Value>,
+    own: Vec<RecordValues>,
     own_bytes: usize,
     /// Fields that others have changed, by place, with the record's id.
     differing: BTreeMap<usize, (String, Vec<String>)>,
     /// Places whose writes the target acknowledged, and that could not be read back.
     unverified: BTreeSet<usize>,
+    /// The other fields of the records that this attempt has written.
+    pub(super) images: Vec<TargetRow>,
+    /// See [`WriteReport::unrestored`].
+    pub(super) unrestored: Differences,
 }
 
 /// What the overall outcome depends on.
@@ -102,37 +107,38 @@ impl Tally {
             own_bytes: 0,
             differing: BTreeMap::new(),
             unverified: BTreeSet::new(),
+            images: Vec::new(),
+            unrestored: Differences::default(),
         }
     }
 
     /// Continues the account of an earlier claim. What that wrote counts as written, whatever
     /// others have changed since.
     pub(super) fn resume(&mut self, before: &Value, all: &[Record]) {
-        let list = |value: &'_ Value| value.as_array().cloned().unwrap_or_default();
+        let before = WriteReport::from_result(before).unwrap_or_default();
         let records = self.states.len();
-        let places = |name: &str| {
-            let place = |value: &Value| usize::try_from(value.as_u64()?).ok();
-            let ranges = list(&before[name]).into_iter();
-            let ranges = ranges.filter_map(move |range| place(&range[0]).zip(place(&range[1])));
-            ranges.flat_map(move |(first, last)| first.max(1) - 1..last.min(records))
+        let places = |ranges: Vec<[usize; 2]>| {
+            ranges.into_iter().flat_map(move |[first, last]| first.max(1) - 1..last.min(records))
         };
-        places("written").for_each(|place| self.set(place, State::Written));
-        places("unverified").for_each(|place| self.unverified(place));
-        self.own = list(&before["kept_as"]);
-        self.own_bytes = self.own.iter().map(|one| one.to_string().len()).sum();
-        for (id, field) in listed_fields(&before["ignored"]) {
+        places(before.written.unwrap_or_default())
+            .for_each(|place| self.set(place, State::Written));
+        places(before.unverified).for_each(|place| self.unverified(place));
+        self.own = before.kept_as;
+        self.own_bytes = self.own.iter().map(|one| json!(one).to_string().len()).sum();
+        before.unrestored.entries().for_each(|(id, field)| self.unrestored.add(id, field));
+        for (id, field) in before.ignored.entries() {
             self.ignored.add(id, field);
             self.because(|| format!("the target ignored `{field}` of {}", shown(id)));
         }
         // A written record is not compared again, so what was left of it is carried over.
         let by_id: BTreeMap<&str, usize> = all.iter().map(|one| &*one.id).zip(0..).collect();
-        for (id, field) in listed_fields(&before["left"]) {
+        for (id, field) in before.left.entries() {
             if let Some(&place) = by_id.get(id).filter(|place| self.is_written(**place)) {
                 let left = self.differing.entry(place).or_insert((id.to_owned(), Vec::new()));
                 left.1.push(field.to_owned());
             }
         }
-        self.ignored.count = before["ignored"]["count"].as_u64().unwrap_or(0);
+        self.ignored.count = before.ignored.count;
     }
 
     /// The target acknowledged its write, which cannot be read back now.
@@ -167,8 +173,8 @@ impl Tally {
         if made.own.0.is_empty() {
             return;
         }
-        let entry = json!({ "id": id, "fields": made.own.values() });
-        self.own_bytes += entry.to_string().len();
+        let entry = RecordValues { id: id.to_owned(), fields: made.own.values() };
+        self.own_bytes += json!(entry).to_string().len();
         if self.own_bytes <= limits::KEPT_AS_BYTES_MAX {
             self.own.push(entry);
         } else if record.is_rollback {
@@ -214,6 +220,15 @@ impl Tally {
         }
     }
 
+    /// Refuses a record without sending it.
+    pub(super) fn refuse(&mut self, place: usize, why: &str) {
+        if self.states[place] != State::Refused {
+            self.set(place, State::Refused);
+            self.answered(place, &json!({ "error": short(why.to_owned()) }));
+            self.because(|| why.to_owned());
+        }
+    }
+
     /// Refuses a record that the target does not have; `answered_as` is what it returned instead.
     pub(super) fn not_found(&mut self, place: usize, id: &str, answered_as: &[String]) {
         let is_new = self.states[place] != State::Refused;
@@ -247,29 +262,22 @@ impl Tally {
 
     /// What became of each record, for the order's `result` and the next claim.
     fn account(&self, left: &Differences, unverified: &[usize]) -> Value {
-        let of = |state| ranges(&self.places(state));
-        let mut answer = json!({
-            "records": self.states.len(),
-            "written": of(State::Written),
-            "refused": of(State::Refused),
-            "changed_by_others": of(State::Changed),
-            "in_doubt": of(State::InDoubt),
-            "not_written": of(State::NotWritten),
-            "answers": self.answers,
-        });
-        if left.count > 0 {
-            answer["left"] = left.shown_in_full();
-        }
-        if !self.own.is_empty() {
-            answer["kept_as"] = self.own.clone().into();
-        }
-        if self.ignored.count > 0 {
-            answer["ignored"] = self.ignored.shown_in_full();
-        }
-        if !unverified.is_empty() {
-            answer["unverified"] = json!(ranges(unverified));
-        }
-        answer
+        let of = |state| Some(ranges(&self.places(state)));
+        json!(WriteReport {
+            records: self.states.len() as u64,
+            written: of(State::Written),
+            refused: of(State::Refused),
+            changed_by_others: of(State::Changed),
+            in_doubt: of(State::InDoubt),
+            not_written: of(State::NotWritten),
+            unverified: ranges(unverified),
+            answers: Some(self.answers.clone()),
+            left: left.listed(),
+            ignored: self.ignored.listed(),
+            unrestored: self.unrestored.listed(),
+            kept_as: self.own.clone(),
+            ..WriteReport::default()
+        })
     }
 
     /// The overall outcome.

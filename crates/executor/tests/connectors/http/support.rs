@@ -93,6 +93,7 @@ impl Bench {
             material: &self.material,
             expected: &Expected::Anything,
             account: None,
+            effects: None,
         }
     }
 

@@ -29,6 +29,7 @@ async fn preview(scene: &Scene, all: &Value) -> Expected {
         id: now.id,
         whole: now.whole,
         literals: now.literals,
+        ..TargetRow::default()
     };
     Expected::Rows(rows.into_iter().map(row).collect(), gate::JudgedFields::new())
 }
@@ -211,6 +212,7 @@ async fn every_attempt_reports_what_was_stored_and_what_was_left() {
     let rollback: Value = (1..=103).map(record).collect();
     for attempt in [1, 2] {
         let left = answer(attempt, &rollback, &Expected::OwnWords).await["left"].take();
-        assert_eq!((&left["count"], gate::restore::listed_fields(&left).len()), (&json!(101), 101));
+        let left: gate::restore::FieldList = serde_json::from_value(left).unwrap();
+        assert_eq!((left.count, left.entries().count()), (101, 101));
     }
 }

@@ -104,6 +104,7 @@ impl Scene {
             operations: Vec::new(),
             takes_statements: false,
             also_changes: Vec::new(),
+            composite_key: Vec::new(),
         };
         let retries = RetryPolicy {
             tries_max: 1,
@@ -136,7 +137,8 @@ impl Scene {
         differing: Differing,
         wanted: &dyn CallGuard,
     ) -> Result<Written, Fault> {
-        let write = Write { intent: INTENT, fence: LogIndex(fence), records, differing };
+        let write =
+            Write { intent: INTENT, fence: LogIndex(fence), records, differing, effects: None };
         execute(&self.place(), &write, wanted).await
     }
 
@@ -160,6 +162,7 @@ impl Scene {
             material: &TemplateData { payload, metadata: Value::Null, intent: Value::Null },
             expected,
             account: None,
+            effects: None,
         };
         call(&self.target, &self.context, &order, &|| true).await
     }

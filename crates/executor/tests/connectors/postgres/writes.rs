@@ -22,8 +22,8 @@ async fn records_are_written_as_they_were_approved() {
         )
         .await;
     let mut expected = Written { records: 3, ..Written::default() };
-    expected.stored.kept_as =
-        vec![json!({"id": "3", "fields": {"seen": "2026-01-02T03:04:05+00:00"}})];
+    let kept_as = json!([{"id": "3", "fields": {"seen": "2026-01-02T03:04:05+00:00"}}]);
+    expected.stored.kept_as = serde_json::from_value(kept_as).unwrap();
     assert_eq!(written, Ok(expected));
     let columns = "id, email, phone, score, industry, seen AT TIME ZONE 'UTC' AS seen, tags";
     #[rustfmt::skip]

@@ -129,12 +129,7 @@ impl Scene {
                 let before = fields.map(|field| (field.clone(), row.get(field).cloned()));
                 serde_json::to_string(&before.collect::<std::collections::BTreeMap<_, _>>())
             });
-            TargetRow {
-                id: id.into(),
-                before: before.map(Result::unwrap),
-                whole: None,
-                literals: None,
-            }
+            TargetRow { id: id.into(), before: before.map(Result::unwrap), ..TargetRow::default() }
         };
         Expected::Rows(all.as_array().unwrap().iter().map(row).collect(), gate::JudgedFields::new())
     }
@@ -150,6 +145,7 @@ impl Scene {
             before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
             whole: now.whole,
             literals: now.literals,
+            ..TargetRow::default()
         };
         Expected::Rows(
             rows.of(&records).await.unwrap().into_iter().map(row).collect(),
@@ -186,6 +182,7 @@ impl Scene {
             material: &material,
             expected,
             account: self.account.as_deref(),
+            effects: None,
         };
         call(&self.target, &self.context, &order, wanted).await
     }

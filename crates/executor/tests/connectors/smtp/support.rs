@@ -136,6 +136,7 @@ impl Bench {
             material: &self.material,
             expected: &Expected::Anything,
             account: None,
+            effects: None,
         };
         call(&self.target, &self.context, &order, wanted).await
     }

@@ -239,7 +239,7 @@ async fn preview(scene: &mut Scene) {
     let epoch = gate.take_over().await.unwrap();
     let reading = gate.next_reading(epoch, namespace, id).unwrap().unwrap();
     let before = Some(r#"{"name":"zebulon-preview"}"#.into());
-    let rows = vec![TargetRow { id: "1".into(), before, whole: None, literals: None }];
+    let rows = vec![TargetRow { id: "1".into(), before, ..TargetRow::default() }];
     let rows = TargetRows { rows, ..TargetRows::default() };
     let (_, digest) = gate.keep_rows(namespace, reading, 0, &rows).await.unwrap();
     let counts = DiffCounts { records: 1, ..DiffCounts::default() };

@@ -28,8 +28,7 @@ async fn preview(api: &TestApi, epoch: LogIndex, intent: &str, row: Option<&str>
         let row = TargetRow {
             id: id.into(),
             before: Some(r#"{"phone":"5"}"#.into()),
-            whole: None,
-            literals: None,
+            ..TargetRow::default()
         };
         let rows = TargetRows { rows: vec![row], ..TargetRows::default() };
         let (_, chunk) = api.gate.keep_rows(namespace, reading, 0, &rows).await.unwrap();

@@ -1,4 +1,4 @@
-//! Titles of updates of a few records.
+//! Titles of updates of records.
 
 use payload_views::describe::Audience;
 use serde_json::json;
@@ -8,11 +8,12 @@ use crate::common::compiled;
 
 #[test]
 #[rustfmt::skip]
-fn a_small_update_names_its_records_and_fields() {
+fn an_update_names_its_records_and_fields() {
     let resources = "resources: {update: {operation: update}, delete: {operation: delete}}\n";
     let policy = document(&["name: g, resource: '*'"]) + resources;
     let set = compiled(&[("g.yaml", &policy)]).set;
     let one = |id: u8| json!({"id": id, "set": {"a": 1}});
+    let blank = |id: u8| json!({"id": id, "set": {"a": null}});
     let cases = [
         ("r", json!({"records": [one(1), one(2)]}), "Update a of records 1 and 2 in r"),
         ("r", json!({"id": "x y", "set": {"a": null, "b": ""}, "before": {"a": 1}}),
@@ -21,8 +22,13 @@ fn a_small_update_names_its_records_and_fields() {
          "Update a, b, c and 1 other field of record 1 in r"),
         ("update", json!({"Id": 1, "a": 2}), "Update a of record 1 in update"),
         ("update", json!({"id": 1, "properties": {"a": 2}}), "Update a of record 1 in update"),
-        // These are larger, or may do something else.
-        ("r", json!({"records": [one(1), one(2), one(3), one(4)]}), "Update 4 records in r"),
+        ("r", json!({"records": [one(1), one(2), one(3), one(4)]}), "Update a on 4 records in r"),
+        ("crm.leads", json!({"records": [blank(1), blank(2), blank(3), blank(4)]}),
+         "Clear a on 4 leads"),
+        // These may do something else.
+        ("update", json!({"records": [{"id": 1, "op": "delete"}]}), "Delete 1 record from update"),
+        ("update", json!({"records": [{"id": 1, "op": "delete"}, one(2), one(3)]}),
+         "Delete 1 and update 2 of 3 records in update"),
         ("r", json!({"records": [one(1), {"id": 2, "set": {"b": 1}}]}), "Update 2 records in r"),
         ("r", json!({"records": [{"id": 1, "op": "delete", "set": {"a": 1}}]}),
          "Send 1 record to r"),

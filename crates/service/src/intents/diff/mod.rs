@@ -8,6 +8,7 @@ pub(crate) mod cache;
 mod page;
 mod records;
 mod selection;
+mod statement;
 mod states;
 mod totals;
 mod version;
@@ -77,7 +78,7 @@ async fn diff(call: Authed) -> Answered<api::Diff> {
             }
         };
         source.use_cache(&app.diffs, namespace)?;
-        Ok(page::print(&source, &selection, summary(source.preview.as_ref()))?)
+        Ok(page::print(&source, &selection, summary(source.preview.as_ref()), reader.role)?)
     });
     let (body, point) = read.await?;
     Ok(Answer::bytes(StatusCode::OK, body).at(point))

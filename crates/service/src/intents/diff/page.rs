@@ -28,6 +28,7 @@ pub(super) fn print(
     source: &Source,
     selection: &Selection,
     mut preview: api::Preview,
+    role: types::Role,
 ) -> Result<Vec<u8>, Fault> {
     let Page { records, matching, total, rest, totals } = Page::of(source, selection)?;
     let (head, next) = (&source.head, selection.window.end);
@@ -37,6 +38,11 @@ pub(super) fn print(
     }
     let room = records.iter().map(|(_, record)| record.get().len() + 1).sum::<usize>() + 1024;
     let (places, records) = records.into_iter().map(|(at, record)| (at + 1, record)).unzip();
+    let mut statement = source.statement()?;
+    // They may come from other tables, which an agent must not read in this way.
+    if let Some(statement) = statement.as_mut().filter(|_| !role.may_read_all()) {
+        statement.new_values.clear();
+    }
     let body = api::Diff {
         preview,
         intent_id: head.id.to_string(),
@@ -54,7 +60,7 @@ pub(super) fn print(
         total,
         rest_unfilled: source.rest_unfilled(&rest),
         rest,
-        statement: source.statement()?,
+        statement,
         summary: selection.wants_summary.then(|| totals.print(true)),
         redacted,
         records,

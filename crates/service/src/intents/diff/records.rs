@@ -37,6 +37,8 @@ pub(crate) struct Source {
     pub(crate) payload: Option<Vec<u8>>,
     /// The encoded rows of the target, from that preview.
     chunks: Vec<Vec<u8>>,
+    /// What its statement did, once it has run.
+    measured: Option<ledger::EffectSummary>,
     cached: Option<Arc<Cached>>,
 }
 
@@ -104,6 +106,8 @@ impl Source {
         preview: Option<PreviewRow>,
     ) -> Result<Self, Fault> {
         let (content, payload) = query::content_and_payload(state, namespace, head.id, revision)?;
+        let payload = if head.is_undo() { payload.map(gate::undo::Plan::masked) } else { payload };
+        let measured = gate::restore::effect_summary(state, namespace, &head)?;
         let mut chunks = Vec::new();
         if let Some(PreviewRow { number, rows: Some(rows), .. }) = &preview {
             for chunk in 0..rows.chunks {
@@ -125,6 +129,7 @@ impl Source {
             placeholders,
             payload,
             chunks,
+            measured,
             cached: None,
         })
     }
@@ -214,25 +219,11 @@ impl Source {
     }
 
     /// The rows that a SQL statement affects, once they were counted.
-    pub(super) fn statement(&self) -> Result<Option<api::StatementPreview>, Fault> {
+    pub(crate) fn statement(&self) -> Result<Option<api::StatementPreview>, Fault> {
         let [bytes] = self.chunks.as_slice() else { return Ok(None) };
         let chunk: TargetRows =
             decode(bytes, "preview chunk").map_err(|error| Fault(error.to_string()))?;
-        let Some(rows) = chunk.affected() else { return Ok(None) };
-        let tables = chunk.tables.iter().map(|one| api::AffectedTable {
-            table: one.name.clone(),
-            rows: one.rows,
-            measured: one.is_measured,
-        });
-        let sample =
-            chunk.rows.iter().filter_map(|row| serde_json::from_str(row.before.as_ref()?).ok());
-        let unidentified = chunk.tables.iter().filter(|table| !table.is_identified);
-        Ok(Some(api::StatementPreview {
-            rows,
-            unidentified_tables: unidentified.map(|table| table.name.clone()).collect(),
-            tables: tables.collect(),
-            sample: sample.collect(),
-        }))
+        Ok(super::statement::view(chunk, self.measured.as_ref()))
     }
 
     /// The target's rows for some records.

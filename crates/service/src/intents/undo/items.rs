@@ -3,40 +3,65 @@
 use std::collections::BTreeMap;
 
 use api::{UndoField, UndoItem, UndoState};
-use gate::restore::{FieldResult, RecordResult, RecordState};
-use gate::undo::{Cause, Plan, Step, Work};
+use gate::restore::{FieldResult, RecordResult, RecordState, StatementTable};
+use gate::undo::{Cause, Plan, Step, Work, side_effect_reason};
+use ledger::EffectSummary;
 use types::IntentId;
 
 use super::tallies::Tally;
 
 #[derive(Default)]
-pub(super) struct Items(Vec<UndoItem>);
+pub(super) struct Items {
+    all: Vec<UndoItem>,
+    /// See [`api::Undo::added_rows`].
+    added_rows: BTreeMap<String, u64>,
+}
 
 impl Items {
     /// Begins with what a plan does not try to restore.
     pub(super) fn left_out_by(plan: &Plan) -> Self {
-        let omitted = plan.omitted.iter().map(|one| UndoItem {
-            state: match one.cause {
+        let omitted = plan.omitted.iter().map(|one| {
+            let state = match one.cause {
                 Cause::Running => UndoState::Running,
                 Cause::InDoubt => UndoState::InDoubt,
                 Cause::Irreversible => UndoState::Irreversible,
                 Cause::Deferred => UndoState::Deferred,
                 Cause::Unchecked => UndoState::Unchecked,
-            },
-            resource: one.resource.clone(),
-            record: None,
-            operation: None,
-            arguments: None,
-            intent_id: one.intent.clone(),
-            step_id: None,
-            reason: Some(one.reason.clone()),
-            fields: Vec::new(),
+            };
+            let item = UndoItem::new(state, &one.resource, &one.intent);
+            UndoItem { reason: Some(one.reason.clone()), rows: one.rows, ..item }
         });
-        let mut items = Self(omitted.collect());
+        let excepted = plan.left_out.iter().map(|one| UndoItem {
+            record: Some(one.record.clone()),
+            table: one.table.clone(),
+            ..UndoItem::new(UndoState::LeftOut, &one.resource, &one.intent)
+        });
+        let all = omitted.chain(excepted).collect();
+        let mut items = Self { all, added_rows: plan.added_rows.clone() };
         for (step, reason) in &plan.blocked {
             items.add_step(step, &UndoState::Blocked, Some(reason), None);
         }
         items
+    }
+
+    /// Adds what the rollback of a step has changed through triggers and cascades.
+    pub(super) fn add_effect(&mut self, step: &Step, rollback: IntentId, effect: EffectSummary) {
+        let write = step.writes.first().map_or("", String::as_str);
+        let item = |reason, rows| UndoItem {
+            step_id: Some(rollback.to_string()),
+            reason: Some(reason),
+            rows,
+            ..UndoItem::new(UndoState::Irreversible, &step.resource, write)
+        };
+        self.all.extend(effect.irreversible.map(|reason| item(reason, None)));
+        for one in effect.side_effects {
+            if one.overwritten() > 0 {
+                self.all.push(item(side_effect_reason("the undo", &one), Some(one.overwritten())));
+            }
+            if one.inserted > 0 {
+                *self.added_rows.entry(one.table).or_default() += one.inserted;
+            }
+        }
     }
 
     /// Adds everything that a step restores, in one state.
@@ -50,23 +75,19 @@ impl Items {
         let reason = reason.or(step.warning.as_deref().filter(|_| rollback.is_none()));
         match &step.work {
             Work::Records { records, .. } => {
-                let first = self.0.len();
+                let first = self.all.len();
                 self.add_records(
                     step,
                     records.iter().map(RecordResult::pending).collect(),
                     rollback,
                 );
-                for item in &mut self.0[first..] {
+                for item in &mut self.all[first..] {
                     (item.state, item.reason) = (state.clone(), reason.map(Into::into));
                 }
             }
-            Work::Call { function, arguments, from, to } => self.0.push(UndoItem {
-                state: state.clone(),
-                resource: step.resource.clone(),
-                record: None,
+            Work::Call { function, arguments, from, to } => self.all.push(UndoItem {
                 operation: Some("call".into()),
                 arguments: Some(arguments.clone()),
-                intent_id: step.writes.first().cloned().unwrap_or_default(),
                 step_id: rollback.map(|id| id.to_string()),
                 reason: reason.map(Into::into),
                 fields: vec![UndoField {
@@ -76,6 +97,11 @@ impl Items {
                     current: None,
                     changed: *state == UndoState::Changed,
                 }],
+                ..UndoItem::new(
+                    state.clone(),
+                    &step.resource,
+                    step.writes.first().map_or("", String::as_str),
+                )
             }),
         }
     }
@@ -87,8 +113,9 @@ impl Items {
         results: Vec<RecordResult>,
         rollback: Option<IntentId>,
     ) {
-        let Work::Records { written_by, .. } = &step.work else { return };
-        self.0.extend(results.into_iter().zip(written_by).map(|(result, write)| UndoItem {
+        let Work::Records { written_by, metadata, .. } = &step.work else { return };
+        let table = StatementTable::from_metadata(metadata).map(|table| table.to_string());
+        self.all.extend(results.into_iter().zip(written_by).map(|(result, write)| UndoItem {
             state: match result.state {
                 // The step will try to read the record again.
                 RecordState::Unknown if rollback.is_none() => UndoState::Pending,
@@ -96,6 +123,8 @@ impl Items {
             },
             resource: step.resource.clone(),
             record: Some(result.id),
+            table: table.clone(),
+            rows: None,
             operation: Some(result.operation.name().into()),
             arguments: None,
             intent_id: write.clone(),
@@ -108,16 +137,17 @@ impl Items {
 
     /// Adds those of other items that are neither restored nor pending.
     pub(super) fn add_rest(&mut self, mut other: Self) {
-        other.0.retain(|item| !matches!(item.state, UndoState::Restored | UndoState::Pending));
-        self.0.extend(other.0);
+        other.all.retain(|item| !matches!(item.state, UndoState::Restored | UndoState::Pending));
+        self.all.extend(other.all);
     }
 
     pub(super) fn tally(&self) -> Tally {
-        Tally { counts: self.counts(), partly_restored: self.partly_restored() }
+        let added_rows = self.added_rows.clone();
+        Tally { counts: self.counts(), partly_restored: self.partly_restored(), added_rows }
     }
 
-    pub(super) fn total(&self) -> u64 {
-        self.0.len() as u64
+    pub(super) fn listed(&self) -> usize {
+        self.all.len()
     }
 
     /// The changed records whose other fields a step has restored.
@@ -127,27 +157,30 @@ impl Items {
                 && item.operation.as_deref() == Some("update")
                 && item.fields.iter().any(|field| !field.changed)
         };
-        self.0.iter().filter(is_partly).count() as u64
+        self.all.iter().filter(is_partly).count() as u64
     }
 
-    pub(super) fn counts(&self) -> BTreeMap<String, u64> {
+    fn counts(&self) -> BTreeMap<String, u64> {
         let mut counts = BTreeMap::new();
-        for item in &self.0 {
-            *counts.entry(item.state.to_string()).or_default() += 1;
+        for item in &self.all {
+            *counts.entry(item.state.to_string()).or_default() += item.weight();
         }
         counts
     }
 
     /// Those that need attention come first.
     pub(super) fn into_sorted(mut self) -> impl Iterator<Item = UndoItem> {
-        self.0.sort_by_key(|item| match item.state {
+        self.all.sort_by_key(|item| match item.state {
             UndoState::Restored => 4,
             UndoState::Pending if item.reason.is_none() => 3,
             UndoState::Pending => 2,
-            UndoState::Irreversible | UndoState::Deferred | UndoState::Unchecked => 1,
+            UndoState::Irreversible
+            | UndoState::Deferred
+            | UndoState::Unchecked
+            | UndoState::LeftOut => 1,
             _ => 0,
         });
-        self.0.into_iter()
+        self.all.into_iter()
     }
 }
 

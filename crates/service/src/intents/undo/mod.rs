@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::future::try_join_all;
 use gate::restore::RecordsToRead;
-use gate::undo::{Cause, Confirmation, Draft, Omitted, Plan, PlannedUndo, Work};
+use gate::undo::{Cause, Confirmation, Draft, Exception, Omitted, Plan, PlannedUndo, Work};
 use gate::{ErrorCode, Freshness};
 use ledger::{Disclosed, Head, Read, Reply, query};
 use serde_json::json;
@@ -60,8 +60,15 @@ struct Selected {
 
 impl Selected {
     /// The digest leaves out unchecked intents, so that unrelated writes do not outdate the plan.
-    async fn plan(self, call: &Authed) -> Result<PlannedUndo, Problem> {
-        let Self { draft, count, unchecked, live_since } = self;
+    async fn plan(
+        self,
+        call: &Authed,
+        except: Vec<api::UndoException>,
+    ) -> Result<PlannedUndo, Problem> {
+        let Self { mut draft, count, unchecked, live_since } = self;
+        let exception =
+            |api::UndoException { record, resource, table }| Exception { record, resource, table };
+        draft.except = except.into_iter().map(exception).collect();
         let mut planned = call.app.gate.plan_undo(&call.caller, draft).await?;
         planned.plan.selected = count;
         let archived = live_since.map(|since| {
@@ -70,13 +77,15 @@ impl Selected {
                  `qgate intent list --archived`, and roll them back one by one."
             )
         });
-        let warnings = [unchecked.has_others.then(|| NOT_CHECKED.to_owned()), archived];
+        let warnings =
+            [unchecked.has_others.then(|| NOT_CHECKED.to_owned()), archived, planned.plan.warning];
         planned.plan.warning = warnings.into_iter().flatten().reduce(|one, two| one + " " + &two);
         planned.plan.omitted.extend(unchecked.near.into_iter().map(|(id, reason)| Omitted {
             intent: id.to_string(),
             resource: String::new(),
             cause: Cause::Unchecked,
             reason: reason.into(),
+            rows: None,
         }));
         Ok(planned)
     }
@@ -109,17 +118,24 @@ async fn plan(call: Authed, body: Json<api::UndoPlanRequest>) -> Answered<api::U
         try_join_all(recording).await?;
     }
     let live_since = selected.live_since.clone();
-    let planned = selected.plan(&call).await?;
+    let planned = selected.plan(&call, request.except.unwrap_or_default()).await?;
+    // A mistyped id would restore the very record that was to be kept.
+    if let Some(at) = planned.unmatched_exception {
+        let record = &planned.plan.except[at].record;
+        let message =
+            format!("the undo would not restore a record `{record}`; use an id from the plan");
+        return Err(Problem::field("$.except", message));
+    }
     show_plan(&call, planned, live_since, limit).await
 }
 
 async fn start(call: Authed, body: Json<api::UndoRequest>) -> Answered<api::Undo> {
     let request_key = request_key(&call, &body.0)?;
-    let api::UndoRequest { selection, digest, reason } = body.read(&[])?;
+    let api::UndoRequest { selection, except, digest, reason } = body.read(&[])?;
     if digest.is_empty() {
         return Err(Problem::field("$.digest", "required; send the `digest` of the plan"));
     }
-    let planned = select(&call, &selection).await?.plan(&call).await?;
+    let planned = select(&call, &selection).await?.plan(&call, except.unwrap_or_default()).await?;
     let confirmation = Confirmation { digest, selection: json!(selection), reason, request_key };
     let answer = call.app.gate.start_undo(&call.caller, planned, confirmation).await?;
     let Reply::Submitted(head, _) = answer.unwrapped().0 else { return Err(not_accepted(&answer)) };
@@ -145,6 +161,7 @@ async fn stored_plan(call: Authed) -> Answered<api::UndoPlan> {
             rule: head.approval.rule,
             digest: head.approval.digest,
             leaves_seen: head.first_leaf,
+            unmatched_exception: None,
         })
     });
     let (planned, point) = reading.await?;
@@ -192,6 +209,7 @@ async fn show_plan(
         items.add_records(step, results, None);
     }
     let printing = call.print(usize::MAX, move || {
+        let tally = items.tally();
         Answer::ok(&api::UndoPlan {
             digest: planned.digest.to_string(),
             title: planned.title(),
@@ -204,8 +222,9 @@ async fn show_plan(
             selected: planned.plan.selected,
             warning: planned.plan.warning.clone(),
             live_since,
-            total: items.total(),
-            counts: items.counts(),
+            total: tally.total(),
+            counts: tally.counts,
+            added_rows: tally.added_rows,
             items: items.into_sorted().take(limit).collect(),
         })
     });

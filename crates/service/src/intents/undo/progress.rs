@@ -2,8 +2,8 @@
 
 use api::UndoState;
 use gate::GateError;
-use gate::restore::rollback_results;
-use gate::undo::{Plan, Step, Work, awaited};
+use gate::restore::{effect_summary, rollback_results};
+use gate::undo::{Exception, Plan, Step, Work, awaited};
 use ledger::{Head, Read, query};
 use serde_json::Value;
 use types::{LogTime, NamespaceId, Phase};
@@ -43,8 +43,9 @@ pub(super) fn read(
         Some(other) if !done => obstacle(state, namespace, &other, now)?,
         _ => None,
     };
-    let (total, restored) = (tally.total(), tally.restored());
-    let Tally { counts, partly_restored } = tally;
+    let (total, restored) = (tally.total(), tally.count(&UndoState::Restored));
+    let is_whole = restored + tally.count(&UndoState::LeftOut) == total;
+    let Tally { counts, partly_restored, added_rows } = tally;
     Ok(api::Undo {
         intent_id: undo.id.to_string(),
         title: content.proposal.action,
@@ -55,7 +56,7 @@ pub(super) fn read(
         approvals: undo.approval.votes.len() as u64,
         approvals_required: undo.approval.rule.count,
         done,
-        complete: done && restored == total && content.redacted.is_none(),
+        complete: done && is_whole && content.redacted.is_none(),
         steps: row.steps,
         steps_done: row.next - u64::from(is_step_running),
         waiting_for,
@@ -65,6 +66,8 @@ pub(super) fn read(
         warning: plan.warning,
         total,
         counts,
+        added_rows,
+        except: plan.except.into_iter().map(exception_view).collect(),
         rest: rest.into_sorted().take(limit).collect(),
     })
 }
@@ -81,7 +84,7 @@ fn read_steps(
 ) -> Result<(Tally, Items), GateError> {
     let next = query::undo_row(state, namespace, undo.id)?.next;
     let mut rest = Items::left_out_by(plan);
-    let (mut tally, enough) = (rest.tally(), rest.total() + limit as u64);
+    let (mut tally, enough) = (rest.tally(), rest.listed() + limit);
     let (missing_state, missing_reason) = missing_step(state, namespace, undo)?;
     for (number, step) in plan.steps.iter().enumerate() {
         if number as u64 >= next && is_open(undo) {
@@ -90,7 +93,7 @@ fn read_steps(
                 Work::Call { .. } => 1,
             });
         } else if let Some(known) = ended.get(number)
-            && (known.restored() == known.total() || rest.total() >= enough)
+            && (known.count(&UndoState::Restored) == known.total() || rest.listed() >= enough)
         {
             tally.add(known);
         } else {
@@ -112,6 +115,10 @@ fn read_steps(
         }
     }
     Ok((tally, rest))
+}
+
+fn exception_view(Exception { record, resource, table }: Exception) -> api::UndoException {
+    api::UndoException { record, resource, table }
 }
 
 fn is_open(undo: &Head) -> bool {
@@ -152,6 +159,11 @@ fn add_submitted(
             let results = rollback_results(state, namespace, head)?;
             if !results.is_empty() {
                 items.add_records(step, results, Some(id));
+                items.add_effect(
+                    step,
+                    id,
+                    effect_summary(state, namespace, head)?.unwrap_or_default(),
+                );
                 return Ok(());
             }
             (UndoState::InDoubt, Some("The result of its rollback has been erased".into()))

@@ -16,6 +16,7 @@ pub(super) struct Tally {
     /// By state, without zeros.
     pub(super) counts: BTreeMap<String, u64>,
     pub(super) partly_restored: u64,
+    pub(super) added_rows: BTreeMap<String, u64>,
 }
 
 /// The tallies of the first steps of each undo. The undo that was polled last comes first.
@@ -26,6 +27,9 @@ impl Tally {
     pub(super) fn add(&mut self, other: &Self) {
         for (state, count) in &other.counts {
             *self.counts.entry(state.clone()).or_default() += count;
+        }
+        for (table, rows) in &other.added_rows {
+            *self.added_rows.entry(table.clone()).or_default() += rows;
         }
         self.partly_restored += other.partly_restored;
     }
@@ -38,8 +42,8 @@ impl Tally {
         self.counts.values().sum()
     }
 
-    pub(super) fn restored(&self) -> u64 {
-        self.counts.get(UndoState::Restored.as_str()).copied().unwrap_or(0)
+    pub(super) fn count(&self, state: &UndoState) -> u64 {
+        self.counts.get(state.as_str()).copied().unwrap_or(0)
     }
 }
 

@@ -31,7 +31,7 @@ impl System {
             let change = (Operation::Update, set.as_object()?);
             gate::count_changes(&mut counts, change, before.as_object(), None);
             let (id, before) = (request.account.to_string(), Some(before.to_string()));
-            let rows = vec![TargetRow { id, before, whole: None, literals: None }];
+            let rows = vec![TargetRow { id, before, ..TargetRow::default() }];
             let chunk = TargetRows { rows, ..TargetRows::default() };
             let (_, digest) = answered(self.gate.keep_rows(NS, reading, 0, &chunk).await);
             result = Ok(RowsRead { chunks: 1, digest, counts });

@@ -102,8 +102,8 @@ impl Scene {
         let revision = self.node.head(intent).revision;
         let reading = Reading { epoch: self.epoch, intent, revision, number: 1 };
         let before = Some(json!({ "phone": WORD }).to_string());
-        let rows = vec![TargetRow { id: WORD.into(), before, whole: None, literals: None }];
-        let rows = encode(&TargetRows { first: 0, rows, tables: Vec::new() });
+        let rows = vec![TargetRow { id: WORD.into(), before, ..TargetRow::default() }];
+        let rows = encode(&TargetRows { rows, ..TargetRows::default() });
         let digest = Digest::of(&rows);
         let keep = KeepRows { reading, chunk: 0, rows };
         assert_eq!(self.node.send(None, Command::KeepRows(Box::new(keep))), Reply::Done);

@@ -38,7 +38,7 @@ fn undos_keep_their_bytes() {
 #[test]
 fn a_previewed_row_has_literals_only_if_it_needs_them() {
     for (literals, golden) in [(None, "816137"), (Some("{}".into()), "846137f6f6627b7d")] {
-        let row = ledger::TargetRow { id: "7".into(), before: None, whole: None, literals };
+        let row = ledger::TargetRow { id: "7".into(), literals, ..Default::default() };
         assert_eq!(hex(&encode(&row)), golden);
     }
 }

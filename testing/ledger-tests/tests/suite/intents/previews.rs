@@ -62,8 +62,8 @@ impl Scene {
 
     fn read_as(&mut self, reading: Reading, phone: &str) -> String {
         let before = Some(json!({ "phone": phone }).to_string());
-        let rows = vec![TargetRow { id: "1".into(), before, whole: None, literals: None }];
-        let rows = encode(&TargetRows { first: 0, rows, tables: Vec::new() });
+        let rows = vec![TargetRow { id: "1".into(), before, ..TargetRow::default() }];
+        let rows = encode(&TargetRows { rows, ..TargetRows::default() });
         let digest = Digest::of(&rows);
         let keep = KeepRows { reading, chunk: 0, rows };
         let kept = self.node.send(None, Command::KeepRows(Box::new(keep)));

@@ -48,6 +48,7 @@ pub fn postgres_destination(name: &str) -> Destination {
         operations: Vec::new(),
         takes_statements: false,
         also_changes: Vec::new(),
+        composite_key: Vec::new(),
     };
     let connector = Connector::Postgres(Box::new(target));
     Destination { connector, ..http_destination(name, false) }

@@ -34,12 +34,14 @@ pub(super) struct Addressed<'s> {
     pub(super) is_identified: bool,
     /// They come from a view or a query, and not straight from a table.
     pub(super) is_computed: bool,
+    /// The columns that the user may read, if they are rows of the statement's table.
+    pub(super) readable: Vec<String>,
 }
 
 impl<'s> Addressed<'s> {
     pub(super) async fn new(checked: &'s Checked<'s>) -> Result<Self, Fault> {
         let Checked { session, outline, .. } = checked;
-        let mut is_computed = true;
+        let (mut is_computed, mut readable) = (true, Vec::new());
         let (shown, compared, has_identity) = match &outline.rows {
             RowSource::Listed(_) => {
                 let has_subquery = outline.names.iter().any(|word| word == "select");
@@ -50,6 +52,7 @@ impl<'s> Addressed<'s> {
                     compared: None,
                     is_identified,
                     is_computed: false,
+                    readable,
                 });
             }
             RowSource::Query(query) => {
@@ -63,6 +66,7 @@ impl<'s> Addressed<'s> {
                 let has_key = !key.is_empty() && key.iter().all(|part| columns.contains(part));
                 is_computed = key.is_empty();
                 let shown = select(&columns, from);
+                readable.clone_from(&columns);
                 // As with records, an update does not mind changes to other columns.
                 if has_key && outline.operation == Operation::Update {
                     columns.retain(|column| key.contains(column) || outline.names.contains(column));
@@ -72,7 +76,7 @@ impl<'s> Addressed<'s> {
             }
         };
         let is_identified = has_identity && compared.is_some();
-        Ok(Self { checked, shown: Some(shown), compared, is_identified, is_computed })
+        Ok(Self { checked, shown: Some(shown), compared, is_identified, is_computed, readable })
     }
 
     pub(super) async fn count(&self) -> Result<u64, Fault> {
@@ -88,13 +92,8 @@ impl<'s> Addressed<'s> {
     /// Some of the rows as JSON objects.
     pub(super) async fn sample(&self) -> Result<Vec<String>, Fault> {
         let Some(query) = &self.shown else { return Ok(Vec::new()) };
-        let sample = format!(
-            "SELECT (SELECT coalesce(jsonb_object_agg(f.key, CASE \
-             WHEN length(f.value::text) <= {SAMPLE_CHARS_MAX} THEN f.value::jsonb \
-             ELSE to_jsonb(left(f.value #>> '{{}}', {SAMPLE_CHARS_MAX}) || '...') END), '{{}}') \
-             FROM (SELECT * FROM json_each(to_json(s.*)) LIMIT {SAMPLE_COLUMNS_MAX}) AS f)::text \
-             FROM ({query}) AS s LIMIT {SQL_SAMPLE_ROWS_MAX}"
-        );
+        let row = shortened("to_json(s.*)");
+        let sample = format!("SELECT {row} FROM ({query}) AS s LIMIT {SQL_SAMPLE_ROWS_MAX}");
         self.checked.query(&sample).await
     }
 
@@ -109,6 +108,16 @@ impl<'s> Addressed<'s> {
         );
         Ok(Some(Digest::of(self.checked.query(&hashes).await?.concat().as_bytes())))
     }
+}
+
+/// An expression for the text of a JSON object, with few columns and short values.
+pub(super) fn shortened(object: &str) -> String {
+    format!(
+        "(SELECT coalesce(jsonb_object_agg(f.key, CASE \
+         WHEN length(f.value::text) <= {SAMPLE_CHARS_MAX} THEN f.value::jsonb \
+         ELSE to_jsonb(left(f.value #>> '{{}}', {SAMPLE_CHARS_MAX}) || '...') END), '{{}}') \
+         FROM (SELECT * FROM json_each({object}) LIMIT {SAMPLE_COLUMNS_MAX}) AS f)::text"
+    )
 }
 
 fn select(columns: &[String], from: &str) -> String {

@@ -2,6 +2,9 @@
 //!
 //! Invariant: a preview and a run make the same checks, under the same settings.
 
+use std::pin::pin;
+
+use futures::TryStreamExt as _;
 use tokio_postgres::Error;
 use tokio_postgres::types::Type;
 use types::PostgresTarget;
@@ -94,6 +97,25 @@ impl<'s> Checked<'s> {
     /// Runs the statement, and returns the number of rows that the server reports.
     pub(super) async fn execute(&self, statement: &Statement) -> Result<u64, Error> {
         self.session.change(&statement.sql, &self.bind(&self.parameters())).await
+    }
+
+    /// Runs it so that it returns a text for each row. Returns their number, and the first `most`.
+    pub(super) async fn execute_returning(
+        &self,
+        text: &str,
+        most: usize,
+    ) -> Result<(u64, Vec<String>), Error> {
+        let statement = format!("{} RETURNING {text}", self.outline.body);
+        let parameters = self.parameters();
+        let mut rows = pin!(self.session.stream(&statement, &self.bind(&parameters)).await?);
+        let (mut count, mut texts) = (0, Vec::new());
+        while let Some(row) = rows.try_next().await? {
+            count += 1;
+            if texts.len() < most {
+                texts.push(row.try_get(0)?);
+            }
+        }
+        Ok((count, texts))
     }
 
     fn parameters(&self) -> Vec<Option<TextParameter<'_>>> {

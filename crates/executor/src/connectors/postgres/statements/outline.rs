@@ -44,6 +44,11 @@ pub(super) struct Outline {
     pub(super) operation: Operation,
     /// As it is spelled in the statement.
     pub(super) table: String,
+    /// The name by which its clauses refer to that table.
+    pub(super) alias: String,
+    /// Its text without `RETURNING`.
+    pub(super) body: String,
+    pub(super) assignments: Vec<Assignment>,
     pub(super) rows: RowSource,
     /// Names that may be calls of functions, as the catalogue spells them.
     pub(super) calls: Vec<String>,
@@ -53,6 +58,14 @@ pub(super) struct Outline {
     pub(super) is_upsert: bool,
     /// The highest `$n`.
     pub(super) parameters: usize,
+}
+
+/// A column that `SET` names.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Assignment {
+    pub(super) column: String,
+    /// The expression for its whole value, unless that depends on the moment of the run.
+    pub(super) value: Option<String>,
 }
 
 /// Where the rows come from that a statement addresses.
@@ -97,13 +110,21 @@ impl Outline {
         };
         let numbers = tokens.all.windows(2).filter(|pair| pair[0].text == "$");
         let numbers = numbers.filter_map(|pair| pair[1].text.parse().ok());
+        let upsert = (0..end).find(|&at| tokens.is(at, "do") && tokens.is(at + 1, "update"));
+        let set = match operation {
+            Operation::Update => tokens.find(name.end..end, "set"),
+            _ => upsert.map(|at| at + 2),
+        };
         Ok(Self {
             operation,
+            alias: tokens.alias(operation, name.end).into(),
+            body: tokens.text(0..end).into(),
+            assignments: set.map(|at| tokens.assignments(at + 1..end)).unwrap_or_default(),
             table: tokens.all[name.clone()].iter().map(|token| token.text).collect(),
             rows,
             calls: tokens.calls(name.end),
             names: tokens.all.iter().filter_map(|token| identifier(token.text)).collect(),
-            is_upsert: (0..end).any(|at| tokens.is(at, "do") && tokens.is(at + 1, "update")),
+            is_upsert: upsert.is_some(),
             parameters: numbers.max().unwrap_or_default(),
         })
     }
@@ -204,6 +225,50 @@ impl<'s> Tokens<'s> {
             }
             last += 2;
         }
+    }
+
+    /// The alias that follows the name of the statement's table, or else that name.
+    fn alias(&self, operation: Operation, name_end: usize) -> &'s str {
+        let at = name_end + usize::from(self.is(name_end, "*"));
+        let is_clause = ["set", "using", "where", "returning"].iter().any(|word| self.is(at, word));
+        if self.is(at, "as") {
+            self.text(at + 1..at + 2)
+        } else if operation == Operation::Insert || is_clause || at >= self.all.len() {
+            self.text(name_end - 1..name_end)
+        } else {
+            self.text(at..at + 1)
+        }
+    }
+
+    /// The assignments at the start of some tokens.
+    fn assignments(&self, Range { mut start, end }: Range<usize>) -> Vec<Assignment> {
+        let clauses = ["from", "where"].map(|word| self.find(start..end, word));
+        let end = clauses.into_iter().flatten().min().unwrap_or(end);
+        let (mut all, changing) = (Vec::new(), [&GENERATORS[..], &CLOCKS[..]].concat());
+        while start < end {
+            let comma = (start..end).find(|&at| self.all[at].depth == 0 && self.is(at, ","));
+            let stop = comma.unwrap_or(end);
+            let named = |at: usize| identifier(self.all[at].text);
+            if self.is(start, "(") {
+                let inside = (start + 1..stop).take_while(|&at| self.all[at].depth > 0);
+                let first = inside.filter(|&at| self.is(at - 1, "(") || self.is(at - 1, ","));
+                all.extend(
+                    first.filter_map(named).map(|column| Assignment { column, value: None }),
+                );
+            } else if let Some(column) = named(start) {
+                let is_changing =
+                    |at| changing.iter().any(|(name, _)| self.call(at, name).is_some());
+                let is_known = self.is(start + 1, "=")
+                    && !self.is(start + 2, "default")
+                    && !(start + 2..stop).any(is_changing);
+                all.push(Assignment {
+                    column,
+                    value: is_known.then(|| self.text(start + 2..stop).into()),
+                });
+            }
+            start = stop + 1;
+        }
+        all
     }
 
     /// The rows of an `UPDATE` or a `DELETE`, from the tokens after its verb.
@@ -340,6 +405,27 @@ mod tests {
                 RowSource::Query(text) | RowSource::Table(text) => text,
             };
             assert_eq!(format!("{table}: {}", rows.trim_end()), expected, "{sql}");
+        }
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn a_statement_gives_its_alias_and_its_assignments() {
+        let cases = [
+            ("DELETE FROM s.t",                                              "t:"),
+            ("DELETE FROM t * x USING u RETURNING 1",                        "x:"),
+            ("UPDATE ONLY t AS \"X\" SET A = f(1, 2), b[1] = 2 WHERE c = 3", "\"X\": a=f(1, 2) b"),
+            ("UPDATE t SET (a, b.c) = (1, 2), d = now(), e = DEFAULT",       "t: a b d e"),
+            ("UPDATE t u SET a = b IS DISTINCT FROM c FROM v",  "u: a=b IS DISTINCT FROM c"),
+            ("INSERT INTO t (a) VALUES (1) ON CONFLICT (a) DO UPDATE SET b = 2 WHERE c", "t: b=2"),
+        ];
+        for (sql, expected) in cases {
+            let Outline { alias, assignments, .. } = Outline::new(sql).unwrap();
+            let named = assignments.iter().map(|one| match &one.value {
+                Some(value) => format!(" {}={value}", one.column),
+                None => format!(" {}", one.column),
+            });
+            assert_eq!(format!("{alias}:{}", named.collect::<String>()), expected, "{sql}");
         }
     }
 

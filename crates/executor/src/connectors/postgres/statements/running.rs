@@ -1,0 +1,335 @@
+//! Runs an approved statement under its ceiling, and keeps the images of its rows.
+//!
+//! Invariant: if the images cannot be taken, the statement runs without them.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use ledger::{AffectedTable, EffectSummary, SideEffect};
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use tokio::time::timeout;
+use tokio_postgres::error::SqlState;
+use types::limits::{RECORDS_MAX, SQL_TABLES_MAX, SQL_TRANSACTION_MS_MAX};
+use types::{Operation, PostgresTarget};
+
+use super::addressed::Addressed;
+use super::capture::Capture;
+use super::checked::{CHANGES_EFFECTS, Checked};
+use super::payload::Statement;
+use super::undoable::{Undoable, too_large};
+use crate::connectors::Order;
+use crate::connectors::measurement::Measurement;
+use crate::connectors::postgres::changes::{
+    Changes, Counters, counted_name, row_sources, side_effects, storage,
+};
+use crate::connectors::postgres::effects::{Effect, set_records};
+use crate::connectors::postgres::session::{Session, SessionContext};
+use crate::connectors::postgres::sql::{self, Isolation};
+use crate::connectors::postgres::{Written, begin_once, check_constraints, finish, taken_back};
+use crate::connectors::records::{Fault, refused};
+use crate::connectors::retry::CallGuard;
+use crate::expected::Expected;
+
+const OTHER_ROWS: &str = "the statement was rolled back: its rows have changed since the preview";
+
+/// How the transaction of a statement ended.
+pub(crate) enum Ran {
+    Written(Written),
+    /// It was rolled back; `measured` has the changed rows by table.
+    OverCeiling {
+        why: String,
+        measured: serde_json::Value,
+    },
+}
+
+/// What a run that exceeded its ceiling tells the next preview. Below feature level 17, it has only
+/// `tables`, without that name.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Exceeded {
+    /// The changed rows by table.
+    tables: BTreeMap<String, u64>,
+    /// Those of them that triggers and cascades have inserted, updated and deleted.
+    side_effects: BTreeMap<String, [u64; 3]>,
+}
+
+/// How a transaction keeps others from changing the rows between their image and their write.
+#[derive(Clone)]
+enum Imaging {
+    /// It locks them first, unless it has one snapshot anyway.
+    Locking,
+    /// It has one snapshot, and may be repeated this often if others change the rows.
+    Snapshot(u32),
+    /// It takes no images, for this reason.
+    Without(String),
+}
+
+/// Why a transaction has not reached its end.
+enum Stopped {
+    Fault(Fault),
+    /// Taking the images has failed, and the statement may run in another way.
+    Again(Imaging),
+}
+
+/// One transaction of a statement.
+struct Run<'r> {
+    session: &'r Session,
+    target: &'r PostgresTarget,
+    order: &'r Order<'r>,
+    statement: &'r Statement,
+    wanted: &'r dyn CallGuard,
+    approved: &'r [AffectedTable],
+    imaging: Imaging,
+}
+
+/// What the server has counted of a statement.
+struct Counted {
+    /// The changed rows, under the names that its preview has for their tables.
+    tables: BTreeMap<String, u64>,
+    /// The new rows of its own table.
+    inserted: u64,
+    side_effects: Vec<SideEffect>,
+}
+
+const SNAPSHOT_REPEATS: u32 = 3;
+
+impl From<Fault> for Stopped {
+    fn from(fault: Fault) -> Self {
+        Self::Fault(fault)
+    }
+}
+
+impl Exceeded {
+    pub(super) fn parse(text: &str) -> (BTreeMap<String, u64>, Vec<SideEffect>) {
+        let Ok(Self { tables, side_effects }) = serde_json::from_str(text) else {
+            return (serde_json::from_str(text).unwrap_or_default(), Vec::new());
+        };
+        let effect = |(table, [inserted, updated, deleted]): (String, [u64; 3])| SideEffect {
+            table,
+            inserted,
+            updated,
+            deleted,
+        };
+        (tables, side_effects.into_iter().map(effect).collect())
+    }
+}
+
+/// Runs the statement of an order, or finds that it has run. `wanted` is checked before the
+/// statement, and right before COMMIT is sent.
+pub(crate) async fn run(
+    place: &SessionContext<'_>,
+    order: &Order<'_>,
+    wanted: &dyn CallGuard,
+) -> Result<Ran, Fault> {
+    let target = place.target;
+    let statement = &Statement::new(target, &order.material.payload).map_err(refused)?;
+    let approved =
+        if let Expected::AtMost(tables) = order.expected { tables.as_slice() } else { &[] };
+    let imaging = match order.effects {
+        None => Imaging::Without(String::new()),
+        // The rows that it would update cannot be locked in advance.
+        Some(_) if statement.outline.is_upsert => Imaging::Snapshot(SNAPSHOT_REPEATS),
+        Some(_) => Imaging::Locking,
+    };
+    let session = Session::begin(place).await?;
+    let mut run = Run { session: &session, target, order, statement, wanted, approved, imaging };
+    let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
+    let ran = timeout(within, run.prepare()).await;
+    let mut ran = ran.map_err(|_| refused("the server timed out"))??;
+    if let Ran::Written(written) = &mut ran {
+        finish(&session, target, written, order.effects, wanted).await?;
+    }
+    // Without COMMIT this rolls the transaction back.
+    session.end().await;
+    Ok(ran)
+}
+
+impl Run<'_> {
+    /// Everything up to the commit.
+    async fn prepare(&mut self) -> Result<Ran, Fault> {
+        loop {
+            match Box::pin(self.transaction()).await {
+                Ok(ran) => return Ok(ran),
+                Err(Stopped::Fault(fault)) => return Err(fault),
+                Err(Stopped::Again(imaging)) => self.imaging = imaging,
+            }
+            self.session.run("ROLLBACK").await.map_err(|error| self.session.fault(&error))?;
+        }
+    }
+
+    /// The comparison with a preview and the statement must see the same rows.
+    fn has_snapshot(&self) -> bool {
+        self.is_compared() || matches!(self.imaging, Imaging::Snapshot(_))
+    }
+
+    fn is_compared(&self) -> bool {
+        self.approved.first().is_some_and(|own| own.fingerprint.is_some())
+    }
+
+    async fn transaction(&self) -> Result<Ran, Stopped> {
+        let Self { session, target, order, statement, approved, .. } = *self;
+        let isolation =
+            if self.has_snapshot() { Isolation::RepeatableRead } else { Isolation::ReadCommitted };
+        let effect =
+            Effect { intent: order.intent, fence: order.fence, records: Some(0), isolation };
+        if let Some(written) = begin_once(session, target, effect).await? {
+            return Ok(Ran::Written(written));
+        }
+        let checked = Checked::new(session, target, statement).await?;
+        // With other rows the statement still runs, so that the next preview has its cascades.
+        let has_drifted = self.is_compared()
+            && Addressed::new(&checked).await?.fingerprint().await? != approved[0].fingerprint;
+        let own = match row_sources(session, &statement.outline.table).await?.as_slice() {
+            [only] => storage(session, only).await?,
+            // The preview of a join does not say which of its tables will change.
+            _ => Vec::new(),
+        };
+        let undoable = Undoable::read(&checked).await?;
+        let capture = self.begin_capture(&checked, &undoable).await?;
+        let before = Counters::read(session).await?;
+        let (reported, ids) = self.execute(&checked, capture.as_ref().ok()).await?;
+        let counted = self.count(&checked, &own, &before, reported).await?;
+        let exceeded = over_ceiling(&counted.tables, approved);
+        if let Some(why) = exceeded.or(has_drifted.then(|| OTHER_ROWS.into())) {
+            return Ok(Ran::OverCeiling { why, measured: self.exceeded(counted) });
+        }
+        let captured = match &capture {
+            Ok(_) if reported > RECORDS_MAX => Err(too_large()),
+            Ok(capture) => capture
+                .finish(&ids, counted.inserted)
+                .await
+                .map_err(|fault| self.hindered(fault))?,
+            Err(why) => Err(why.clone()),
+        };
+        let records = counted.tables.values().sum();
+        let set = set_records(session, target, order.intent, records).await;
+        set.map_err(|error| session.fault(&error))?;
+        let (irreversible, rows) = (captured.as_ref().err().cloned(), captured.unwrap_or_default());
+        let statement =
+            Some(ledger::StatementEffect { rows: rows.len() as u64, ..undoable.effect.clone() });
+        let summary = EffectSummary { statement, side_effects: counted.side_effects, irreversible };
+        let mut measured = Box::new(Measurement { summary, rows, continues: false });
+        measured.limit(too_large);
+        Ok(Ran::Written(Written { records, measured: Some(measured), ..Written::default() }))
+    }
+
+    /// The inner error says why the statement runs without images.
+    async fn begin_capture<'c>(
+        &self,
+        checked: &'c Checked<'c>,
+        undoable: &'c Undoable,
+    ) -> Result<Result<Capture<'c>, String>, Stopped> {
+        let is_too_large = self.approved.first().is_some_and(|own| own.rows > RECORDS_MAX);
+        Ok(match (&undoable.obstacle, &self.imaging) {
+            (Some(why), _) | (_, Imaging::Without(why)) => Err(why.clone()),
+            _ if is_too_large => Err(too_large()),
+            _ => {
+                let begun = Capture::begin(checked, self.target, undoable, self.has_snapshot());
+                Ok(begun.await.map_err(|fault| self.hindered(fault))?)
+            }
+        })
+    }
+
+    /// What follows a failure to take the images.
+    fn hindered(&self, fault: Fault) -> Stopped {
+        match fault {
+            Fault::Refused(_) if !self.has_snapshot() => {
+                Stopped::Again(Imaging::Snapshot(SNAPSHOT_REPEATS))
+            }
+            Fault::Refused(refusal) => Stopped::Again(Imaging::Without(format!(
+                "the rows of the statement could not be read: {}",
+                refusal.why
+            ))),
+            fault => Stopped::Fault(fault),
+        }
+    }
+
+    /// Returns the number of rows that the server reports, and their ids if images are taken.
+    async fn execute(
+        &self,
+        checked: &Checked<'_>,
+        capture: Option<&Capture<'_>>,
+    ) -> Result<(u64, Vec<String>), Stopped> {
+        if !self.wanted.still() {
+            return Err(taken_back().into());
+        }
+        let ran = match capture {
+            Some(capture) => capture.execute().await,
+            None => checked.execute(self.statement).await.map(|rows| (rows, Vec::new())),
+        };
+        let ran = ran.map_err(|error| {
+            let is_conflict = error.code() == Some(&SqlState::T_R_SERIALIZATION_FAILURE);
+            match self.imaging {
+                Imaging::Snapshot(repeats) if is_conflict && !self.is_compared() => {
+                    let busy = || {
+                        Imaging::Without("others kept changing the rows of the statement".into())
+                    };
+                    Stopped::Again(repeats.checked_sub(1).map_or_else(busy, Imaging::Snapshot))
+                }
+                _ => Stopped::Fault(self.session.fault(&error)),
+            }
+        })?;
+        check_constraints(self.session).await?;
+        Ok(ran)
+    }
+
+    /// Counts what has changed since `before`. `own` has the tables that store the statement's.
+    async fn count(
+        &self,
+        checked: &Checked<'_>,
+        own: &[String],
+        before: &Counters,
+        reported: u64,
+    ) -> Result<Counted, Fault> {
+        let effects = counted_name(self.session, &sql::quoted(&self.target.effects)).await?;
+        let mut changed = before.since(self.session).await?;
+        if changed.contains_key(&effects) {
+            return Err(refused(CHANGES_EFFECTS));
+        }
+        let inserted = own.iter().filter_map(|table| Some(changed.get(table)?.inserted)).sum();
+        let mut written = Changes::default();
+        match checked.outline.operation {
+            Operation::Insert => written.inserted = reported.min(inserted),
+            Operation::Delete => written.deleted = reported,
+            Operation::Update => {}
+        }
+        written.updated = reported - written.total();
+        let mut tables = BTreeMap::<String, u64>::new();
+        for (table, changes) in &mut changed {
+            // The preview counted the rows of a view or a parent table under that name.
+            let name = if own.contains(table) { &checked.table } else { table };
+            *tables.entry(name.clone()).or_default() += changes.total();
+            if own.contains(table) {
+                *changes = changes.besides(&mut written);
+            }
+        }
+        if tables.len() > SQL_TABLES_MAX {
+            return Err(refused(format!(
+                "the statement changes more than {SQL_TABLES_MAX} tables"
+            )));
+        }
+        if reported > tables.values().sum() {
+            return Err(refused("the statement changed rows that the server does not count"));
+        }
+        Ok(Counted { tables, inserted, side_effects: side_effects(changed) })
+    }
+
+    fn exceeded(&self, Counted { tables, side_effects, .. }: Counted) -> serde_json::Value {
+        if self.order.effects.is_none() {
+            return json!(tables);
+        }
+        let counts = |one: SideEffect| (one.table, [one.inserted, one.updated, one.deleted]);
+        json!(Exceeded { tables, side_effects: side_effects.into_iter().map(counts).collect() })
+    }
+}
+
+/// Says which tables have more changed rows than were approved, if any has.
+fn over_ceiling(changed: &BTreeMap<String, u64>, approved: &[AffectedTable]) -> Option<String> {
+    let exceeded = changed.iter().filter_map(|(name, rows)| {
+        let ceiling =
+            approved.iter().find(|table| table.name == *name).map_or(0, |table| table.rows);
+        (*rows > ceiling).then(|| format!("{rows} rows of {name} ({ceiling} approved)"))
+    });
+    let exceeded = exceeded.collect::<Vec<_>>().join(", ");
+    (!exceeded.is_empty()).then(|| format!("the statement was rolled back: it affects {exceeded}"))
+}

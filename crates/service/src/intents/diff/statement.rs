@@ -1,0 +1,39 @@
+//! The preview of a SQL statement, as the API shows it.
+
+use ledger::{EffectSummary, TargetRows};
+use serde_json::Value;
+
+/// `None` for a preview of records. What was `measured` when the statement ran says whether it can
+/// be undone.
+pub(super) fn view(
+    preview: TargetRows,
+    measured: Option<&EffectSummary>,
+) -> Option<api::StatementPreview> {
+    let rows = preview.affected()?;
+    let tables = preview.tables.iter().map(|one| api::AffectedTable {
+        table: one.name.clone(),
+        rows: one.rows,
+        measured: one.is_measured,
+    });
+    let unidentified = preview.tables.iter().filter(|table| !table.is_identified);
+    let parse = |text: &Option<String>| serde_json::from_str::<Value>(text.as_ref()?).ok();
+    let irreversible_reason = match measured.or(preview.summary.as_deref()) {
+        Some(summary) => summary.obstacle(),
+        None => Some("the gate does not keep its rows".into()),
+    };
+    let statement = preview.summary.and_then(|summary| summary.statement);
+    let operation = statement.as_ref().map(|one| one.operation.name().into());
+    let statement = statement.unwrap_or_default();
+    Some(api::StatementPreview {
+        rows,
+        unidentified_tables: unidentified.map(|table| table.name.clone()).collect(),
+        tables: tables.collect(),
+        sample: preview.rows.iter().filter_map(|row| parse(&row.before)).collect(),
+        new_values: preview.rows.iter().filter_map(|row| parse(&row.after)).collect(),
+        operation,
+        key: statement.key,
+        assigned: statement.assigned,
+        reversible: irreversible_reason.is_none(),
+        irreversible_reason,
+    })
+}
