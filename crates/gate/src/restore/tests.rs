@@ -219,7 +219,7 @@ fn only_a_complete_report_shows_a_record_as_restored() {
     for (phase, result, expected) in cases {
         let has_succeeded = phase == Phase::Succeeded;
         let report = Report { result: Some(result.to_string()), is_final: true, has_succeeded };
-        let outcome = RollbackOutcome { phase, has_written: true, report, side_effects: Vec::new() };
+        let outcome = RollbackOutcome { phase, has_written: true, report, side_effects: vec![] };
         let results = outcome.results(&payload(&changes(1, 70)));
         assert_eq!(results[0].state.name(), expected, "{result}");
     }

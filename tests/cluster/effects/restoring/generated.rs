@@ -99,7 +99,8 @@ impl Schema<'_> {
         let (key, is_parted) = (self.key(), !self.is_generated && self.random.random_bool(0.4));
         let identity = if self.is_generated { "ALWAYS" } else { "BY DEFAULT" };
         let mut sql = format!(
-            "CREATE TABLE items_# (shop text DEFAULT 'a\"b', id int GENERATED {identity} AS IDENTITY, \
+            "CREATE TABLE items_# (shop text DEFAULT 'a\"b', \
+             id int GENERATED {identity} AS IDENTITY, \
              name text, state text DEFAULT 'open', owner text DEFAULT 'orla', qty int DEFAULT 1, \
              doc json DEFAULT '{{\"b\": 1,  \"a\": 2}}', meta jsonb DEFAULT 'null', \
              tags int[] DEFAULT '[0:1]={{1,2}}', due timestamptz DEFAULT now(), \
@@ -212,7 +213,8 @@ impl Schema<'_> {
             _ => {
                 judge.person_refers_to((table, row));
                 format!(
-                    "INSERT INTO notes_# (shop, id, what) SELECT shop, id, 'call' FROM items_# {chosen}"
+                    "INSERT INTO notes_# (shop, id, what) \
+                     SELECT shop, id, 'call' FROM items_# {chosen}"
                 )
             }
         };

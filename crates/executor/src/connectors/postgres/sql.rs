@@ -188,7 +188,8 @@ impl Rows {
         let literals = match literals.collect::<Vec<_>>().join(", ") {
             none if none.is_empty() => "NULL".to_owned(),
             some => format!(
-                "(SELECT nullif(jsonb_strip_nulls(to_jsonb(s.*)), '{{}}') FROM (SELECT {some}) AS s)"
+                "(SELECT nullif(jsonb_strip_nulls(to_jsonb(s.*)), '{{}}') \
+                 FROM (SELECT {some}) AS s)"
             ),
         };
         format!(

@@ -76,7 +76,7 @@ impl ReadBack<'_> {
         serde_json::from_value(entry).ok().filter(|_| *bytes <= KEPT_AS_BYTES_MAX)
     }
 
-    /// Reads the values that are about to be overwritten or deleted, where JSON does not express them.
+    /// Reads the values that are about to be lost, where JSON does not express them.
     pub(super) async fn literals(&self, pieces: &[Piece<'_>]) -> Result<Vec<RecordValues>, Fault> {
         let mut rows: BTreeMap<String, Row> = BTreeMap::new();
         for piece in pieces {
