@@ -191,7 +191,9 @@ impl Schema<'_> {
                     None => json!({ "op": "delete", "id": id }),
                 };
                 let chosen = ids.iter().skip(step as usize % 5).step_by(5);
-                let (resource, records) = (format!("crm.{table}"), chosen.map(record).collect());
+                let new = json!({ "op": "insert", "id": 2_000 + step, "set": { "name": "added" } });
+                let records = chosen.map(record).chain((!self.is_generated).then_some(new));
+                let (resource, records) = (format!("crm.{table}"), records.collect());
                 write_in_run(&node.agent, &table, &resource, records).await;
                 return;
             }
@@ -202,7 +204,12 @@ impl Schema<'_> {
     /// The person's values are all different, since nothing would show an edit that repeats one.
     async fn person_edits(&mut self, judge: &mut Judge, step: u32) {
         let table = format!("items_{}", self.seed);
-        let row = judge.ids(&table).choose(&mut self.random).unwrap().clone();
+        let mut row = judge.ids(&table).choose(&mut self.random).unwrap().clone();
+        // The newest row is often the agent's, which the undo would delete.
+        if self.random.random_bool(0.5) {
+            let newest = format!("SELECT {} FROM {table} t ORDER BY t.id DESC LIMIT 1", self.id());
+            row = self.database.query_one(&newest, &[]).await.unwrap().get(0);
+        }
         let chosen = format!("WHERE {} = '{row}'", self.id());
         let sql = match self.random.random_range(0..7) {
             0 => format!("UPDATE items_# SET name = 'person {step}' {chosen}"),
