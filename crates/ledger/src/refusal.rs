@@ -469,7 +469,7 @@ pub enum Refusal {
     Retention(#[n(0)] RetentionRefusal),
     /// Its target has no rows to read.
     #[n(49)]
-    #[error("{id} has no records that can be read at its target, to preview or to roll back")]
+    #[error("{id} has no records that you can preview or roll back")]
     NoRows {
         /// Which.
         #[n(0)]

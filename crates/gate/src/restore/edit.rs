@@ -273,6 +273,7 @@ impl Edit {
     }
 }
 
+/// A key without images was given to another row, which is like an insert.
 fn imaged_operation(row: &TargetRow) -> Operation {
     match (&row.before, &row.after) {
         (None, _) => Operation::Insert,

@@ -44,7 +44,7 @@ impl History {
         namespace: NamespaceId,
         head: &Head,
     ) -> Result<Option<Unrestorable>, GateError> {
-        let write = match Write::read(state, namespace, head)? {
+        let write = match Write::read(state, namespace, head, Role::Selected)? {
             Ok(write) => write,
             Err(why) => return Ok(Some(why)),
         };
@@ -53,10 +53,10 @@ impl History {
             if !self.writes.contains_key(&id)
                 && let Some(rollback) = query::head(state, namespace, id)?
                 && query::succeeded_rollback(state, namespace, &rollback)?.is_none()
-                && let Ok(write) = Write::read(state, namespace, &rollback)?
+                && let Ok(write) = Write::read(state, namespace, &rollback, Role::EarlierRollback)?
             {
                 let turn = Turn::read(state, namespace, &rollback)?;
-                self.insert(turn, Write { role: Role::EarlierRollback, ..write });
+                self.insert(turn, write);
             }
         }
         Ok(None)

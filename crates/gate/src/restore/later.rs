@@ -45,7 +45,10 @@ type Visitor<'v> = dyn FnMut(&Head, Write) -> Result<(), GateError> + 'v;
 impl LaterWrites {
     pub(super) fn add(&mut self, place: &Place, ids: impl Iterator<Item = String>) {
         self.resources.insert(place.resource.clone());
-        self.ids.entry(place.storage.clone()).or_default().extend(ids);
+        let ids: Vec<String> = ids.collect();
+        for storage in &place.storages {
+            self.ids.entry(storage.clone()).or_default().extend(ids.iter().cloned());
+        }
     }
 
     /// Hands each write to `each`. Returns false if it stopped at a limit.
@@ -106,11 +109,11 @@ impl LaterWrites {
         {
             return Ok(None);
         }
-        let Ok(write) = Write::read(state, namespace, &head)? else { return Ok(None) };
-        let has_record = self.ids.get(&write.place.storage).is_some_and(|ids| {
-            write.rows.iter().any(|row| ids.contains(record_id(&row.id).as_ref()))
-        });
-        Ok((has_record && !write.is_rollback).then(|| (head, Write { role: Role::Other, ..write })))
+        let Ok(write) = Write::read(state, namespace, &head, Role::Other)? else { return Ok(None) };
+        let mut wanted = write.place.storages.iter().filter_map(|storage| self.ids.get(storage));
+        let has_record = wanted
+            .any(|ids| write.rows.iter().any(|row| ids.contains(record_id(&row.id).as_ref())));
+        Ok((has_record && !write.is_rollback).then_some((head, write)))
     }
 
     /// The resources that may write the same records; none if a pattern is among them, since all

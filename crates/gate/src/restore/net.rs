@@ -62,10 +62,12 @@ fn stretches<'w>(writes: impl Iterator<Item = &'w Write>, aliases: &Aliases) -> 
     let mut newest: BTreeMap<Overlap, (&str, usize)> = BTreeMap::new();
     let mut locations: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (position, write) in writes.enumerate() {
-        let alike = locations.entry(&write.place.storage).or_default();
+        let storages = write.place.storages.iter().map(String::as_str);
         if write.role == Role::Other {
+            let alike: BTreeSet<_> =
+                storages.filter_map(|one| locations.get(one)).flatten().collect();
             for touch in write.touches() {
-                for location in alike.iter() {
+                for location in &alike {
                     let key = RecordKey { location, id: record_id(&touch.id).into_owned() };
                     let all = records.get_mut(&key).into_iter().flatten();
                     all.flat_map(|one| &mut one.layers).for_each(|one| one.supersede(&touch));
@@ -73,7 +75,9 @@ fn stretches<'w>(writes: impl Iterator<Item = &'w Write>, aliases: &Aliases) -> 
             }
             continue;
         }
-        alike.insert(&write.place.location);
+        for storage in storages {
+            locations.entry(storage).or_default().insert(&write.place.location);
+        }
         for (record, edit) in write.edits().into_iter().enumerate() {
             let key = RecordKey::new(write, &edit.id);
             let (overlap, location) = (aliases.overlap(&write.place.route, &key.id), key.location);

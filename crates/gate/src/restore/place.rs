@@ -20,8 +20,8 @@ pub(super) struct Place {
     pub(super) route: String,
     /// Writes with the same location can be merged, even if their resources differ.
     pub(super) location: String,
-    /// The same for all users of a database.
-    pub(super) storage: String,
+    /// The same for all users of a database. A statement on a partition also has that of its root.
+    pub(super) storages: Vec<String>,
     /// Whether its destination may drop the fields that a write leaves out.
     pub(super) replaces_records: bool,
     /// The columns that a rollback may restore although no write has set them; empty means all.
@@ -35,6 +35,9 @@ pub struct StatementTable {
     schema: String,
     name: String,
     key: Vec<String>,
+    /// See [`ledger::StatementEffect::root`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    root: Option<String>,
     /// The tables that the statement has changed through triggers and cascades.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     also_changes: Vec<String>,
@@ -54,8 +57,8 @@ impl Place {
             Some(Connector::Rest(target)) => {
                 place.metadata = named_in(target.texts(), metadata);
                 place.replaces_records = Hints::needs_resending(target);
-                place.storage = rest_location(target, resource, metadata);
-                place.location.clone_from(&place.storage);
+                place.location = rest_location(target, resource, metadata);
+                place.storages = vec![place.location.clone()];
             }
             Some(Connector::Postgres(target)) => {
                 let mut target = Cow::Borrowed(&**target);
@@ -64,13 +67,16 @@ impl Place {
                     place.metadata.insert(StatementTable::MEMBER.into(), json!(table));
                     place.route = format!("{resource} {}", target.table);
                 }
-                let PostgresTarget { user, host, port, database, table, key, .. } = &*target;
-                place.storage = format!("{host}:{port}/{database}/{table}/{key}");
+                let PostgresTarget { user, host, port, database, key, .. } = &*target;
+                let root = table.and_then(|table| table.root.clone());
+                let tables = std::iter::once(target.table.to_string()).chain(root);
+                let storage = |table| format!("{host}:{port}/{database}/{table}/{key}");
+                place.storages = tables.map(storage).collect();
                 // With row security, the same id may be another row for another user.
-                place.location = format!("{user}@{}", place.storage);
+                place.location = format!("{user}@{}", place.storages[0]);
                 place.columns = Some(target.columns.clone());
             }
-            _ => (place.location, place.storage) = (name.clone(), name),
+            _ => (place.location, place.storages) = (name.clone(), vec![name]),
         }
         place
     }
@@ -98,6 +104,7 @@ impl StatementTable {
             schema: statement.table.schema.clone(),
             name: statement.table.name.clone(),
             key: statement.key.clone(),
+            root: statement.root.clone(),
             also_changes: changed.collect(),
         })
     }

@@ -30,7 +30,7 @@ pub(super) enum Role {
     Selected,
     /// It only says what was restored already.
     EarlierRollback,
-    /// It is somebody else's, and stays.
+    /// It stays, because it is somebody else's or cannot be undone.
     Other,
 }
 
@@ -70,6 +70,7 @@ impl Write {
         state: &dyn Read,
         namespace: NamespaceId,
         head: &Head,
+        role: Role,
     ) -> Result<Result<Self, Unrestorable>, GateError> {
         if !head.has_written() {
             return Ok(Err(Unrestorable::NothingWritten));
@@ -94,7 +95,9 @@ impl Write {
         let mut table = StatementTable::from_proposal(&proposal);
         if is_statement {
             let takes_statements = serving.as_ref().is_some_and(|found| found.takes_statements());
-            if let Some(reason) = statement_obstacle(measured.as_ref(), takes_statements) {
+            if role != Role::Other
+                && let Some(reason) = statement_obstacle(measured.as_ref(), takes_statements)
+            {
                 let rows = statement_rows(state, namespace, head)?;
                 return Ok(Err(Unrestorable::Statement { rows, reason }));
             }
@@ -113,7 +116,7 @@ impl Write {
             measured,
             report: Report::read(state, namespace, head)?,
             is_rollback: proposal.undoes.is_some(),
-            role: Role::Selected,
+            role,
         }))
     }
 

@@ -49,6 +49,9 @@ pub struct StatementEffect {
     /// Those of them that it would clear.
     #[n(6)]
     pub cleared_fields: u64,
+    /// `schema.table` of the topmost table of which its own is a partition.
+    #[n(7)]
+    pub root: Option<String>,
 }
 
 /// The rows of one table that triggers and cascades change.

@@ -18,7 +18,8 @@ use crate::support::postgres::Postgres;
 
 const ROWS: u32 = 30;
 const WRITES: u32 = 10;
-const COLUMNS: [&str; 9] = ["name", "state", "owner", "qty", "doc", "meta", "tags", "due", "size"];
+const COLUMNS: [&str; 10] =
+    ["name", "state", "owner", "qty", "doc", "meta", "tags", "due", "size", "parts"];
 
 /// What all schemas share. The database's zone differs from that in which the gate reads.
 const SHARED: &str = "
@@ -105,6 +106,7 @@ impl Schema<'_> {
              doc json DEFAULT '{{\"b\": 1,  \"a\": 2}}', meta jsonb DEFAULT 'null', \
              tags int[] DEFAULT '[0:1]={{1,2}}', due timestamptz DEFAULT now(), \
              size size DEFAULT ROW(3, ' [ ]'), twice int GENERATED ALWAYS AS (qty * 2) STORED, \
+             parts jsonb[] DEFAULT ARRAY['[1]', '[2, 3]', 'null']::jsonb[], \
              updated_at timestamptz, version int DEFAULT 0, PRIMARY KEY ({key})) {}; ",
             if is_parted { "PARTITION BY HASH (id)" } else { "" }
         );
@@ -164,7 +166,7 @@ impl Schema<'_> {
             "state = 'open', qty = qty + 1",
             "owner = 'agent', due = due + interval '1 day'",
             "(doc, meta, tags, size) = (NULL, NULL, '{3}', ROW(4, '1'))",
-            "doc = '[1,  2]', meta = 'null'",
+            "doc = '[1,  2]', meta = 'null', parts = ARRAY['[4]', '{}']::jsonb[]",
         ];
         let set = set.choose(random).unwrap();
         let sql = match random.random_range(0..if self.is_composite { 6 } else { 9 }) {

@@ -48,6 +48,30 @@ async fn a_later_write_of_the_same_value_is_somebody_elses() {
     node.stop();
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_later_statement_counts_if_it_names_a_partition_or_changes_keys() {
+    let schema = "CREATE TABLE payees (id int PRIMARY KEY, bank text) PARTITION BY RANGE (id);
+        CREATE TABLE early PARTITION OF payees FOR VALUES FROM (0) TO (100);
+        INSERT INTO payees SELECT n, 'bank ' || n FROM unnest(ARRAY[1, 2, 5, 6]) AS n;
+        GRANT ALL ON early TO public";
+    let (home, server) = (TempDir::new().unwrap(), Postgres::start("", &[]));
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    set_policy(&node.admin, STATEMENT_POLICY).await;
+    let database = create_tables(&node, &server, schema, &["payees"]).await;
+    node.put("destinations", "crm.sql", &statements(server.port)).await;
+    run_sql(&node.agent, "bad", "UPDATE payees SET bank = NULL").await;
+    run_sql(&node.agent, "bad", "UPDATE payees SET id = 0 WHERE id = 1").await;
+    run_sql(&node.agent, "good", "UPDATE payees SET id = 1 WHERE id = 2").await;
+    run_sql(&node.agent, "good", "UPDATE early SET bank = NULL WHERE id = 5").await;
+    let result = undo_run(&node.reviewer, "bad").await;
+    assert_eq!(result["counts"], json!({ "restored": 1, "changed": 3, "irreversible": 1 }));
+    assert_eq!(
+        column(&rows(&database, "payees").await, "bank"),
+        json!([null, null, null, "bank 6"])
+    );
+    node.stop();
+}
+
 const TICKETS: &str = "
     CREATE EXTENSION hstore;
     CREATE TABLE tickets (id int PRIMARY KEY, state text DEFAULT 'open', owner text DEFAULT 'orla',

@@ -25,7 +25,8 @@ pub(super) const COLUMNS: &str = "SELECT a.attname::text, \
      JOIN pg_catalog.pg_type AS y ON y.oid = id WHERE y.typtype = 'd' OR y.typcategory = 'A') \
      SELECT CASE WHEN bool_or(id = 'pg_catalog.json'::regtype OR y.typtype = 'c' \
      OR id <> 'pg_catalog.jsonb'::regtype AND EXISTS (SELECT FROM pg_catalog.pg_cast \
-     WHERE castsource = id AND casttarget = 'pg_catalog.json'::regtype)) THEN 'opaque' \
+     WHERE castsource = id AND casttarget = 'pg_catalog.json'::regtype)) \
+     OR bool_or(y.typcategory = 'A') AND bool_or(id = 'pg_catalog.jsonb'::regtype) THEN 'opaque' \
      WHEN bool_or(y.typcategory = 'A') THEN 'array' \
      WHEN bool_or(id = 'pg_catalog.jsonb'::regtype) THEN 'jsonb' \
      WHEN bool_or(y.typcategory = 'D') THEN 'time' ELSE 'plain' END \
@@ -102,9 +103,9 @@ pub(super) enum Spelling {
     Time,
     /// Not the JSON value `null`.
     Jsonb,
-    /// Neither that value as an element, nor indexes that do not start at 1.
+    /// Not indexes that start elsewhere than at 1.
     Array,
-    /// No value is sure to return from JSON as it was, as with `json`, `hstore` or a composite.
+    /// No value is sure to return from JSON as it was, as with `json`, `jsonb[]` or a composite.
     Opaque,
 }
 
@@ -126,7 +127,7 @@ impl Spelling {
         let condition = match self {
             Self::Plain | Self::Time => return None,
             Self::Jsonb => format!("to_jsonb({column}) = 'null'"),
-            Self::Array => format!("{column}::text LIKE ANY (ARRAY['[%', '%\"null\"%'])"),
+            Self::Array => format!("{column}::text LIKE '[%'"),
             Self::Opaque => "true".into(),
         };
         Some(format!("CASE WHEN {condition} THEN {column}::text END"))

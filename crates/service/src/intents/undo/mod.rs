@@ -122,8 +122,10 @@ async fn plan(call: Authed, body: Json<api::UndoPlanRequest>) -> Answered<api::U
     // A mistyped id would restore the very record that was to be kept.
     if let Some(at) = planned.unmatched_exception {
         let record = &planned.plan.except[at].record;
-        let message =
-            format!("the undo would not restore a record `{record}`; use an id from the plan");
+        let message = format!(
+            "the undo would not restore a record `{record}`; copy an id from the plan, without \
+             its table"
+        );
         return Err(Problem::field("$.except", message));
     }
     show_plan(&call, planned, live_since, limit).await

@@ -88,6 +88,9 @@ impl<'c> Capture<'c> {
     /// After an error, the transaction must be rolled back.
     pub(super) async fn finish(&self, ids: &[String], inserted: u64) -> Result<Captured, Fault> {
         let Checked { session, outline, .. } = self.checked;
+        if self.undoable.changes_key {
+            return Ok(Err(CHANGES_KEY.into()));
+        }
         if self.locked.as_ref().is_some_and(|locked| ids.iter().any(|id| !locked.contains(id))) {
             return Err(refused("the statement wrote other rows than those that were locked"));
         }

@@ -8,7 +8,7 @@ use types::{Operation, PostgresTarget};
 use super::addressed::shortened;
 use super::checked::Checked;
 use super::outline::RowSource;
-use super::undoable::{Undoable, too_large};
+use super::undoable::{CHANGES_KEY, Undoable, too_large};
 use crate::connectors::postgres::sql::name;
 use crate::connectors::postgres::table::Table;
 use crate::connectors::records::Fault;
@@ -53,8 +53,8 @@ pub(super) async fn forecast(
             sample = sample_rows(checked, &shown, &values, from).await?;
         }
     }
-    let irreversible =
-        undoable.obstacle.or(is_too_large.then(too_large)).or(undoable.missing_grant);
+    let obstacle = undoable.obstacle.or(undoable.changes_key.then(|| CHANGES_KEY.into()));
+    let irreversible = obstacle.or(is_too_large.then(too_large)).or(undoable.missing_grant);
     Ok(Forecast {
         summary: EffectSummary { statement: Some(effect), side_effects, irreversible },
         sample,

@@ -17,13 +17,14 @@ use super::addressed::Addressed;
 use super::capture::Capture;
 use super::checked::{CHANGES_EFFECTS, Checked};
 use super::payload::Statement;
-use super::undoable::{Undoable, too_large};
+use super::undoable::{CHANGES_KEY, Undoable, too_large};
 use crate::connectors::Order;
 use crate::connectors::measurement::Measurement;
 use crate::connectors::postgres::changes::{
     Changes, Counters, counted_name, row_sources, side_effects, storage,
 };
 use crate::connectors::postgres::effects::{Effect, set_records};
+use crate::connectors::postgres::images::target_row;
 use crate::connectors::postgres::session::{Session, SessionContext};
 use crate::connectors::postgres::sql::{self, Isolation};
 use crate::connectors::postgres::{Written, begin_once, check_constraints, finish, taken_back};
@@ -204,9 +205,14 @@ impl Run<'_> {
         let records = counted.tables.values().sum();
         let set = set_records(session, target, order.intent, records).await;
         set.map_err(|error| session.fault(&error))?;
-        let (irreversible, rows) = (captured.as_ref().err().cloned(), captured.unwrap_or_default());
+        let irreversible = captured.as_ref().err().cloned();
+        let mut rows = captured.unwrap_or_default();
         let statement =
             Some(ledger::StatementEffect { rows: rows.len() as u64, ..undoable.effect.clone() });
+        // What earlier writes did under these keys must not be restored to other rows.
+        if irreversible.as_deref() == Some(CHANGES_KEY) {
+            rows = ids.into_iter().map(|id| target_row(id, None, None)).collect();
+        }
         let summary = EffectSummary { statement, side_effects: counted.side_effects, irreversible };
         let mut measured = Box::new(Measurement { summary, rows, continues: false });
         measured.limit(too_large);

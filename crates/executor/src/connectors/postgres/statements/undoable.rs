@@ -31,7 +31,10 @@ const CATALOGUE: &str = "WITH stored AS (SELECT attname::text AS name, attnum, a
      WHEN pg_catalog.row_security_active(c.oid) THEN 'has row security' END, \
      NOT EXISTS (SELECT FROM stored WHERE attgenerated = '' AND NOT is_insertable), \
      pg_catalog.has_table_privilege(c.oid, 'DELETE'), \
-     pg_catalog.has_any_column_privilege(c.oid, 'UPDATE') \
+     pg_catalog.has_any_column_privilege(c.oid, 'UPDATE'), \
+     (SELECT nspname || '.' || relname FROM pg_catalog.pg_class AS r \
+     JOIN pg_catalog.pg_namespace AS s ON s.oid = r.relnamespace \
+     WHERE c.relispartition AND r.oid = pg_catalog.pg_partition_root(c.oid)) \
      FROM pg_catalog.pg_class AS c JOIN pg_catalog.pg_namespace AS n ON n.oid = c.relnamespace \
      WHERE c.oid = $1::text::regclass";
 
@@ -46,6 +49,7 @@ struct Catalogue {
     may_insert: bool,
     may_delete: bool,
     may_update: bool,
+    root: Option<String>,
 }
 
 /// What an undo of a statement needs.
@@ -56,6 +60,8 @@ pub(super) struct Undoable {
     pub(super) columns: Vec<String>,
     /// Why its images cannot be taken.
     pub(super) obstacle: Option<String>,
+    /// Whether it assigns a column of the key. Only the new keys are kept then.
+    pub(super) changes_key: bool,
     /// The privileges that an undo lacks. The images are taken anyway, since they can be granted.
     pub(super) missing_grant: Option<String>,
 }
@@ -81,7 +87,6 @@ impl Undoable {
         let obstacle = match (&found.unfit, unreadable) {
             (Some(unfit), _) => Some(format!("{table} {unfit}, so the gate cannot keep its rows")),
             _ if found.key.is_empty() => Some(format!("{table} has no primary key")),
-            _ if changes_key => Some(CHANGES_KEY.into()),
             (_, Some(column)) => Some(format!("the gate may not read `{column}` of {table}")),
             _ => None,
         };
@@ -102,9 +107,10 @@ impl Undoable {
         };
         let missing_grant =
             missing.map(|what| format!("an undo needs {what} privileges on {table}"));
-        let Catalogue { table, key, .. } = found;
-        let effect = StatementEffect { operation, table, key, assigned, ..Default::default() };
-        Ok(Self { effect, columns, obstacle, missing_grant })
+        let Catalogue { table, key, root, .. } = found;
+        let effect =
+            StatementEffect { operation, table, key, assigned, root, ..Default::default() };
+        Ok(Self { effect, columns, obstacle, changes_key, missing_grant })
     }
 
     /// The statement's table as one that takes records.
@@ -126,6 +132,7 @@ impl Catalogue {
             may_insert: row.try_get(6)?,
             may_delete: row.try_get(7)?,
             may_update: row.try_get(8)?,
+            root: row.try_get(9)?,
         })
     }
 }
