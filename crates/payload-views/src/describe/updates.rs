@@ -44,7 +44,7 @@ pub(super) fn title(
     let fields = listed(first.names().map(|name| quoted(&name.into())), "field");
     let resource = plain(&proposal.destination);
     if updates.len() > NAMED_MAX {
-        return Some(format!("{verb} {fields} on {}", many(updates.len(), &resource)));
+        return clears.then(|| format!("Clear {fields} on {}", many(updates.len(), &resource)));
     }
     let noun = if updates.len() == 1 { "record" } else { "records" };
     let ids = listed(updates.iter().map(|update| quoted(update.id)), "record");

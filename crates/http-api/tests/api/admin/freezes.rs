@@ -38,7 +38,10 @@ async fn a_freeze_stops_orders_and_is_seen_where_people_look() {
     let again = freeze(&api, &api.reviewer, all_there_is()).await.is(200);
     assert_eq!(again.text("id"), freeze_id, "a repeated request returns the same one");
     let path = format!("/v1/freezes/{freeze_id}");
-    assert_eq!(api.get(&path, &api.auditor).await.is(200).body, shown);
+    let mut read = api.get(&path, &api.auditor).await.is(200).body;
+    let waiting = read.as_object_mut().unwrap().remove("waiting").unwrap();
+    assert_eq!(read, shown);
+    assert_eq!((&waiting[0]["agent_name"], &waiting[0]["intents"]), (&json!("crm-bot"), &json!(1)));
     let listed = api.get("/v1/freezes", &api.agent).await.is(200);
     assert_eq!(listed.body["count"], 1, "agents may know why nothing happens");
     assert!(listed.body["freezes"][0].get("running").is_none());

@@ -22,7 +22,7 @@ fn an_update_names_its_records_and_fields() {
          "Update a, b, c and 1 other field of record 1 in r"),
         ("update", json!({"Id": 1, "a": 2}), "Update a of record 1 in update"),
         ("update", json!({"id": 1, "properties": {"a": 2}}), "Update a of record 1 in update"),
-        ("r", json!({"records": [one(1), one(2), one(3), one(4)]}), "Update a on 4 records in r"),
+        ("r", json!({"records": [one(1), one(2), one(3), one(4)]}), "Update 4 records in r"),
         ("crm.leads", json!({"records": [blank(1), blank(2), blank(3), blank(4)]}),
          "Clear a on 4 leads"),
         // These may do something else.
