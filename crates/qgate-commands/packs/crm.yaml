@@ -81,7 +81,7 @@ resources:
         properties: {}
         records: &list
           type: array
-          items: { properties: { id: {}, set: *fields, properties: {} }, additionalProperties: true }
+          items: { properties: { id: {}, op: {}, set: *fields, properties: {} }, additionalProperties: true }
         inputs: *list
   crm.*.update: { operation: update, schema: *records }
   crm.*.upsert: { operation: upsert, schema: *records }
