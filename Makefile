@@ -19,9 +19,15 @@ BUILD_LONG := $(BUILD) $(OPTIMISED) --features failpoints/enabled
 NEXTEST := cargo nextest run --cargo-profile $(PROFILE) $(CARGO_FLAGS)
 STAGE := scripts/stage
 
-.PHONY: help build run demo
+# $(call describe,CONDITION) lists the described targets that meet a condition of awk.
+describe = awk -F ':.*\#\# ' '/^[a-z-]+:.*\#\# / && $(1) { printf "make %-19s %s\n", $$1, $$2 }' Makefile
+
+.PHONY: help bench-help build run demo
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-19s %s\n", $$1, $$2 }' Makefile
+	@$(call describe,(!/^bench/ || /^bench-help/))
+
+bench-help: ## list the benchmarks
+	@$(call describe,/^bench/ && !/^bench-help/)
 
 tools-%:
 	@scripts/install-tools $*
