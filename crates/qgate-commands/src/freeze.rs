@@ -157,9 +157,9 @@ fn say_waiting(freeze: &api::Freeze) {
 /// Runs `qgate unfreeze`.
 pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     let (client, output) = (global.client()?, global.output());
-    let standing = client.fetch::<api::Freeze>(Request::get(&["v1", "freezes", &args.id])).await;
+    let standing = client.fetch::<api::Freeze>(Request::get(&["v1", "freezes", &args.id]));
     if args.dry_run {
-        let standing = standing?;
+        let standing = standing.await?;
         if output.is_json() {
             qgate_terminal::output::json(&standing.body);
         } else {
@@ -167,7 +167,9 @@ pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
         }
         return Ok(Exit::Done);
     }
-    if let Some(standing) = standing.ok().filter(|_| !output.is_json()) {
+    if !output.is_json()
+        && let Ok(standing) = standing.await
+    {
         say_waiting(&standing.data);
     }
     let body = api::OptionalReason { reason: args.reason };

@@ -109,12 +109,12 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     }
     let exception =
         |id: &String| api::UndoException { record: id.clone(), resource: None, table: None };
-    let except: Vec<_> = args.except.iter().map(exception).collect();
     // An older node refuses the field.
-    let sent = (!except.is_empty()).then(|| except.clone());
+    let except =
+        (!args.except.is_empty()).then(|| args.except.iter().map(exception).collect::<Vec<_>>());
     let request = api::UndoPlanRequest {
         selection: selection.clone(),
-        except: sent.clone(),
+        except: except.clone(),
         limit: Some(args.limit),
     };
     let answer = client.plan_undo(&request).await?;
@@ -126,7 +126,8 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
     print_plan(output, plan);
     let approves = plan.starter_may_approve && !args.no_approve;
     let has_work = plan.open > 0 || has_values_to_restore(plan);
-    let command = format!("{} --digest {}", undo_command(&selection, &except), plan.digest);
+    let command = undo_command(&selection, except.as_deref().unwrap_or_default());
+    let command = format!("{command} --digest {}", plan.digest);
     if args.dry_run || !has_work {
         if output.is_json() {
             json(&answer.body);
@@ -142,7 +143,7 @@ pub(crate) async fn run(global: &Global, args: UndoArgs) -> Outcome {
         confirm(output, &format!("{verbs} this undo?"), &command)?;
     }
     let digest = args.digest.clone().unwrap_or_else(|| plan.digest.clone());
-    let request = api::UndoRequest { selection, except: sent, digest, reason: args.reason.clone() };
+    let request = api::UndoRequest { selection, except, digest, reason: args.reason.clone() };
     let undo = client.start_undo(&request).await?.data;
     output.say(&format!("started {}", undo.intent_id));
     if approves {
