@@ -1,6 +1,7 @@
 //! Claims, orders, workers and notifications.
 
 pub(crate) mod breakers;
+pub(crate) mod cost;
 pub(crate) mod deliveries;
 pub(crate) mod executor;
 pub(crate) mod guarded_rollbacks;
