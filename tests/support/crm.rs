@@ -117,21 +117,22 @@ impl Crm {
     }
 
     async fn serve(self, mut stream: TcpStream) {
-        let Some(asked) = read(&mut stream).await else { return };
-        let (answer, is_lost) = self.answered(&asked);
-        if is_lost {
-            _ = stream.set_zero_linger();
-            return;
+        while let Some(asked) = read(&mut stream).await {
+            let (answer, is_lost) = self.answered(&asked);
+            if is_lost {
+                _ = stream.set_zero_linger();
+                return;
+            }
+            let Some((status, headers, body)) = answer else {
+                self.held.notify_one();
+                return std::future::pending().await;
+            };
+            let body = body.to_string();
+            let length = body.len();
+            let text =
+                format!("HTTP/1.1 {status} X\r\n{headers}Content-Length: {length}\r\n\r\n{body}");
+            _ = stream.write_all(text.as_bytes()).await;
         }
-        let Some((status, headers, body)) = answer else {
-            self.held.notify_one();
-            return std::future::pending().await;
-        };
-        let body = body.to_string();
-        let length = body.len();
-        let text =
-            format!("HTTP/1.1 {status} X\r\n{headers}Content-Length: {length}\r\n\r\n{body}");
-        _ = stream.write_all(text.as_bytes()).await;
     }
 
     /// The answer, `None` if it is withheld; and whether the connection closes instead.

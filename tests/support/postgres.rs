@@ -9,7 +9,7 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::{Arc, Mutex};
 
 use tempfile::TempDir;
@@ -22,6 +22,7 @@ use super::ports::base_port;
 
 /// Where Debian and its relatives have the programs.
 const PROGRAMS: &str = "/usr/lib/postgresql";
+const POOLER: &str = "/usr/sbin/pgbouncer";
 /// The superuser, and the password.
 pub const ADMIN: (&str, &str) = ("admin", "admin-of-a-test");
 
@@ -97,6 +98,35 @@ impl Postgres {
             admin.execute(line, &[]).await.unwrap();
         }
         standby
+    }
+
+    /// Starts PgBouncer in transaction mode, with so many sessions of one user at this server. It
+    /// runs `connect_query` in each of them.
+    pub async fn pooler(
+        &self,
+        (user, password): (&str, &str),
+        sessions: usize,
+        connect_query: &str,
+    ) -> Pooler {
+        let (port, home) = (base_port(), self.home.path());
+        let (users, settings) = (home.join("users"), home.join("pgbouncer.ini"));
+        fs::write(&users, format!("\"{user}\" \"{password}\"\n")).unwrap();
+        let lines = format!(
+            "[databases]\npostgres = host=127.0.0.1 port={} connect_query='{connect_query}'\n\
+             [pgbouncer]\nlisten_addr = 127.0.0.1\nlisten_port = {port}\nunix_socket_dir =\n\
+             auth_type = scram-sha-256\nauth_file = {}\npool_mode = transaction\n\
+             default_pool_size = {sessions}\nlog_connections = 0\n",
+            self.port,
+            users.display()
+        );
+        fs::write(&settings, lines).unwrap();
+        let started = self.command(POOLER).arg(settings).spawn();
+        let process = started.expect("no PgBouncer: run `scripts/install-tools test-rust`");
+        let mut pooler = Pooler { process, port };
+        while TcpStream::connect(("127.0.0.1", port)).await.is_err() {
+            assert_eq!(pooler.process.try_wait().unwrap(), None, "PgBouncer has stopped");
+        }
+        pooler
     }
 
     /// Promotes the standby: it stops following and accepts writes.
@@ -182,6 +212,18 @@ impl Postgres {
 impl Drop for Postgres {
     fn drop(&mut self) {
         self.control(&["stop", "-w", "-m", "immediate"], None);
+    }
+}
+
+/// A running PgBouncer.
+pub struct Pooler {
+    process: Child,
+    pub port: u16,
+}
+
+impl Drop for Pooler {
+    fn drop(&mut self) {
+        _ = self.process.kill().and_then(|()| self.process.wait());
     }
 }
 
@@ -273,7 +315,7 @@ impl FaultyProxy {
         Self { port: own, next_commit, seen, late }
     }
 
-    /// Delays the next statement that contains this text, and no other.
+    /// Delays the next statement that contains this text, with those that are sent along with it.
     pub fn keep_back(&self, words: &'static str) -> DelayedStatement {
         let (left, has_left) = oneshot::channel();
         let (go_on, continues) = oneshot::channel();
@@ -323,7 +365,7 @@ impl Stop {
         self.continues.await.ok()?;
         server.write_all(statement).await.ok()?;
         let mut answer = Vec::new();
-        while !is_whole(&answer) {
+        while !is_whole(&answer, statement) {
             if server.read_buf(&mut answer).await.ok()? == 0 {
                 return None;
             }
@@ -333,8 +375,19 @@ impl Stop {
     }
 }
 
-fn is_whole(answer: &[u8]) -> bool {
-    answer.split_last().is_some_and(|(_, rest)| rest.ends_with(READY))
+/// Whether these bytes begin with a `Query` message that commits.
+fn is_commit(sent: &[u8]) -> bool {
+    sent.first() == Some(&b'Q') && sent.get(5..).is_some_and(|text| text.starts_with(b"COMMIT"))
+}
+
+/// Whether the server has answered every `Query` and `Sync` message that was `sent`.
+fn is_whole(answer: &[u8], mut sent: &[u8]) -> bool {
+    let mut awaited = 0;
+    while let Some(([kind, length @ ..], _)) = sent.split_first_chunk::<5>() {
+        awaited += usize::from(matches!(kind, b'Q' | b'S'));
+        sent = sent.get(1 + u32::from_be_bytes(*length) as usize..).unwrap_or_default();
+    }
+    answer.windows(READY.len() + 1).filter(|part| part.starts_with(READY)).count() >= awaited
 }
 
 /// Forwards both directions until a commit is stopped or one side closes.
@@ -357,7 +410,7 @@ async fn carry(
                     }
                     continue;
                 }
-                let fare = if out[..length].ends_with(b"COMMIT\0") {
+                let fare = if is_commit(&out[..length]) {
                     std::mem::replace(&mut *next_commit.lock().unwrap(), Commit::Passes)
                 } else {
                     Commit::Passes

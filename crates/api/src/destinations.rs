@@ -195,6 +195,10 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub reads_late_ms: Option<u32>,
+    /// Present if the requests that write the records of one intent may overlap.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub parallel_writes: Option<bool>,
     /// How a `rest` destination reads records.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

@@ -12,7 +12,7 @@ use super::destination::{
 };
 use super::{key_node, request};
 
-const KEYS: [&str; 16] = [
+const KEYS: [&str; 17] = [
     "kind",
     "execute",
     "environment",
@@ -23,6 +23,7 @@ const KEYS: [&str; 16] = [
     "idempotency",
     KEY_LIFETIME,
     "concurrency",
+    PARALLEL_WRITES,
     "order_by",
     "if_unreachable",
     "drift",
@@ -31,6 +32,7 @@ const KEYS: [&str; 16] = [
     QUOTA,
 ];
 const AT_A_TIME: &str = "records_at_a_time";
+const PARALLEL_WRITES: &str = "parallel_writes";
 const ID: &str = "id";
 const RESULTS: &str = "results";
 
@@ -86,12 +88,14 @@ fn read_target(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Opt
     read.request.over_quota.clone_from(&write.over_quota);
     let whole_rows = read_drift(fields, report);
     let reads_late = fields.get("reads_late").and_then(|node| request::read_timeout(node, report));
+    let is_parallel = fields.get(PARALLEL_WRITES).and_then(|node| report.flag(node));
     Some(RestTarget {
         read,
         write,
         written_at_a_time,
         has_versions,
         ignores_etags: precondition == Some("ignore_etags"),
+        writes_in_parallel: is_parallel.unwrap_or(false),
         whole_rows,
         results,
         reads_late_ms: reads_late.unwrap_or_default(),

@@ -4,7 +4,7 @@
 //! been closed by the target already; a client then has to guess whether the request arrived, or
 //! sends it again by itself. Here it is never sent twice, and every failure before the first byte
 //! is told apart from every failure after it by the step it happens in, not by reading errors.
-//! Only [`Client::get`] reuses connections, for requests that are safe to repeat.
+//! Only requests that are safe to repeat reuse connections, with [`Client::send_on`].
 //! No redirect is followed, no proxy of the environment is used, no cookie is kept.
 //! Invariant: [`SendError::NotSent`] and [`SendError::NotConnected`] prove that nothing of the
 //! request left the node; every other failure is [`SendError::Lost`].
@@ -169,7 +169,7 @@ impl Client {
         let deadline = Instant::now() + request.timeout;
         let target = Target::parse(&request.url).map_err(NotSent::Url)?;
         let keeps = request.keeps;
-        let message = message(request, &target).map_err(NotSent::Request)?;
+        let message = message(request, &target, Afterwards::Close).map_err(NotSent::Request)?;
         let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;
         if !still_wanted() {
             return Err(NotSent::Cancelled.into());
@@ -241,10 +241,18 @@ fn asked_for(retry_after: &str, now: SystemTime) -> Option<Duration> {
     httpdate::parse_http_date(retry_after).ok()?.duration_since(now).ok()
 }
 
+/// What becomes of a connection after a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Afterwards {
+    Close,
+    Keep,
+}
+
 /// The message as it is written. Errors name a header, never its value.
 pub(crate) fn message(
     request: OutboundRequest,
     target: &Target,
+    afterwards: Afterwards,
 ) -> Result<Request<Full<Bytes>>, String> {
     let OutboundRequest { method, headers, body, .. } = request;
     let method = match Method::from_bytes(method.as_bytes()) {
@@ -263,7 +271,9 @@ pub(crate) fn message(
     let host = HeaderValue::from_str(&target.authority)
         .map_err(|_| "the URL's host cannot be sent".to_owned())?;
     message.headers_mut().insert(HOST, host);
-    message.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    if afterwards == Afterwards::Close {
+        message.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+    }
     for (name, value) in headers {
         let known = HeaderName::from_bytes(name.as_bytes())
             .map_err(|_| format!("{name:?} is not a header name"))?;

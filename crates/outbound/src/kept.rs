@@ -1,13 +1,13 @@
 //! Connections that stay open between requests.
 //!
-//! The target may have closed a kept connection, and then the request is sent again on a new one.
-//! Invariant: a request is sent twice only if its caller passes a kept connection for it.
+//! The target may close a kept connection at any moment, even while a request is on its way.
+//! Invariant: a request is sent twice only if its caller asks for that with [`Via::Kept`].
 
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONNECTION, CONTENT_LENGTH};
+use hyper::header::CONTENT_LENGTH;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tokio::task::JoinHandle;
@@ -15,7 +15,8 @@ use tokio::time::{Instant, timeout_at};
 use types::limits;
 
 use crate::client::{
-    Client, NotSent, OutboundAnswer, OutboundRequest, SendError, innermost, message, read,
+    Afterwards, Client, NotSent, OutboundAnswer, OutboundRequest, SendError, innermost, message,
+    read,
 };
 use crate::connect::{Stream, connect_deadline};
 use crate::target::Target;
@@ -43,39 +44,50 @@ pub enum Via {
 }
 
 impl Client {
-    /// Sends a GET on the connection in `kept`, or on a new one, and leaves there a connection that
-    /// can be used again. Reading stops after `keeps` bytes. If the future is dropped, the
-    /// connection is closed.
+    /// Sends a request once, on the connection in `kept` or else on a new one, and leaves there a
+    /// connection that can be used again. `still_wanted` is asked right before it is written.
+    /// Reading stops after `keeps` bytes. If the future is dropped, the connection is closed.
     ///
     /// # Errors
-    /// See [`SendError`]. A request with another method, or with a body, is not sent.
-    pub async fn get(
+    /// As [`Client::send_if`]. [`SendError::Lost`] may only mean that the target had closed the
+    /// kept connection, so this is for requests that are safe to repeat.
+    pub async fn send_on(
         &self,
-        request: OutboundRequest,
         kept: &mut Option<KeptConnection>,
+        request: OutboundRequest,
+        still_wanted: &(dyn Fn() -> bool + Send + Sync),
     ) -> Result<OutboundAnswer, SendError> {
-        if request.method != "GET" || !request.body.is_empty() {
-            let why = "only a GET without a body can share a connection";
-            return Err(NotSent::Request(why.into()).into());
-        }
         let (deadline, keeps) = (Instant::now() + request.timeout, request.keeps);
         let target = Target::parse(&request.url).map_err(NotSent::Url)?;
-        let mut message = message(request, &target).map_err(NotSent::Request)?;
-        message.headers_mut().remove(CONNECTION);
+        let mut message = message(request, &target, Afterwards::Keep).map_err(NotSent::Request)?;
         let origin = (target.tls, target.host.clone(), target.port);
+        let mut reused = kept.take().filter(|found| found.origin == origin);
         let late = |_| SendError::Lost("timed out before the answer was complete".into());
-        if let Some(mut connection) = kept.take().filter(|found| found.origin == origin) {
-            let exchange = timeout_at(deadline, connection.exchange(message.clone(), keeps));
-            if let Ok(answer) = exchange.await.map_err(late)?
-                && answer.status != REQUEST_TIMEOUT
-            {
-                *kept = (!answer.truncated).then_some(connection);
-                return Ok(answer);
+        let (head, connection) = loop {
+            let is_reused = reused.is_some();
+            let mut connection = match reused.take() {
+                Some(connection) => connection,
+                None => self.connect_to(&target, deadline).await?,
+            };
+            // If this fails, so does the next step.
+            _ = timeout_at(deadline, connection.sender.ready()).await;
+            if !still_wanted() {
+                return Err(NotSent::Cancelled.into());
             }
-        }
-        let mut connection = self.connect_to(&target, deadline).await?;
-        let exchange = timeout_at(deadline, connection.exchange(message, keeps));
-        let answer = exchange.await.map_err(late)?.map_err(|error| lost(&error))?;
+            let sent = timeout_at(deadline, connection.sender.try_send_request(message));
+            match sent.await.map_err(late)? {
+                Ok(head) if is_reused && head.status() == REQUEST_TIMEOUT => {
+                    return Err(SendError::Lost("the target closed the connection as idle".into()));
+                }
+                Ok(head) => break (head, connection),
+                Err(mut error) => match error.take_message().filter(|_| is_reused) {
+                    Some(unwritten) => message = unwritten,
+                    None => return Err(lost(&error.into_error())),
+                },
+            }
+        };
+        let answer = timeout_at(deadline, read(head, keeps, keeps)).await.map_err(late)?;
+        let answer = answer.map_err(|error| lost(&error))?;
         *kept = (!answer.truncated).then_some(connection);
         Ok(answer)
     }
@@ -95,8 +107,7 @@ impl Client {
         // Many servers answer 411 to an empty POST without a length.
         let needs_length =
             request.body.is_empty() && matches!(request.method.as_str(), "POST" | "PUT" | "PATCH");
-        let mut message = message(request, &target).map_err(NotSent::Request)?;
-        message.headers_mut().remove(CONNECTION);
+        let mut message = message(request, &target, Afterwards::Keep).map_err(NotSent::Request)?;
         if needs_length {
             message.headers_mut().insert(CONTENT_LENGTH, 0_u16.into());
         }
@@ -104,9 +115,7 @@ impl Client {
         let late = |_| SendError::Lost("timed out before the answer began".into());
         let (kept, unused) = match via {
             Via::Kept(found) if found.origin == origin => (Some(found), None),
-            Via::Unused(found) if found.origin == origin && !found.sender.is_closed() => {
-                (None, Some(found))
-            }
+            Via::Unused(found) if found.origin == origin && found.is_open() => (None, Some(found)),
             _ => (None, None),
         };
         if let Some(mut connection) = kept {
@@ -150,6 +159,12 @@ impl KeptConnection {
         self.opened
     }
 
+    /// False once this node has seen the target close it.
+    #[must_use]
+    pub fn is_open(&self) -> bool {
+        !self.sender.is_closed()
+    }
+
     async fn new(origin: (bool, String, u16), stream: Box<dyn Stream>) -> hyper::Result<Self> {
         let (sender, connection) = http1::Builder::new()
             .max_buf_size(limits::ANSWER_HEAD_BYTES_MAX)
@@ -158,14 +173,6 @@ impl KeptConnection {
         // An error of the connection also fails the request that it carries, which reports it.
         let driver = tokio::spawn(async move { drop(connection.await) });
         Ok(Self { origin, sender, driver, opened: Instant::now() })
-    }
-
-    async fn exchange(
-        &mut self,
-        message: Request<Full<Bytes>>,
-        keeps: usize,
-    ) -> hyper::Result<OutboundAnswer> {
-        read(self.send(message).await?, keeps, keeps).await
     }
 
     async fn send(&mut self, message: Request<Full<Bytes>>) -> hyper::Result<Response<Incoming>> {

@@ -7,7 +7,9 @@ use http_body_util::Full;
 use hyper::{Request, Response, StatusCode};
 use tokio::time::{Instant, timeout_at};
 
-use crate::client::{Client, NotSent, OutboundRequest, SendError, exchange, innermost, message};
+use crate::client::{
+    Afterwards, Client, NotSent, OutboundRequest, SendError, exchange, innermost, message,
+};
 use crate::connect::connect_deadline;
 use crate::target::Target;
 
@@ -34,7 +36,7 @@ impl Client {
             keeps: answer_bytes_max,
         };
         let target = Target::parse(&bare.url).map_err(NotSent::Url)?;
-        let mut sent = message(bare, &target).map_err(NotSent::Request)?;
+        let mut sent = message(bare, &target, Afterwards::Close).map_err(NotSent::Request)?;
         sent.headers_mut().extend(head.headers);
         *sent.body_mut() = Full::new(body);
         let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;

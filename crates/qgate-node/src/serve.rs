@@ -215,7 +215,8 @@ struct Node {
     issuers: Arc<oidc::Issuers>,
     /// Stopped after the listeners, so that effects of accepted requests still go out.
     outgoing: watch::Sender<bool>,
-    drain: Duration,
+    /// What the executor shares with the look-ups.
+    calls: Arc<executor::Context>,
     stopping: watch::Sender<bool>,
     tasks: Vec<JoinHandle<()>>,
 }
@@ -263,7 +264,10 @@ impl Node {
             None => tokio::spawn(archive::watch_unconfigured(gate.clone())),
         });
         let (client, secrets) = outward.client();
-        tasks.push(tokio::spawn(lookups::install(&gate, Lookups::new(client, secrets))));
+        let drain = Duration::from_secs(config.executor_drain_seconds);
+        let calls =
+            Arc::new(executor::Context { drain, ..executor::Context::new(client, secrets) });
+        tasks.push(tokio::spawn(lookups::install(&gate, Lookups::new(calls.clone()))));
         let stopping = watch::Sender::new(false);
         tasks.push(tokio::spawn(gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
         tasks.push(tokio::spawn(gate.clone().run_watch()));
@@ -282,7 +286,7 @@ impl Node {
             outward,
             issuers,
             outgoing: watch::Sender::new(false),
-            drain: Duration::from_secs(config.executor_drain_seconds),
+            calls,
             stopping,
             tasks,
         })
@@ -363,7 +367,7 @@ impl Node {
         let issuers = self.issuers.clone();
         let config =
             HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };
-        let outgoing = self.outward.start(&self.gate, &self.outgoing, self.drain);
+        let outgoing = self.outward.start(&self.gate, &self.outgoing, self.calls.clone());
         let outside = http_api::Outside { issuers, channels: Some(self.outward.channels()) };
         let server = http_api::HttpServer::with_outside(self.gate.clone(), config, outside);
         let mut server = tokio::spawn(sockets.serve(server, self.stopping.subscribe()));

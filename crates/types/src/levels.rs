@@ -116,3 +116,5 @@ pub const UNDONE_MARKS_LEVEL: u32 = 17;
 /// The ledger keeps what a write has done and lists its rollbacks, statements can be undone, and
 /// expressions have the variable `reversible`.
 pub const WRITE_EFFECTS_LEVEL: u32 = 17;
+/// A `rest` destination can have `parallel_writes`.
+pub const PARALLEL_WRITES_LEVEL: u32 = 17;

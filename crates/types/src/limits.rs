@@ -349,8 +349,6 @@ pub const SQL_SAMPLE_ROWS_MAX: usize = 10;
 pub const SQL_TABLES_MAX: usize = 100;
 /// Records that one request to an HTTP interface reads or writes.
 pub const REST_RECORDS_MAX: u32 = 1_000;
-/// Concurrent requests that read the records of one intent.
-pub const REST_READS_AT_A_TIME: usize = 8;
 /// Bytes of a response that holds records.
 pub const REST_ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// Bytes of the values that a target computed on a write, which a rollback expects to find.

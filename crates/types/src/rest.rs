@@ -41,6 +41,9 @@ pub struct RestTarget {
     /// The target cannot compare its own `ETag`s, so none is sent; from feature level 16 on.
     #[cbor(n(8), skip_if = "crate::codec::is_false")]
     pub ignores_etags: bool,
+    /// The requests that write the records of one intent may overlap; from feature level 17 on.
+    #[cbor(n(9), skip_if = "crate::codec::is_false")]
+    pub writes_in_parallel: bool,
 }
 
 impl RestTarget {

@@ -5,6 +5,7 @@
 #![forbid(unsafe_code)]
 
 use std::collections::{BTreeMap, HashSet};
+use std::convert::{Infallible, identity};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -12,6 +13,7 @@ use bytes::Bytes;
 use checker::changes::Held;
 use checker::effects::Effect;
 use checker::freezes::ObservedEffect;
+use http_body_util::combinators::UnsyncBoxBody;
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -47,6 +49,10 @@ pub enum Ending {
     Failed,
     /// It is done, and the connection ends without an answer.
     ReplyLost,
+    /// It is not done, and the connection ends without an answer.
+    Closed,
+    /// It is done, and the connection ends after the head of the answer.
+    ReplyCut,
     /// It is not done, and gets no answer: the connection stays open for [`HANGS`].
     Ignored,
 }
@@ -97,6 +103,16 @@ struct TargetState {
     written_over: Vec<Held>,
     /// Calls that have not ended.
     under_way: usize,
+    connections: Connections,
+}
+
+/// The connections of a target.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Connections {
+    /// All so far.
+    pub accepted: usize,
+    /// Those that have not ended.
+    pub open: usize,
 }
 
 /// Its version grows with each write.
@@ -135,10 +151,13 @@ impl Target {
         loop {
             let Ok((stream, _)) = listener.accept().await else { continue };
             let shared = self.clone();
+            shared.lock().connections.accepted += 1;
+            shared.lock().connections.open += 1;
             tokio::spawn(async move {
                 let service = service_fn(|request| shared.called(request));
                 // A caller that is killed closes the connection.
                 _ = http1::Builder::new().serve_connection(TokioIo::new(stream), service).await;
+                shared.lock().connections.open -= 1;
             });
         }
     }
@@ -168,6 +187,15 @@ impl Target {
     #[must_use]
     pub fn is_idle(&self) -> bool {
         self.lock().under_way == 0
+    }
+
+    /// Counts its connections.
+    ///
+    /// # Panics
+    /// If a call of it did.
+    #[must_use]
+    pub fn connections(&self) -> Connections {
+        self.lock().connections
     }
 
     /// What each write of a record replaced: the value of its field `owner`.
@@ -205,7 +233,7 @@ impl Target {
     async fn called(
         &self,
         request: Request<Incoming>,
-    ) -> Result<Response<Full<Bytes>>, std::io::Error> {
+    ) -> Result<Response<UnsyncBoxBody<Bytes, Infallible>>, std::io::Error> {
         let header = |name: &str| {
             let value = request.headers().get(name).and_then(|value| value.to_str().ok());
             value.unwrap_or_default().to_owned()
@@ -230,7 +258,12 @@ impl Target {
             target.lock().under_way -= 1;
             answered
         });
-        does.await.expect("it ends")
+        let answer = does.await.expect("it ends")?;
+        // A mapped body has no length of its own, which would have to agree with the header.
+        let is_cut = answer.headers().contains_key("content-length");
+        Ok(answer.map(|body| {
+            if is_cut { body.map_frame(identity).boxed_unsync() } else { body.boxed_unsync() }
+        }))
     }
 
     async fn does(
@@ -242,17 +275,24 @@ impl Target {
         passes(before).await;
         match ends {
             Ending::Refused => return Ok(answer(StatusCode::INTERNAL_SERVER_ERROR)),
+            Ending::Closed => return Err(std::io::Error::other("the connection is closed")),
             Ending::Ignored => {
                 passes(HANGS).await;
                 return Err(std::io::Error::other("nobody answers"));
             }
-            Ending::Answered | Ending::Failed | Ending::ReplyLost => {}
+            Ending::Answered | Ending::Failed | Ending::ReplyLost | Ending::ReplyCut => {}
         }
-        let done = self.happens(effect, asked);
+        let mut done = self.happens(effect, asked);
         passes(after).await;
         match ends {
             Ending::Failed => Ok(answer(StatusCode::BAD_GATEWAY)),
             Ending::ReplyLost => Err(std::io::Error::other("the answer is lost")),
+            Ending::ReplyCut => {
+                // The server closes the connection when the body falls short of its length.
+                *done.body_mut() = Full::from("{");
+                done.headers_mut().insert("content-length", 2.into());
+                Ok(done)
+            }
             _ => Ok(done),
         }
     }

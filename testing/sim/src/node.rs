@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::Archiver;
-use executor::{Context, RetryPolicy};
+use executor::Context;
 use gate::{DocumentChecks, Gate, Settings};
 use http_api::HttpConfig;
 use outbound::{AddressRule, Client, Roots, Secrets};
@@ -80,12 +80,7 @@ pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> tu
 /// What calls need: every simulated host may be called.
 fn context() -> Context {
     let addresses = AddressRule::new(&["192.168.0.0/16"]).expect("a network");
-    Context {
-        client: Client::new(addresses, Roots::none()),
-        secrets: Secrets::new(Vec::new()).expect("none"),
-        retries: RetryPolicy::default(),
-        drain: Duration::ZERO,
-    }
+    Context::new(Client::new(addresses, Roots::none()), Secrets::new(Vec::new()).expect("none"))
 }
 
 /// A node cannot continue. That is a violation unless its disk has failed.

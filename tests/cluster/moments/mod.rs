@@ -6,6 +6,7 @@
 //! number of the round is the seed. The tests run one round; `MOMENTS_ROUNDS=25` asks for more. The
 //! counts are printed.
 
+mod kept;
 mod phone;
 pub(crate) mod targets;
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use checker::effects::Effect;
-use faulty_target::{CallPlan, EffectRecord, Ending, HANGS, Target};
+use faulty_target::{CallPlan, Connections, EffectRecord, Ending, HANGS, Target};
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use rand::seq::SliceRandom as _;
@@ -18,7 +18,7 @@ use crate::moments::targets::{http, listen, now};
 const TIMEOUT: &str = "1s";
 
 /// The faults of a call, by name.
-const FATES: [(&str, CallPlan); 7] = [
+const FATES: [(&str, CallPlan); 9] = [
     ("answered", CallPlan::WELL),
     ("timed out, then done", CallPlan { before: HANGS, ..CallPlan::WELL }),
     ("done, then timed out", CallPlan { after: HANGS, ..CallPlan::WELL }),
@@ -26,6 +26,8 @@ const FATES: [(&str, CallPlan); 7] = [
     ("502 and done", CallPlan { ends: Ending::Failed, ..CallPlan::WELL }),
     ("hung and not done", CallPlan { ends: Ending::Ignored, ..CallPlan::WELL }),
     ("done, reply lost", CallPlan { ends: Ending::ReplyLost, ..CallPlan::WELL }),
+    ("done, reply cut", CallPlan { ends: Ending::ReplyCut, ..CallPlan::WELL }),
+    ("closed and not done", CallPlan { ends: Ending::Closed, ..CallPlan::WELL }),
 ];
 
 /// The faults of the first calls of this many intents: evenly distributed, in an order that follows
@@ -70,6 +72,11 @@ impl Phone {
         http(self.port, honours_key, TIMEOUT)
     }
 
+    /// A document with `Idempotency-Key` whose calls do not time out.
+    pub(crate) fn patient_document(&self) -> String {
+        http(self.port, true, "120s")
+    }
+
     /// What it did for an intent.
     pub(crate) fn done(&self, intent: &str) -> Vec<EffectRecord> {
         let mut log = self.target.log();
@@ -80,6 +87,10 @@ impl Phone {
     /// Whether all of its late effects have happened.
     pub(crate) fn is_idle(&self) -> bool {
         self.target.is_idle()
+    }
+
+    pub(crate) fn connections(&self) -> Connections {
+        self.target.connections()
     }
 
     /// How many calls came for an intent.

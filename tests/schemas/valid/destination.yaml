@@ -52,6 +52,7 @@ idempotency_key_lifetime: 24h
 quota_exceeded: {status: [429]}
 drift: none
 reads_late: 2s
+parallel_writes: true
 names: {score: Score__c}
 environment: prod
 execute: on_request

@@ -10,13 +10,13 @@ use futures::future::BoxFuture;
 use outbound::{NotSent, OutboundAnswer, Redactor, SecretError, Secrets, SendError};
 use templates::data::{self, VARIABLES};
 use tokio::time::{Instant, sleep};
-use types::limits::ANSWER_BYTES_MAX;
 use types::{Effect, HttpTarget, StatusRange};
 
 use crate::connectors::answer::{denial, says, throttled};
 use crate::connectors::batch::Batch;
-use crate::connectors::request::{self, Rendered, Transport, Unanswered, own_headers, shown};
+use crate::connectors::request::{self, Rendered, Unanswered, own_headers, shown};
 use crate::connectors::retry::{CallGuard, Steps, pause_after};
+use crate::connectors::transport::{Transport, remembers_key};
 use crate::connectors::{Connector, Order, Outcome, failed, short};
 use crate::context::Context;
 
@@ -59,8 +59,21 @@ async fn execute(
     order: &Order<'_>,
     wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Context { client, secrets, retries, .. } = context;
-    let Order { namespace, intent, fence, attempt, material, .. } = *order;
+    let steps = Steps::of(wanted);
+    let way = Transport::for_write(context, order.namespace, &steps, remembers_key(target));
+    match (send(target, order, &way).await, way.lost()) {
+        (outcome @ (Outcome::Succeeded { .. } | Outcome::Doubt { .. }), _) | (outcome, None) => {
+            outcome
+        }
+        (Outcome::Failed { answer, .. }, Some(why)) => Outcome::Doubt { why: why.into(), answer },
+        (_, Some(why)) => Outcome::Doubt { why: why.into(), answer: None },
+    }
+}
+
+/// The outcome by the last answer.
+async fn send(target: &HttpTarget, order: &Order<'_>, way: &Transport<'_>) -> Outcome {
+    let retries = way.context.retries;
+    let Order { intent, fence, attempt, material, .. } = *order;
     let rendered = match Rendered::of(REQUEST, target, &data::context(material)) {
         Ok(rendered) => rendered,
         Err(why) => return failed(why),
@@ -72,12 +85,9 @@ async fn execute(
     let key = target.honours_idempotency_key.then(|| intent.to_string());
     let mut redactor = Redactor::new();
     let own = own_headers(intent, fence, key);
-    let steps = Steps::of(wanted);
-    let keeps = ANSWER_BYTES_MAX;
-    let way = Transport { client, secrets, namespace, retries: Some((*retries, &steps)), keeps };
     let (begun, mut tries) = (Instant::now(), 0);
     let result = loop {
-        let result = match rendered.send(&own, &way, &mut redactor).await {
+        let result = match rendered.send(&own, way, &mut redactor).await {
             Ok(answer) => Ok(answer),
             Err(Unanswered::Send(error)) => Err(error),
             Err(Unanswered::Unfit(why)) => return failed(redactor.text(&why)),

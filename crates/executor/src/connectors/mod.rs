@@ -9,6 +9,7 @@ pub(crate) mod answer;
 pub(crate) mod measurement;
 pub(crate) mod request;
 pub(crate) mod retry;
+pub(crate) mod transport;
 pub(crate) mod url;
 
 mod batch;
@@ -32,6 +33,7 @@ use crate::connectors::records::{Current, Fault, Fields, Record, refused};
 use crate::connectors::retry::CallGuard;
 use crate::context::Context;
 use crate::expected::Expected;
+use crate::slots::Slots;
 
 /// What the gate does with one kind of destination; implemented for what a document says of it.
 ///
@@ -67,7 +69,7 @@ pub trait Connector: Sync {
     fn preview<'a>(
         &'a self,
         _context: &'a Context,
-        (_namespace, _intent, _material): (&'a str, IntentId, &'a TemplateData),
+        _reader: Reader<'a>,
         _records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         // The document changed: there is nothing to read any more.
@@ -106,26 +108,36 @@ pub trait Connector: Sync {
     }
 }
 
+/// For whom records are read.
+#[derive(Clone, Copy)]
+pub struct Reader<'a> {
+    /// Whose secrets may be used.
+    pub namespace: &'a str,
+    /// The intent that the records are read for.
+    pub intent: IntentId,
+    /// What templates are filled from.
+    pub material: &'a TemplateData,
+    /// Those of the destination. The reader has taken one, and may borrow others.
+    pub slots: &'a Slots,
+}
+
 /// What a target holds now, read for one intent.
 pub trait Rows: Send + Sync {
     /// The current values of some records, in their order. The error is never a doubt.
     fn of<'a>(&'a self, records: &'a [Record]) -> BoxFuture<'a, Result<Vec<Current>, Fault>>;
 
+    /// The same for the last records, after which nothing more may be read.
+    fn of_last<'a>(&'a self, records: &'a [Record]) -> BoxFuture<'a, Result<Vec<Current>, Fault>> {
+        self.of(records)
+    }
+
     /// Some fields of the records with these ids, in their order; `None` for a missing record. A
-    /// field that the target does not have is left out.
+    /// field that the target does not have is left out. Nothing more may be read afterwards.
     fn fields<'a>(
         &'a self,
         ids: &'a [String],
         names: &'a [String],
     ) -> BoxFuture<'a, Result<Vec<Option<Fields>>, Fault>>;
-
-    /// Closes it in order. By default nothing was opened.
-    fn end<'a>(self: Box<Self>) -> BoxFuture<'a, ()>
-    where
-        Self: 'a,
-    {
-        Box::pin(future::ready(()))
-    }
 }
 
 /// The connector of a destination. A new kind is a file of its own and a line here.
@@ -250,6 +262,8 @@ pub struct Order<'a> {
     pub account: Option<&'a str>,
     /// Where the effect of the write is kept; `None` below feature level 17.
     pub effects: Option<&'a dyn EffectStore>,
+    /// Those of the destination. The call has taken one, and may borrow others.
+    pub slots: &'a Slots,
 }
 
 /// Carries out an order if that is still wanted right before it is written.

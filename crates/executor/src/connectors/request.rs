@@ -1,15 +1,12 @@
 //! HTTP requests of templates: rendered first, and their secrets filled in last, for the host that
 //! is literal in the document.
 //!
-//! Invariant: a request is written at most once, and what is retried was never written. Only the
-//! GET of a look-up may be repeated.
+//! Invariant: a secret goes only to the host that the document names.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use outbound::{
-    Client, KeptConnection, NotSent, OutboundAnswer, OutboundRequest, QUERY, Redactor, SecretError,
-    Secrets, SendError,
-};
+use outbound::{OutboundAnswer, OutboundRequest, QUERY, Redactor, SecretError, Secrets, SendError};
 use percent_encoding::utf8_percent_encode;
 use serde_json::value::RawValue;
 use serde_json::{Value as Json, json};
@@ -17,12 +14,13 @@ use templates::body::{Body, Quotes, escaped};
 use templates::form;
 use templates::secret_marks::{Marks, Piece};
 use templates::template::{self, TemplateKind};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 use traces::TRACEPARENT;
-use types::{HttpTarget, IntentId, LogIndex, destination, limits};
+use types::{Digest, HttpTarget, IntentId, LogIndex, destination, limits};
 
-use crate::connectors::retry::{CallGuard, RetryPolicy, pause};
+use crate::connectors::transport::Transport;
 use crate::connectors::url::{Origin, encoding_after};
+use crate::pool::PoolKey;
 
 /// The variable for the key of a look-up in the URL of a read-only destination.
 pub(crate) const ID: &str = "id";
@@ -100,28 +98,8 @@ impl<'a> Rendered<'a> {
     /// Sends it with the current secrets and with these headers of the gate's own. If the target
     /// refuses an access token (401), nothing was done, and it is sent again with another one, if
     /// there is one.
-    pub(super) async fn send(
+    pub(crate) async fn send(
         &self,
-        own_headers: &[(String, String)],
-        way: &Transport<'_>,
-        redactor: &mut Redactor,
-    ) -> Result<OutboundAnswer, Unanswered> {
-        self.send_on(None, own_headers, way, redactor).await
-    }
-
-    /// The same for a GET, on a connection that is kept between requests.
-    pub(crate) async fn get(
-        &self,
-        way: &Transport<'_>,
-        redactor: &mut Redactor,
-        kept: &mut Option<KeptConnection>,
-    ) -> Result<OutboundAnswer, Unanswered> {
-        self.send_on(Some(kept), &[], way, redactor).await
-    }
-
-    async fn send_on(
-        &self,
-        mut kept: Option<&mut Option<KeptConnection>>,
         own_headers: &[(String, String)],
         way: &Transport<'_>,
         redactor: &mut Redactor,
@@ -129,31 +107,26 @@ impl<'a> Rendered<'a> {
         let mut is_last = false;
         loop {
             let sent = Instant::now();
-            let request = self.reveal(own_headers.to_vec(), way, redactor).await?;
-            let answer = match (&mut kept, way.retries) {
-                (Some(kept), _) => way.client.get(request, kept).await,
-                (None, Some((retries, wanted))) => {
-                    send(way.client, &request, retries, wanted).await
-                }
-                (None, None) => way.client.send(request).await,
-            };
+            let (request, key) = self.reveal(own_headers.to_vec(), way, redactor).await?;
+            let answer = way.send(&request, &key).await;
             let is_refused = matches!(&answer, Ok(answer) if answer.status == UNAUTHORIZED);
-            if is_last || !is_refused || !way.secrets.renew(self.target.texts(), sent).await {
+            let secrets = &way.context.secrets;
+            if is_last || !is_refused || !secrets.renew(self.target.texts(), sent).await {
                 return Ok(answer?);
             }
             is_last = true;
         }
     }
 
-    /// The request with its secrets in it.
+    /// The request with its secrets in it, and the key of the connections that it may use.
     async fn reveal(
         &self,
         own_headers: Vec<(String, String)>,
-        Transport { secrets, namespace, keeps, .. }: &Transport<'_>,
+        Transport { context, namespace, keeps, .. }: &Transport<'_>,
         redactor: &mut Redactor,
-    ) -> Result<OutboundRequest, Unanswered> {
-        let host = self.origin.host();
-        let mut filling = Filling { marks: &self.marks, secrets, namespace, host, redactor };
+    ) -> Result<(OutboundRequest, PoolKey), Unanswered> {
+        let (secrets, host, used) = (&context.secrets, self.origin.host(), BTreeMap::new());
+        let mut filling = Filling { marks: &self.marks, secrets, namespace, host, redactor, used };
         let url = filling.fill(&self.url, Escaping::Url).await?;
         let mut headers = own_headers;
         let lacks = |own| self.headers.iter().all(|(name, _)| !name.eq_ignore_ascii_case(own));
@@ -180,26 +153,16 @@ impl<'a> Rendered<'a> {
         if !typed && serde_json::from_str::<&RawValue>(&body).is_ok() {
             headers.push(("Content-Type".into(), "application/json".into()));
         }
-        Ok(OutboundRequest {
+        let request = OutboundRequest {
             method: self.target.method.clone(),
             url,
             headers,
             body: body.into_bytes().into(),
             timeout: Duration::from_millis(u64::from(self.target.timeout_ms)),
             keeps: *keeps,
-        })
+        };
+        Ok((request, PoolKey::new(namespace, &[self.origin.as_str()], &filling.used)))
     }
-}
-
-/// How a request is sent.
-pub(crate) struct Transport<'a> {
-    pub(crate) client: &'a Client,
-    pub(crate) secrets: &'a Secrets,
-    pub(crate) namespace: &'a str,
-    /// Connections are retried while it is wanted.
-    pub(crate) retries: Option<(RetryPolicy, &'a dyn CallGuard)>,
-    /// Bytes of the answer that are kept.
-    pub(crate) keeps: usize,
 }
 
 /// Why there is no answer.
@@ -240,6 +203,8 @@ struct Filling<'a> {
     namespace: &'a str,
     host: &'a str,
     redactor: &'a mut Redactor,
+    /// The digests of the secrets that were filled in, by name.
+    used: BTreeMap<String, Digest>,
 }
 
 impl Filling<'_> {
@@ -256,6 +221,7 @@ impl Filling<'_> {
             };
             let secret = self.secrets.reveal(name, self.namespace, self.host).await?;
             self.redactor.learn(&secret);
+            self.used.insert(name.to_owned(), Digest::of(secret.expose().as_bytes()));
             match place {
                 Escaping::Url => {
                     let encoded = utf8_percent_encode(secret.expose(), encoding_after(&text));
@@ -275,34 +241,6 @@ impl Filling<'_> {
             }
         }
         Ok(text)
-    }
-}
-
-/// Sends a request; retries only where no connection was established.
-async fn send(
-    client: &Client,
-    request: &OutboundRequest,
-    retries: RetryPolicy,
-    wanted: &dyn CallGuard,
-) -> Result<OutboundAnswer, SendError> {
-    let begun = Instant::now();
-    let mut tries = 0;
-    loop {
-        let result = client.send_if(request.clone(), &|| wanted.starts()).await;
-        let Err(SendError::NotConnected { .. }) = result else { return result };
-        if !wanted.still() {
-            // It was never written, so it is cancelled rather than failed.
-            return Err(NotSent::Cancelled.into());
-        }
-        let pause = pause(retries.first_pause, tries);
-        if tries >= retries.tries_max || begun.elapsed() + pause > retries.within {
-            return result;
-        }
-        tries += 1;
-        sleep(pause).await;
-        if !wanted.still() {
-            return Err(NotSent::Cancelled.into());
-        }
     }
 }
 

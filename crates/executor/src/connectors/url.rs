@@ -50,6 +50,11 @@ impl Origin {
         Ok(origin)
     }
 
+    /// Scheme, host and port, as URLs are compared.
+    pub(crate) fn as_str(&self) -> &str {
+        self.url.as_str()
+    }
+
     /// The host, as secrets and connections know it.
     pub(crate) fn host(&self) -> &str {
         let host = self.url.host_str().unwrap_or_default();

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 
 use gate::Asker;
-use types::{Connector, Destination};
+use types::Destination;
 
 use super::{Lookups, ReadResult};
 use crate::connectors::records::Fault;
+use crate::connectors::{self, Reader};
 use crate::material::material_of_asker;
 
 impl Lookups {
@@ -19,24 +20,14 @@ impl Lookups {
         names: &[String],
         asker: Asker<'_>,
     ) -> ReadResult {
-        let reading = async {
-            let material = material_of_asker(namespace, asker);
-            let connector = crate::connectors::of(destination.writer());
-            let rows = connector.preview(&self.context, (namespace, asker.intent, &material), &[]);
-            let rows = rows.await.map_err(Fault::into_why)?;
-            let found = rows.fields(ids, names).await.map_err(Fault::into_why)?;
-            rows.end().await;
-            let by_id: BTreeMap<_, _> = ids.iter().zip(found).collect();
-            serde_json::to_string(&by_id).map(Some).map_err(|error| error.to_string())
-        };
-        if matches!(destination.connector, Connector::Postgres(_)) {
-            let pool = self.sessions.get(namespace, destination);
-            let _slot = pool.lease().await;
-            reading.await
-        } else {
-            let pool = self.connections.get(namespace, destination);
-            let _slot = pool.lease().await;
-            reading.await
-        }
+        let slots = self.slots(namespace, destination);
+        let _slot = slots.take().await;
+        let material = &material_of_asker(namespace, asker);
+        let reader = Reader { namespace, intent: asker.intent, material, slots: &slots };
+        let rows = connectors::of(destination.writer()).preview(&self.context, reader, &[]);
+        let rows = rows.await.map_err(Fault::into_why)?;
+        let found = rows.fields(ids, names).await.map_err(Fault::into_why)?;
+        let by_id: BTreeMap<_, _> = ids.iter().zip(found).collect();
+        serde_json::to_string(&by_id).map(Some).map_err(|error| error.to_string())
     }
 }

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use minijinja::{Value, context};
-use outbound::{KeptConnection, OutboundAnswer, Redactor};
+use outbound::{OutboundAnswer, Redactor};
 use serde::de::IgnoredAny;
 use templates::template;
 use tokio::time::{Instant, sleep};
@@ -16,11 +16,12 @@ use types::{
 };
 
 use super::pages::{Pages, next_link, sign_of_more};
-use super::pool::{Pool, Pooled};
 use super::{ReadResult, incomplete, redacted, too_large, url};
 use crate::connectors::answer;
-use crate::connectors::request::{ID, Rendered, Transport, Unanswered};
+use crate::connectors::request::{ID, Rendered, Unanswered};
+use crate::connectors::transport::Transport;
 use crate::connectors::url::Origin;
+use crate::slots::Slots;
 
 /// The variable for a record's key in the read request of `kind: rest`.
 const RECORD_ID: &str = "record.id";
@@ -97,11 +98,11 @@ impl Get {
         &self,
         transport: &Transport<'_>,
         write: &HttpTarget,
-        pool: &Pool<KeptConnection>,
+        slots: &Slots,
     ) -> ReadResult {
         let mut redactor = Redactor::new();
         let result = match self.learn_secrets(write, transport, &mut redactor).await {
-            Ok(()) => self.read_pages(transport, pool, &mut redactor).await,
+            Ok(()) => self.read_pages(transport, slots, &mut redactor).await,
             Err(error) => Err(explained(error, &redactor)),
         };
         result.map_err(|why| redactor.text(&why))
@@ -110,13 +111,13 @@ impl Get {
     async fn read_pages(
         &self,
         transport: &Transport<'_>,
-        pool: &Pool<KeptConnection>,
+        slots: &Slots,
         redactor: &mut Redactor,
     ) -> ReadResult {
         let mut request = Rendered::of("request", &self.target, &self.variables)?;
         let mut earlier = Pages::default();
         loop {
-            let answer = self.send(&request, transport, pool, redactor).await?;
+            let answer = self.send(&request, transport, slots, redactor).await?;
             let page = match record(&answer, &self.options, redactor)? {
                 Some(page) => page,
                 None if earlier.is_empty() => return Ok(None),
@@ -146,13 +147,13 @@ impl Get {
         &self,
         request: &Rendered<'_>,
         transport: &Transport<'_>,
-        pool: &Pool<KeptConnection>,
+        slots: &Slots,
         redactor: &mut Redactor,
     ) -> Result<OutboundAnswer, String> {
-        let mut lease = pool.lease().await;
+        let _slot = slots.take().await;
         let mut is_retry = false;
         loop {
-            while let Some(left) = pool.pause_left() {
+            while let Some(left) = slots.pause_left() {
                 if self.started.elapsed() + left > Duration::from_millis(LOOKUP_WAIT_MS_MAX) {
                     let seconds = left.as_millis().div_ceil(1000);
                     return Err(format!(
@@ -161,11 +162,11 @@ impl Get {
                 }
                 sleep(left).await;
             }
-            let answer = request.get(transport, redactor, &mut lease.connection).await;
+            let answer = request.send(&[], transport, redactor).await;
             let answer = answer.map_err(|error| explained(error, redactor))?;
             let is_busy = matches!(answer.status, 403 | 429 | 500..);
             let Some(asked) = answer.retry_after().filter(|_| is_busy) else { return Ok(answer) };
-            pool.pause(asked);
+            slots.pause(asked);
             if is_retry {
                 return Ok(answer);
             }
@@ -177,9 +178,10 @@ impl Get {
     async fn learn_secrets(
         &self,
         write: &HttpTarget,
-        Transport { secrets, namespace, .. }: &Transport<'_>,
+        transport: &Transport<'_>,
         redactor: &mut Redactor,
     ) -> Result<(), Unanswered> {
+        let (secrets, namespace) = (&transport.context.secrets, transport.namespace);
         let sent: Vec<&str> = self.target.texts().flat_map(destination::secret_names).collect();
         for name in write.texts().flat_map(destination::secret_names) {
             if !sent.contains(&name) {
@@ -188,12 +190,6 @@ impl Get {
             }
         }
         Ok(())
-    }
-}
-
-impl Pooled for KeptConnection {
-    fn opened(&self) -> Instant {
-        Self::opened(self)
     }
 }
 

@@ -6,25 +6,34 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
 use gate::{Asker, Gate, LookupReader};
+use ledger::Effect;
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;
 use crate::material::material;
+use crate::pool::IDLE_MAX;
 
-/// A connection that no read has used for this long is closed.
-const IDLE_MAX: Duration = Duration::from_secs(30);
 /// How often idle connections are looked for.
 const SWEEP_EVERY: Duration = Duration::from_secs(5);
 
-/// Makes the gate read its look-ups with `lookups`. The returned future closes idle connections and
-/// never ends; the caller spawns it, and aborts it when the node stops.
+/// Makes the gate read its look-ups with `lookups`. The returned future closes the connections that
+/// are idle or were opened for other settings. It never ends; the caller spawns it, and aborts it
+/// when the node stops.
 pub fn install(gate: &Arc<Gate>, lookups: Lookups) -> impl Future<Output = ()> + use<> {
-    let reader = Arc::new(GateReader { gate: Arc::downgrade(gate), lookups });
-    gate.read_lookups_with(reader.clone());
+    let (pools, mut effects) = (lookups.context.pools.clone(), gate.effects());
+    gate.read_lookups_with(Arc::new(GateReader { gate: Arc::downgrade(gate), lookups }));
     async move {
+        let mut sweeps = tokio::time::interval(SWEEP_EVERY);
         loop {
-            tokio::time::sleep(SWEEP_EVERY).await;
-            reader.lookups.close_idle(IDLE_MAX);
+            tokio::select! {
+                _ = sweeps.tick() => pools.close_idle(IDLE_MAX),
+                hints = effects.recv(), if !effects.is_closed() => {
+                    // A hint that was missed may have been this one.
+                    if hints.ok().is_none_or(|hints| hints.contains(&Effect::SettingsChanged)) {
+                        pools.clear();
+                    }
+                }
+            }
         }
     }
 }

@@ -10,29 +10,26 @@ mod http;
 mod install;
 mod meters;
 mod pages;
-mod pool;
 mod postgres;
 mod records;
 mod row_security;
 mod statement;
 mod url;
 
-use std::time::Duration;
+use std::sync::Arc;
 
 use gate::Asker;
-use outbound::{Client, KeptConnection, Redactor, Secrets};
+use outbound::Redactor;
 use serde_json::Value;
 use types::limits::LOOKUP_ANSWER_BYTES_MAX;
 use types::{Connector, Destination, Incomplete, LookupRequest, LookupResult, LookupSource};
 
 use self::meters::LookupMeters;
-use self::pool::Pools;
-use self::postgres::KeptSession;
 use crate::connectors::postgres::SessionContext;
-use crate::connectors::request::Transport;
-use crate::connectors::retry::RetryPolicy;
 use crate::connectors::short;
+use crate::connectors::transport::Transport;
 use crate::context::Context;
+use crate::slots::{DestinationSlots, Slots};
 
 pub use self::install::install;
 pub use self::url::path;
@@ -43,22 +40,19 @@ const SQL_SESSIONS_MAX: u16 = 8;
 /// The JSON text of a record, `None` if there is no such record, or why it could not be read.
 type ReadResult = Result<Option<String>, String>;
 
-/// Reads look-ups, and keeps connections open between reads.
+/// Reads look-ups.
 pub struct Lookups {
-    context: Context,
-    connections: Pools<KeptConnection>,
-    sessions: Pools<KeptSession>,
+    context: Arc<Context>,
+    /// These are not the executor's, so that no submit waits for a slow write.
+    slots: DestinationSlots,
     meters: LookupMeters,
 }
 
 impl Lookups {
-    /// A reader that connects through this client and fills in these secrets.
+    /// A reader that uses the connections and secrets of this context.
     #[must_use]
-    pub fn new(client: Client, secrets: Secrets) -> Self {
-        let (connections, sessions) = (Pools::new(u16::MAX), Pools::new(SQL_SESSIONS_MAX));
-        let context =
-            Context { client, secrets, retries: RetryPolicy::default(), drain: Duration::ZERO };
-        Self { context, connections, sessions, meters: LookupMeters::default() }
+    pub fn new(context: Arc<Context>) -> Self {
+        Self { context, slots: DestinationSlots::default(), meters: LookupMeters::default() }
     }
 
     /// Makes one read, with the secrets of the namespace of this name. It waits while the
@@ -89,10 +83,10 @@ impl Lookups {
         result
     }
 
-    /// Closes the connections that no read has used for this long.
-    pub fn close_idle(&self, idle: Duration) {
-        self.connections.close_idle(idle);
-        self.sessions.close_idle(idle);
+    fn slots(&self, namespace: &str, destination: &Destination) -> Arc<Slots> {
+        let is_database = matches!(destination.connector, Connector::Postgres(_));
+        let most = if is_database { SQL_SESSIONS_MAX } else { u16::MAX };
+        self.slots.get(namespace, destination, most)
     }
 
     async fn read_by_kind(
@@ -101,14 +95,14 @@ impl Lookups {
         destination: &Destination,
         request: &LookupRequest,
     ) -> ReadResult {
-        let Context { client, secrets, .. } = &self.context;
+        let (context, slots) = (&*self.context, self.slots(namespace, destination));
         let (get, write) = match &destination.connector {
             Connector::Http(target) => (http::Get::from_http(target, request)?, &**target),
             Connector::Rest(target) => (http::Get::from_rest(target, request)?, &target.write),
             Connector::Postgres(target) => {
-                let pool = self.sessions.get(namespace, destination);
-                let context = SessionContext { client, secrets, target, namespace };
-                return postgres::read(&context, &mut pool.lease().await.connection, request).await;
+                let _slot = slots.take().await;
+                let place = SessionContext { context, target, namespace };
+                return postgres::read(&place, request).await;
             }
             Connector::Smtp(_) | Connector::Worker => {
                 return Err(format!(
@@ -117,10 +111,8 @@ impl Lookups {
                 ));
             }
         };
-        let pool = self.connections.get(namespace, destination);
-        let keeps = LOOKUP_ANSWER_BYTES_MAX;
-        let transport = Transport { client, secrets, namespace, retries: None, keeps };
-        get.read(&transport, write, &pool).await
+        let transport = Transport::for_read(context, namespace, LOOKUP_ANSWER_BYTES_MAX);
+        get.read(&transport, write, &slots).await
     }
 }
 

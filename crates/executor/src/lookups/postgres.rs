@@ -6,78 +6,36 @@
 use std::pin::pin;
 
 use futures::TryStreamExt as _;
-use tokio::time::Instant;
 use tokio_postgres::Error;
-use tokio_postgres::error::{Severity, SqlState};
+use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUPS_MS_MAX};
 use types::{Incomplete, LookupRequest, LookupSource, PostgresTarget};
 
-use super::pool::Pooled;
 use super::{ReadResult, incomplete, redacted, row_security, statement, too_large};
 use crate::connectors::postgres::session::{Session, SessionContext, TextParameter, Value};
 use crate::connectors::postgres::sql;
 use crate::connectors::records::Fault;
 
-/// A session outside of any transaction.
-pub(super) struct KeptSession {
-    session: Session,
-    opened: Instant,
-}
-
-impl Pooled for KeptSession {
-    fn opened(&self) -> Instant {
-        self.opened
-    }
-}
-
-/// Reads on the session in `kept`, or on a new one, and leaves there a session that can be used
-/// again.
-pub(super) async fn read(
-    context: &SessionContext<'_>,
-    kept: &mut Option<KeptSession>,
-    request: &LookupRequest,
-) -> ReadResult {
-    let query = Query::new(context.target, request)?;
-    loop {
-        let is_reused = kept.is_some();
-        let connection = match kept.take() {
-            Some(connection) => connection,
-            None => {
-                let session = Session::begin(context).await.map_err(no_session)?;
-                KeptSession { session, opened: Instant::now() }
-            }
-        };
-        let session = &connection.session;
-        let result = match query.run(session).await {
-            Ok(json) => json.map(|json| redacted(&json, &session.redactor)).transpose(),
-            Err(Failure::Session(error)) if is_disconnect(&error) => {
-                // The server may have restarted since the last read.
-                if is_reused {
-                    continue;
-                }
-                return Err(explained(session, &error));
-            }
-            // More rows may be on their way, and closing the session stops them.
-            Err(Failure::TooLarge) => return Err(too_large()),
-            Err(Failure::Session(error)) => {
-                let why = explained(session, &error);
-                *kept = rolled_back(connection).await;
-                return Err(why);
-            }
-            Err(Failure::Refused(why)) => {
-                let why = session.redactor.text(&why);
-                *kept = rolled_back(connection).await;
-                return Err(why);
-            }
-        };
-        *kept = rolled_back(connection).await;
-        return result.map_err(|error| format!("the rows cannot be read as JSON: {error}"));
-    }
-}
-
-async fn rolled_back(connection: KeptSession) -> Option<KeptSession> {
-    connection.session.run("ROLLBACK").await.is_ok().then_some(connection)
+/// Makes one read.
+pub(super) async fn read(place: &SessionContext<'_>, request: &LookupRequest) -> ReadResult {
+    let query = Query::new(place.target, request)?;
+    // The query is the user's, so it is not sent before the transaction is known to be read-only.
+    let opening = query.opening(!request.options.accepts(Incomplete::HiddenRows));
+    let begun = Session::begin(place, &opening, |_| async { Ok(()) }).await;
+    let (session, ()) = begun.map_err(Fault::into_why)?;
+    let result = match query.run(&session).await {
+        Ok(json) => {
+            let json = json.map(|json| redacted(&json, &session.redactor)).transpose();
+            json.map_err(|error| format!("the rows cannot be read as JSON: {error}"))
+        }
+        // More rows may be on their way, and closing the session stops them.
+        Err(Failure::TooLarge) => return Err(too_large()),
+        Err(Failure::Session(error)) => Err(explained(&session, &error)),
+        Err(Failure::Refused(why)) => Err(session.redactor.text(&why)),
+    };
+    session.roll_back().await;
+    result
 }
 
 /// One read, checked as far as possible without a server.
@@ -123,20 +81,29 @@ impl<'a> Query<'a> {
         Ok(Self { target, request, statement, is_single, keys })
     }
 
-    /// Begins a transaction and reads in it. The caller ends it.
+    /// The statements that begin its transaction.
+    fn opening(&self, refuses_filtering: bool) -> String {
+        // The server does not notice that a read was dropped, so it needs the same deadline.
+        let most_ms = u32::try_from(LOOKUPS_MS_MAX).unwrap_or(u32::MAX);
+        let statement_timeout_ms = self.target.statement_timeout_ms.min(most_ms);
+        let limited = PostgresTarget { statement_timeout_ms, ..self.target.clone() };
+        let zone = if self.statement.is_some() { sql::DATABASE_TIME_ZONE } else { "" };
+        let filtering = if refuses_filtering { row_security::REFUSE_FILTERING } else { "" };
+        format!("{}; {zone}; {filtering}", sql::reading(&limited))
+    }
+
+    /// Reads in a transaction that has begun. The caller ends it.
     async fn run(&self, session: &Session) -> Result<Option<String>, Failure> {
-        if self.request.options.accepts(Incomplete::HiddenRows) {
-            return self.select(session, "").await;
-        }
-        let error = match self.select(session, row_security::REFUSE_FILTERING).await {
-            Err(Failure::Session(error)) => error,
+        let accepts_hidden = self.request.options.accepts(Incomplete::HiddenRows);
+        let error = match self.select(session).await {
+            Err(Failure::Session(error)) if !accepts_hidden => error,
             result => return result,
         };
         let Some(refusal) = row_security::refusal(&error) else { return Err(error.into()) };
         // An error with a context comes from within a function, whose plan cannot be seen.
         if self.is_single && refusal.where_().is_none() {
-            session.run("ROLLBACK").await?;
-            let row = self.select(session, "").await?;
+            session.run(&format!("ROLLBACK; {}", self.opening(false))).await?;
+            let row = self.select(session).await?;
             let is_reliable = row.is_some()
                 && match &self.request.source {
                     LookupSource::Row(query) => {
@@ -157,14 +124,8 @@ impl<'a> Query<'a> {
         self.keys.iter().map(|key| (key as _, Type::UNKNOWN)).collect()
     }
 
-    /// Begins a transaction with these further settings, and runs the query once.
-    async fn select(&self, session: &Session, settings: &str) -> Result<Option<String>, Failure> {
-        // The server does not notice that a read was dropped, so it needs the same deadline.
-        let most_ms = u32::try_from(LOOKUPS_MS_MAX).unwrap_or(u32::MAX);
-        let statement_timeout_ms = self.target.statement_timeout_ms.min(most_ms);
-        let limited = PostgresTarget { statement_timeout_ms, ..self.target.clone() };
-        let zone = if self.statement.is_some() { sql::DATABASE_TIME_ZONE } else { "" };
-        session.run(&format!("{}; {zone}; {settings}", sql::reading(&limited))).await?;
+    /// Runs the query once.
+    async fn select(&self, session: &Session) -> Result<Option<String>, Failure> {
         let statement = match &self.statement {
             Some(statement) => statement,
             None => &self.record_statement(session).await?,
@@ -210,11 +171,6 @@ impl<'a> Query<'a> {
     }
 }
 
-/// Whether an error ended the session, and not only its statement.
-fn is_disconnect(error: &Error) -> bool {
-    error.as_db_error().is_none_or(|reported| reported.parsed_severity() != Some(Severity::Error))
-}
-
 fn explained(session: &Session, error: &Error) -> String {
     let Some(reported) = error.as_db_error() else {
         tracing::info!(%error, "look-up failed");
@@ -231,16 +187,4 @@ fn explained(session: &Session, error: &Error) -> String {
         false => "",
     };
     format!("the query failed in PostgreSQL (code {}): {message}{advice}", code.code())
-}
-
-fn no_session(fault: Fault) -> String {
-    match fault {
-        Fault::Refused(refused) => refused.why,
-        Fault::Later { why }
-        | Fault::Down { why }
-        | Fault::NotReady { why }
-        | Fault::OverQuota { why, .. }
-        | Fault::NoSecret { why }
-        | Fault::Doubt { why } => why,
-    }
 }

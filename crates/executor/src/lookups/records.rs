@@ -8,8 +8,9 @@ use types::{Destination, PostgresTarget};
 use super::Lookups;
 use crate::connectors::postgres::{SessionContext, table_facts};
 use crate::connectors::records::{Fault, expect, records};
-use crate::context::Context;
+use crate::connectors::{self, Reader};
 use crate::expected::Expected;
+use crate::slots::Slots;
 
 impl Lookups {
     /// The current values of records. `intent` is what templates see under that name.
@@ -26,12 +27,13 @@ impl Lookups {
         let material = TemplateData { payload, metadata: read.metadata.clone().into(), intent };
         let table = StatementTable::from_metadata(read.metadata);
         let writer = StatementTable::writer(table.as_ref(), destination.writer());
-        let connector = crate::connectors::of(&writer);
-        let reading =
-            connector.preview(&self.context, (namespace, read.intent, &material), &records);
+        // A plan may have many records, and no submit is to wait for them.
+        let slots = &Slots::new(destination.concurrency);
+        let _slot = slots.take().await;
+        let reader = Reader { namespace, intent: read.intent, material: &material, slots };
+        let reading = connectors::of(&writer).preview(&self.context, reader, &records);
         let reading = reading.await.map_err(Fault::into_why)?;
-        let rows = reading.of(&records).await.map_err(Fault::into_why)?;
-        reading.end().await;
+        let rows = reading.of_last(&records).await.map_err(Fault::into_why)?;
         Ok(rows.iter().map(|row| row.found.then(|| row.before.values())).collect())
     }
 
@@ -41,7 +43,6 @@ impl Lookups {
         namespace: &str,
         target: &PostgresTarget,
     ) -> Option<TableFacts> {
-        let Context { client, secrets, .. } = &self.context;
-        table_facts(&SessionContext { client, secrets, target, namespace }).await.ok()
+        table_facts(&SessionContext { context: &self.context, target, namespace }).await.ok()
     }
 }

@@ -28,6 +28,7 @@ use crate::scheduler::report::{counted, log, not_started, reported};
 use crate::scheduler::rollbacks::RollbackTurns;
 use crate::scheduler::spans;
 use crate::scheduler::waiting::Waiting;
+use crate::slots::DestinationSlots;
 
 /// Back-off before an unacknowledged report is sent again.
 pub(crate) const REPORT_AGAIN_AFTER: Duration = Duration::from_millis(200);
@@ -56,6 +57,7 @@ pub(crate) struct LeaderTerm {
     pub(crate) meters: Arc<ExecutorMeters>,
     health: Health,
     pub(super) rollbacks: RollbackTurns,
+    pub(super) slots: DestinationSlots,
     /// Calls that were started here and have no committed outcome: none is started twice.
     begun: Mutex<HashSet<ExecutionId>>,
     pub(super) in_flight: InFlight,
@@ -95,6 +97,7 @@ impl LeaderTerm {
             meters,
             health: Health::default(),
             rollbacks: RollbackTurns::default(),
+            slots: DestinationSlots::default(),
             begun: Mutex::default(),
             in_flight: InFlight::default(),
             succeeded: Mutex::default(),

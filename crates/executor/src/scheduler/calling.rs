@@ -18,6 +18,7 @@ use crate::material::material;
 use crate::scheduler::attempt::{LeaderTerm, REPORT_AGAIN_AFTER};
 use crate::scheduler::guard::OfOrder;
 use crate::scheduler::rollbacks;
+use crate::slots::Slots;
 
 impl LeaderTerm {
     pub(super) async fn call(
@@ -42,6 +43,8 @@ impl LeaderTerm {
         let keeps_effects =
             self.gate.feature_level().is_ok_and(|level| level >= WRITE_EFFECTS_LEVEL);
         let guard = OfOrder { leader_term: self, namespace, order: claimed };
+        let slots = &*self.slots.get(&work.namespace_name, destination, u16::MAX);
+        let _slot = slots.take().await;
         let order = Order {
             namespace: &work.namespace_name,
             intent: claimed.intent,
@@ -51,6 +54,7 @@ impl LeaderTerm {
             expected: &expected,
             account: claimed.account.as_deref(),
             effects: keeps_effects.then_some(&guard as &dyn EffectStore),
+            slots,
         };
         let table = StatementTable::from_proposal(&work.content.proposal);
         let writer = self.writer(destination);
@@ -74,6 +78,7 @@ impl LeaderTerm {
             expected: &expected,
             account: None,
             effects: None,
+            slots: &Slots::new(1),
         };
         let writer = connectors::of(serving.writer());
         _ = connectors::call(writer, &self.context, &order, &|| self.begins()).await;

@@ -5,6 +5,7 @@
 //! Invariant: a chunk is committed before the next one is read, so that a target with many rows
 //! takes no more memory than one with few.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -16,13 +17,14 @@ use types::levels::{SQL_EFFECTS_LEVEL, UNDO_LEVEL, WRITE_EFFECTS_LEVEL};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
-use crate::connectors;
 use crate::connectors::records::{Current, Fault, Record, place, records, refused};
 use crate::connectors::retry::{RetryPolicy, pause};
+use crate::connectors::{self, Reader};
 use crate::material::material;
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
 use crate::scheduler::breakers::HealthSignal;
 use crate::scheduler::spans;
+use crate::slots::Slots;
 
 /// Why a reading was not completed.
 enum Stopped {
@@ -67,8 +69,12 @@ impl LeaderTerm {
         let table = StatementTable::from_proposal(&work.content.proposal);
         let connector = &*StatementTable::writer(table.as_ref(), connector);
         let mut span = spans::preview(&work);
-        let rows =
-            spans::within(span.context(), self.rows_with_patience(&work, connector, reading));
+        let slots = match &serving {
+            Some(destination) => self.slots.get(&work.namespace_name, destination, u16::MAX),
+            None => Arc::new(Slots::new(1)),
+        };
+        let rows = self.rows_with_patience(&work, connector, &slots, reading);
+        let rows = spans::within(span.context(), rows);
         let rows = rows.await.inspect_err(|_| span.fail("preview_failed"));
         drop(span);
         let is_invalid =
@@ -116,13 +122,14 @@ impl LeaderTerm {
         &self,
         work: &Work,
         connector: &Connector,
+        slots: &Slots,
         reading: Reading,
     ) -> Result<RowsRead, Stopped> {
         let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
         let RetryPolicy { tries_max, first_pause, .. } = self.context.retries;
-        let mut tries = 0;
+        let (mut tries, _slot) = (0, slots.take().await);
         loop {
-            let read = timeout(within, self.rows(work, connector, reading)).await;
+            let read = timeout(within, self.rows(work, connector, slots, reading)).await;
             let slow = || Fault::Later { why: "the target timed out".into() };
             let read = read.unwrap_or_else(|_| Err(slow().into()));
             let may_pass = matches!(&read, Err(Stopped::Fault(fault)) if fault.may_pass());
@@ -138,6 +145,7 @@ impl LeaderTerm {
         &self,
         work: &Work,
         connector: &Connector,
+        slots: &Slots,
         reading: Reading,
     ) -> Result<RowsRead, Stopped> {
         let material = material(work);
@@ -163,18 +171,20 @@ impl LeaderTerm {
         }
         let mut records = records(&material.payload).map_err(refused)?;
         records.iter_mut().for_each(|record| record.is_rollback = keeping.puts_back);
-        let whose = (namespace, work.head.id, &material);
-        let current = connector.preview(&self.context, whose, &records).await?;
-        for some in records.chunks(ROWS_AT_A_TIME) {
-            for (record, row) in some.iter().zip(current.of(some).await?) {
+        let reader = Reader { namespace, intent: work.head.id, material: &material, slots };
+        let current = connector.preview(&self.context, reader, &records).await?;
+        let mut chunks = records.chunks(ROWS_AT_A_TIME);
+        while let Some(some) = chunks.next() {
+            let rows = if chunks.len() > 0 { current.of(some) } else { current.of_last(some) };
+            for (record, row) in some.iter().zip(rows.await?) {
                 keeping.take(record, row)?;
                 if keeping.bytes >= ROWS_CHUNK_BYTES {
                     self.keep(&mut keeping).await?;
                 }
             }
         }
+        drop(current);
         self.keep(&mut keeping).await?;
-        current.end().await;
         Ok(keeping.read())
     }
 

@@ -96,7 +96,6 @@ mod tests {
     use types::{LogIndex, LogTime, NodeId};
 
     use super::*;
-    use crate::connectors::retry::RetryPolicy;
 
     /// The log of a node that leads in this term, and of which nothing else is asked.
     struct Leads(AtomicU64);
@@ -136,12 +135,8 @@ mod tests {
             witnesses: Vec::new(),
         };
         let gate = Gate::new(log.clone(), NodeId(1), settings);
-        let context = Context {
-            client: Client::new(AddressRule::new::<&str>(&[]).unwrap(), Roots::none()),
-            secrets: Secrets::new(Vec::new()).unwrap(),
-            retries: RetryPolicy::default(),
-            drain: Duration::ZERO,
-        };
+        let client = Client::new(AddressRule::new::<&str>(&[]).unwrap(), Roots::none());
+        let context = Context::new(client, Secrets::new(Vec::new()).unwrap());
         let leader_term =
             LeaderTerm::new(gate, Arc::new(context), Arc::default(), (LogIndex(1), 7));
         assert!(leader_term.is_current());

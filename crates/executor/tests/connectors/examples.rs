@@ -63,7 +63,7 @@ fn declared(name: &str, source: SecretSource) -> SecretDeclaration {
 fn context(secrets: Secrets) -> Context {
     let retries =
         RetryPolicy { tries_max: 2, within: Duration::from_secs(60), first_pause: Duration::ZERO };
-    Context { client: client(), secrets, retries, drain: Duration::ZERO }
+    Context { retries, ..Context::new(client(), secrets) }
 }
 
 async fn carry_out(destination: &Destination, secrets: Secrets, payload: Value) -> Outcome {
@@ -88,6 +88,7 @@ async fn attempt(
         expected: &Expected::Anything,
         account: account.as_deref(),
         effects: None,
+        slots: &crate::SLOTS,
     };
     call(connectors::of(&destination.connector), &context(secrets), &order, &|| true).await
 }

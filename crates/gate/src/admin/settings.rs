@@ -10,7 +10,8 @@ use ledger::{
 };
 use types::levels::{
     BATCH_WILDCARDS_LEVEL, CONDITIONAL_WRITES_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL,
-    EXPIRY_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL, UNREACHABLE_WAITS_LEVEL,
+    EXPIRY_LEVEL, PARALLEL_WRITES_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
+    UNREACHABLE_WAITS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
@@ -309,6 +310,9 @@ impl Setting for Destination {
             && !target.also_changes.is_empty()
         {
             return Some(("also_changes", SQL_EFFECTS_LEVEL));
+        }
+        if matches!(&self.connector, types::Connector::Rest(target) if target.writes_in_parallel) {
+            return Some(("parallel_writes", PARALLEL_WRITES_LEVEL));
         }
         if matches!(&self.connector, types::Connector::Rest(target) if target.ignores_etags) {
             return Some(("ignore_etags", CONDITIONAL_WRITES_LEVEL));

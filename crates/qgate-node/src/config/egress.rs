@@ -8,9 +8,8 @@ mod proxy;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
 
-use executor::{RetryPolicy, connectors};
+use executor::connectors;
 use gate::{DocumentChecks, Gate, WitnessKey};
 use outbound::{AddressRule, Client, Proxy, Roots, SecretDeclaration, Secrets};
 use qgate_terminal::failure::Failure;
@@ -209,20 +208,14 @@ impl Egress {
     }
 
     /// Starts the executor, the notifier, the sinks and the witness client; they end when they are
-    /// told to stop, the executor's calls within `drain`.
+    /// told to stop, the executor's calls within their time to drain.
     pub(crate) fn start(
         &self,
         gate: &Arc<Gate>,
         stopping: &watch::Sender<bool>,
-        drain: Duration,
+        calls: Arc<executor::Context>,
     ) -> Vec<JoinHandle<()>> {
-        let client = || self.client().0;
-        let calls = executor::Context {
-            client: client(),
-            secrets: self.secrets.clone(),
-            retries: RetryPolicy::default(),
-            drain,
-        };
+        let (client, drain) = (|| self.client().0, calls.drain);
         let sinks = notifier::SinkContext {
             client: client(),
             secrets: self.secrets.clone(),
@@ -233,7 +226,7 @@ impl Egress {
         let tokens = executor::keep_tokens(gate, self.secrets.clone(), stopping.subscribe(), drain);
         vec![
             tokio::spawn(tokens),
-            tokio::spawn(executor::run(gate.clone(), Arc::new(calls), stopping.subscribe())),
+            tokio::spawn(executor::run(gate.clone(), calls, stopping.subscribe())),
             tokio::spawn(notifier::run(gate.clone(), self.channels(), stopping.subscribe())),
             tokio::spawn(notifier::run_sinks(gate.clone(), Arc::new(sinks), stopping.subscribe())),
             tokio::spawn(witnesses::run(gate.clone(), asks, stopping.subscribe())),

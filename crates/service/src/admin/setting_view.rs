@@ -196,6 +196,7 @@ fn rest_settings(target: &RestTarget) -> api::CompiledDestination {
     };
     api::CompiledDestination {
         names: (!target.names.is_empty()).then(|| text_map(&target.names)),
+        parallel_writes: target.writes_in_parallel.then_some(true),
         reads_late_ms: Some(target.reads_late_ms).filter(|ms| *ms > 0),
         read: Some(api::RestRead {
             request: request(&read.request),

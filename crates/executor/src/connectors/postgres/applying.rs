@@ -11,9 +11,10 @@ use ledger::TargetRow;
 use serde_json::value::to_raw_value;
 use types::Operation;
 
-use super::changes::Changes;
+use super::changes::{Changes, Counters};
 use super::images::target_row;
 use super::pieces::{Change, Piece, pieces_of};
+use super::pipeline::{each, maybe, pipeline};
 use super::reactions::{Images, Reactions, Verdict};
 use super::session::Session;
 use super::side_effects::SideEffects;
@@ -52,16 +53,18 @@ pub(super) struct Applied {
 }
 
 impl Applier<'_> {
-    /// Applies all changes. After an error, the transaction must not be committed.
+    /// Applies all changes. After an error, the transaction must not be committed. Unless this is a
+    /// rollback, it is one step of a pipeline.
     pub(super) async fn apply(&mut self, changes: &[Change<'_>]) -> Result<(), Fault> {
         let mut updates: Vec<&Change<'_>> = changes.iter().collect();
         updates.retain(|change| change.record.operation == Operation::Update);
         let mut applied = Applied::default();
         match self.reactions.as_ref().filter(|_| !updates.is_empty()) {
             Some(reactions) => {
-                let before = reactions.read(&updates).await?;
-                self.write(changes, &mut applied).await?;
-                self.follow(reactions, &updates, before, &mut applied).await?;
+                let write = self.write(changes, &mut applied);
+                let (before, (), after) =
+                    pipeline!(reactions.read(&updates), write, reactions.read(&updates)).await?;
+                self.follow(reactions, &updates, before.zip(after), &mut applied).await?;
             }
             None => self.write(changes, &mut applied).await?,
         }
@@ -70,37 +73,47 @@ impl Applier<'_> {
     }
 
     async fn write(&self, changes: &[Change<'_>], applied: &mut Applied) -> Result<(), Fault> {
-        let Self { session, table, .. } = *self;
-        let counters = match &self.side_effects {
-            Some(side_effects) => side_effects.start().await?,
-            None => None,
+        let session = self.session;
+        self.check_wanted()?;
+        let operations = [Operation::Delete, Operation::Update, Operation::Insert];
+        let all: Vec<_> = operations.into_iter().flat_map(|one| pieces(changes, one)).collect();
+        let counters = || maybe(self.side_effects.as_ref().map(|_| Counters::read(session)));
+        let writes = each(all.iter().map(|piece| self.write_piece(piece)).collect());
+        let (before, _, (), after) =
+            pipeline!(counters(), writes, check_constraints(session), counters()).await?;
+        let (Some(side_effects), Some(before), Some(after)) = (&self.side_effects, before, after)
+        else {
+            return Ok(());
         };
-        for piece in &pieces(changes, Operation::Delete) {
-            self.check_wanted()?;
-            self.check_restorable(piece).await?;
-            table.delete(session, &piece.records).await?;
-        }
-        for piece in &pieces(changes, Operation::Update) {
-            self.check_wanted()?;
-            table.update(session, piece).await?;
-        }
-        for piece in &pieces(changes, Operation::Insert) {
-            self.check_wanted()?;
-            table.insert(session, piece).await?;
-        }
-        check_constraints(session).await?;
-        let Some(side_effects) = &self.side_effects else { return Ok(()) };
         let count = |operation: Operation| {
             changes.iter().filter(|change| change.record.operation == operation).count() as u64
         };
         let [inserted, updated, deleted] =
             [Operation::Insert, Operation::Update, Operation::Delete].map(count);
         let fields = changes.iter().map(|change| change.columns.len() as u64).sum();
-        match side_effects.check(counters, Changes { inserted, updated, deleted }, fields).await? {
+        match side_effects.check(
+            after.since(&before),
+            Changes { inserted, updated, deleted },
+            fields,
+        )? {
             Some(found) => applied.side_effects.extend(found),
             None => applied.is_uncounted = true,
         }
         Ok(())
+    }
+
+    /// Writes records of one operation.
+    async fn write_piece(&self, piece: &Piece<'_>) -> Result<(), Fault> {
+        let Self { session, table, .. } = *self;
+        match piece.records[0].1.operation {
+            Operation::Delete => {
+                let delete = table.delete(session, &piece.records);
+                pipeline!(self.check_restorable(piece), delete).await?;
+            }
+            Operation::Update => table.update(session, piece).await?,
+            Operation::Insert => table.insert(session, piece).await?,
+        }
+        self.check_wanted()
     }
 
     /// Measures the other columns of rows that were just updated. A rollback also restores them.
@@ -108,10 +121,10 @@ impl Applier<'_> {
         &self,
         reactions: &Reactions<'_>,
         updates: &[&Change<'_>],
-        before: Option<Images>,
+        images: Option<(Images, Images)>,
         applied: &mut Applied,
     ) -> Result<(), Fault> {
-        let Some((before, mut after)) = before.zip(reactions.read(updates).await?) else {
+        let Some((before, mut after)) = images else {
             applied.lacks_images = true;
             let is_judged = updates.iter().any(|one| one.record.hints().reactions.is_some());
             return if is_judged {
@@ -252,7 +265,7 @@ impl Applier<'_> {
         if self.keeps_literals || deletes.records.iter().all(|(_, record)| record.is_rollback) {
             return Ok(());
         }
-        let columns = self.table.stored_columns(self.session).await?;
+        let columns = self.table.stored_columns();
         let rows = Piece { columns, records: deletes.records.clone() };
         self.table.check_restorable(self.session, &rows).await
     }

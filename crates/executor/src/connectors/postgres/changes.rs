@@ -10,6 +10,7 @@ use ledger::SideEffect;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 
+use super::pipeline::both;
 use super::session::Session;
 use crate::connectors::records::{Fault, invalid, refused};
 
@@ -41,7 +42,11 @@ pub(super) struct Changes {
 
 /// Changed rows by table. The counters may include earlier transactions of the session, so only
 /// the difference of two readings means anything.
-pub(super) struct Counters(BTreeMap<String, Changes>);
+pub(super) struct Counters {
+    tables: BTreeMap<String, Changes>,
+    /// Why they cannot be trusted.
+    uncounted: Option<Fault>,
+}
 
 impl Changes {
     pub(super) fn total(self) -> u64 {
@@ -83,7 +88,6 @@ pub(super) fn side_effects(all: impl IntoIterator<Item = (String, Changes)>) -> 
 impl Counters {
     /// Reads them, within a transaction.
     pub(super) async fn read(session: &Session) -> Result<Self, Fault> {
-        check_counted(session).await?;
         let statement = format!(
             "SELECT {}, sum(s.i)::bigint, sum(s.u)::bigint, sum(s.d)::bigint FROM (SELECT oid, \
              pg_catalog.pg_stat_get_xact_tuples_inserted(oid), \
@@ -100,19 +104,26 @@ impl Counters {
                 Changes { inserted: count(1)?, updated: count(2)?, deleted: count(3)? },
             ))
         };
-        let rows = session.rows(&statement, &[]).await;
-        let counters = rows.and_then(|rows| rows.iter().map(entry).collect());
-        counters.map(Self).map_err(|error| session.fault(&error))
+        let tables = async {
+            let rows = session.rows(&statement, &[]).await;
+            let tables = rows.and_then(|rows| rows.iter().map(entry).collect());
+            tables.map_err(|error| session.fault(&error))
+        };
+        let (uncounted, tables) = both(uncounted(session), tables).await?;
+        Ok(Self { tables, uncounted })
     }
 
-    /// The rows that were changed since these counters were read.
-    pub(super) async fn since(
-        &self,
-        session: &Session,
-    ) -> Result<BTreeMap<String, Changes>, Fault> {
-        let Self(mut changed) = Self::read(session).await?;
+    /// Refuses a transaction whose changes the server does not count.
+    pub(super) fn check(&self) -> Result<(), Fault> {
+        self.uncounted.clone().map_or(Ok(()), Err)
+    }
+
+    /// The rows that were changed since the counters `before` were read.
+    pub(super) fn since(self, before: &Self) -> Result<BTreeMap<String, Changes>, Fault> {
+        before.check().and(self.check())?;
+        let mut changed = self.tables;
         changed.retain(|table, rows| {
-            *rows = rows.beyond(self.0.get(table).copied().unwrap_or_default());
+            *rows = rows.beyond(before.tables.get(table).copied().unwrap_or_default());
             rows.total() > 0
         });
         // TRUNCATE counts no rows, but like all DDL it writes to the catalogue.
@@ -126,30 +137,34 @@ impl Counters {
     }
 }
 
-/// The OIDs of the tables that a relation's rows come from. A view has several if it joins them.
-/// Tables that it only consults, in a condition or for a computed column, are left out.
+/// The OIDs of the tables that a relation's rows come from, each with the names under which it and
+/// its children are counted. A view has several if it joins them. Tables that it only consults, in
+/// a condition or for a computed column, are left out.
 ///
 /// The catalogue does not tell these apart, but a locking clause reaches only the former. Parsing
 /// one locks no rows and needs no privileges. Call this before writing, since the checks of foreign
 /// keys take the same lock.
-pub(super) async fn row_sources(session: &Session, table: &str) -> Result<Vec<String>, Fault> {
+pub(super) async fn row_sources(
+    session: &Session,
+    table: &str,
+) -> Result<BTreeMap<String, Vec<String>>, Fault> {
     let locking = format!("SELECT FROM {table} FOR KEY SHARE");
-    session.parameter_types(&locking).await.map_err(|error| session.fault(&error))?;
     let statement = format!(
-        "{WITH_STORAGE} SELECT id::text FROM stored JOIN pg_catalog.pg_class AS c ON c.oid = id \
+        "{WITH_STORAGE}, below(source, id) AS (\
+         SELECT id, id FROM stored JOIN pg_catalog.pg_class AS c ON c.oid = id \
          WHERE c.relkind <> 'v' AND id IN (SELECT relation FROM pg_catalog.pg_locks \
          WHERE pid = pg_catalog.pg_backend_pid() AND mode = 'RowShareLock') \
          AND NOT EXISTS (SELECT FROM pg_catalog.pg_inherits \
-         WHERE inhrelid = id AND inhparent IN (TABLE stored))"
+         WHERE inhrelid = id AND inhparent IN (TABLE stored)) \
+         UNION SELECT source, inhrelid FROM below JOIN pg_catalog.pg_inherits ON inhparent = id) \
+         SELECT source::text, array_agg(DISTINCT {}) FROM below GROUP BY source",
+        root_name("id")
     );
-    session.texts(&statement, &[(&table, Type::TEXT)]).await
-}
-
-/// The names under which the rows of a table and its children are counted. `table` may be an OID,
-/// as [`row_sources`] returns it.
-pub(super) async fn storage(session: &Session, table: &str) -> Result<Vec<String>, Fault> {
-    let statement = format!("{WITH_STORAGE} SELECT DISTINCT {} FROM stored", root_name("id"));
-    session.texts(&statement, &[(&table, Type::TEXT)]).await
+    let values = [(&table as _, Type::TEXT)];
+    let found = both(session.parameter_types(&locking), session.rows(&statement, &values)).await;
+    let entry = |row: &Row| Ok((row.try_get(0)?, row.try_get(1)?));
+    let sources = found.and_then(|(_, rows)| rows.iter().map(entry).collect());
+    sources.map_err(|error| session.fault(&error))
 }
 
 /// The name under which the rows of a table are counted. `table` is spelled as in a statement.
@@ -158,19 +173,21 @@ pub(super) async fn counted_name(session: &Session, table: &str) -> Result<Strin
     Ok(session.texts(&statement, &[(&table, Type::TEXT)]).await?.pop().unwrap_or_default())
 }
 
-/// Refuses a transaction whose changes the server does not count.
-pub(super) async fn check_counted(session: &Session) -> Result<(), Fault> {
+/// Why the server does not count the changes of this transaction, if it does not.
+pub(super) async fn uncounted(session: &Session) -> Result<Option<Fault>, Fault> {
     let fault = |error: Error| session.fault(&error);
     for row in session.rows(UNCOUNTED, &[]).await.map_err(fault)? {
         if row.try_get::<_, bool>(0).map_err(fault)? {
-            return Err(refused("affected rows cannot be counted while `track_counts` is off"));
+            return Ok(Some(refused(
+                "affected rows cannot be counted while `track_counts` is off",
+            )));
         }
         if let Some(table) = row.try_get::<_, Option<&str>>(1).map_err(fault)? {
             let why = format!("affected rows cannot be counted in the foreign table {table}");
-            return Err(invalid(why));
+            return Ok(Some(invalid(why)));
         }
     }
-    Ok(())
+    Ok(None)
 }
 
 /// An expression for `schema.table` of a relation, or of the table that it is a partition of.

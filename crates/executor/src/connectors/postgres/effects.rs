@@ -6,13 +6,17 @@
 //! Invariant: an attempt writes records only under a row of its own fence, and none under a row
 //! that is done.
 
+use std::sync::Arc;
+
+use futures::future::join;
 use tokio_postgres::Error;
 use tokio_postgres::error::SqlState;
 use tokio_postgres::types::Type;
 use types::{IntentId, LogIndex, PostgresTarget};
 
-use super::session::{Session, Value};
-use super::sql::{Isolation, opening, quoted};
+use super::pipeline::both;
+use super::session::{Session, SessionContext, Value};
+use super::sql::{IS_WRITING, Isolation, opening, quoted};
 use crate::connectors::records::{Fault, refused};
 
 /// What an attempt writes of itself.
@@ -25,45 +29,44 @@ pub(super) struct Effect {
     pub(super) isolation: Isolation,
 }
 
-/// The state of an intent's row once an attempt has tried to write it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum EffectState {
+/// The state of an intent's row once an attempt has tried to write it, with what was read along
+/// with that.
+pub(super) enum EffectState<T> {
     /// It is this attempt's, from its commit on.
-    Ours,
-    /// An attempt wrote the records.
-    Done {
-        /// How many.
-        records: u64,
-    },
+    Ours(T),
+    /// An attempt wrote this many records.
+    Done(u64, Option<T>),
     /// An attempt as new as this one, or newer, has abandoned this one.
     GivenUp,
 }
 
-/// Begins a transaction with the row of the intent in it. Waits for an open transaction that holds
-/// the row.
-pub(super) async fn begin(
-    session: &Session,
-    target: &PostgresTarget,
+/// Begins a transaction with the row of the intent in it, and runs `first` in the same round trip.
+/// Waits for an open transaction that holds the row.
+pub(super) async fn begin<T, F: Future<Output = Result<T, Fault>>>(
+    place: &SessionContext<'_>,
     effect: Effect,
-) -> Result<EffectState, Fault> {
-    let fault = |error: Error| session.fault(&error);
-    session
-        .run(&opening(target, effect.isolation))
-        .await
-        .map_err(|error| session.fault_of_opening(&error))?;
-    match take(session, target, effect).await {
-        Err(error) if is_missing(&error) => {
-            make(session, target, effect.isolation).await.map_err(fault)?;
-            match take(session, target, effect).await {
-                Err(error) if is_missing(&error) => {
-                    let definition = definition(target);
-                    Err(refused(format!("the gate cannot create its table; run: {definition}")))
-                }
-                taken => taken.map_err(fault),
-            }
+    first: impl Fn(Arc<Session>) -> F,
+) -> Result<(Arc<Session>, EffectState<T>), Fault> {
+    let (target, first) = (place.target, &first);
+    let opening = opening(target, effect.isolation);
+    let steps = move |session: Arc<Session>| async move {
+        let (taken, found) = join(take(&session, target, effect), first(session.clone())).await;
+        match taken {
+            Ok(EffectState::Ours(())) => found.map(EffectState::Ours).map(Some),
+            Ok(EffectState::Done(records, _)) => Ok(Some(EffectState::Done(records, found.ok()))),
+            Ok(EffectState::GivenUp) => Ok(Some(EffectState::GivenUp)),
+            Err(error) if error.code() == Some(&SqlState::UNDEFINED_TABLE) => Ok(None),
+            Err(error) => Err(session.fault(&error)),
         }
-        taken => taken.map_err(fault),
+    };
+    match Session::begin(place, &opening, steps).await? {
+        (session, Some(state)) => return Ok((session, state)),
+        (session, None) => make(&session, target).await?,
     }
+    let (session, state) = Session::begin(place, &opening, steps).await?;
+    let missing =
+        || refused(format!("the gate cannot create its table; run: {}", definition(target)));
+    Ok((session, state.ok_or_else(missing)?))
 }
 
 /// Corrects the number of records in the row that this transaction has written.
@@ -83,50 +86,43 @@ async fn take(
     session: &Session,
     target: &PostgresTarget,
     effect: Effect,
-) -> Result<EffectState, Error> {
+) -> Result<EffectState<()>, Error> {
     let table = quoted(&target.effects);
     let state = if effect.records.is_some() { "done" } else { "abandoned" };
     let (intent, fence) = (effect.intent.to_string(), number(effect.fence.0));
     let records = number(effect.records.unwrap_or_default() as u64);
-    let statement = format!(
+    // This is sent before BEGIN is answered. If that failed, the row would be committed alone.
+    let insert = format!(
         "INSERT INTO {table} AS e (intent, fence, state, records, at) \
-         VALUES ($1, $2, $3, $4, now()) ON CONFLICT (intent) DO UPDATE SET fence = \
+         SELECT $1, $2, $3, $4, now() WHERE {IS_WRITING} \
+         ON CONFLICT (intent) DO UPDATE SET fence = \
          excluded.fence, state = excluded.state, records = excluded.records, at = excluded.at \
          WHERE e.state = 'abandoned' AND e.fence < excluded.fence"
     );
     let values: [Value<'_>; 4] =
         [(&intent, Type::TEXT), (&fence, Type::INT8), (&state, Type::TEXT), (&records, Type::INT8)];
-    if session.change(&statement, &values).await? == 1 {
-        return Ok(EffectState::Ours);
-    }
-    let statement = format!("SELECT records FROM {table} WHERE intent = $1 AND state = 'done'");
-    let rows = session.rows(&statement, &[(&intent, Type::TEXT)]).await?;
+    let select = format!("SELECT records FROM {table} WHERE intent = $1 AND state = 'done'");
+    let (inserted, rows) =
+        both(session.change(&insert, &values), session.rows(&select, &values[..1])).await?;
     match rows.first() {
+        _ if inserted == 1 => Ok(EffectState::Ours(())),
         Some(row) => {
             let records: Option<i64> = row.try_get(0)?;
             let records = u64::try_from(records.unwrap_or_default()).unwrap_or_default();
-            Ok(EffectState::Done { records })
+            Ok(EffectState::Done(records, None))
         }
         None => Ok(EffectState::GivenUp),
     }
 }
 
-/// Creates the table if the user may, and begins again. Whether it exists now is seen when it is
-/// used: others may have created it at the same moment.
-async fn make(
-    session: &Session,
-    target: &PostgresTarget,
-    isolation: Isolation,
-) -> Result<(), Error> {
-    session.run("ROLLBACK").await?;
+/// Creates the table if the user may. Whether it exists now is seen when it is used: others may
+/// have created it at the same moment.
+async fn make(session: &Session, target: &PostgresTarget) -> Result<(), Fault> {
+    session.perform("ROLLBACK").await?;
     if let Err(error) = session.run(&definition(target)).await {
         tracing::info!(%error, "the table of effects was not created");
     }
-    session.run(&opening(target, isolation)).await
-}
-
-fn is_missing(error: &Error) -> bool {
-    error.code() == Some(&SqlState::UNDEFINED_TABLE)
+    Ok(())
 }
 
 /// The statement that creates the table.

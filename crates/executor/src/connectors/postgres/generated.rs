@@ -4,6 +4,7 @@
 //! the table's own values. Invariant: they are measured, and any other value counts as an edit.
 
 use std::collections::HashMap;
+use std::sync::atomic::AtomicUsize;
 
 use ledger::TargetRow;
 use serde_json::Value;
@@ -13,15 +14,8 @@ use types::limits::SQL_READ_BYTES_MAX;
 
 use super::images::IMAGE_BYTES_MAX;
 use super::pieces::{Piece, pieces_of};
-use super::sql::quoted;
 use super::stored::{ReadBack, Row, Stored, parse};
 use crate::connectors::records::{Fault, Record};
-
-/// The stored columns on which the user has a privilege. `$1`: the table, `$2`: the privilege.
-const PERMITTED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
-     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
-     AND attgenerated = '' AND attidentity <> 'a' \
-     AND pg_catalog.has_column_privilege(attrelid, attnum, $2::text) ORDER BY attnum";
 
 /// Rows by the positions of their records.
 type Rows = HashMap<usize, Row>;
@@ -32,10 +26,10 @@ impl ReadBack<'_> {
         if records.is_empty() || !self.target.allows(Operation::Insert) {
             return Ok(Rows::new());
         }
-        let readable = self.readable_columns().await?;
+        let readable = self.table.readable_columns();
         let pieces = pieces_of(records.iter().map(|&(at, record)| {
-            let columns = readable.iter().filter(|column| !record.set.0.contains_key(*column));
-            (columns.map(String::as_str).collect(), (at, record))
+            let columns = readable.iter().filter(|column| !record.set.0.contains_key(**column));
+            (columns.copied().collect(), (at, record))
         }));
         self.read(&pieces).await
     }
@@ -60,17 +54,16 @@ impl ReadBack<'_> {
             stored.generated.extend(self.entry(&record.id, &row, &mut bytes));
         }
         if is_incomplete {
-            self.expect_nulls(stored).await?;
+            self.expect_nulls(stored);
         }
         Ok(())
     }
 
     /// In a new row that was not read, any value may be somebody's edit.
-    pub(super) async fn expect_nulls(&self, stored: &mut Stored) -> Result<(), Fault> {
-        for column in self.readable_columns().await? {
+    pub(super) fn expect_nulls(&self, stored: &mut Stored) {
+        for column in self.table.readable_columns() {
             stored.defaults.entry(column).or_insert(Value::Null);
         }
-        Ok(())
     }
 
     /// Reports the other columns that updates have changed, if rows may have been inserted.
@@ -89,8 +82,8 @@ impl ReadBack<'_> {
     /// column finds that out, and is rolled back.
     pub(super) async fn always_rewritten(&self, piece: &Piece<'_>) -> Result<Vec<usize>, Fault> {
         let session = self.session;
-        let mut others = self.permitted_columns("UPDATE").await?;
-        others.retain(|column| !piece.columns.contains(&column.as_str()));
+        let mut others = self.table.columns.names(|one| one.may_update && one.takes_values());
+        others.retain(|column| !piece.columns.contains(column));
         let Some(other) = others.first() else { return Ok(Vec::new()) };
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let (pieces, touch) = (std::slice::from_ref(piece), self.table.rows.touch(other));
@@ -118,25 +111,13 @@ impl ReadBack<'_> {
         Ok(rewritten)
     }
 
-    async fn readable_columns(&self) -> Result<Vec<String>, Fault> {
-        let mut columns = self.permitted_columns("SELECT").await?;
-        columns.retain(|column| !self.target.key_columns().contains(column));
-        Ok(columns)
-    }
-
-    async fn permitted_columns(&self, privilege: &str) -> Result<Vec<String>, Fault> {
-        let table = quoted(&self.target.table);
-        self.session
-            .texts(PERMITTED_COLUMNS, &[(&table, Type::TEXT), (&privilege, Type::TEXT)])
-            .await
-    }
-
     /// Rows that exceed the limit of a read are left out, so that they do not fail the write.
     async fn read(&self, pieces: &[Piece<'_>]) -> Result<Rows, Fault> {
         let (mut rows, mut total) = (Rows::new(), 0);
         for piece in pieces {
-            let mut bytes = 0;
-            let found = self.table.current(self.session, piece, &mut bytes).await;
+            let bytes = AtomicUsize::new(0);
+            let found = self.table.current(self.session, piece, &bytes).await;
+            let bytes = bytes.into_inner();
             total += bytes;
             if bytes > SQL_READ_BYTES_MAX || total > IMAGE_BYTES_MAX {
                 break;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures::TryStreamExt as _;
 use ledger::TargetRow;
@@ -42,21 +43,23 @@ impl Table<'_> {
     }
 }
 
-/// Returns images with the places of their ids, or `None` once they have used up the `room`.
+/// Returns images with the places of their ids, or `None` once the `bytes` that were read exceed
+/// [`IMAGE_BYTES_MAX`].
 pub(super) async fn read(
     session: &Session,
     query: &str,
     values: &[Value<'_>],
-    room: &mut usize,
+    bytes: &AtomicUsize,
 ) -> Result<Option<Vec<(usize, Image)>>, Fault> {
     let reading = async {
         let (mut found, mut rows) = (Vec::new(), pin!(session.stream(query, values).await?));
         while let Some(row) = rows.try_next().await? {
             let image =
                 Image { id: row.try_get(1)?, values: row.try_get(2)?, literals: row.try_get(3)? };
-            let bytes = image.values.len() + image.literals.as_ref().map_or(0, String::len);
-            let Some(left) = room.checked_sub(bytes) else { return Ok(None) };
-            *room = left;
+            let more = image.values.len() + image.literals.as_ref().map_or(0, String::len);
+            if bytes.fetch_add(more, Ordering::Relaxed) + more > IMAGE_BYTES_MAX {
+                return Ok(None);
+            }
             found.push((position(row.try_get(0)?), image));
         }
         Ok::<_, Error>(Some(found))

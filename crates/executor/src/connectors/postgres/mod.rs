@@ -4,7 +4,8 @@
 //! expected, and the writes. Until COMMIT is sent nothing can have happened; if the answer to that
 //! is lost, [`probe`] finds out, or makes it impossible.
 //! A destination may take one SQL statement instead (`statements`), with the same promise.
-//! Invariant: COMMIT is sent at most once in one transaction, and nothing is sent after it.
+//! Invariant: COMMIT is sent at most once in one transaction, and only after every statement before
+//! it has been answered.
 
 pub(crate) mod lexer;
 pub(crate) mod session;
@@ -14,10 +15,14 @@ mod applying;
 mod blame;
 mod call;
 mod changes;
+mod columns;
+mod comparing;
 mod effects;
 mod generated;
 mod images;
+mod login;
 mod pieces;
+mod pipeline;
 mod reactions;
 mod reading;
 mod shortfall;
@@ -29,6 +34,7 @@ mod values;
 mod writing;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -41,12 +47,15 @@ use types::limits::SQL_TRANSACTION_MS_MAX;
 use types::{IntentId, LogIndex, Operation, PostgresTarget, destination};
 
 use self::effects::{Effect, EffectState, begin};
+use self::pipeline::{both, maybe};
 use self::session::Session;
-use self::sql::Isolation;
+use self::side_effects::Reach;
+use self::sql::{Isolation, quoted};
+use self::table::Table;
 use crate::connectors::measurement::{EffectStore, Measurement};
 use crate::connectors::records::{Differences, Fault, Record, check_operations, place, refused};
 use crate::connectors::retry::CallGuard;
-use crate::connectors::{Connector, Order, Outcome, Rows};
+use crate::connectors::{Connector, Order, Outcome, Reader, Rows};
 use crate::context::Context;
 use templates::data::TemplateData;
 
@@ -81,13 +90,14 @@ impl Connector for PostgresTarget {
     fn preview<'a>(
         &'a self,
         context: &'a Context,
-        (namespace, ..): (&'a str, IntentId, &'a TemplateData),
+        Reader { namespace, .. }: Reader<'a>,
         records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
         Box::pin(async move {
             // What nobody may write is not shown either.
             check(self, records)?;
-            let reading = Reading::begin(&SessionContext::of(self, context, namespace)).await?;
+            let reading =
+                Reading::begin(&SessionContext { context, target: self, namespace }).await?;
             Ok(Box::new(reading) as Box<dyn Rows>)
         })
     }
@@ -102,7 +112,7 @@ impl Connector for PostgresTarget {
             if !self.takes_statements {
                 return Ok(None);
             }
-            let place = SessionContext::of(self, context, namespace);
+            let place = SessionContext { context, target: self, namespace };
             statements::preview(&place, &material.payload, measured).await.map(Some)
         })
     }
@@ -113,7 +123,7 @@ impl Connector for PostgresTarget {
         order: &'a Order<'a>,
         wanted: &'a dyn CallGuard,
     ) -> BoxFuture<'a, Outcome> {
-        let place = SessionContext::of(self, context, order.namespace);
+        let place = SessionContext { context, target: self, namespace: order.namespace };
         Box::pin(call::attempt(place, order, context.retries, wanted))
     }
 
@@ -123,7 +133,8 @@ impl Connector for PostgresTarget {
         order: &'a Order<'a>,
         failed: (String, Option<Value>),
     ) -> BoxFuture<'a, Outcome> {
-        Box::pin(call::after(SessionContext::of(self, context, order.namespace), order, failed))
+        let place = SessionContext { context, target: self, namespace: order.namespace };
+        Box::pin(call::after(place, order, failed))
     }
 }
 
@@ -196,11 +207,9 @@ pub async fn execute(
 ) -> Result<Written, Fault> {
     let deadline = Instant::now() + Duration::from_millis(SQL_TRANSACTION_MS_MAX);
     check(place.target, write.records)?;
-    let session = Session::begin(place).await?;
-    let prepared = timeout_at(deadline, prepare(&session, place.target, write, wanted)).await;
-    let mut written = prepared.map_err(|_| refused("the server timed out"))??;
-    finish(&session, place.target, &mut written, write.effects, wanted).await?;
-    session.end().await;
+    let prepared = timeout_at(deadline, Box::pin(prepare(place, write, wanted))).await;
+    let (session, mut written) = prepared.map_err(|_| refused("the server timed out"))??;
+    finish(session, place.target, &mut written, write.effects, wanted).await?;
     // If this fails, those columns count as not restored.
     let measuring = shortfall::rewritten_columns(place, write.records, &written.stored);
     let measured = timeout_at(deadline, Box::pin(measuring)).await;
@@ -218,18 +227,16 @@ pub async fn probe(
     intent: IntentId,
     fence: LogIndex,
 ) -> Result<Probed, Fault> {
-    let session = Session::begin(place).await?;
     let effect = Effect { intent, fence, records: None, isolation: Isolation::ReadCommitted };
-    let probed = match begin(&session, place.target, effect).await? {
-        EffectState::Done { records } => Probed::Done { records },
-        EffectState::GivenUp => Probed::RuledOut,
-        EffectState::Ours => {
-            commit(&session, place.target).await?;
-            Probed::RuledOut
-        }
-    };
-    session.end().await;
-    Ok(probed)
+    let (session, state) = begin(place, effect, |_| async { Ok(()) }).await?;
+    match state {
+        EffectState::Ours(()) => commit(&session, place.target).await?,
+        EffectState::Done(..) | EffectState::GivenUp => session.roll_back().await,
+    }
+    Ok(match state {
+        EffectState::Done(records, _) => Probed::Done { records },
+        EffectState::Ours(()) | EffectState::GivenUp => Probed::RuledOut,
+    })
 }
 
 /// What can be refused without a server.
@@ -261,65 +268,67 @@ fn check(target: &PostgresTarget, records: &[Record]) -> Result<(), Fault> {
 
 /// Everything up to the commit.
 async fn prepare(
-    session: &Session,
-    target: &PostgresTarget,
+    place: &SessionContext<'_>,
     write: &Write<'_>,
     wanted: &dyn CallGuard,
-) -> Result<Written, Fault> {
-    let Write { intent, fence, records, .. } = *write;
+) -> Result<(Arc<Session>, Written), Fault> {
+    let (Write { intent, fence, records, .. }, target) = (*write, place.target);
     let effect =
         Effect { intent, fence, records: Some(records.len()), isolation: Isolation::ReadCommitted };
-    if let Some(written) = begin_once(session, target, effect).await? {
-        // The write is certain, even if its details cannot be found out any more.
-        return Ok(writing::recover(session, target, write, &written).await.unwrap_or(written));
-    }
-    writing::write(session, target, write, wanted).await
+    let describe = move |session: Arc<Session>| async move {
+        both(Table::read(&session, target), Reach::read(&session, &quoted(&target.table))).await
+    };
+    let (session, state) = begin(place, effect, describe).await?;
+    let written = match state {
+        EffectState::Ours((table, reach)) => {
+            writing::write(&session, &table, reach, write, wanted).await?
+        }
+        EffectState::Done(records, described) => {
+            // The write is certain, even if its details cannot be found out any more.
+            let details =
+                described.as_ref().map(|(table, _)| writing::recover(&session, table, write));
+            let details = maybe(details).await.ok().flatten().unwrap_or_default();
+            Written { records, before: true, ..details }
+        }
+        EffectState::GivenUp => return Err(given_up()),
+    };
+    Ok((session, written))
 }
 
-/// Begins the transaction of an attempt; returns the result of an older one that has committed.
-async fn begin_once(
-    session: &Session,
-    target: &PostgresTarget,
-    effect: Effect,
-) -> Result<Option<Written>, Fault> {
-    match begin(session, target, effect).await? {
-        EffectState::Ours => Ok(None),
-        EffectState::Done { records } => {
-            Ok(Some(Written { records, before: true, ..Written::default() }))
-        }
-        EffectState::GivenUp => Err(refused("a newer attempt has abandoned this one")),
-    }
+fn given_up() -> Fault {
+    refused("a newer attempt has abandoned this one")
 }
 
 /// Keeps the effect of a write in the ledger and then commits it, unless an older attempt has. In
 /// this order, no leader can be lost between a write and the images that undo it.
 async fn finish(
-    session: &Session,
+    session: Arc<Session>,
     target: &PostgresTarget,
     written: &mut Written,
     effects: Option<&dyn EffectStore>,
     wanted: &dyn CallGuard,
 ) -> Result<(), Fault> {
     if written.before {
+        session.roll_back().await;
         return Ok(());
     }
     if let Some((effects, measured)) = effects.zip(written.measured.take()) {
         if target.statement_timeout_ms < KEEPING_MS_MAX {
             let longer =
                 format!("SET LOCAL idle_in_transaction_session_timeout = {KEEPING_MS_MAX}");
-            session.run(&longer).await.map_err(|error| session.fault(&error))?;
+            session.perform(&longer).await?;
         }
         effects.keep(*measured).await?;
     }
     if !wanted.starts() {
         return Err(taken_back());
     }
-    commit(session, target).await
+    commit(&session, target).await
 }
 
 /// Runs deferred constraints and triggers now, where a violation is still reported in detail.
 async fn check_constraints(session: &Session) -> Result<(), Fault> {
-    session.run("SET CONSTRAINTS ALL IMMEDIATE").await.map_err(|error| session.fault(&error))
+    session.perform("SET CONSTRAINTS ALL IMMEDIATE").await
 }
 
 fn taken_back() -> Fault {
@@ -329,7 +338,7 @@ fn taken_back() -> Fault {
 /// Sends COMMIT. Only the server's own error proves that it did not.
 async fn commit(session: &Session, target: &PostgresTarget) -> Result<(), Fault> {
     let within = Duration::from_millis(target.statement_timeout_ms.into());
-    let why = match timeout(within, session.run("COMMIT")).await {
+    let why = match timeout(within, session.commit()).await {
         Ok(Ok(())) => return Ok(()),
         Ok(Err(error)) => {
             let severity = error.as_db_error().and_then(|reported| reported.parsed_severity());

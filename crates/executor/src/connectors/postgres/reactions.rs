@@ -5,44 +5,28 @@
 //! is exempt if it is a time that the rollback renews, or if the table overrides what is written.
 
 use std::collections::{BTreeMap, HashMap};
+use std::sync::atomic::AtomicUsize;
 
 use gate::is_same;
 use gate::restore::{Hints, Reaction};
 use serde_json::value::to_raw_value;
 use tokio_postgres::types::Type;
-use tokio_postgres::{Error, Row};
-use types::PostgresTarget;
 
-use super::images::{self, Cell, IMAGE_BYTES_MAX, Image};
-use super::pieces::{Change, pieces, pieces_of};
+use super::images::{self, Cell, Image};
+use super::pieces::{Change, Piece, pieces, pieces_of};
+use super::pipeline::each;
 use super::session::Session;
 use super::sql::Spelling;
 use super::table::Table;
 use crate::connectors::records::{Fault, Fields, Record, refused};
-
-/// The stored columns that the user may read: name, whether anybody can write it, and whether the
-/// user may. `$1`: the table.
-const COLUMNS: &str = "SELECT attname::text, \
-     pg_catalog.pg_column_is_updatable(attrelid, attnum, true), \
-     pg_catalog.has_column_privilege(attrelid, attnum, 'UPDATE') FROM pg_catalog.pg_attribute \
-     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
-     AND attgenerated = '' AND attidentity <> 'a' \
-     AND pg_catalog.has_column_privilege(attrelid, attnum, 'SELECT') ORDER BY attnum";
 
 /// Images by the positions of their records.
 pub(super) type Images = HashMap<usize, Image>;
 
 /// Reads and judges the columns that updates do not set.
 pub(super) struct Reactions<'r> {
-    session: &'r Session,
-    table: &'r Table<'r>,
-    columns: BTreeMap<String, Column>,
-}
-
-struct Column {
-    /// False for what a view computes.
-    is_updatable: bool,
-    is_permitted: bool,
+    pub(super) session: &'r Session,
+    pub(super) table: &'r Table<'r>,
 }
 
 /// What remains to be done after the updates of a rollback.
@@ -64,40 +48,31 @@ struct Suspect {
     follows_writes: bool,
 }
 
-impl<'r> Reactions<'r> {
-    pub(super) async fn new(
-        session: &'r Session,
-        target: &PostgresTarget,
-        table: &'r Table<'r>,
-    ) -> Result<Self, Fault> {
-        let column = |row: &Row| {
-            let column = Column { is_updatable: row.try_get(1)?, is_permitted: row.try_get(2)? };
-            Ok::<(String, Column), Error>((row.try_get(0)?, column))
-        };
-        let rows = session.rows(COLUMNS, &[(&table.rows.table, Type::TEXT)]).await;
-        let columns = rows.and_then(|rows| rows.iter().map(column).collect());
-        let mut columns: BTreeMap<_, _> = columns.map_err(|error| session.fault(&error))?;
-        columns.retain(|name, _| !target.key_columns().contains(name));
-        Ok(Self { session, table, columns })
-    }
-
+impl Reactions<'_> {
     /// Reads the columns that some updates do not write; `None` if they are too large.
     pub(super) async fn read(&self, updates: &[&Change<'_>]) -> Result<Option<Images>, Fault> {
-        let unset = updates.iter().map(|change| {
-            let names = self.columns.keys().map(String::as_str);
-            let unset = names.filter(|name| !change.columns.contains(name));
+        let readable = self.table.readable_columns();
+        let pieces = pieces_of(updates.iter().map(|change| {
+            let unset = readable.iter().copied().filter(|name| !change.columns.contains(name));
             (unset.collect(), (change.at, change.record))
-        });
-        let (mut all, mut room) = (Images::new(), IMAGE_BYTES_MAX);
-        for piece in pieces_of(unset) {
-            let ids: Vec<&str> = piece.records.iter().map(|one| one.1.id.as_str()).collect();
-            let query = self.table.image_query("$1::text[]", &piece.columns);
-            let values = [(&ids as _, Type::TEXT_ARRAY)];
-            let found = images::read(self.session, &query, &values, &mut room);
-            let Some(found) = found.await? else { return Ok(None) };
-            all.extend(found.into_iter().map(|(index, image)| (piece.records[index].0, image)));
-        }
-        Ok(Some(all))
+        }));
+        let bytes = AtomicUsize::new(0);
+        let found =
+            each(pieces.iter().map(|piece| self.read_piece(piece, &bytes)).collect()).await?;
+        let found: Option<Vec<Images>> = found.into_iter().collect();
+        Ok(found.map(|found| found.into_iter().flatten().collect()))
+    }
+
+    async fn read_piece(
+        &self,
+        piece: &Piece<'_>,
+        bytes: &AtomicUsize,
+    ) -> Result<Option<Images>, Fault> {
+        let ids: Vec<&str> = piece.records.iter().map(|one| one.1.id.as_str()).collect();
+        let query = self.table.image_query("$1::text[]", &piece.columns);
+        let found = images::read(self.session, &query, &[(&ids, Type::TEXT_ARRAY)], bytes).await?;
+        let placed = |(index, image): (usize, Image)| (piece.records[index].0, image);
+        Ok(found.map(|found| found.into_iter().map(placed).collect()))
     }
 
     /// Judges the images around the updates of a rollback. It is an error if they have overwritten
@@ -160,7 +135,8 @@ impl<'r> Reactions<'r> {
     ) -> (Vec<Suspect>, Vec<String>) {
         let (mut suspects, mut hidden, mut after) = (Vec::new(), Vec::new(), after.cells());
         for (column, old) in before.cells() {
-            let is_updatable = self.columns.get(&column).is_some_and(|one| one.is_updatable);
+            let is_updatable =
+                self.table.columns.0.get(&column).is_some_and(|one| one.is_updatable);
             let Some(new) = after.remove(&column).filter(|_| is_updatable) else { continue };
             let (is_changed, reaction) = (old != new, reactions.get(&column));
             if is_changed && self.table.spelling(&column) == Spelling::Time && !new.json.is_null() {
@@ -183,7 +159,7 @@ impl<'r> Reactions<'r> {
     }
 
     fn may_write(&self, suspect: &Suspect) -> bool {
-        self.columns.get(&suspect.column).is_some_and(|column| column.is_permitted)
+        self.table.columns.0.get(&suspect.column).is_some_and(|column| column.may_update)
     }
 
     /// What the rows have once the wanted values are written to them, which is then rolled back.
@@ -199,22 +175,16 @@ impl<'r> Reactions<'r> {
         }
         let placed: Vec<_> = records.iter().map(|(at, record)| (*at, record)).collect();
         for piece in pieces(&placed) {
-            session.run("SAVEPOINT trial").await.map_err(|error| session.fault(&error))?;
+            session.perform("SAVEPOINT trial").await?;
             match self.table.update(session, &piece).await {
                 Ok(()) => {
-                    let ids: Vec<&str> =
-                        piece.records.iter().map(|one| one.1.id.as_str()).collect();
-                    let query = self.table.image_query("$1::text[]", &piece.columns);
-                    let (values, mut room) = ([(&ids as _, Type::TEXT_ARRAY)], IMAGE_BYTES_MAX);
-                    let found = images::read(session, &query, &values, &mut room).await?;
-                    let found = found.into_iter().flatten();
-                    tried.extend(found.map(|(index, image)| (piece.records[index].0, image)));
+                    let found = self.read_piece(&piece, &AtomicUsize::new(0)).await?;
+                    tried.extend(found.into_iter().flatten());
                 }
                 Err(Fault::Refused(_)) => {}
                 Err(fault) => return Err(fault),
             }
-            let undone = session.run("ROLLBACK TO trial; RELEASE trial").await;
-            undone.map_err(|error| session.fault(&error))?;
+            session.perform("ROLLBACK TO trial; RELEASE trial").await?;
         }
         Ok(tried)
     }

@@ -3,6 +3,8 @@
 //! Invariant: one [`Reading`] is a consistent snapshot, however many pieces are read.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use futures::future::BoxFuture;
 use gate::restore::TableFacts;
@@ -12,6 +14,7 @@ use types::Operation;
 
 use super::changes::WITH_STORAGE;
 use super::pieces::{Piece, pieces, pieces_of, placed};
+use super::pipeline::{both, each, pipeline};
 use super::session::{Session, SessionContext};
 use super::sql::{quoted, reading};
 use super::table::Table;
@@ -20,9 +23,8 @@ use crate::connectors::records::{Current, Fault, Fields, Record, shows_a_secret}
 
 /// A transaction that reads.
 pub struct Reading<'t> {
-    session: Session,
+    session: Arc<Session>,
     table: Table<'t>,
-    whole_rows: bool,
 }
 
 impl<'t> Reading<'t> {
@@ -31,18 +33,18 @@ impl<'t> Reading<'t> {
     /// # Errors
     /// See [`Fault`]; never a doubt.
     pub async fn begin(place: &SessionContext<'t>) -> Result<Self, Fault> {
-        let session = Session::begin(place).await?;
-        let begun = session.run(&reading(place.target)).await;
-        begun.map_err(|error| session.fault(&error))?;
-        let table = Table::of(&session, place.target).await?;
-        Ok(Self { session, table, whole_rows: place.target.whole_rows })
+        let target = place.target;
+        let describe =
+            move |session: Arc<Session>| async move { Table::read(&session, target).await };
+        let (session, table) = Session::begin(place, &reading(target), describe).await?;
+        Ok(Self { session, table })
     }
 
     /// See [`Table::current`].
     async fn current(
         &self,
         piece: &Piece<'_>,
-        bytes: &mut usize,
+        bytes: &AtomicUsize,
     ) -> Result<Vec<(usize, Fields)>, Fault> {
         let parse = |(at, values): (usize, String)| {
             if self.session.redactor.text(&values) != values {
@@ -61,37 +63,43 @@ impl Rows for Reading<'_> {
     /// [`types::limits::SQL_READ_BYTES_MAX`] bytes in all.
     fn of<'a>(&'a self, records: &'a [Record]) -> BoxFuture<'a, Result<Vec<Current>, Fault>> {
         Box::pin(async move {
-            self.table.check(records)?;
-            let mut all: Vec<Current> = records.iter().map(Current::missing).collect();
-            let mut bytes = 0;
+            let (Self { session, table }, bytes) = (self, AtomicUsize::new(0));
+            table.check(records)?;
             let mut all_pieces = pieces(&placed(records, Operation::Update));
             all_pieces.extend(pieces(&placed(records, Operation::Insert)));
-            let deletes = placed(records, Operation::Delete);
-            if !deletes.is_empty() {
-                let columns = self.table.stored_columns(&self.session).await?;
-                all_pieces.extend(pieces_of(deletes.into_iter().map(|one| (columns.clone(), one))));
+            let (deletes, stored) = (placed(records, Operation::Delete), table.stored_columns());
+            all_pieces.extend(pieces_of(deletes.into_iter().map(|one| (stored.clone(), one))));
+            let digested = all_pieces.iter().filter(|_| table.target.whole_rows);
+            let (found, wholes, literals) = pipeline!(
+                each(all_pieces.iter().map(|piece| self.current(piece, &bytes)).collect()),
+                each(digested.map(|piece| table.whole(session, piece)).collect()),
+                // The write reads these too, but its report is lost with the answer to its COMMIT.
+                each(
+                    all_pieces
+                        .iter()
+                        .map(|piece| table.literals(session, piece, &|_, _| true))
+                        .collect()
+                ),
+            )
+            .await?;
+            let mut all: Vec<Current> = records.iter().map(Current::missing).collect();
+            for (at, values) in found.into_iter().flatten() {
+                (all[at].before, all[at].found) = (values, true);
             }
-            for piece in &all_pieces {
-                for (at, values) in self.current(piece, &mut bytes).await? {
-                    (all[at].before, all[at].found) = (values, true);
-                }
-                if self.whole_rows {
-                    for (at, whole) in self.table.whole(&self.session, piece).await? {
-                        all[at].whole = Some(whole);
-                    }
-                }
+            for (at, whole) in wholes.into_iter().flatten() {
+                all[at].whole = Some(whole);
             }
-            // The write reads these too, but its report is lost with the answer to its COMMIT.
-            for piece in &all_pieces {
-                let known: Vec<_> =
-                    piece.records.iter().map(|one| Some(&all[one.0].before)).collect();
-                let literals = self.table.literals(&self.session, piece, &known).await?;
+            for (piece, literals) in all_pieces.iter().zip(literals) {
                 for (at, record) in &piece.records {
                     all[*at].literals = literals.get(&record.id).map(|row| json!(row).to_string());
                 }
             }
             Ok(all)
         })
+    }
+
+    fn of_last<'a>(&'a self, records: &'a [Record]) -> BoxFuture<'a, Result<Vec<Current>, Fault>> {
+        Box::pin(self.session.roll_back_after(self.of(records)))
     }
 
     fn fields<'a>(
@@ -106,24 +114,17 @@ impl Rows for Reading<'_> {
             let records: Vec<_> = ids.iter().map(|id| Record::naming(id, &[])).collect();
             let wanted =
                 records.iter().enumerate().map(|one| (Vec::from_iter(columns.clone()), one));
-            let (mut all, mut bytes) = (vec![None; ids.len()], 0);
-            for piece in pieces_of(wanted) {
-                for (at, row) in self.current(&piece, &mut bytes).await? {
-                    let value = |(name, column): &(&String, &str)| {
-                        Some(((*name).clone(), row.0.get(*column)?.clone()))
-                    };
-                    all[at] = Some(Fields(named.iter().filter_map(value).collect()));
-                }
+            let (pieces, bytes) = (pieces_of(wanted), AtomicUsize::new(0));
+            let reads = each(pieces.iter().map(|piece| self.current(piece, &bytes)).collect());
+            let mut all = vec![None; ids.len()];
+            for (at, row) in self.session.roll_back_after(reads).await?.into_iter().flatten() {
+                let value = |(name, column): &(&String, &str)| {
+                    Some(((*name).clone(), row.0.get(*column)?.clone()))
+                };
+                all[at] = Some(Fields(named.iter().filter_map(value).collect()));
             }
             Ok(all)
         })
-    }
-
-    fn end<'a>(self: Box<Self>) -> BoxFuture<'a, ()>
-    where
-        Self: 'a,
-    {
-        Box::pin(self.session.end())
     }
 }
 
@@ -137,10 +138,10 @@ pub(crate) async fn table_facts(place: &SessionContext<'_>) -> Result<TableFacts
          WHERE k.contype = 'f') SELECT '' FROM reached JOIN pg_catalog.pg_class AS c \
          ON c.oid = id WHERE c.relkind <> 'v' AND NOT c.relispartition"
     );
-    let session = Session::begin(place).await?;
+    let (session, ()) = Session::begin(place, &reading(place.target), |_| async { Ok(()) }).await?;
     let table = quoted(&place.target.table);
-    let depth = session.texts(&query, &[(&table, Type::TEXT)]).await?.len();
-    let storage = session.texts(&storage, &[(&table, Type::TEXT)]).await?;
-    session.end().await;
-    Ok(TableFacts { depth: u32::try_from(depth).unwrap_or(u32::MAX), storage })
+    let values = [(&table as _, Type::TEXT)];
+    let reads = both(session.texts(&query, &values), session.texts(&storage, &values));
+    let (reached, storage) = session.roll_back_after(reads).await?;
+    Ok(TableFacts { depth: u32::try_from(reached.len()).unwrap_or(u32::MAX), storage })
 }

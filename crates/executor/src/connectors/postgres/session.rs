@@ -1,48 +1,40 @@
-//! Sessions: open connections to a server, with the login done.
+//! Sessions: the use of a connection for one write or read.
 //!
-//! Invariant: a dropped session closes its connection, so that a server that never received COMMIT
-//! never commits.
+//! The statement that ends a transaction also resets the server's session. Nothing is pipelined
+//! behind it, because a pooler may hand the server to another client at that moment.
+//! Invariant: a connection is kept only if that reset was the last thing that it did. Any other is
+//! closed, so that a server that never received COMMIT never commits.
 
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::BytesMut;
-use outbound::{Client, Redactor, Secrets, SendError};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::task::JoinHandle;
+use futures::{TryStreamExt as _, future};
+use outbound::Redactor;
 use tokio::time::timeout;
-use tokio_postgres::config::SslMode;
 use tokio_postgres::error::{DbError, SqlState};
 use tokio_postgres::types::{Format, IsNull, ToSql, Type, to_sql_checked};
-use tokio_postgres::{Config, Error, NoTls, Row, RowStream};
-use types::{PostgresTarget, limits};
+use tokio_postgres::{Error, Row, RowStream};
+use types::{Digest, PostgresTarget, limits};
 
-use crate::connectors::records::{Fault, invalid, refused};
+use super::login::{log_in, of_code, timed_out};
+use super::pipeline::both;
+use crate::connectors::records::{Fault, invalid};
 use crate::context::Context;
-
-/// The `SSLRequest` message: its length, and a version number that does not exist.
-const TLS_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
-/// The server continues with TLS.
-const TLS_GRANTED: u8 = b'S';
-/// How long the end of a session may take.
-const GOODBYE: Duration = Duration::from_secs(1);
+use crate::pool::{PoolKey, Pools, PostgresConnection};
 
 /// A server and what is needed to speak to it.
 #[derive(Clone, Copy)]
 pub struct SessionContext<'a> {
-    /// Checks the address.
-    pub client: &'a Client,
-    /// Has the password.
-    pub secrets: &'a Secrets,
+    /// Has the client, the password and the open connections.
+    pub context: &'a Context,
     /// Which server, which table.
     pub target: &'a PostgresTarget,
     /// Whose secrets may be used.
     pub namespace: &'a str,
-}
-
-impl<'a> SessionContext<'a> {
-    pub(super) fn of(target: &'a PostgresTarget, context: &'a Context, namespace: &'a str) -> Self {
-        Self { client: &context.client, secrets: &context.secrets, target, namespace }
-    }
 }
 
 /// A statement's value and its type.
@@ -73,65 +65,132 @@ impl ToSql for TextParameter<'_> {
     to_sql_checked!();
 }
 
-/// A session; its connection is closed when it is dropped.
+/// A connection while it is in use.
 pub(crate) struct Session {
-    client: Option<tokio_postgres::Client>,
-    connection: JoinHandle<()>,
+    connection: Option<PostgresConnection>,
+    pools: Arc<Pools>,
+    key: PoolKey,
+    /// The number of messages with statements that were sent.
+    sent: AtomicU64,
+    /// The number of the last one that has reset the session.
+    reset_at: AtomicU64,
     /// Knows the password.
     pub(crate) redactor: Redactor,
 }
 
 impl Session {
-    /// Connects and logs in.
-    pub(crate) async fn begin(place: &SessionContext<'_>) -> Result<Self, Fault> {
-        let target = place.target;
-        let mut redactor = Redactor::new();
-        let mut config = Config::new();
-        config.user(&target.user).dbname(&target.database).application_name("quorum-gate");
-        // TLS, if any, is established before this begins.
-        config.ssl_mode(SslMode::Disable);
-        if let Some(password) = &target.password {
-            let (namespace, host) = (place.namespace, &target.host);
-            let password = place.secrets.resolve(password, namespace, host).await;
-            let password = password.map_err(|error| {
+    /// Begins a transaction with the statements in `opening`, and runs `first` in the same round
+    /// trip. If a kept connection turns out to be broken, both are repeated on a new one.
+    ///
+    /// If BEGIN fails, the statements of `first` run outside of a transaction, so they must be
+    /// harmless there.
+    pub(crate) async fn begin<T, F: Future<Output = Result<T, Fault>>>(
+        place: &SessionContext<'_>,
+        opening: &str,
+        first: impl Fn(Arc<Self>) -> F,
+    ) -> Result<(Arc<Self>, T), Fault> {
+        let SessionContext { context: Context { client, secrets, pools, .. }, target, namespace } =
+            *place;
+        let (mut password, mut used) = (None, BTreeMap::new());
+        if let Some(reference) = &target.password {
+            let found = secrets.resolve(reference, namespace, &target.host).await;
+            let found = found.map_err(|error| {
                 tracing::warn!(%error, "secret unavailable");
                 Fault::NotReady { why: error.code().into() }
             })?;
-            redactor.learn(&password);
-            config.password(password.expose());
+            used.insert(reference.clone(), Digest::of(found.expose().as_bytes()));
+            password = Some(found);
         }
-        let within = Duration::from_millis(limits::CONNECT_MS_MAX);
-        let begun = timeout(within, async {
-            let mut stream = place.client.open(&target.host, target.port, within).await?;
-            if target.tls {
-                stream.write_all(&TLS_REQUEST).await.map_err(|error| hung_up(&error))?;
-                // One byte and no more: anything sent with it was not under TLS.
-                let answer = stream.read_u8().await.map_err(|error| hung_up(&error))?;
-                if answer != TLS_GRANTED {
-                    return Err(refused("the server has no TLS, which `tls` requires"));
-                }
-                stream = place.client.secure(stream).await?;
+        let address = format!("{}:{} {}", target.host, target.port, target.tls);
+        // No reset removes the name of a setting, so triggers would find an empty trace context.
+        let is_traced = traces::current().is_some().to_string();
+        let server = [&address, &target.database, &target.user, &is_traced];
+        let key = PoolKey::new(namespace, &server.map(String::as_str), &used);
+        let redactor = || {
+            let mut redactor = Redactor::new();
+            password.iter().for_each(|password| redactor.learn(password));
+            redactor
+        };
+        let session = |connection| {
+            let (pools, key, redactor) = (pools.clone(), key.clone(), redactor());
+            let (connection, sent, reset_at) = (Some(connection), 1.into(), 0.into());
+            Arc::new(Self { connection, pools, key, sent, reset_at, redactor })
+        };
+        if let Some(kept) = pools.postgres.take(&key).map(session) {
+            // A server that has vanished in a failover never answers.
+            let opened = timeout(Duration::from_millis(limits::CONNECT_MS_MAX), kept.open(opening));
+            let opened = async { opened.await.map_err(|_| timed_out())? };
+            match both(opened, first(kept.clone())).await {
+                Err(Fault::Down { .. }) => pools.postgres.discard(&key),
+                begun => return begun.map(|((), found)| (kept.clone(), found)),
             }
-            config.connect_raw(stream, NoTls).await.map_err(|error| no_login(&error, &redactor))
-        });
-        let late = || Fault::Down { why: "no connection: timed out".into() };
-        let (client, connection) = begun.await.map_err(|_| late())??;
-        let connection = tokio::spawn(async move {
-            // Its errors fail every later statement of the session.
-            if let Err(error) = connection.await {
-                tracing::debug!(%error, "a PostgreSQL session failed");
-            }
-        });
-        Ok(Self { client: Some(client), connection, redactor })
+        }
+        let password = password.as_ref().map(|password| password.expose());
+        let new = session(log_in(client, target, password, &redactor()).await?);
+        let ((), found) = both(new.open(opening), first(new.clone())).await?;
+        Ok((new, found))
     }
 
+    /// A standby refuses a transaction that writes as an unsupported feature.
+    async fn open(&self, opening: &str) -> Result<(), Fault> {
+        self.run(opening).await.map_err(|error| match error.as_db_error() {
+            Some(reported) if *reported.code() == SqlState::FEATURE_NOT_SUPPORTED => {
+                of_code(&SqlState::READ_ONLY_SQL_TRANSACTION, self.reported(reported))
+            }
+            _ => self.fault(&error),
+        })
+    }
+
+    /// Sends COMMIT. An error is never that of the reset.
+    pub(super) async fn commit(&self) -> Result<(), Error> {
+        self.end("COMMIT").await
+    }
+
+    /// Ends the transaction. If that fails, closing the connection does.
+    pub(crate) async fn roll_back(&self) {
+        let within = Duration::from_millis(limits::CONNECT_MS_MAX);
+        _ = timeout(within, self.end("ROLLBACK")).await;
+    }
+
+    /// Runs the last step of a transaction, and rolls it back in the same round trip.
+    pub(super) async fn roll_back_after<T>(
+        &self,
+        last: impl Future<Output = Result<T, Fault>>,
+    ) -> Result<T, Fault> {
+        let ended = async { Ok(self.end("ROLLBACK").await.is_ok()) };
+        Ok(both(last, ended).await?.0)
+    }
+
+    async fn end(&self, how: &str) -> Result<(), Error> {
+        let statements = format!("{how}; {}", self.connection().reset);
+        let sending = self.client().simple_query_raw(&statements);
+        let number = self.sent.load(Ordering::Relaxed);
+        let mut answers = pin!(sending.await?);
+        answers.try_next().await?;
+        if answers.try_for_each(|_| future::ok(())).await.is_ok() {
+            self.reset_at.store(number, Ordering::Relaxed);
+        }
+        Ok(())
+    }
+
+    fn connection(&self) -> &PostgresConnection {
+        self.connection.as_ref().expect("only the end of a session takes its connection")
+    }
+
+    /// The client, for one more message.
     fn client(&self) -> &tokio_postgres::Client {
-        self.client.as_ref().expect("only the end of a session takes its client")
+        self.sent.fetch_add(1, Ordering::Relaxed);
+        &self.connection().client
     }
 
     /// Runs statements that take no values.
     pub(crate) async fn run(&self, statements: &str) -> Result<(), Error> {
         self.client().batch_execute(statements).await
+    }
+
+    /// The same, with an error as a fault.
+    pub(super) async fn perform(&self, statements: &str) -> Result<(), Fault> {
+        self.run(statements).await.map_err(|error| self.fault(&error))
     }
 
     /// Runs a statement and counts the rows that it changed.
@@ -197,17 +256,6 @@ impl Session {
         of_code(reported.code(), why)
     }
 
-    /// The same of a transaction that does not begin: a standby refuses a writing one as an
-    /// unsupported feature.
-    pub(super) fn fault_of_opening(&self, error: &Error) -> Fault {
-        match error.as_db_error() {
-            Some(reported) if *reported.code() == SqlState::FEATURE_NOT_SUPPORTED => {
-                of_code(&SqlState::READ_ONLY_SQL_TRANSACTION, self.reported(reported))
-            }
-            _ => self.fault(error),
-        }
-    }
-
     /// The server's message. Its details are left out: they may show rows that were not requested.
     pub(crate) fn reported(&self, error: &DbError) -> String {
         self.redactor.text(error.message())
@@ -220,64 +268,15 @@ impl Session {
             .flatten()
             .any(|text| self.redactor.text(text) != *text)
     }
-
-    /// Closes a session in order.
-    pub(super) async fn end(mut self) {
-        drop(self.client.take());
-        let _ = timeout(GOODBYE, &mut self.connection).await;
-    }
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
-        self.connection.abort();
-    }
-}
-
-/// Errors that a retry may not meet: locks and deadlocks, and a server that starts or is full.
-fn of_code(code: &SqlState, why: String) -> Fault {
-    let class = |class: &str| code.code().starts_with(class);
-    // Connections; resources; the server is stopping or starting.
-    if class("08") || class("53") || class("57P") {
-        return Fault::Down { why };
-    }
-    // A standby, or a server that was one a moment ago, during a failover.
-    if *code == SqlState::READ_ONLY_SQL_TRANSACTION {
-        return Fault::Down { why: format!("the server accepts no writes now: {why}") };
-    }
-    // Serialization and deadlocks.
-    if class("40") || *code == SqlState::LOCK_NOT_AVAILABLE {
-        return Fault::Later { why };
-    }
-    refused(why)
-}
-
-/// Hosts, addresses and users are for the log alone: what is kept is shown to agents.
-fn no_login(error: &Error, redactor: &Redactor) -> Fault {
-    let shown = redactor.text(&error.to_string());
-    let Some(reported) = error.as_db_error() else {
-        tracing::info!(error = shown, "no session with PostgreSQL");
-        return Fault::Down { why: "no connection: connection closed".into() };
-    };
-    let (code, message) = (reported.code().code(), redactor.text(reported.message()));
-    tracing::info!(code, message, "no session with PostgreSQL");
-    let why = format!("PostgreSQL rejected the login (code {code})");
-    of_code(reported.code(), why)
-}
-
-fn hung_up(error: &std::io::Error) -> Fault {
-    tracing::info!(%error, "no session with PostgreSQL");
-    Fault::Down { why: "no connection: connection closed".into() }
-}
-
-impl From<SendError> for Fault {
-    fn from(error: SendError) -> Self {
-        tracing::info!(%error, "no connection to PostgreSQL");
-        match error {
-            SendError::NotSent(_) => refused(error.public()),
-            SendError::NotConnected { .. } | SendError::Lost(_) => {
-                Self::Down { why: error.public() }
-            }
+        let Some(connection) = self.connection.take() else { return };
+        if self.sent.get_mut() == self.reset_at.get_mut() {
+            self.pools.postgres.put(self.key.clone(), connection);
+        } else {
+            connection.driver.abort();
         }
     }
 }

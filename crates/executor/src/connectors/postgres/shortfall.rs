@@ -3,6 +3,7 @@
 //! Invariant: a difference is excused only if the table is seen to cause it on every update.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
 
 use tokio_postgres::types::Type;
 use types::Operation;
@@ -47,7 +48,7 @@ impl ReadBack<'_> {
             return Ok(Vec::new());
         }
         let table = &self.table.rows.table;
-        let sources = row_sources(self.session, table).await?;
+        let sources = Vec::from_iter(row_sources(self.session, table).await?.into_keys());
         self.session
             .texts(HIDDEN_COLUMNS, &[(table, Type::TEXT), (&sources, Type::TEXT_ARRAY)])
             .await
@@ -93,10 +94,10 @@ pub(super) async fn rewritten_columns(
     if samples.is_empty() {
         return Ok(rewritten);
     }
-    let (session, target) = (Session::begin(place).await?, place.target);
-    let begun = session.run(&opening(target, Isolation::ReadCommitted)).await;
-    begun.map_err(|error| session.fault(&error))?;
-    let table = Table::of(&session, target).await?;
+    let target = place.target;
+    let describe = move |session: Arc<Session>| async move { Table::read(&session, target).await };
+    let opening = opening(target, Isolation::ReadCommitted);
+    let (session, table) = Session::begin(place, &opening, describe).await?;
     let rows = ReadBack { session: &session, target, table: &table };
     for piece in &samples {
         table.lock(&session, &piece.records).await?;
@@ -104,7 +105,7 @@ pub(super) async fn rewritten_columns(
             rewritten.push(piece.columns[0].to_owned());
         }
     }
-    session.end().await;
+    session.roll_back().await;
     Ok(rewritten)
 }
 

@@ -5,13 +5,17 @@
 //! Invariant: unless the destination declares its table, no row is deleted but those of records.
 //! A rollback's delete never cascades, whatever the destination declares.
 
+use std::collections::BTreeMap;
+
 use tokio_postgres::types::Type;
 use types::words::counted;
 use types::{Operation, PostgresTarget};
 
-use super::changes::{Changes, Counters, WITH_STORAGE, root_name, row_sources, storage};
+use super::changes::{Changes, WITH_STORAGE, root_name, row_sources};
+use super::pipeline::{maybe, pipeline};
 use super::session::Session;
 use super::sql::quoted;
+use super::table::being_altered;
 use crate::connectors::records::{Fault, Record, refused};
 
 /// How a write to `stored` may reach further: `triggers`, which include rules, `keys` and `view`.
@@ -32,7 +36,7 @@ const COUNTED_NAMES: &str = "SELECT pg_catalog.format('%I.%I', split_part(t, '.'
      split_part(t, '.', 2)) FROM unnest($1::text[]) AS t";
 
 /// How a write to a table may change more than it names.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) struct Reach {
     pub(super) has_triggers: bool,
     has_cascades: bool,
@@ -41,7 +45,6 @@ pub(super) struct Reach {
 
 /// The measurement of one transaction.
 pub(super) struct SideEffects<'s> {
-    session: &'s Session,
     target: &'s PostgresTarget,
     is_view: bool,
     /// The tables in which the records may be stored.
@@ -62,12 +65,17 @@ impl Reach {
         let has = |way: &str| found.iter().any(|one| one == way);
         Ok(Self { has_triggers: has("triggers"), has_cascades: has("keys"), is_view: has("view") })
     }
+
+    /// Checks after a write that no trigger or foreign key was added before it.
+    pub(super) async fn check_unchanged(self, session: &Session, table: &str) -> Result<(), Fault> {
+        if Self::read(session, table).await? == self { Ok(()) } else { Err(being_altered()) }
+    }
 }
 
 impl<'s> SideEffects<'s> {
     /// Prepares to count, unless nothing reacts to a write.
     pub(super) async fn watch(
-        session: &'s Session,
+        session: &Session,
         target: &'s PostgresTarget,
         reach: Reach,
         records: &[Record],
@@ -75,54 +83,37 @@ impl<'s> SideEffects<'s> {
         if !reach.has_triggers && !reach.has_cascades {
             return Ok(None);
         }
-        let [own, declared, detached, protected] = Default::default();
-        let mut watch =
-            Self { session, target, is_view: reach.is_view, own, declared, detached, protected };
-        for source in row_sources(session, &quoted(&target.table)).await? {
-            watch.own.extend(storage(session, &source).await?);
-        }
-        if !target.also_changes.is_empty() {
-            let names = [(&target.also_changes as _, Type::TEXT_ARRAY)];
-            watch.declared = session.texts(COUNTED_NAMES, &names).await?;
-        }
-        if let Some(delete) = records.iter().find(|one| one.operation == Operation::Delete) {
-            watch.detached = referring(session, target, DETACHES).await?;
-            if delete.is_rollback {
-                watch.protected = referring(session, target, CASCADES).await?;
-            }
-        }
-        Ok(Some(watch))
+        let (table, names) =
+            (quoted(&target.table), [(&target.also_changes as _, Type::TEXT_ARRAY)]);
+        let delete = records.iter().find(|one| one.operation == Operation::Delete);
+        let (sources, declared, detached, protected) = pipeline!(
+            row_sources(session, &table),
+            maybe(target.also_changes.first().map(|_| session.texts(COUNTED_NAMES, &names))),
+            maybe(delete.map(|_| referring(session, target, DETACHES))),
+            maybe(
+                delete.filter(|one| one.is_rollback).map(|_| referring(session, target, CASCADES))
+            ),
+        )
+        .await?;
+        let own = sources.into_values().flatten().collect();
+        let [declared, detached, protected] =
+            [declared, detached, protected].map(Option::unwrap_or_default);
+        Ok(Some(Self { target, is_view: reach.is_view, own, declared, detached, protected }))
     }
 
-    /// Reads the counters before a write.
-    pub(super) async fn start(&self) -> Result<Option<Counters>, Fault> {
-        self.unless_optional(Counters::read(self.session).await)
-    }
-
-    /// If the destination permits everything, a write does not need to be counted.
-    fn unless_optional<T>(&self, counted: Result<T, Fault>) -> Result<Option<T>, Fault> {
-        match counted {
-            Err(Fault::Refused(_))
-                if permits_everything(self.target) && self.protected.is_empty() =>
-            {
-                Ok(None)
-            }
-            counted => counted.map(Some).map_err(|fault| advised(fault, &self.protected)),
-        }
-    }
-
-    /// Returns what has changed since [`Self::start`] besides the `written` records, which set this
-    /// many `fields`, if that can be counted. Refuses changes that are out of proportion to them.
-    pub(super) async fn check(
+    /// Returns what has `changed` besides the `written` records, which set this many `fields`, if
+    /// that could be counted. Refuses changes that are out of proportion to them.
+    pub(super) fn check(
         &self,
-        before: Option<Counters>,
+        changed: Result<BTreeMap<String, Changes>, Fault>,
         written: Changes,
         fields: u64,
     ) -> Result<Option<Vec<(String, Changes)>>, Fault> {
-        let Self { session, target, is_view, own, declared, detached, protected } = self;
-        let Some(before) = before else { return Ok(None) };
-        let Some(changed) = self.unless_optional(before.since(session).await)? else {
-            return Ok(None);
+        let Self { target, is_view, own, declared, detached, protected } = self;
+        let changed = match changed {
+            // If the destination permits everything, a write does not need to be counted.
+            Err(_) if permits_everything(target) && protected.is_empty() => return Ok(None),
+            counted => counted.map_err(|fault| advised(fault, protected))?,
         };
         let is_declared = |table: &String| permits_everything(target) || declared.contains(table);
         let mut changed = Vec::from_iter(changed);

@@ -16,33 +16,13 @@ const SPELLING: &str = "SET LOCAL TimeZone = 'UTC'; SET LOCAL DateStyle = 'ISO, 
 /// SQL that users wrote means what it means in their own sessions, for example in `current_date`.
 pub(crate) const DATABASE_TIME_ZONE: &str = "SET LOCAL TimeZone TO DEFAULT";
 
-/// The columns of a table: name, type with its length, type without, whether it is generated, and
-/// the name of its [`Spelling`]. Domains and arrays are followed to their base types.
-pub(super) const COLUMNS: &str = "SELECT a.attname::text, \
-     pg_catalog.format_type(a.atttypid, a.atttypmod), pg_catalog.format_type(a.atttypid, -1), \
-     a.attgenerated <> '', (WITH RECURSIVE parts(id) AS (SELECT a.atttypid UNION \
-     SELECT CASE y.typtype WHEN 'd' THEN y.typbasetype ELSE y.typelem END FROM parts \
-     JOIN pg_catalog.pg_type AS y ON y.oid = id WHERE y.typtype = 'd' OR y.typcategory = 'A') \
-     SELECT CASE WHEN bool_or(id = 'pg_catalog.json'::regtype OR y.typtype = 'c' \
-     OR id <> 'pg_catalog.jsonb'::regtype AND EXISTS (SELECT FROM pg_catalog.pg_cast \
-     WHERE castsource = id AND casttarget = 'pg_catalog.json'::regtype)) \
-     OR bool_or(y.typcategory = 'A') AND bool_or(id = 'pg_catalog.jsonb'::regtype) THEN 'opaque' \
-     WHEN bool_or(y.typcategory = 'A') THEN 'array' \
-     WHEN bool_or(id = 'pg_catalog.jsonb'::regtype) THEN 'jsonb' \
-     WHEN bool_or(y.typcategory = 'D') THEN 'time' ELSE 'plain' END \
-     FROM parts JOIN pg_catalog.pg_type AS y ON y.oid = id) \
-     FROM pg_catalog.pg_attribute AS a \
-     WHERE a.attrelid = $1::text::regclass AND a.attnum > 0 AND NOT a.attisdropped";
-
 /// The columns of a table that the user may read. `$1`: the table.
 pub(crate) const READABLE_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
      WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
      AND pg_catalog.has_column_privilege(attrelid, attnum, 'SELECT')";
 
-/// The columns that a row is restored from: all but the generated ones. `$1`: the table.
-pub(super) const STORED_COLUMNS: &str = "SELECT attname::text FROM pg_catalog.pg_attribute \
-     WHERE attrelid = $1::text::regclass AND attnum > 0 AND NOT attisdropped \
-     AND attgenerated = '' ORDER BY attname";
+/// A condition that is true only within a transaction that [`opening`] has begun.
+pub(super) const IS_WRITING: &str = "pg_catalog.current_setting('gate.writing', true) = 'on'";
 
 /// What a transaction that writes sees of concurrent ones.
 #[derive(Clone, Copy)]
@@ -61,7 +41,8 @@ pub(super) fn opening(target: &PostgresTarget, isolation: Isolation) -> String {
     };
     let trace = traces::current().map(|trace| format!("SET LOCAL gate.traceparent = '{trace}'; "));
     format!(
-        "BEGIN ISOLATION LEVEL {level} READ WRITE; {}; {SPELLING}; {}\
+        "BEGIN ISOLATION LEVEL {level} READ WRITE; SET LOCAL gate.writing = 'on'; \
+         {}; {SPELLING}; {}\
          SELECT set_config('synchronous_commit', 'on', true) \
          WHERE current_setting('synchronous_commit') = 'off'",
         limits(target),

@@ -4,6 +4,7 @@
 //! for somebody else's edit.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::atomic::AtomicUsize;
 
 use gate::is_same;
 use gate::restore::RecordValues;
@@ -13,6 +14,7 @@ use types::limits::KEPT_AS_BYTES_MAX;
 use types::{IntentId, Operation, PostgresTarget};
 
 use super::pieces::{Piece, pieces};
+use super::pipeline::{both, each};
 use super::session::Session;
 use super::sql::quoted;
 use super::table::Table;
@@ -36,6 +38,7 @@ pub struct Stored {
 }
 
 /// Reads rows after a write.
+#[derive(Clone, Copy)]
 pub(super) struct ReadBack<'a> {
     pub(super) session: &'a Session,
     pub(super) target: &'a PostgresTarget,
@@ -78,11 +81,12 @@ impl ReadBack<'_> {
 
     /// Reads the values that are about to be lost, where JSON does not express them.
     pub(super) async fn literals(&self, pieces: &[Piece<'_>]) -> Result<Vec<RecordValues>, Fault> {
-        let mut rows: BTreeMap<String, Row> = BTreeMap::new();
-        for piece in pieces {
-            let known: Vec<_> = piece.records.iter().map(|one| one.1.expected.as_ref()).collect();
-            rows.extend(self.table.literals(self.session, piece, &known).await?);
-        }
+        let may_need = |record: &Record, column: &str| {
+            self.table.may_need_literal(record.expected.as_ref(), column)
+        };
+        let reads = pieces.iter().map(|piece| self.table.literals(self.session, piece, &may_need));
+        let rows: BTreeMap<String, Row> =
+            each(reads.collect()).await?.into_iter().flatten().collect();
         let mut bytes = 0;
         Ok(rows.iter().filter_map(|(id, fields)| self.entry(id, fields, &mut bytes)).collect())
     }
@@ -111,7 +115,7 @@ impl ReadBack<'_> {
         let differing = self.differing(&untouched).await?;
         let mut stored = self.stored(&untouched, &differing, &Differences::default()).await?;
         if untouched.len() < records.len() && self.target.allows(Operation::Insert) {
-            self.expect_nulls(&mut stored).await?;
+            self.expect_nulls(&mut stored);
         }
         Ok(stored)
     }
@@ -167,25 +171,31 @@ impl ReadBack<'_> {
         &self,
         records: &[(usize, &Record)],
     ) -> Result<HashMap<usize, Row>, Fault> {
-        let by_position: HashMap<usize, &Record> = records.iter().copied().collect();
-        let mut rows = HashMap::with_capacity(records.len());
-        for piece in pieces(records) {
-            let known: Vec<_> =
-                piece.records.iter().map(|one| one.1.is_rollback.then_some(&one.1.set)).collect();
-            let literals = self.table.literals(self.session, &piece, &known).await?;
-            for (at, text) in self.table.current(self.session, &piece, &mut 0).await? {
-                let record = by_position[&at];
-                let (sent, hints) = (record.set.values(), record.hints());
-                let differs = |(field, value): &(String, Value)| {
-                    let wanted = hints.literals.get(field).map(String::as_str);
-                    let found = literals.get(&record.id).and_then(|row| row.get(field)?.as_str());
-                    sent.get(field).is_some_and(|sent| !is_same(sent, value))
-                        || (wanted.is_some() || value.is_null()) && wanted != found
-                };
-                rows.insert(at, parse(&text).into_iter().filter(differs).collect());
-            }
-        }
-        Ok(rows)
+        let pieces = pieces(records);
+        let reads = pieces.iter().map(|piece| self.differing_in(piece));
+        Ok(each(reads.collect()).await?.into_iter().flatten().collect())
+    }
+
+    async fn differing_in(&self, piece: &Piece<'_>) -> Result<Vec<(usize, Row)>, Fault> {
+        let (Self { session, table, .. }, bytes) = (*self, AtomicUsize::new(0));
+        let may_need = |record: &Record, column: &str| {
+            table.may_need_literal(record.is_rollback.then_some(&record.set), column)
+        };
+        let literals = table.literals(session, piece, &may_need);
+        let (literals, rows) = both(literals, table.current(session, piece, &bytes)).await?;
+        let by_position: HashMap<usize, &Record> = piece.records.iter().copied().collect();
+        let differing = rows.into_iter().map(|(at, text)| {
+            let record = by_position[&at];
+            let (sent, hints) = (record.set.values(), record.hints());
+            let differs = |(field, value): &(String, Value)| {
+                let wanted = hints.literals.get(field).map(String::as_str);
+                let found = literals.get(&record.id).and_then(|row| row.get(field)?.as_str());
+                sent.get(field).is_some_and(|sent| !is_same(sent, value))
+                    || (wanted.is_some() || value.is_null()) && wanted != found
+            };
+            (at, parse(&text).into_iter().filter(differs).collect())
+        });
+        Ok(differing.collect())
     }
 }
 

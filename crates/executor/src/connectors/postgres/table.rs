@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::pin::pin;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures::TryStreamExt as _;
 use serde_json::{Map, Value as Json};
@@ -13,61 +14,55 @@ use types::limits::SQL_READ_BYTES_MAX;
 use types::{Digest, PostgresTarget};
 
 use super::blame::FailedStatement;
+use super::columns::Columns;
 use super::pieces::Piece;
+use super::pipeline::each;
 use super::session::{Session, Value};
-use super::sql::{COLUMNS, KeyColumn, Rows, STORED_COLUMNS, Spelling, misfit, name, quoted};
+use super::sql::{KeyColumn, Rows, Spelling, misfit, name, quoted};
 use super::{Differing, values};
-use crate::connectors::records::{Differences, Fault, Fields, Record, only_alike, place, refused};
+use crate::connectors::records::{Fault, Fields, Record, only_alike, place, refused};
 
 const ROWS_SKIPPED: &str = "a trigger or a policy of the table left rows unchanged";
 
 /// A table, its key and the types of its columns.
 pub(super) struct Table<'t> {
-    target: &'t PostgresTarget,
+    pub(super) target: &'t PostgresTarget,
     pub(super) rows: Rows,
-    /// By column.
-    types: BTreeMap<String, String>,
-    spellings: BTreeMap<String, Spelling>,
+    pub(super) columns: Columns,
 }
 
 impl<'t> Table<'t> {
     /// Reads the catalogue, within a transaction.
-    pub(super) async fn of(session: &Session, target: &'t PostgresTarget) -> Result<Self, Fault> {
-        let table = quoted(&target.table);
-        let columns = session.rows(COLUMNS, &[(&table, Type::TEXT)]).await;
-        let (mut types, mut spellings, mut keys) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        for row in columns.map_err(|error| session.fault(&error))? {
-            let mut read = || {
-                let column: String = row.try_get(0)?;
-                let (kind, is_generated) = (row.try_get(2)?, row.try_get(3)?);
-                keys.insert(column.clone(), KeyColumn { name: name(&column), kind, is_generated });
-                spellings.insert(column.clone(), Spelling::from_name(row.try_get(4)?));
-                types.insert(column, row.try_get(1)?);
-                Ok(())
-            };
-            read().map_err(|error| session.fault(&error))?;
-        }
+    pub(super) async fn read(session: &Session, target: &'t PostgresTarget) -> Result<Self, Fault> {
+        Self::new(target, Columns::read(session, &quoted(&target.table)).await?)
+    }
+
+    pub(super) fn new(target: &'t PostgresTarget, columns: Columns) -> Result<Self, Fault> {
         let key = target.key_columns().iter().map(|column| {
-            keys.remove(column)
-                .ok_or_else(|| refused(format!("{} has no column `{column}`", target.table)))
+            let found = columns.0.get(column);
+            let found = found
+                .ok_or_else(|| refused(format!("{} has no column `{column}`", target.table)))?;
+            let (kind, is_generated) = (found.bare_kind.clone(), found.is_generated);
+            Ok(KeyColumn { name: name(column), kind, is_generated })
         });
-        let rows = Rows::new(table, key.collect::<Result<_, _>>()?);
-        Ok(Self { target, rows, types, spellings })
+        let rows = Rows::new(quoted(&target.table), key.collect::<Result<_, Fault>>()?);
+        Ok(Self { target, rows, columns })
+    }
+
+    /// Checks that it still has the same columns, which nobody can alter once a row is locked.
+    pub(super) async fn check_unaltered(&self, session: &Session) -> Result<(), Fault> {
+        let columns = Columns::read(session, &self.rows.table).await?;
+        if columns == self.columns { Ok(()) } else { Err(being_altered()) }
     }
 
     pub(super) fn spelling(&self, column: &str) -> Spelling {
-        self.spellings.get(column).copied().unwrap_or(Spelling::Plain)
-    }
-
-    /// The type of a column, if the table has it.
-    pub(super) fn kind(&self, column: &str) -> Option<&str> {
-        self.types.get(column).map(String::as_str)
+        self.columns.0.get(column).map_or(Spelling::Plain, |column| column.spelling)
     }
 
     /// The column of this name, or else the only one that has it in another letter case.
     pub(super) fn column_like(&self, name: &str) -> Option<&str> {
-        let found = self.types.get_key_value(name).or_else(|| only_alike(&self.types, name));
+        let found =
+            self.columns.0.get_key_value(name).or_else(|| only_alike(&self.columns.0, name));
         found.map(|(column, _)| column.as_str())
     }
 
@@ -75,7 +70,7 @@ impl<'t> Table<'t> {
     pub(super) fn check(&self, records: &[Record]) -> Result<(), Fault> {
         for (at, record) in records.iter().enumerate() {
             let mut columns = record.set.0.keys();
-            if let Some(column) = columns.find(|column| !self.types.contains_key(*column)) {
+            if let Some(column) = columns.find(|column| !self.columns.0.contains_key(*column)) {
                 let table = &self.target.table;
                 let why = format!("{}: {table} has no column `{column}`", place(at, record));
                 return Err(refused(why));
@@ -119,19 +114,18 @@ impl<'t> Table<'t> {
     }
 
     /// The columns that a deleted row is restored from, apart from its key.
-    pub(super) async fn stored_columns(&self, session: &Session) -> Result<Vec<&str>, Fault> {
-        let rows = session.rows(STORED_COLUMNS, &[(&self.rows.table, Type::TEXT)]).await;
-        let mut columns = Vec::new();
-        for row in rows.map_err(|error| session.fault(&error))? {
-            let column: &str = row.try_get(0).map_err(|error| session.fault(&error))?;
-            let Some((column, _)) = self.types.get_key_value(column) else {
-                return Err(Fault::Later { why: "the table is being altered".into() });
-            };
-            if !self.target.key_columns().contains(column) {
-                columns.push(column.as_str());
-            }
-        }
-        Ok(columns)
+    pub(super) fn stored_columns(&self) -> Vec<&str> {
+        let stored = self.columns.0.iter().filter(|(name, column)| {
+            !column.is_generated && !self.target.key_columns().contains(name)
+        });
+        stored.map(|(name, _)| name.as_str()).collect()
+    }
+
+    /// The columns apart from the key that the user may read, and that anybody could set.
+    pub(super) fn readable_columns(&self) -> Vec<&str> {
+        let mut names = self.columns.names(|column| column.may_read && column.takes_values());
+        names.retain(|name| self.target.key_columns().iter().all(|key| key != name));
+        names
     }
 
     /// The current values of the columns that a piece touches, by place; missing rows are left out.
@@ -140,7 +134,7 @@ impl<'t> Table<'t> {
         &self,
         session: &Session,
         piece: &Piece<'_>,
-        bytes: &mut usize,
+        bytes: &AtomicUsize,
     ) -> Result<Vec<(usize, String)>, Fault> {
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let statement = self.rows.current(&piece.columns);
@@ -149,8 +143,9 @@ impl<'t> Table<'t> {
             let mut rows = pin!(session.stream(&statement, &[(&ids, Type::TEXT_ARRAY)]).await?);
             while let Some(row) = rows.try_next().await? {
                 let (at, values) = (position(row.try_get(0)?), row.try_get::<_, String>(1)?);
-                *bytes += values.len();
-                if *bytes > SQL_READ_BYTES_MAX {
+                if bytes.fetch_add(values.len(), Ordering::Relaxed) + values.len()
+                    > SQL_READ_BYTES_MAX
+                {
                     return Ok(Err(piece.records[at]));
                 }
                 found.push((piece.records[at].0, values));
@@ -171,33 +166,37 @@ impl<'t> Table<'t> {
         }
     }
 
+    /// Whether a value among the `known` fields of a row may be one that JSON does not express.
+    pub(super) fn may_need_literal(&self, known: Option<&Fields>, column: &str) -> bool {
+        let value = known.and_then(|fields| fields.0.get(column));
+        value.is_some_and(|value| self.spelling(column) != Spelling::Jsonb || value.get() == "null")
+    }
+
     /// The SQL text of the values of a piece that JSON does not express, by id and column. It reads
-    /// only those among the `known` fields of each of the piece's records that may need it.
+    /// only the columns of each record for which `may_need` is true.
     pub(super) async fn literals(
         &self,
         session: &Session,
         piece: &Piece<'_>,
-        known: &[Option<&Fields>],
+        may_need: &(dyn Fn(&Record, &str) -> bool + Sync),
     ) -> Result<BTreeMap<String, Map<String, Json>>, Fault> {
-        let mut rows: BTreeMap<String, Map<String, Json>> = BTreeMap::new();
+        let mut reads = Vec::new();
         for &column in &piece.columns {
-            let spelling = self.spelling(column);
-            let Some(literal) = spelling.literal(column) else { continue };
-            let mut ids: Vec<&str> = Vec::new();
-            for (index, (_, record)) in piece.records.iter().enumerate() {
-                let value = known[index].and_then(|fields| fields.0.get(column));
-                if value.is_some_and(|value| spelling != Spelling::Jsonb || value.get() == "null") {
-                    ids.push(&record.id);
-                }
+            let Some(literal) = self.spelling(column).literal(column) else { continue };
+            let records = piece.records.iter().filter(|(_, record)| may_need(record, column));
+            let ids: Vec<&str> = records.map(|(_, record)| record.id.as_str()).collect();
+            if !ids.is_empty() {
+                reads.push(async move {
+                    let query = self.rows.literals(&literal);
+                    let pairs = session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await?;
+                    Ok::<_, Fault>((column, pairs))
+                });
             }
-            if ids.is_empty() {
-                continue;
-            }
-            let query = self.rows.literals(&literal);
-            for pair in session.texts(&query, &[(&ids, Type::TEXT_ARRAY)]).await? {
-                if let Ok((id, text)) = serde_json::from_str::<(String, Json)>(&pair) {
-                    rows.entry(id).or_default().insert(column.to_owned(), text);
-                }
+        }
+        let mut rows: BTreeMap<String, Map<String, Json>> = BTreeMap::new();
+        for (column, pairs) in each(reads).await? {
+            for (id, text) in pairs.iter().filter_map(|pair| serde_json::from_str(pair).ok()) {
+                rows.entry(id).or_default().insert(column.to_owned(), text);
             }
         }
         Ok(rows)
@@ -210,23 +209,26 @@ impl<'t> Table<'t> {
         piece: &Piece<'_>,
     ) -> Result<Vec<(usize, Digest)>, Fault> {
         let columns: Vec<&str> = match self.target.columns.as_slice() {
-            [] => self.types.keys().map(String::as_str).collect(),
+            [] => self.columns.0.keys().map(String::as_str).collect(),
             some => some.iter().map(String::as_str).collect(),
         };
         let all = Piece { columns, records: piece.records.clone() };
         // None of these values is kept.
-        let found = self.current(session, &all, &mut 0).await?;
+        let found = self.current(session, &all, &AtomicUsize::new(0)).await?;
         Ok(found.into_iter().map(|(at, text)| (at, Digest::of(text.as_bytes()))).collect())
     }
 
     /// Compares the rows of a piece with what is expected of them; returns the columns that differ,
-    /// by place in the piece.
+    /// by the places of their records.
     pub(super) async fn differing(
         &self,
         session: &Session,
         piece: &Piece<'_>,
-        (differences, differing): (&mut Differences, Differing),
-    ) -> Result<HashMap<usize, Vec<String>>, Fault> {
+        differing: Differing,
+    ) -> Result<BTreeMap<usize, Vec<String>>, Fault> {
+        if piece.records.iter().all(|(_, record)| record.expected.is_none()) {
+            return Ok(BTreeMap::new());
+        }
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let mut columns = self.typed(piece);
         // These cannot be converted back from JSON, so they are compared as JSON.
@@ -241,20 +243,22 @@ impl<'t> Table<'t> {
         // Only a rollback leaves what differs, and expects what was written, in its spelling then.
         let statement = self.rows.differing(&columns, differing == Differing::Leave);
         let rows = session.rows(&statement, &values).await;
-        let mut found: HashMap<usize, Vec<String>> = HashMap::new();
+        let mut found: BTreeMap<usize, Vec<String>> = BTreeMap::new();
         for row in rows.map_err(|error| session.fault(&error))? {
             let read = || Ok((row.try_get(0)?, row.try_get(1)?));
             let (at, field): (i64, String) = read().map_err(|error| session.fault(&error))?;
-            let at = position(at);
-            differences.add(&piece.records[at].1.id, &field);
-            found.entry(at).or_default().push(field);
+            found.entry(piece.records[position(at)].0).or_default().push(field);
         }
         Ok(found)
     }
 
     /// The columns of a piece with their types.
     pub(super) fn typed<'c>(&'c self, piece: &Piece<'c>) -> Vec<(&'c str, &'c str)> {
-        piece.columns.iter().map(|column| (*column, self.types[*column].as_str())).collect()
+        piece
+            .columns
+            .iter()
+            .map(|column| (*column, self.columns.0[*column].kind.as_str()))
+            .collect()
     }
 
     /// Writes a piece, whose rows are locked.
@@ -346,13 +350,17 @@ impl<'t> Table<'t> {
         let read = || Ok((row.try_get(0)?, row.try_get(1)?));
         let (at, field): (i64, String) = read().map_err(|error| session.fault(&error))?;
         let (at, record) = piece.records[position(at)];
-        let kind = &self.types[&field];
+        let kind = &self.columns.0[&field].kind;
         let loses = match values::is_zoneless(kind) {
             true => "would drop the zone of a time: write it in UTC",
             false => "would round the number",
         };
         Err(refused(format!("{}, `{field}`: {kind} {loses}", place(at, record))))
     }
+}
+
+pub(super) fn being_altered() -> Fault {
+    Fault::Later { why: "the table is being altered".into() }
 }
 
 /// Locks rows and notes which ids have one; stops at a row or an id that occurs twice, and returns

@@ -1,8 +1,11 @@
-//! One attempt at an intent: all its records are read, and then written in their order.
+//! One attempt at an intent: all its records are read, and then written. The writes start in
+//! their order, and overlap only if the destination permits that.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
+use futures::FutureExt as _;
+use parking_lot::Mutex;
 use serde_json::Value;
 use templates::data::TemplateData;
 use tokio::time::sleep;
@@ -20,7 +23,7 @@ use crate::connectors::measurement::{Measurement, too_many_reactions};
 use crate::connectors::records::{Differences, Fault, Record, expect, place, records};
 use crate::connectors::request::Rendered;
 use crate::connectors::retry::{CallGuard, RetryPolicy, Steps};
-use crate::connectors::{Order, Outcome, failed, short};
+use crate::connectors::{Order, Outcome, Reader, failed, short};
 use crate::context::Context;
 use crate::expected::Expected;
 
@@ -35,8 +38,8 @@ pub(super) async fn execute(
     order: &Order<'_>,
     wanted: &dyn CallGuard,
 ) -> Outcome {
-    let Context { client, secrets, retries, .. } = context;
-    let Order { namespace, intent, attempt, material, expected, account, .. } = *order;
+    let retries = &context.retries;
+    let Order { namespace, intent, attempt, material, expected, account, slots, .. } = *order;
     let before = earlier(account);
     // What earlier claims wrote stays known, however little this one achieves.
     let nothing_done = |why: String| Outcome::Failed {
@@ -52,8 +55,8 @@ pub(super) async fn execute(
         // What an earlier claim wrote may become visible only now.
         sleep(Duration::from_millis(u64::from(target.reads_late_ms))).await;
     }
-    let reading =
-        Reading::for_write(RestContext { client, secrets, target, namespace, intent, material });
+    let reader = Reader { namespace, intent, material, slots };
+    let reading = Reading::for_write(RestContext { context, target, reader });
     let seen = match reading.look_with(&records, *retries, wanted).await {
         Ok(seen) => seen,
         Err(Fault::NotReady { why } | Fault::NoSecret { why }) => return Outcome::NotReady { why },
@@ -176,13 +179,10 @@ impl Writing<'_> {
         Ok(())
     }
 
-    async fn ended(
-        &self,
-        records: &[Record],
-        seen: Vec<FetchedRecord>,
-        mut tally: Tally,
-    ) -> Outcome {
-        let stopped = self.write_all(records, seen, &mut tally).await.err();
+    async fn ended(&self, records: &[Record], seen: Vec<FetchedRecord>, tally: Tally) -> Outcome {
+        let tally = Mutex::new(tally);
+        let stopped = self.write_all(records, seen, &tally).await.err();
+        let mut tally = tally.into_inner();
         if let Some(effects) = self.order.effects.filter(|_| !tally.images.is_empty()) {
             let rows = std::mem::take(&mut tally.images);
             let mut measured = Measurement { rows, continues: true, ..Measurement::default() };
@@ -199,25 +199,42 @@ impl Writing<'_> {
         &self,
         records: &[Record],
         seen: Vec<FetchedRecord>,
-        tally: &mut Tally,
+        tally: &Mutex<Tally>,
     ) -> Result<(), Stopped> {
         let at_a_time = self.at_a_time();
         // Where no version is sure to detect a stale write, and there were others to read, the
         // record is read again right before it.
         let looks_again = !self.target.has_versions && records.len() > at_a_time;
-        let mut seen = seen.into_iter();
+        let (mut seen, mut writes) = (seen.into_iter(), Vec::new());
         for (number, records) in records.chunks(at_a_time).enumerate() {
             let seen: Vec<FetchedRecord> = seen.by_ref().take(records.len()).collect();
-            let mut chunk = Chunk { first: number * at_a_time, records, seen };
-            let has_more = !self.open(&chunk, tally).is_empty();
-            if has_more && looks_again {
-                chunk.seen = self.look(records).await?;
-            }
-            if has_more {
-                self.write(chunk, tally).await?;
-            }
+            writes.push(Chunk { first: number * at_a_time, records, seen });
         }
-        Ok(())
+        let mut writes = writes.into_iter();
+        // The first write goes alone: it may show that the intent has drifted, or that the target
+        // refuses all records.
+        while !(self.target.writes_in_parallel && self.steps.have_started()) {
+            let Some(chunk) = writes.next() else { return Ok(()) };
+            self.write_open(chunk, looks_again, tally).await?;
+        }
+        let next = || Some(self.write_open(writes.next()?, looks_again, tally).boxed());
+        self.order.slots.side_by_side(next).await.map(drop)
+    }
+
+    /// Writes some records, unless nothing of them is open.
+    async fn write_open(
+        &self,
+        mut chunk: Chunk<'_>,
+        looks_again: bool,
+        tally: &Mutex<Tally>,
+    ) -> Result<(), Stopped> {
+        if self.open(&chunk, &mut tally.lock()).is_empty() {
+            return Ok(());
+        }
+        if looks_again {
+            chunk.seen = self.look(chunk.records).await?;
+        }
+        self.write(chunk, tally).await
     }
 
     async fn look(&self, records: &[Record]) -> Result<Vec<FetchedRecord>, Stopped> {
@@ -225,12 +242,12 @@ impl Writing<'_> {
     }
 
     /// Writes the open fields of some records, until none is left or the target refuses them.
-    async fn write(&self, mut chunk: Chunk<'_>, tally: &mut Tally) -> Result<(), Stopped> {
+    async fn write(&self, mut chunk: Chunk<'_>, tally: &Mutex<Tally>) -> Result<(), Stopped> {
         let mut last = WriteResponse::Changed;
         let mut refused_version = None;
         for tries in 0..REST_TRIES_MAX {
-            let open = self.open(&chunk, tally);
-            if self.order.attempt == 1 && !self.leaves && tally.is_untouched_and_changed() {
+            let open = self.open(&chunk, &mut tally.lock());
+            if self.order.attempt == 1 && !self.leaves && tally.lock().is_untouched_and_changed() {
                 return Err(Stopped::ForGood("somebody changed a record meanwhile".into()));
             }
             if open.is_empty() {
@@ -267,6 +284,7 @@ impl Writing<'_> {
             );
             return Err(Stopped::ForNow(why));
         }
+        let tally = &mut *tally.lock();
         for (at, _) in self.open(&chunk, tally) {
             tally.set(chunk.first + at, State::Refused);
         }

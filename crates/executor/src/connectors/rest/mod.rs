@@ -1,5 +1,4 @@
-//! The connector for records behind an HTTP interface: read, compared and written one request after
-//! the other.
+//! The connector for records behind an HTTP interface: read, compared and written.
 //!
 //! There is no transaction, so the target's current values show how far an intent has come: a
 //! record that holds its new values is written, and every attempt writes only what is not. All
@@ -21,15 +20,15 @@ mod versions;
 use std::future;
 
 use futures::future::BoxFuture;
-use outbound::{Client, SecretError, Secrets};
-use types::{IntentId, Operation, RestTarget};
+use outbound::{SecretError, Secrets};
+use types::{Operation, RestTarget};
 
 use self::reading::Reading;
 use crate::connectors::records::{Fault, Record, check_operations, refused};
 use crate::connectors::retry::CallGuard;
-use crate::connectors::{Connector, Order, Outcome, Rows, request};
+use crate::connectors::{Connector, Order, Outcome, Reader, Rows, request};
 use crate::context::Context;
-use templates::data::{RECORD, TemplateData, VARIABLES};
+use templates::data::{RECORD, VARIABLES};
 
 /// All records of a request, and their ids.
 const RECORDS: &str = "records";
@@ -40,12 +39,9 @@ const FIELDS: &str = "fields";
 /// A target and what is needed to call it for an intent.
 #[derive(Clone, Copy)]
 struct RestContext<'a> {
-    client: &'a Client,
-    secrets: &'a Secrets,
+    context: &'a Context,
     target: &'a RestTarget,
-    namespace: &'a str,
-    intent: IntentId,
-    material: &'a TemplateData,
+    reader: Reader<'a>,
 }
 
 impl Connector for RestTarget {
@@ -78,11 +74,11 @@ impl Connector for RestTarget {
 
     fn preview<'a>(
         &'a self,
-        Context { client, secrets, .. }: &'a Context,
-        (namespace, intent, material): (&'a str, IntentId, &'a TemplateData),
+        context: &'a Context,
+        reader: Reader<'a>,
         records: &'a [Record],
     ) -> BoxFuture<'a, Result<Box<dyn Rows + 'a>, Fault>> {
-        let place = RestContext { client, secrets, target: self, namespace, intent, material };
+        let place = RestContext { context, target: self, reader };
         let reading: Box<dyn Rows + 'a> = Box::new(Reading::of_place(place));
         Box::pin(future::ready(check_updates(records).map(|()| reading).map_err(refused)))
     }

@@ -5,25 +5,26 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use futures::FutureExt as _;
 use futures::future::BoxFuture;
-use futures::{StreamExt as _, TryStreamExt as _, stream};
 use minijinja::Value;
 use outbound::{OutboundAnswer, Redactor, SecretError, SendError};
 use serde_json::Value as Json;
 use serde_json::value::RawValue;
 use templates::data::{RECORD, of_text, variables};
 use tokio::time::{Instant, sleep};
-use types::limits::{REST_ANSWER_BYTES_MAX, REST_MS_MAX, REST_READS_AT_A_TIME, ROWS_AT_A_TIME};
+use types::limits::{REST_ANSWER_BYTES_MAX, REST_MS_MAX, ROWS_AT_A_TIME};
 use types::{IntentId, destination};
 
 use super::current::{Purpose, RecordFields, resent_names};
 use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
 use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
-use crate::connectors::request::{Rendered, Transport, Unanswered};
+use crate::connectors::request::{Rendered, Unanswered};
 use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
+use crate::connectors::transport::Transport;
 use crate::connectors::url::Origin;
-use crate::connectors::{Rows, answer};
+use crate::connectors::{Reader, Rows, answer};
 
 /// The status of a record that does not exist.
 const NOT_FOUND: u16 = 404;
@@ -89,7 +90,7 @@ impl Rows for Reading<'_> {
 impl<'a> Reading<'a> {
     pub(super) fn of_place(place: RestContext<'a>) -> Self {
         let until = Instant::now() + Duration::from_millis(REST_MS_MAX);
-        Self { place, known: variables(place.material), until, purpose: Purpose::Preview }
+        Self { place, known: variables(place.reader.material), until, purpose: Purpose::Preview }
     }
 
     pub(super) fn for_write(place: RestContext<'a>) -> Self {
@@ -114,9 +115,10 @@ impl<'a> Reading<'a> {
             if !wanted.still() {
                 return Err(taken_back());
             }
-            let reads: Vec<_> = some.chunks(at_a_time).map(|few| self.read(few, wanted)).collect();
-            let found = stream::iter(reads).buffered(REST_READS_AT_A_TIME).try_concat();
-            seen.extend(found.await?);
+            let mut requests = some.chunks(at_a_time);
+            let next = || Some(self.read(requests.next()?, wanted).boxed());
+            let found = self.place.reader.slots.side_by_side(next).await?;
+            seen.extend(found.into_iter().flatten());
         }
         Ok(seen)
     }
@@ -214,7 +216,7 @@ impl<'a> Reading<'a> {
     }
 
     async fn fetch(&self, records: &[Record], wanted: &dyn CallGuard) -> Result<Fetched, Fault> {
-        let RestContext { client, secrets, target, namespace, intent, .. } = self.place;
+        let RestContext { target, reader: Reader { namespace, intent, .. }, .. } = self.place;
         let read = &target.read;
         let to_read = |record: &Record| {
             let resent = resent_names(target, record, &record.hints())
@@ -230,8 +232,7 @@ impl<'a> Reading<'a> {
         let learnt = self.learn_of_writes(&mut redactor).await;
         learnt.map_err(|error| unread(error.into(), intent, &redactor))?;
         let own = vec![("Gate-Intent".to_owned(), intent.to_string())];
-        let keeps = REST_ANSWER_BYTES_MAX;
-        let way = Transport { client, secrets, namespace, retries: None, keeps };
+        let way = Transport::for_read(self.place.context, namespace, REST_ANSWER_BYTES_MAX);
         let mut tries = 0;
         loop {
             let answer = rendered.send(&own, &way, &mut redactor).await;
@@ -258,14 +259,14 @@ impl<'a> Reading<'a> {
 
     /// Learns the secrets that only writes send: a target may have kept one in a record.
     async fn learn_of_writes(&self, redactor: &mut Redactor) -> Result<(), SecretError> {
-        let RestContext { secrets, target, namespace, .. } = self.place;
+        let RestContext { context, target, reader: Reader { namespace, .. } } = self.place;
         // A request to another host than its document names is never sent.
         let Ok(origin) = Origin::of(&target.write.url) else { return Ok(()) };
         let known: Vec<&str> =
             target.read.request.texts().flat_map(destination::secret_names).collect();
         let names = target.write.texts().flat_map(destination::secret_names);
         for name in names.filter(|name| !known.contains(name)) {
-            redactor.learn(&secrets.reveal(name, namespace, origin.host()).await?);
+            redactor.learn(&context.secrets.reveal(name, namespace, origin.host()).await?);
         }
         Ok(())
     }

@@ -5,7 +5,6 @@ use std::time::Duration;
 use outbound::{NotSent, OutboundAnswer, Redactor, SendError};
 use serde_json::{Value, json};
 use types::IntentId;
-use types::limits::ANSWER_BYTES_MAX;
 
 use super::RestContext;
 use super::call::{Chunk, Writing};
@@ -15,9 +14,10 @@ use super::results::refused;
 use super::tally::Stopped;
 use crate::connectors::answer::{self, denial};
 use crate::connectors::records::Fields;
-use crate::connectors::request::{Rendered, Transport, Unanswered, own_headers, shown};
-use crate::connectors::retry::{CallGuard, PAUSE_MAX, pause_after};
-use crate::connectors::short;
+use crate::connectors::request::{Rendered, Unanswered, own_headers, shown};
+use crate::connectors::retry::{PAUSE_MAX, pause_after};
+use crate::connectors::transport::{Transport, remembers_key};
+use crate::connectors::{Order, short};
 
 /// The record has another version than the write was made for (RFC 9110, 15.5.13).
 const PRECONDITION_FAILED: u16 = 412;
@@ -48,7 +48,25 @@ impl Writing<'_> {
         version: Option<&str>,
         tries: u32,
     ) -> Result<WriteResponse, Stopped> {
-        let RestContext { client, secrets, target, namespace, intent, .. } = self.reading.place;
+        let RestContext { context, target, .. } = self.reading.place;
+        let is_repeatable = target.has_versions || remembers_key(&target.write);
+        let way = Transport::for_write(context, self.order.namespace, self.steps, is_repeatable);
+        match (self.send_by(&way, chunk, open, version, tries).await, way.lost()) {
+            (taken @ Ok(WriteResponse::Taken { .. }), _) | (taken, None) => taken,
+            (_, Some(why)) => Ok(WriteResponse::Lost(why.into())),
+        }
+    }
+
+    /// The same by the last answer alone.
+    async fn send_by(
+        &self,
+        way: &Transport<'_>,
+        chunk: &Chunk<'_>,
+        open: &[(usize, RemainingWrite)],
+        version: Option<&str>,
+        tries: u32,
+    ) -> Result<WriteResponse, Stopped> {
+        let (target, Order { intent, .. }) = (self.target, *self.order);
         let honours_key = target.write.honours_idempotency_key;
         // A record is sent completely, so that a target that replaces it drops nothing.
         let set = |at: usize, left: &'_ RemainingWrite| match self.leaves {
@@ -68,9 +86,7 @@ impl Writing<'_> {
         own.extend(version.map(|version| ("If-Match".into(), version.into())));
         let mut redactor = Redactor::new();
         self.steps.wait_for_the_lead().await;
-        let retries = Some((self.retries, self.steps as &dyn CallGuard));
-        let way = Transport { client, secrets, namespace, retries, keeps: ANSWER_BYTES_MAX };
-        match rendered.send(&own, &way, &mut redactor).await {
+        match rendered.send(&own, way, &mut redactor).await {
             Ok(answer) => {
                 let is_retried = answer.status == TOO_MANY;
                 if let Some((why, retry_after)) =

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use gate::restore::Hints;
+use parking_lot::Mutex;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 use types::limits::REST_TRIES_MAX;
@@ -24,26 +25,10 @@ impl Writing<'_> {
         mut chunk: Chunk<'_>,
         sent: &[(usize, RemainingWrite)],
         mut heard: WriteResponse,
-        tally: &mut Tally,
+        shared: &Mutex<Tally>,
     ) -> Result<(), Stopped> {
-        let mut places: Vec<usize> = sent.iter().map(|(at, _)| *at).collect();
         let is_taken = matches!(heard, WriteResponse::Taken { .. });
-        if !matches!(heard, WriteResponse::Refused { .. }) {
-            tally.touched();
-        }
-        // The target's values prove more than its status; until they are read the outcome is
-        // unknown. It may show an accepted write only after a while.
-        places.iter().for_each(|at| tally.set(chunk.first + at, State::InDoubt));
-        if let WriteResponse::Taken { refused, .. } = &mut heard {
-            for (nth, words) in refused.drain(..) {
-                let at = sent[nth].0;
-                places.retain(|place| *place != at);
-                tally.set(chunk.first + at, State::Refused);
-                tally.answered(chunk.first + at, &words);
-                let id = shown_id(&chunk.records[at].id);
-                tally.because(|| format!("the target refused {id}: {}", words["body"]));
-            }
-        }
+        let mut places = unsettled(&chunk, sent, &mut heard, &mut shared.lock());
         if places.is_empty() {
             return Ok(());
         }
@@ -73,15 +58,16 @@ impl Writing<'_> {
                     let look = self.reading.look_with(chunk.records, self.retries, &|| true);
                     chunk.seen = look.await.map_err(of_fault).inspect_err(|stopped| {
                         if is_taken && stopped.passes() {
-                            places.iter().for_each(|at| tally.unverified(chunk.first + at));
+                            places.iter().for_each(|at| shared.lock().unverified(chunk.first + at));
                         }
                     })?;
                     if let Some(why) = chunk.seen.iter().find_map(|seen| seen.unreadable.clone()) {
-                        tally.because(|| why);
+                        shared.lock().because(|| why);
                         return Ok(());
                     }
                 }
             }
+            let tally = &mut *shared.lock();
             places.retain(|at| {
                 let (record, now) = (&chunk.records[*at], &chunk.seen[*at].current);
                 let is_written = if is_taken {
@@ -127,6 +113,7 @@ impl Writing<'_> {
                 break;
             }
         }
+        let mut tally = shared.lock();
         match heard {
             WriteResponse::Refused { status, answer } => {
                 places.iter().for_each(|at| tally.set(chunk.first + at, State::Refused));
@@ -190,6 +177,34 @@ impl Writing<'_> {
         let open = sent.iter().find(|(place, _)| *place == at).map(|(_, left)| &left.open);
         open.filter(|_| self.leaves).unwrap_or(&record.set)
     }
+}
+
+/// Notes that a write was sent, and the records that its answer refuses. Returns the places of the
+/// others in their chunk.
+fn unsettled(
+    chunk: &Chunk<'_>,
+    sent: &[(usize, RemainingWrite)],
+    heard: &mut WriteResponse,
+    tally: &mut Tally,
+) -> Vec<usize> {
+    let mut places: Vec<usize> = sent.iter().map(|(at, _)| *at).collect();
+    if !matches!(heard, WriteResponse::Refused { .. }) {
+        tally.touched();
+    }
+    // The target's values prove more than its status; until they are read the outcome is unknown.
+    // It may show an accepted write only after a while.
+    places.iter().for_each(|at| tally.set(chunk.first + at, State::InDoubt));
+    if let WriteResponse::Taken { refused, .. } = heard {
+        for (nth, words) in refused.drain(..) {
+            let at = sent[nth].0;
+            places.retain(|place| *place != at);
+            tally.set(chunk.first + at, State::Refused);
+            tally.answered(chunk.first + at, &words);
+            let id = shown_id(&chunk.records[at].id);
+            tally.because(|| format!("the target refused {id}: {}", words["body"]));
+        }
+    }
+    places
 }
 
 /// Settles a write that an earlier claim got acknowledged and could not read back. It is never sent

@@ -22,7 +22,7 @@ async fn a_call_is_sent_whole_and_succeeds() {
     assert_eq!(outcome, Outcome::Succeeded { status: 201, answer: expected });
     let expected = format!(
         "POST /leads/7?region=eu&to=canary-4711%2F%C3%A9 HTTP/1.1\r\nhost: {}\r\n\
-         connection: close\r\ngate-intent: int_2c2846cac3071a90\r\ngate-fence: 42\r\n\
+         gate-intent: int_2c2846cac3071a90\r\ngate-fence: 42\r\n\
          idempotency-key: int_2c2846cac3071a90\r\nuser-agent: quorum-gate/{}\r\n\
          authorization: Bearer {CANARY}\r\ncontent-type: application/json\r\n\
          content-length: 26\r\n\r\n{{\"lead_id\":7,\"price\":0.10}}",

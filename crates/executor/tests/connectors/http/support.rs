@@ -71,6 +71,7 @@ impl Bench {
                 client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
                 secrets: secrets.unwrap(),
                 retries: RetryPolicy::default(),
+                pools: std::sync::Arc::default(),
                 drain: Duration::ZERO,
             },
             listener: Some(listener),
@@ -94,6 +95,7 @@ impl Bench {
             expected: &Expected::Anything,
             account: None,
             effects: None,
+            slots: &crate::SLOTS,
         }
     }
 

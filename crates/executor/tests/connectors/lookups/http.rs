@@ -1,8 +1,10 @@
 //! Look-ups over HTTP: what is requested, what an answer means, and how connections are used.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use executor::lookups::Lookups;
+use executor::{Context, Pools};
 use futures::future::join_all;
 use outbound::{AddressRule, Client, Roots, Secrets};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
@@ -24,6 +26,7 @@ const WITH_TOKEN: &str =
 
 struct Shop {
     lookups: Lookups,
+    pools: Arc<Pools>,
     listener: TcpListener,
     base: String,
     _secrets: tempfile::TempDir,
@@ -32,8 +35,8 @@ struct Shop {
 impl Shop {
     async fn new() -> Self {
         let Bench { listener, base, context, folder, .. } = Bench::new().await;
-        let lookups = Lookups::new(context.client, context.secrets);
-        Self { lookups, listener: listener.unwrap(), base, _secrets: folder }
+        let (pools, lookups) = (context.pools.clone(), Lookups::new(Arc::new(context)));
+        Self { lookups, pools, listener: listener.unwrap(), base, _secrets: folder }
     }
 
     async fn read(&self, yaml: &str, source: LookupSource, keys: &[&str]) -> String {
@@ -146,7 +149,8 @@ async fn what_cannot_be_asked_safely_is_not_sent() {
         assert_fails(&shop.read(yaml, source, &["2f"]).await, reason);
     }
     let client = Client::new(AddressRule::new(&[""; 0]).unwrap(), Roots::none());
-    let shop = Shop { lookups: Lookups::new(client, Secrets::default()), ..shop };
+    let context = Arc::new(Context::new(client, Secrets::default()));
+    let shop = Shop { lookups: Lookups::new(context), ..shop };
     assert_fails(&shop.read(PLAIN, Record, &["7"]).await, "does not let it connect");
     shop.assert_no_new_connection();
 }
@@ -211,9 +215,9 @@ async fn reads_share_a_connection_until_either_side_closes_it() {
     };
     let (results, mut stream) = tokio::join!(join_all([read(), read(), read()]), server);
     assert_eq!(results, ["1"; 3]);
-    shop.lookups.close_idle(Duration::from_secs(600));
+    shop.pools.close_idle(Duration::from_secs(600));
     assert_eq!(tokio::join!(read(), respond(&mut stream, &ok)).0, "1");
-    shop.lookups.close_idle(Duration::ZERO);
+    shop.pools.close_idle(Duration::ZERO);
     assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
 }
 
@@ -322,7 +326,7 @@ async fn retry_after_is_retried_once_or_pauses_the_destination() {
     assert_eq!(shop.exchange(plain(), &[busy(0), answer(200, "1")]).await.0, "1");
     assert_fails(&shop.exchange(plain(), &[busy(0), busy(0)]).await.0, "429");
     assert_fails(&shop.exchange(plain(), &[busy(u64::MAX)]).await.0, "Retry-After");
-    shop.lookups.close_idle(Duration::ZERO);
+    shop.pools.close_idle(Duration::ZERO);
     assert_fails(&shop.exchange(plain(), &[]).await.0, "Retry-After");
 }
 

@@ -1,8 +1,10 @@
 //! Look-ups in PostgreSQL: rows as JSON, keys as values, no writes, and sessions that are reused.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
+use executor::Context;
 use executor::lookups::Lookups;
 use futures::future::join_all;
 use outbound::{AddressRule, Client, Roots};
@@ -25,11 +27,9 @@ impl Database {
     async fn new() -> Self {
         let scene = Scene::of(3).await;
         let client = Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none());
-        Self {
-            lookups: Lookups::new(client, scene.context.secrets.clone()),
-            scene,
-            options: LookupOptions::default(),
-        }
+        let pools = scene.context.pools.clone();
+        let context = Context { pools, ..Context::new(client, scene.context.secrets.clone()) };
+        Self { lookups: Lookups::new(Arc::new(context)), scene, options: LookupOptions::default() }
     }
 
     async fn read(&self, more: &str, source: LookupSource, keys: &[&str]) -> String {
@@ -169,7 +169,7 @@ async fn a_session_is_reused_until_either_side_closes_it() {
     let second = session().await;
     assert!(second.starts_with(r#"{"pid""#) && second != first, "{second}");
 
-    database.lookups.close_idle(Duration::ZERO);
+    database.scene.context.pools.close_idle(Duration::ZERO);
     let third = session().await;
     assert!(third.starts_with(r#"{"pid""#) && third != second, "{third}");
 }

@@ -13,7 +13,6 @@ async fn expecting(scene: &Scene, all: &Value) -> Vec<Record> {
     let mut records = read(all);
     let reading = Reading::begin(&scene.place()).await.unwrap();
     let current = reading.of(&records).await.unwrap();
-    Box::new(reading).end().await;
     for (record, now) in records.iter_mut().zip(current) {
         assert!(now.found && now.id == record.id);
         record.expected = Some(now.before);

@@ -1,9 +1,11 @@
 //! The connector for PostgreSQL against a real server: what it writes, what it refuses, and that it
 //! writes once whatever messages are lost.
 
+mod connections;
 mod differing;
 mod once;
 mod operations;
+mod pooler;
 #[path = "../../../../../tests/support/ports.rs"]
 mod ports;
 mod reach;

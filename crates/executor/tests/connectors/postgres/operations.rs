@@ -23,7 +23,6 @@ async fn contacts(operations: &[Operation]) -> Scene {
 async fn preview(scene: &Scene, all: &Value) -> Expected {
     let reading = Box::new(Reading::begin(&scene.place()).await.unwrap());
     let rows = reading.of(&read(all)).await.unwrap();
-    reading.end().await;
     let row = |now: Current| TargetRow {
         before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
         id: now.id,

@@ -30,6 +30,7 @@ async fn tls_is_spoken_with_who_proves_its_name() {
     for (fence, (host, roots, good)) in (7..).zip(cases) {
         scene.target.host = host.into();
         scene.context.client = Client::new(loopback(), roots);
+        scene.context.pools.clear();
         match scene.write(fence, &one()).await {
             Ok(written) => assert!(good && !written.before, "{host}"),
             Err(Fault::Down { why }) => assert!(!good && why.contains("TLS"), "{host}: {why}"),

@@ -5,9 +5,9 @@ use executor::connectors::records::Fault;
 use executor::{Expected, Outcome, Payload, TemplateData};
 use ledger::TargetRows;
 use serde_json::{Value, json};
-use types::{Operation, TableName};
+use types::Operation;
 
-use super::support::{INTENT, Scene, described, refused};
+use super::support::{INTENT, Scene, described, refused, statement};
 
 /// Contacts 1 to 10 are in the industry `old`.
 const SETUP: &str = "
@@ -21,9 +21,7 @@ const DELETE_OLD: &str = "DELETE FROM @.contacts WHERE industry = 'old'";
 async fn contacts() -> Scene {
     let mut scene = Scene::of(600).await;
     scene.admin.batch_execute(SETUP).await.unwrap();
-    scene.target.takes_statements = true;
-    scene.target.operations = Operation::ALL.to_vec();
-    (scene.target.table, scene.target.key) = (TableName::default(), String::new());
+    scene.take_statements();
     scene
 }
 
@@ -44,7 +42,7 @@ fn trigger(kind: &str, body: &str) -> String {
 /// `@` stands for the schema of the test.
 fn payload(scene: &Scene, sql: &str, params: &Value) -> Payload {
     let sql = sql.replace('@', &scene.target.effects.schema);
-    Payload::Json(json!({ "sql": sql, "params": params }).to_string())
+    statement(&sql, params)
 }
 
 async fn preview(

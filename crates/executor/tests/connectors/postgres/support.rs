@@ -5,8 +5,13 @@ use std::time::Duration;
 use base64::Engine as _;
 use executor::connectors::postgres::{Differing, SessionContext, Write, Written, execute};
 use executor::connectors::records::{Fault, Record, records};
-use executor::connectors::{Order, call};
-use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
+use executor::connectors::{Connector as _, Order, Reader, call};
+use executor::{
+    CallGuard, Context, EffectStore, Expected, Measurement, Outcome, Payload, RetryPolicy,
+    TemplateData,
+};
+use futures::future::BoxFuture;
+use ledger::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use serde_json::{Value, json};
@@ -55,7 +60,7 @@ fn pem(what: &str, der: &[u8]) -> String {
 
 /// A table of its own, and what writing to it needs.
 pub(crate) struct Scene {
-    _server: Postgres,
+    pub(crate) server: Postgres,
     /// The certificate of the authority that certifies the server.
     pub(crate) authority: String,
     pub(crate) admin: tokio_postgres::Client,
@@ -115,14 +120,14 @@ impl Scene {
             client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
             secrets: Secrets::new(vec![declared]).unwrap(),
             retries,
+            pools: std::sync::Arc::default(),
             drain: Duration::ZERO,
         };
-        Self { _server: server, authority, admin, target, context, folder }
+        Self { server, authority, admin, target, context, folder }
     }
 
     pub(crate) fn place(&self) -> SessionContext<'_> {
-        let Context { client, secrets, .. } = &self.context;
-        SessionContext { client, secrets, target: &self.target, namespace: "default" }
+        SessionContext { context: &self.context, target: &self.target, namespace: "default" }
     }
 
     /// Writes records under a fence.
@@ -163,8 +168,49 @@ impl Scene {
             expected,
             account: None,
             effects: None,
+            slots: &crate::SLOTS,
         };
         call(&self.target, &self.context, &order, &|| true).await
+    }
+
+    /// Previews a payload and carries it out, as the executor does for the intent of this number.
+    pub(crate) async fn carry_out(&self, number: u64, payload: Payload) -> Outcome {
+        let (namespace, intent, slots) = ("default", IntentId(number), &*crate::SLOTS);
+        let material = &TemplateData { payload, metadata: Value::Null, intent: Value::Null };
+        let counted = self.target.preview_statement(&self.context, (namespace, material), None);
+        let expected = &if let Some(counted) = counted.await.unwrap() {
+            Expected::AtMost(counted.tables)
+        } else {
+            let records = records(&material.payload).unwrap();
+            let reader = Reader { namespace, intent, material, slots };
+            let reading = self.target.preview(&self.context, reader, &records).await.unwrap();
+            let rows = reading.of_last(&records).await.unwrap().into_iter().map(|row| TargetRow {
+                before: row.found.then(|| json!(row.before).to_string()),
+                ..TargetRow::default()
+            });
+            Expected::Rows(rows.collect(), gate::JudgedFields::new())
+        };
+        let (fence, attempt, account) = (LogIndex(number), 1, None);
+        let effects = Some(&Forgetful as &dyn EffectStore);
+        let order = Order {
+            namespace,
+            intent,
+            fence,
+            attempt,
+            material,
+            expected,
+            account,
+            effects,
+            slots,
+        };
+        call(&self.target, &self.context, &order, &|| true).await
+    }
+
+    /// Makes the destination take statements instead of records.
+    pub(crate) fn take_statements(&mut self) {
+        self.target.takes_statements = true;
+        self.target.operations = types::Operation::ALL.to_vec();
+        (self.target.table, self.target.key) = (TableName::default(), String::new());
     }
 
     /// The rows as JSON objects of these columns, in the order of their ids.
@@ -186,6 +232,20 @@ impl Scene {
         let row = self.admin.query_opt(statement, &[&INTENT.to_string()]).await.unwrap()?;
         Some((row.get(0), row.get(1)))
     }
+}
+
+/// A ledger that accepts every effect.
+struct Forgetful;
+
+impl EffectStore for Forgetful {
+    fn keep(&self, _: Measurement) -> BoxFuture<'_, Result<(), Fault>> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
+/// A payload with a statement.
+pub(crate) fn statement(sql: &str, params: &Value) -> Payload {
+    Payload::Json(json!({ "sql": sql, "params": params }).to_string())
 }
 
 /// A payload with these records.

@@ -42,7 +42,7 @@ async fn the_next_claim_continues_where_one_stopped() {
     for scene in [Scene::of(4).await.with_versions(), Scene::of(4).await.with_keys()] {
         let all = new_phones(4);
         let looked = scene.looked(&all);
-        scene.fails(2, Fault::Dropped);
+        scene.drops(2);
         assert_eq!(told(scene.call(1, &all, &looked).await).0, "doubt");
         // Written, and the node that did so knew nothing of it.
         scene.crm.change("c4", "phone", json!("new-4"));
@@ -61,7 +61,7 @@ async fn a_claim_that_finds_nobody_leaves_what_the_one_before_it_knew() {
     let mut scene = Scene::of(3).await.with_versions();
     let all = new_phones(3);
     let looked = scene.looked(&all);
-    scene.fails(2, Fault::Dropped);
+    scene.drops(2);
     let first = scene.call(1, &all, &looked).await;
     scene.ended(&first);
     // Bound and not listening: connections are refused, and nobody else takes the port.

@@ -3,24 +3,28 @@
 use std::time::Duration;
 
 use executor::connectors::records::{Current, records};
-use executor::connectors::{Connector as _, Order, call};
-use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, TemplateData};
+use executor::connectors::{Connector as _, Order, Reader, call};
+use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, Slots, TemplateData};
 use ledger::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::{Value, json};
 use types::{HttpTarget, IntentId, LogIndex, RestRead, RestTarget, StatusRange};
 
 use super::crm::{Crm, Fault};
+use crate::relay::Relay;
 
 const INTENT: IntentId = IntentId(0x2c28_46ca_c307_1a90);
+const CONCURRENCY: u16 = types::limits::DESTINATION_CONCURRENCY_DEFAULT;
 
 pub(crate) struct Scene {
     pub(crate) crm: Crm,
     pub(crate) target: RestTarget,
     /// The outcome of the previous claim.
     account: Option<String>,
-    context: Context,
-    _folder: tempfile::TempDir,
+    pub(crate) context: Context,
+    /// Has the secret `crm_token` in the file `token`.
+    pub(crate) folder: tempfile::TempDir,
+    slots: Slots,
 }
 
 fn request(method: &str, url: String, body: Option<&str>) -> HttpTarget {
@@ -62,6 +66,7 @@ impl Scene {
             written_at_a_time: 1,
             has_versions: false,
             ignores_etags: false,
+            writes_in_parallel: false,
             whole_rows: false,
             results: None,
             reads_late_ms: 0,
@@ -85,9 +90,10 @@ impl Scene {
             client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
             secrets: Secrets::new(vec![token]).unwrap(),
             retries,
+            pools: std::sync::Arc::default(),
             drain: Duration::ZERO,
         };
-        Self { crm, target, account: None, context, _folder: folder }
+        Self { crm, target, account: None, context, folder, slots: Slots::new(CONCURRENCY) }
     }
 
     pub(crate) fn with_versions(mut self) -> Self {
@@ -115,6 +121,43 @@ impl Scene {
         self
     }
 
+    /// Sends all requests through a new relay.
+    pub(crate) async fn relay(&mut self) -> Relay {
+        let relay = Relay::to(self.crm.port).await;
+        for request in [&mut self.target.read.request, &mut self.target.write] {
+            request.url = request.url.replace(&self.crm.port.to_string(), &relay.port.to_string());
+        }
+        relay
+    }
+
+    /// Makes the write of `c1` as a destination of the kind `http` would.
+    pub(crate) async fn call_as_http(&self, number: u64, wanted: &dyn CallGuard) -> Outcome {
+        let url = self.target.write.url.replace("{{ record.id }}", "c1");
+        let body = Some(json!({ "phone": format!("new-{number}") }).to_string());
+        let failed_without_effect = vec![StatusRange { first: 422, last: 422 }];
+        let target = HttpTarget { url, body, failed_without_effect, ..self.target.write.clone() };
+        let order = Order {
+            namespace: "default",
+            intent: IntentId(number),
+            fence: LogIndex(number),
+            attempt: 1,
+            material: &material(&Value::Null),
+            expected: &Expected::Anything,
+            account: None,
+            effects: None,
+            slots: &self.slots,
+        };
+        call(&target, &self.context, &order, wanted).await
+    }
+
+    /// Loses a write, and its repetition if it was sent on a kept connection.
+    pub(crate) fn drops(&self, write: usize) {
+        self.fails(write, Fault::Dropped);
+        if self.target.may_repeat() {
+            self.fails(write + 1, Fault::Dropped);
+        }
+    }
+
     pub(crate) fn fails(&self, write: usize, fault: Fault) {
         self.crm.state().faults.insert(write, fault);
     }
@@ -136,10 +179,15 @@ impl Scene {
 
     /// What the executor reads for a preview.
     pub(crate) async fn read(&self, all: &Value) -> Expected {
-        let material = material(all);
-        let (records, whose) =
-            (records(&material.payload).unwrap(), ("default", INTENT, &material));
-        let rows = self.target.preview(&self.context, whose, &records).await.unwrap();
+        let (material, _slot) = (material(all), self.slots.take().await);
+        let records = records(&material.payload).unwrap();
+        let reader = Reader {
+            namespace: "default",
+            intent: INTENT,
+            material: &material,
+            slots: &self.slots,
+        };
+        let rows = self.target.preview(&self.context, reader, &records).await.unwrap();
         let row = |now: Current| TargetRow {
             id: now.id,
             before: now.found.then(|| serde_json::to_string(&now.before).unwrap()),
@@ -173,7 +221,7 @@ impl Scene {
         expected: &Expected,
         wanted: &dyn CallGuard,
     ) -> Outcome {
-        let material = material(all);
+        let (material, _slot) = (material(all), self.slots.take().await);
         let order = Order {
             namespace: "default",
             intent: INTENT,
@@ -183,6 +231,7 @@ impl Scene {
             expected,
             account: self.account.as_deref(),
             effects: None,
+            slots: &self.slots,
         };
         call(&self.target, &self.context, &order, wanted).await
     }

@@ -136,7 +136,7 @@ async fn what_a_target_makes_of_a_value_is_kept() {
 async fn what_a_target_made_of_a_value_is_known_to_the_next_claim() {
     let mut scene = Scene::of(2).await.with_keys();
     scene.crm.state().keeps_lower_case = true;
-    scene.fails(2, Fault::Dropped);
+    scene.drops(2);
     let all = json!([{ "id": "c1", "set": { "phone": "NEW" } },
                      { "id": "c2", "set": { "phone": "new" } }]);
     let looked = scene.looked(&all);

@@ -74,6 +74,7 @@ impl Bench {
                 client: Client::new(AddressRule::new(&["127.0.0.0/8"]).unwrap(), Roots::none()),
                 secrets: secrets.unwrap(),
                 retries: RetryPolicy { tries_max: 0, ..RetryPolicy::default() },
+                pools: std::sync::Arc::default(),
                 drain: Duration::ZERO,
             },
             _folder: folder,
@@ -137,6 +138,7 @@ impl Bench {
             expected: &Expected::Anything,
             account: None,
             effects: None,
+            slots: &crate::SLOTS,
         };
         call(&self.target, &self.context, &order, wanted).await
     }

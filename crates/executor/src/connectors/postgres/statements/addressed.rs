@@ -2,7 +2,7 @@
 //!
 //! Invariant: the queries here change nothing, and name only columns that the user may read.
 
-use tokio_postgres::types::Type;
+use ledger::TargetRow;
 use types::limits::SQL_SAMPLE_ROWS_MAX;
 use types::{Digest, Operation};
 
@@ -15,14 +15,6 @@ use crate::connectors::records::{Fault, refused};
 const SAMPLE_COLUMNS_MAX: usize = 50;
 const SAMPLE_CHARS_MAX: usize = 200;
 
-/// The columns that tell the rows of a table apart: its primary key, or else all of them. A view
-/// has none, because it may leave them out. `$1`: the table.
-const IDENTITY: &str = "SELECT a.attname::text FROM pg_catalog.pg_class AS c \
-     JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid \
-     LEFT JOIN pg_catalog.pg_constraint AS k ON k.conrelid = c.oid AND k.contype = 'p' \
-     WHERE c.oid = $1::text::regclass AND c.relkind IN ('r', 'p') AND a.attnum > 0 \
-     AND NOT a.attisdropped AND (k.oid IS NULL OR a.attnum = ANY (k.conkey))";
-
 /// The queries for the rows of one statement.
 pub(super) struct Addressed<'s> {
     checked: &'s Checked<'s>,
@@ -34,14 +26,11 @@ pub(super) struct Addressed<'s> {
     pub(super) is_identified: bool,
     /// They come from a view or a query, and not straight from a table.
     pub(super) is_computed: bool,
-    /// The columns that the user may read, if they are rows of the statement's table.
-    pub(super) readable: Vec<String>,
 }
 
 impl<'s> Addressed<'s> {
-    pub(super) async fn new(checked: &'s Checked<'s>) -> Result<Self, Fault> {
-        let Checked { session, outline, .. } = checked;
-        let (mut is_computed, mut readable) = (true, Vec::new());
+    pub(super) fn new(checked: &'s Checked<'s>) -> Result<Self, Fault> {
+        let (outline, mut is_computed) = (checked.outline, true);
         let (shown, compared, has_identity) = match &outline.rows {
             RowSource::Listed(_) => {
                 let has_subquery = outline.names.iter().any(|word| word == "select");
@@ -52,21 +41,18 @@ impl<'s> Addressed<'s> {
                     compared: None,
                     is_identified,
                     is_computed: false,
-                    readable,
                 });
             }
             RowSource::Query(query) => {
                 (read_only(query).map_err(refused)?, repeatable(query), !outline.is_upsert)
             }
             RowSource::Table(from) => {
-                let table = &outline.table;
-                let mut columns =
-                    session.texts(sql::READABLE_COLUMNS, &[(table, Type::TEXT)]).await?;
-                let key = session.texts(IDENTITY, &[(table, Type::TEXT)]).await?;
+                let readable = checked.columns.names(|column| column.may_read);
+                let mut columns: Vec<String> = readable.into_iter().map(str::to_owned).collect();
+                let key = &checked.identity;
                 let has_key = !key.is_empty() && key.iter().all(|part| columns.contains(part));
                 is_computed = key.is_empty();
                 let shown = select(&columns, from);
-                readable.clone_from(&columns);
                 // As with records, an update does not mind changes to other columns.
                 if has_key && outline.operation == Operation::Update {
                     columns.retain(|column| key.contains(column) || outline.names.contains(column));
@@ -76,7 +62,7 @@ impl<'s> Addressed<'s> {
             }
         };
         let is_identified = has_identity && compared.is_some();
-        Ok(Self { checked, shown: Some(shown), compared, is_identified, is_computed, readable })
+        Ok(Self { checked, shown: Some(shown), compared, is_identified, is_computed })
     }
 
     pub(super) async fn count(&self) -> Result<u64, Fault> {
@@ -89,12 +75,13 @@ impl<'s> Addressed<'s> {
         count.parse().map_err(|_| refused("the server did not return a number of rows"))
     }
 
-    /// Some of the rows as JSON objects.
-    pub(super) async fn sample(&self) -> Result<Vec<String>, Fault> {
+    /// Some of the rows.
+    pub(super) async fn sample(&self) -> Result<Vec<TargetRow>, Fault> {
         let Some(query) = &self.shown else { return Ok(Vec::new()) };
         let row = shortened("to_json(s.*)");
         let sample = format!("SELECT {row} FROM ({query}) AS s LIMIT {SQL_SAMPLE_ROWS_MAX}");
-        self.checked.query(&sample).await
+        let row = |row| TargetRow { before: Some(row), ..TargetRow::default() };
+        Ok(self.checked.query(&sample).await?.into_iter().map(row).collect())
     }
 
     /// A digest of all rows that does not depend on their order, if they can be compared.

@@ -6,6 +6,7 @@
 //! one snapshot or has locked the row before it opened the cursor.
 
 use std::collections::HashSet;
+use std::sync::atomic::AtomicUsize;
 
 use ledger::TargetRow;
 use tokio_postgres::Error;
@@ -15,8 +16,9 @@ use types::{Operation, PostgresTarget};
 
 use super::checked::Checked;
 use super::outline::RowSource;
-use super::undoable::{CHANGES_KEY, Undoable, too_large};
-use crate::connectors::postgres::images::{self, IMAGE_BYTES_MAX, Image, target_row};
+use super::undoable::{Undoable, too_large};
+use crate::connectors::postgres::images::{self, Image, target_row};
+use crate::connectors::postgres::pipeline::{maybe, pipeline};
 use crate::connectors::postgres::table::Table;
 use crate::connectors::records::{Fault, refused};
 
@@ -28,7 +30,6 @@ const SET_IDS: &str = "SELECT length(pg_catalog.set_config('gate.ids', $1::text[
 /// The images of a statement that is about to run.
 pub(super) struct Capture<'c> {
     checked: &'c Checked<'c>,
-    undoable: &'c Undoable,
     /// The expression for the id of a written row.
     id: String,
     /// The query for the images of the rows in [`IDS`].
@@ -37,45 +38,47 @@ pub(super) struct Capture<'c> {
     locked: Option<HashSet<String>>,
 }
 
-/// The images of all written rows, or why there are none.
-pub(super) type Captured = Result<Vec<TargetRow>, String>;
+/// What is known of the written rows.
+pub(super) enum Captured {
+    Images(Vec<TargetRow>),
+    /// Some of them have another key now, so their old images cannot be found.
+    KeysChanged,
+    /// They have no images, for this reason.
+    Nothing(String),
+}
 
 impl<'c> Capture<'c> {
     /// After an error, the transaction must be rolled back.
     pub(super) async fn begin(
         checked: &'c Checked<'c>,
         target: &PostgresTarget,
-        undoable: &'c Undoable,
         has_snapshot: bool,
     ) -> Result<Self, Fault> {
-        let Checked { session, outline, .. } = checked;
+        let Checked { session, outline, undoable, .. } = checked;
         let target = undoable.target(target);
-        let table = Table::of(session, &target).await?;
+        let table = Table::new(&target, checked.columns.clone())?;
         let id = table.rows.id(&outline.alias);
         let columns: Vec<&str> = undoable.columns.iter().map(String::as_str).collect();
         let query = table.image_query(IDS, &columns);
         let returning = format!("{} RETURNING {id}", outline.body);
-        session.parameter_types(&returning).await.map_err(|error| session.fault(&error))?;
-        let mut locked = None;
-        if let RowSource::Table(from) = &outline.rows
-            && !has_snapshot
-        {
-            let lock = format!("SELECT {id} FROM {from} LIMIT {RECORDS_MAX} FOR NO KEY UPDATE");
-            locked = Some(checked.query(&lock).await?.into_iter().collect());
-        }
-        let capture = Self { checked, undoable, id, query, locked };
-        if capture.has_old_rows() {
-            let open = format!(
-                "SET LOCAL gate.ids = '{{}}'; DECLARE old_rows NO SCROLL CURSOR FOR {}",
-                capture.query
-            );
-            session.run(&open).await.map_err(|error| session.fault(&error))?;
-        }
-        Ok(capture)
-    }
-
-    fn has_old_rows(&self) -> bool {
-        self.checked.outline.operation != Operation::Insert || self.checked.outline.is_upsert
+        let parse = async {
+            session.parameter_types(&returning).await.map_err(|error| session.fault(&error))
+        };
+        let lock = match &outline.rows {
+            RowSource::Table(from) if !has_snapshot => {
+                Some(format!("SELECT {id} FROM {from} LIMIT {RECORDS_MAX} FOR NO KEY UPDATE"))
+            }
+            _ => None,
+        };
+        let open =
+            format!("SET LOCAL gate.ids = '{{}}'; DECLARE old_rows NO SCROLL CURSOR FOR {query}");
+        let (_, locked, _) = pipeline!(
+            parse,
+            maybe(lock.as_deref().map(|lock| checked.query(lock))),
+            maybe(has_old_rows(checked).then(|| session.perform(&open))),
+        )
+        .await?;
+        Ok(Self { checked, id, query, locked: locked.map(HashSet::from_iter) })
     }
 
     /// Runs the statement. Returns the number of its rows, and the ids of those that can be kept.
@@ -88,41 +91,47 @@ impl<'c> Capture<'c> {
     /// After an error, the transaction must be rolled back.
     pub(super) async fn finish(&self, ids: &[String], inserted: u64) -> Result<Captured, Fault> {
         let Checked { session, outline, .. } = self.checked;
-        if self.undoable.changes_key {
-            return Ok(Err(CHANGES_KEY.into()));
+        if self.checked.undoable.changes_key {
+            return Ok(Captured::KeysChanged);
         }
         if self.locked.as_ref().is_some_and(|locked| ids.iter().any(|id| !locked.contains(id))) {
             return Err(refused("the statement wrote other rows than those that were locked"));
         }
-        let set = session.rows(SET_IDS, &[(&ids, Type::TEXT_ARRAY)]).await;
-        set.map_err(|error| session.fault(&error))?;
-        let queries = [
-            self.has_old_rows().then_some("FETCH ALL FROM old_rows"),
-            (outline.operation != Operation::Delete).then_some(self.query.as_str()),
-        ];
+        let set = async {
+            let set = session.rows(SET_IDS, &[(&ids, Type::TEXT_ARRAY)]).await;
+            set.map_err(|error| session.fault(&error))
+        };
+        let old = self.read(has_old_rows(self.checked).then_some("FETCH ALL FROM old_rows"));
+        let new = self.read((outline.operation != Operation::Delete).then_some(&self.query));
+        let (_, Some(old), Some(new)) = pipeline!(set, old, new).await? else {
+            return Ok(Captured::Nothing(too_large()));
+        };
         let mut all: Vec<[Option<Image>; 2]> = ids.iter().map(|_| [None, None]).collect();
-        for (side, query) in queries.into_iter().enumerate() {
-            let (Some(query), mut room) = (query, IMAGE_BYTES_MAX) else { continue };
-            let Some(found) = images::read(session, query, &[], &mut room).await? else {
-                return Ok(Err(too_large()));
-            };
+        for (side, found) in [old, new].into_iter().enumerate() {
             found.into_iter().for_each(|(at, image)| all[at][side] = Some(image));
         }
         let new = all.iter().filter(|[before, after]| before.is_none() && after.is_some()).count();
         // A row that got another key looks like a new one.
         if new as u64 > if outline.operation == Operation::Insert { inserted } else { 0 } {
-            return Ok(Err(CHANGES_KEY.into()));
+            return Ok(Captured::KeysChanged);
         }
         let rows: Vec<_> = all.into_iter().filter_map(|images| self.row(images)).collect();
         if rows.iter().any(|row| session.holds_secret(row)) {
-            return Ok(Err("the rows of the statement contain a secret of this gate".into()));
+            let why = "the rows of the statement contain a secret of this gate";
+            return Ok(Captured::Nothing(why.into()));
         }
-        Ok(Ok(rows))
+        Ok(Captured::Images(rows))
+    }
+
+    /// The images of one side, if the statement has that side; `None` if they are too large.
+    async fn read(&self, query: Option<&str>) -> Result<Option<Vec<(usize, Image)>>, Fault> {
+        let Some(query) = query else { return Ok(Some(Vec::new())) };
+        images::read(&self.checked.session, query, &[], &AtomicUsize::new(0)).await
     }
 
     /// Of an update, only the assigned and the changed columns are kept.
     fn row(&self, images: [Option<Image>; 2]) -> Option<TargetRow> {
-        let Undoable { effect, columns, .. } = self.undoable;
+        let Undoable { effect, columns, .. } = &self.checked.undoable;
         let [before, after] = match images {
             [Some(before), Some(after)] if columns.len() != effect.assigned.len() => {
                 before.differences(&after, &effect.assigned)?.map(Some)
@@ -132,4 +141,8 @@ impl<'c> Capture<'c> {
         let id = before.as_ref().or(after.as_ref())?.id.clone();
         Some(target_row(id, before, after))
     }
+}
+
+fn has_old_rows(checked: &Checked<'_>) -> bool {
+    checked.outline.operation != Operation::Insert || checked.outline.is_upsert
 }

@@ -3,6 +3,7 @@
 //! Invariant: a preview and a run make the same checks, under the same settings.
 
 use std::pin::pin;
+use std::sync::Arc;
 
 use futures::TryStreamExt as _;
 use tokio_postgres::Error;
@@ -11,7 +12,10 @@ use types::PostgresTarget;
 
 use super::outline::{GENERATORS, Outline};
 use super::payload::Statement;
-use crate::connectors::postgres::changes::{check_counted, counted_name};
+use super::undoable::Undoable;
+use crate::connectors::postgres::changes::{counted_name, uncounted};
+use crate::connectors::postgres::columns::Columns;
+use crate::connectors::postgres::pipeline::pipeline;
 use crate::connectors::postgres::session::{Session, TextParameter, Value};
 use crate::connectors::postgres::sql;
 use crate::connectors::records::{Fault, invalid};
@@ -39,52 +43,57 @@ const VOLATILE: &str = "SELECT p.proname::text FROM pg_catalog.pg_proc AS p \
 /// Returns a row if both name the same table. The second one need not exist yet.
 const SAME_TABLE: &str = "SELECT '' WHERE $1::text::regclass = pg_catalog.to_regclass($2)";
 
-/// A statement that the server has planned and the gate accepts.
+/// The columns that tell the rows of a table apart: its primary key, or else all of them. A view
+/// has none, because it may leave them out. `$1`: the table.
+const IDENTITY: &str = "SELECT a.attname::text FROM pg_catalog.pg_class AS c \
+     JOIN pg_catalog.pg_attribute AS a ON a.attrelid = c.oid \
+     LEFT JOIN pg_catalog.pg_constraint AS k ON k.conrelid = c.oid AND k.contype = 'p' \
+     WHERE c.oid = $1::text::regclass AND c.relkind IN ('r', 'p') AND a.attnum > 0 \
+     AND NOT a.attisdropped AND (k.oid IS NULL OR a.attnum = ANY (k.conkey))";
+
+/// A statement that the server has parsed and the gate accepts, with the catalogue of its table.
 pub(super) struct Checked<'s> {
-    pub(super) session: &'s Session,
+    pub(super) session: Arc<Session>,
     pub(super) outline: &'s Outline,
     /// The name under which the rows of its own table are counted.
     pub(super) table: String,
+    pub(super) columns: Columns,
+    /// See [`IDENTITY`].
+    pub(super) identity: Vec<String>,
+    pub(super) undoable: Undoable,
+    sql: &'s str,
     types: Vec<Type>,
     texts: Vec<Option<String>>,
 }
 
 impl<'s> Checked<'s> {
-    /// Refuses what cannot run or cannot be bounded, within a transaction.
+    /// Refuses what cannot be parsed or cannot be bounded. It runs nothing of the statement, so it
+    /// may be pipelined behind BEGIN. [`Self::plan`] must be the next step.
     pub(super) async fn new(
-        session: &'s Session,
+        session: Arc<Session>,
         target: &PostgresTarget,
         statement: &'s Statement,
     ) -> Result<Self, Fault> {
-        let fault = |error: Error| session.fault_of_statement(&error);
-        let outline = &statement.outline;
-        apply_settings(session).await?;
-        let generators = GENERATORS.map(|(name, _)| name.to_owned()).to_vec();
-        let names: [Value<'_>; 3] =
-            [&outline.calls, &outline.names, &generators].map(|list| (list as _, Type::TEXT_ARRAY));
-        if let Some(name) = session.texts(VOLATILE, &names).await?.first() {
-            return Err(invalid(format!(
-                "the function `{name}` is volatile, so its effects cannot be previewed or bounded"
-            )));
-        }
-        let types = session.parameter_types(&statement.sql).await.map_err(fault)?;
-        if types.len() != outline.parameters {
-            return Err(invalid(
-                "the server finds other parameters in the statement than the gate",
-            ));
-        }
-        // Parsing has locked the statement's table, so a foreign one shows already.
-        check_counted(session).await?;
-        let effects = sql::quoted(&target.effects);
-        let tables: [Value<'_>; 2] = [(&outline.table, Type::TEXT), (&effects, Type::TEXT)];
-        if !session.texts(SAME_TABLE, &tables).await?.is_empty() {
-            return Err(invalid(CHANGES_EFFECTS));
-        }
-        let table = counted_name(session, &outline.table).await?;
-        let checked = Self { session, outline, table, texts: statement.texts(&types), types };
-        // Planning checks privileges and the values of parameters, which parsing does not.
-        checked.query(&format!("EXPLAIN {}", statement.sql)).await?;
-        Ok(checked)
+        let (outline, sql) = (&statement.outline, statement.sql.as_str());
+        let own = [(&outline.table as _, Type::TEXT)];
+        let ((), (), types, (), table, columns, identity, undoable) = pipeline!(
+            apply_settings(&session),
+            check_calls(&session, outline),
+            parameter_types(&session, statement),
+            check_table(&session, target, outline),
+            counted_name(&session, &outline.table),
+            Columns::read(&session, &outline.table),
+            session.texts(IDENTITY, &own),
+            Undoable::read(&session, outline),
+        )
+        .await?;
+        let texts = statement.texts(&types);
+        Ok(Self { session, outline, table, columns, identity, undoable, sql, types, texts })
+    }
+
+    /// Planning checks privileges and the values of parameters, which parsing does not.
+    pub(super) async fn plan(&self) -> Result<(), Fault> {
+        self.query(&format!("EXPLAIN {}", self.sql)).await.map(drop)
     }
 
     /// The first column, which is text, of a query with the statement's parameters.
@@ -95,8 +104,8 @@ impl<'s> Checked<'s> {
     }
 
     /// Runs the statement, and returns the number of rows that the server reports.
-    pub(super) async fn execute(&self, statement: &Statement) -> Result<u64, Error> {
-        self.session.change(&statement.sql, &self.bind(&self.parameters())).await
+    pub(super) async fn execute(&self) -> Result<u64, Error> {
+        self.session.change(self.sql, &self.bind(&self.parameters())).await
     }
 
     /// Runs it so that it returns a text for each row. Returns their number, and the first `most`.
@@ -130,6 +139,37 @@ impl<'s> Checked<'s> {
 
 /// Prepares the current transaction for a statement and the queries for its rows.
 pub(super) async fn apply_settings(session: &Session) -> Result<(), Fault> {
-    let settings = format!("{SETTINGS}; {}", sql::DATABASE_TIME_ZONE);
-    session.run(&settings).await.map_err(|error| session.fault(&error))
+    session.perform(&format!("{SETTINGS}; {}", sql::DATABASE_TIME_ZONE)).await
+}
+
+async fn check_calls(session: &Session, outline: &Outline) -> Result<(), Fault> {
+    let generators = GENERATORS.map(|(name, _)| name.to_owned()).to_vec();
+    let names: [Value<'_>; 3] =
+        [&outline.calls, &outline.names, &generators].map(|list| (list as _, Type::TEXT_ARRAY));
+    let Some(name) = session.texts(VOLATILE, &names).await?.pop() else { return Ok(()) };
+    Err(invalid(format!(
+        "the function `{name}` is volatile, so its effects cannot be previewed or bounded"
+    )))
+}
+
+async fn parameter_types(session: &Session, statement: &Statement) -> Result<Vec<Type>, Fault> {
+    let types = session.parameter_types(&statement.sql).await;
+    let types = types.map_err(|error| session.fault_of_statement(&error))?;
+    if types.len() != statement.outline.parameters {
+        return Err(invalid("the server finds other parameters in the statement than the gate"));
+    }
+    Ok(types)
+}
+
+/// Parsing has locked the statement's table, so a foreign one shows already.
+async fn check_table(
+    session: &Session,
+    target: &PostgresTarget,
+    outline: &Outline,
+) -> Result<(), Fault> {
+    let effects = sql::quoted(&target.effects);
+    let tables: [Value<'_>; 2] = [(&outline.table, Type::TEXT), (&effects, Type::TEXT)];
+    let (uncounted, same) =
+        pipeline!(uncounted(session), session.texts(SAME_TABLE, &tables)).await?;
+    uncounted.or(same.first().map(|_| invalid(CHANGES_EFFECTS))).map_or(Ok(()), Err)
 }

@@ -15,16 +15,17 @@ mod payload;
 mod running;
 mod undoable;
 
-use ledger::{AffectedTable, TargetRow, TargetRows};
+use ledger::{AffectedTable, TargetRows};
 use templates::data::Payload;
 use types::{Digest, PostgresTarget};
 
 use self::addressed::Addressed;
 use self::checked::{Checked, apply_settings};
-use self::forecast::{Forecast, Known, forecast};
+use self::forecast::Forecast;
 use self::payload::Statement;
 use self::running::Exceeded;
 pub(super) use self::running::{Ran, run};
+use super::pipeline::{both, maybe, pipeline};
 use super::session::{Session, SessionContext};
 use super::sql;
 use crate::connectors::records::{Fault, invalid, shows_a_secret};
@@ -36,19 +37,24 @@ pub(super) async fn preview(
     payload: &Payload,
     measured: Option<&str>,
 ) -> Result<TargetRows, Fault> {
-    let statement = Statement::new(place.target, payload).map_err(invalid)?;
-    let session = Session::begin(place).await?;
-    session.run(&sql::reading(place.target)).await.map_err(|error| session.fault(&error))?;
-    let checked = Checked::new(&session, place.target, &statement).await?;
-    let addressed = Addressed::new(&checked).await?;
-    let rows = addressed.count().await?;
+    let target = place.target;
+    let statement = &Statement::new(target, payload).map_err(invalid)?;
+    let check = move |session| Checked::new(session, target, statement);
+    let (session, checked) = Session::begin(place, &sql::reading(target), check).await?;
+    let addressed = Addressed::new(&checked)?;
+    let reads = pipeline!(
+        checked.plan(),
+        addressed.count(),
+        Forecast::read(&checked),
+        maybe((!Forecast::takes_sample(&checked)).then(|| addressed.sample())),
+        addressed.fingerprint(),
+    );
+    let ((), rows, forecast, plain_sample, fingerprint) = session.roll_back_after(reads).await?;
     let (mut measured, side_effects) = Exceeded::parse(measured.unwrap_or_default());
-    let known = Known { rows, readable: &addressed.readable, side_effects };
-    let Forecast { summary, sample } = forecast(&checked, place.target, known).await?;
-    let row = |row| TargetRow { before: Some(row), ..TargetRow::default() };
-    let sample = match sample {
-        Some(sample) => sample,
-        None => addressed.sample().await?.into_iter().map(row).collect(),
+    let summary = forecast.summary(&checked, rows, side_effects);
+    let sample = match (forecast.sample, plain_sample) {
+        (Some(sample), _) | (None, Some(sample)) => sample,
+        (None, None) => read_again(&session, target, addressed.sample()).await?,
     };
     if sample.iter().any(|row| session.holds_secret(row)) {
         return Err(shows_a_secret());
@@ -59,15 +65,14 @@ pub(super) async fn preview(
         name: checked.table.clone(),
         rows: own.unwrap_or(rows),
         is_measured: own.is_some(),
-        fingerprint: addressed.fingerprint().await?,
+        fingerprint,
         is_identified: addressed.is_identified && own.is_none_or(|measured| measured == rows),
     };
     if addressed.is_computed
-        && keeps_changing(&session, place.target, &addressed, own.fingerprint).await?
+        && keeps_changing(&session, target, &addressed, own.fingerprint).await?
     {
         own.forget_rows();
     }
-    session.end().await;
     let others = measured.into_iter().map(|(name, rows)| AffectedTable {
         name,
         rows,
@@ -87,15 +92,22 @@ async fn keeps_changing(
     mut last: Option<Digest>,
 ) -> Result<bool, Fault> {
     const COMPARISONS: usize = 3;
-    let again = format!("ROLLBACK; {}", sql::reading(target));
     for _ in 0..COMPARISONS {
-        session.run(&again).await.map_err(|error| session.fault(&error))?;
-        apply_settings(session).await?;
-        let next = addressed.fingerprint().await?;
+        let next = read_again(session, target, addressed.fingerprint()).await?;
         if next == last {
             return Ok(false);
         }
         last = next;
     }
     Ok(true)
+}
+
+/// Runs a query for the rows of a statement in a transaction of its own.
+async fn read_again<T>(
+    session: &Session,
+    target: &PostgresTarget,
+    query: impl Future<Output = Result<T, Fault>>,
+) -> Result<T, Fault> {
+    session.perform(&sql::reading(target)).await?;
+    Ok(session.roll_back_after(both(apply_settings(session), query)).await?.1)
 }

@@ -3,31 +3,34 @@
 //! Invariant: if the images cannot be taken, the statement runs without them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures::TryFutureExt as _;
 use ledger::{AffectedTable, EffectSummary, SideEffect};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;
 use tokio_postgres::error::SqlState;
+use types::Operation;
 use types::limits::{RECORDS_MAX, SQL_TABLES_MAX, SQL_TRANSACTION_MS_MAX};
-use types::{Operation, PostgresTarget};
 
 use super::addressed::Addressed;
-use super::capture::Capture;
+use super::capture::{Capture, Captured};
 use super::checked::{CHANGES_EFFECTS, Checked};
 use super::payload::Statement;
-use super::undoable::{CHANGES_KEY, Undoable, too_large};
+use super::undoable::{CHANGES_KEY, too_large};
 use crate::connectors::Order;
 use crate::connectors::measurement::Measurement;
 use crate::connectors::postgres::changes::{
-    Changes, Counters, counted_name, row_sources, side_effects, storage,
+    Changes, Counters, counted_name, row_sources, side_effects,
 };
-use crate::connectors::postgres::effects::{Effect, set_records};
+use crate::connectors::postgres::effects::{self, Effect, EffectState, set_records};
 use crate::connectors::postgres::images::target_row;
+use crate::connectors::postgres::pipeline::{both, pipeline};
 use crate::connectors::postgres::session::{Session, SessionContext};
 use crate::connectors::postgres::sql::{self, Isolation};
-use crate::connectors::postgres::{Written, begin_once, check_constraints, finish, taken_back};
+use crate::connectors::postgres::{Written, check_constraints, finish, given_up, taken_back};
 use crate::connectors::records::{Fault, refused};
 use crate::connectors::retry::CallGuard;
 use crate::expected::Expected;
@@ -74,13 +77,21 @@ enum Stopped {
 
 /// One transaction of a statement.
 struct Run<'r> {
-    session: &'r Session,
-    target: &'r PostgresTarget,
+    place: &'r SessionContext<'r>,
     order: &'r Order<'r>,
     statement: &'r Statement,
     wanted: &'r dyn CallGuard,
     approved: &'r [AffectedTable],
     imaging: Imaging,
+}
+
+/// A statement before it runs.
+struct Described<'s> {
+    checked: Checked<'s>,
+    /// The names under which the rows of its own table are counted.
+    own: Vec<String>,
+    /// The same of the table of effects.
+    effects: String,
 }
 
 /// What the server has counted of a statement.
@@ -132,30 +143,56 @@ pub(crate) async fn run(
         Some(_) if statement.outline.is_upsert => Imaging::Snapshot(SNAPSHOT_REPEATS),
         Some(_) => Imaging::Locking,
     };
-    let session = Session::begin(place).await?;
-    let mut run = Run { session: &session, target, order, statement, wanted, approved, imaging };
+    let mut run = Run { place, order, statement, wanted, approved, imaging };
     let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
     let ran = timeout(within, run.prepare()).await;
-    let mut ran = ran.map_err(|_| refused("the server timed out"))??;
-    if let Ran::Written(written) = &mut ran {
-        finish(&session, target, written, order.effects, wanted).await?;
+    let (session, mut ran) = ran.map_err(|_| refused("the server timed out"))??;
+    match &mut ran {
+        Ran::Written(written) => finish(session, target, written, order.effects, wanted).await?,
+        Ran::OverCeiling { .. } => session.roll_back().await,
     }
-    // Without COMMIT this rolls the transaction back.
-    session.end().await;
     Ok(ran)
 }
 
-impl Run<'_> {
+impl<'r> Run<'r> {
     /// Everything up to the commit.
-    async fn prepare(&mut self) -> Result<Ran, Fault> {
+    async fn prepare(&mut self) -> Result<(Arc<Session>, Ran), Fault> {
         loop {
-            match Box::pin(self.transaction()).await {
-                Ok(ran) => return Ok(ran),
+            let (Order { intent, fence, .. }, has_snapshot) = (*self.order, self.has_snapshot());
+            let isolation =
+                if has_snapshot { Isolation::RepeatableRead } else { Isolation::ReadCommitted };
+            let effect = Effect { intent, fence, records: Some(0), isolation };
+            let begun = effects::begin(self.place, effect, |session| self.describe(session));
+            let (session, described) = match Box::pin(begun).await? {
+                (session, EffectState::Ours(described)) => (session, described),
+                (session, EffectState::Done(records, _)) => {
+                    let written = Written { records, before: true, ..Written::default() };
+                    return Ok((session, Ran::Written(written)));
+                }
+                (_, EffectState::GivenUp) => return Err(given_up()),
+            };
+            match Box::pin(self.transaction(&described)).await {
+                Ok(ran) => return Ok((session, ran)),
                 Err(Stopped::Fault(fault)) => return Err(fault),
                 Err(Stopped::Again(imaging)) => self.imaging = imaging,
             }
-            self.session.run("ROLLBACK").await.map_err(|error| self.session.fault(&error))?;
+            session.roll_back().await;
         }
+    }
+
+    async fn describe(&self, session: Arc<Session>) -> Result<Described<'r>, Fault> {
+        let (target, statement) = (self.place.target, self.statement);
+        let effects = sql::quoted(&target.effects);
+        let (checked, sources, effects) = pipeline!(
+            Checked::new(session.clone(), target, statement),
+            row_sources(&session, &statement.outline.table),
+            counted_name(&session, &effects),
+        )
+        .await?;
+        // The preview of a join does not say which of its tables will change.
+        let own =
+            if sources.len() == 1 { sources.into_values().flatten().collect() } else { Vec::new() };
+        Ok(Described { checked, own, effects })
     }
 
     /// The comparison with a preview and the statement must see the same rows.
@@ -167,70 +204,77 @@ impl Run<'_> {
         self.approved.first().is_some_and(|own| own.fingerprint.is_some())
     }
 
-    async fn transaction(&self) -> Result<Ran, Stopped> {
-        let Self { session, target, order, statement, approved, .. } = *self;
-        let isolation =
-            if self.has_snapshot() { Isolation::RepeatableRead } else { Isolation::ReadCommitted };
-        let effect =
-            Effect { intent: order.intent, fence: order.fence, records: Some(0), isolation };
-        if let Some(written) = begin_once(session, target, effect).await? {
-            return Ok(Ran::Written(written));
-        }
-        let checked = Checked::new(session, target, statement).await?;
+    async fn transaction(&self, described: &Described<'_>) -> Result<Ran, Stopped> {
+        let Self { place, order, approved, .. } = *self;
+        let (checked, session) = (&described.checked, &*described.checked.session);
         // With other rows the statement still runs, so that the next preview has its cascades.
-        let has_drifted = self.is_compared()
-            && Addressed::new(&checked).await?.fingerprint().await? != approved[0].fingerprint;
-        let own = match row_sources(session, &statement.outline.table).await?.as_slice() {
-            [only] => storage(session, only).await?,
-            // The preview of a join does not say which of its tables will change.
-            _ => Vec::new(),
-        };
-        let undoable = Undoable::read(&checked).await?;
-        let capture = self.begin_capture(&checked, &undoable).await?;
-        let before = Counters::read(session).await?;
-        let (reported, ids) = self.execute(&checked, capture.as_ref().ok()).await?;
-        let counted = self.count(&checked, &own, &before, reported).await?;
+        let (((), has_drifted), capture, before) = pipeline!(
+            both(checked.plan(), self.has_drifted(checked)).err_into(),
+            self.begin_capture(checked),
+            Counters::read(session).err_into(),
+        )
+        .await?;
+        before.check()?;
+        let ((reported, ids), ((), after)) = both(
+            self.execute(checked, capture.as_ref().ok()),
+            both(check_constraints(session), Counters::read(session)).err_into(),
+        )
+        .await?;
+        let counted = described.count(after.since(&before)?, reported)?;
         let exceeded = over_ceiling(&counted.tables, approved);
         if let Some(why) = exceeded.or(has_drifted.then(|| OTHER_ROWS.into())) {
             return Ok(Ran::OverCeiling { why, measured: self.exceeded(counted) });
         }
-        let captured = match &capture {
-            Ok(_) if reported > RECORDS_MAX => Err(too_large()),
-            Ok(capture) => capture
-                .finish(&ids, counted.inserted)
-                .await
-                .map_err(|fault| self.hindered(fault))?,
-            Err(why) => Err(why.clone()),
+        let captured = async {
+            match &capture {
+                Ok(_) if reported > RECORDS_MAX => Ok(Captured::Nothing(too_large())),
+                Ok(capture) => capture
+                    .finish(&ids, counted.inserted)
+                    .await
+                    .map_err(|fault| self.hindered(fault)),
+                Err(why) => Ok(Captured::Nothing(why.clone())),
+            }
         };
         let records = counted.tables.values().sum();
-        let set = set_records(session, target, order.intent, records).await;
-        set.map_err(|error| session.fault(&error))?;
-        let irreversible = captured.as_ref().err().cloned();
-        let mut rows = captured.unwrap_or_default();
-        let statement =
-            Some(ledger::StatementEffect { rows: rows.len() as u64, ..undoable.effect.clone() });
-        // What earlier writes did under these keys must not be restored to other rows.
-        if irreversible.as_deref() == Some(CHANGES_KEY) {
-            rows = ids.into_iter().map(|id| target_row(id, None, None)).collect();
-        }
-        let summary = EffectSummary { statement, side_effects: counted.side_effects, irreversible };
+        let set = set_records(session, place.target, order.intent, records);
+        let (captured, ()) =
+            both(captured, set.map_err(|error| session.fault(&error).into())).await?;
+        let mut statement = checked.undoable.effect.clone();
+        let (rows, irreversible) = match captured {
+            Captured::Images(rows) => {
+                statement.rows = rows.len() as u64;
+                (rows, None)
+            }
+            // What earlier writes did under these keys must not be restored to other rows.
+            Captured::KeysChanged => {
+                let rows = ids.into_iter().map(|id| target_row(id, None, None));
+                (rows.collect(), Some(CHANGES_KEY.into()))
+            }
+            Captured::Nothing(why) => (Vec::new(), Some(why)),
+        };
+        let (statement, side_effects) = (Some(statement), counted.side_effects);
+        let summary = EffectSummary { statement, side_effects, irreversible };
         let mut measured = Box::new(Measurement { summary, rows, continues: false });
         measured.limit(too_large);
         Ok(Ran::Written(Written { records, measured: Some(measured), ..Written::default() }))
+    }
+
+    async fn has_drifted(&self, checked: &Checked<'_>) -> Result<bool, Fault> {
+        Ok(self.is_compared()
+            && Addressed::new(checked)?.fingerprint().await? != self.approved[0].fingerprint)
     }
 
     /// The inner error says why the statement runs without images.
     async fn begin_capture<'c>(
         &self,
         checked: &'c Checked<'c>,
-        undoable: &'c Undoable,
     ) -> Result<Result<Capture<'c>, String>, Stopped> {
         let is_too_large = self.approved.first().is_some_and(|own| own.rows > RECORDS_MAX);
-        Ok(match (&undoable.obstacle, &self.imaging) {
+        Ok(match (&checked.undoable.obstacle, &self.imaging) {
             (Some(why), _) | (_, Imaging::Without(why)) => Err(why.clone()),
             _ if is_too_large => Err(too_large()),
             _ => {
-                let begun = Capture::begin(checked, self.target, undoable, self.has_snapshot());
+                let begun = Capture::begin(checked, self.place.target, self.has_snapshot());
                 Ok(begun.await.map_err(|fault| self.hindered(fault))?)
             }
         })
@@ -261,9 +305,9 @@ impl Run<'_> {
         }
         let ran = match capture {
             Some(capture) => capture.execute().await,
-            None => checked.execute(self.statement).await.map(|rows| (rows, Vec::new())),
+            None => checked.execute().await.map(|rows| (rows, Vec::new())),
         };
-        let ran = ran.map_err(|error| {
+        ran.map_err(|error| {
             let is_conflict = error.code() == Some(&SqlState::T_R_SERIALIZATION_FAILURE);
             match self.imaging {
                 Imaging::Snapshot(repeats) if is_conflict && !self.is_compared() => {
@@ -272,24 +316,29 @@ impl Run<'_> {
                     };
                     Stopped::Again(repeats.checked_sub(1).map_or_else(busy, Imaging::Snapshot))
                 }
-                _ => Stopped::Fault(self.session.fault(&error)),
+                _ => Stopped::Fault(checked.session.fault(&error)),
             }
-        })?;
-        check_constraints(self.session).await?;
-        Ok(ran)
+        })
     }
 
-    /// Counts what has changed since `before`. `own` has the tables that store the statement's.
-    async fn count(
+    fn exceeded(&self, Counted { tables, side_effects, .. }: Counted) -> serde_json::Value {
+        if self.order.effects.is_none() {
+            return json!(tables);
+        }
+        let counts = |one: SideEffect| (one.table, [one.inserted, one.updated, one.deleted]);
+        json!(Exceeded { tables, side_effects: side_effects.into_iter().map(counts).collect() })
+    }
+}
+
+impl Described<'_> {
+    /// Sorts what has `changed` by table. `reported` is the server's count for the statement.
+    fn count(
         &self,
-        checked: &Checked<'_>,
-        own: &[String],
-        before: &Counters,
+        mut changed: BTreeMap<String, Changes>,
         reported: u64,
     ) -> Result<Counted, Fault> {
-        let effects = counted_name(self.session, &sql::quoted(&self.target.effects)).await?;
-        let mut changed = before.since(self.session).await?;
-        if changed.contains_key(&effects) {
+        let Self { checked, own, effects } = self;
+        if changed.contains_key(effects) {
             return Err(refused(CHANGES_EFFECTS));
         }
         let inserted = own.iter().filter_map(|table| Some(changed.get(table)?.inserted)).sum();
@@ -318,14 +367,6 @@ impl Run<'_> {
             return Err(refused("the statement changed rows that the server does not count"));
         }
         Ok(Counted { tables, inserted, side_effects: side_effects(changed) })
-    }
-
-    fn exceeded(&self, Counted { tables, side_effects, .. }: Counted) -> serde_json::Value {
-        if self.order.effects.is_none() {
-            return json!(tables);
-        }
-        let counts = |one: SideEffect| (one.table, [one.inserted, one.updated, one.deleted]);
-        json!(Exceeded { tables, side_effects: side_effects.into_iter().map(counts).collect() })
     }
 }
 

@@ -7,7 +7,9 @@ use tokio_postgres::{Error, Row};
 use types::limits::{RECORDS_MAX, ROWS_BYTES_MAX};
 use types::{Operation, PostgresTarget, TableName};
 
-use super::checked::Checked;
+use super::outline::Outline;
+use crate::connectors::postgres::pipeline::both;
+use crate::connectors::postgres::session::Session;
 use crate::connectors::postgres::side_effects::Reach;
 use crate::connectors::records::{Fault, refused};
 
@@ -67,12 +69,10 @@ pub(super) struct Undoable {
 }
 
 impl Undoable {
-    pub(super) async fn read(checked: &Checked<'_>) -> Result<Self, Fault> {
-        let Checked { session, outline, .. } = checked;
-        let rows = session.rows(CATALOGUE, &[(&outline.table, Type::TEXT)]).await;
-        let found = rows.and_then(|rows| rows.first().map(Catalogue::from_row).transpose());
-        let found = found.map_err(|error| session.fault(&error))?;
-        let found = found.ok_or_else(|| refused("the table of the statement is gone"))?;
+    pub(super) async fn read(session: &Session, outline: &Outline) -> Result<Self, Fault> {
+        let table = &outline.table;
+        let (found, reach) =
+            both(Catalogue::read(session, table), Reach::read(session, table)).await?;
         let (operation, table) = (outline.operation, &found.table);
         let mut assigned: Vec<_> =
             outline.assignments.iter().map(|one| one.column.clone()).collect();
@@ -91,9 +91,7 @@ impl Undoable {
             _ => None,
         };
         // Without triggers, an update changes only columns that it names.
-        if operation == Operation::Update
-            && !Reach::read(session, &outline.table).await?.has_triggers
-        {
+        if operation == Operation::Update && !reach.has_triggers {
             columns.retain(|column| outline.names.contains(column));
         }
         columns.retain(|column| !found.unreadable.contains(column));
@@ -122,6 +120,13 @@ impl Undoable {
 }
 
 impl Catalogue {
+    async fn read(session: &Session, table: &str) -> Result<Self, Fault> {
+        let rows = session.rows(CATALOGUE, &[(&table, Type::TEXT)]).await;
+        let found = rows.and_then(|rows| rows.first().map(Self::from_row).transpose());
+        let found = found.map_err(|error| session.fault(&error))?;
+        found.ok_or_else(|| refused("the table of the statement is gone"))
+    }
+
     fn from_row(row: &Row) -> Result<Self, Error> {
         Ok(Self {
             table: TableName { schema: row.try_get(0)?, name: row.try_get(1)? },

@@ -1,0 +1,132 @@
+//! Opens a connection to a server, logs in, and finds out how to reset its session.
+
+use std::time::Duration;
+
+use outbound::{Client, Redactor, SendError};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::time::{Instant, timeout};
+use tokio_postgres::config::SslMode;
+use tokio_postgres::error::SqlState;
+use tokio_postgres::{Config, Error, NoTls, SimpleQueryMessage};
+use types::{PostgresTarget, limits};
+
+use crate::connectors::records::{Fault, refused};
+use crate::pool::PostgresConnection;
+
+/// The `SSLRequest` message: its length, and a version number that does not exist.
+const TLS_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
+/// The server continues with TLS.
+const TLS_GRANTED: u8 = b'S';
+
+/// Removes what triggers and functions may have left in the session. `DISCARD ALL` does the same,
+/// but cannot share a message with COMMIT, so a pooler might send it to another server.
+const RESET: &str = "CLOSE ALL; SET SESSION AUTHORIZATION DEFAULT; RESET ALL; DEALLOCATE ALL; \
+     UNLISTEN *; SELECT pg_catalog.pg_advisory_unlock_all(); DISCARD TEMP; DISCARD SEQUENCES";
+
+/// The statements that restore what was set before the gate got the session. A pooler sets the
+/// encoding in this way, and whatever its own configuration asks for.
+const FIRST_SETTINGS: &str = "SELECT pg_catalog.format(\
+     '; SELECT pg_catalog.set_config(%L, %L, false)', name, pg_catalog.current_setting(name)) \
+     FROM (SELECT name FROM pg_catalog.pg_settings WHERE source = 'session' \
+     UNION ALL SELECT 'role') AS s";
+
+/// Connects and logs in. The `redactor` knows the password.
+pub(super) async fn log_in(
+    client: &Client,
+    target: &PostgresTarget,
+    password: Option<&str>,
+    redactor: &Redactor,
+) -> Result<PostgresConnection, Fault> {
+    let (mut config, opened) = (Config::new(), Instant::now());
+    config.user(&target.user).dbname(&target.database).application_name("quorum-gate");
+    // TLS, if any, is established before this begins.
+    config.ssl_mode(SslMode::Disable);
+    if let Some(password) = password {
+        config.password(password);
+    }
+    let within = Duration::from_millis(limits::CONNECT_MS_MAX);
+    let begun = timeout(within, async {
+        let mut stream = client.open(&target.host, target.port, within).await?;
+        if target.tls {
+            stream.write_all(&TLS_REQUEST).await.map_err(|error| hung_up(&error))?;
+            // One byte and no more: anything sent with it was not under TLS.
+            let answer = stream.read_u8().await.map_err(|error| hung_up(&error))?;
+            if answer != TLS_GRANTED {
+                return Err(refused("the server has no TLS, which `tls` requires"));
+            }
+            stream = client.secure(stream).await?;
+        }
+        config.connect_raw(stream, NoTls).await.map_err(|error| no_login(&error, redactor))
+    });
+    let (client, driver) = begun.await.map_err(|_| timed_out())??;
+    let driver = tokio::spawn(async move {
+        // Its errors fail every later statement of the session.
+        if let Err(error) = driver.await {
+            tracing::debug!(%error, "a PostgreSQL session failed");
+        }
+    });
+    let mut connection = PostgresConnection { client, reset: RESET.into(), driver, opened };
+    let settings = connection.client.simple_query(FIRST_SETTINGS).await;
+    for message in settings.map_err(|error| no_login(&error, redactor))? {
+        if let SimpleQueryMessage::Row(row) = message {
+            connection.reset.extend(row.get(0));
+        }
+    }
+    Ok(connection)
+}
+
+pub(super) fn timed_out() -> Fault {
+    Fault::Down { why: "no connection: timed out".into() }
+}
+
+/// Errors that a retry may not meet: locks and deadlocks, and a server that starts or is full.
+pub(super) fn of_code(code: &SqlState, why: String) -> Fault {
+    let class = |class: &str| code.code().starts_with(class);
+    // Connections; resources; the server is stopping or starting.
+    if class("08") || class("53") || class("57P") {
+        return Fault::Down { why };
+    }
+    // The driver looks up types with a prepared statement, which an earlier reset has removed.
+    if *code == SqlState::INVALID_SQL_STATEMENT_NAME {
+        return Fault::Down { why };
+    }
+    // A standby, or a server that was one a moment ago, during a failover.
+    if *code == SqlState::READ_ONLY_SQL_TRANSACTION {
+        return Fault::Down { why: format!("the server accepts no writes now: {why}") };
+    }
+    // Serialization and deadlocks.
+    if class("40") || *code == SqlState::LOCK_NOT_AVAILABLE {
+        return Fault::Later { why };
+    }
+    refused(why)
+}
+
+/// Hosts, addresses and users are for the log alone: what is kept is shown to agents.
+fn no_login(error: &Error, redactor: &Redactor) -> Fault {
+    let shown = redactor.text(&error.to_string());
+    let Some(reported) = error.as_db_error() else {
+        tracing::info!(error = shown, "no session with PostgreSQL");
+        return Fault::Down { why: "no connection: connection closed".into() };
+    };
+    let (code, message) = (reported.code().code(), redactor.text(reported.message()));
+    tracing::info!(code, message, "no session with PostgreSQL");
+    let why = format!("PostgreSQL rejected the login (code {code})");
+    of_code(reported.code(), why)
+}
+
+fn hung_up(error: &std::io::Error) -> Fault {
+    tracing::info!(%error, "no session with PostgreSQL");
+    Fault::Down { why: "no connection: connection closed".into() }
+}
+
+impl From<SendError> for Fault {
+    fn from(error: SendError) -> Self {
+        tracing::info!(%error, "no connection to PostgreSQL");
+        match error {
+            SendError::NotSent(_) => refused(error.public()),
+            SendError::NotConnected { .. } | SendError::Lost(_) => {
+                Self::Down { why: error.public() }
+            }
+        }
+    }
+}
