@@ -97,6 +97,17 @@ async fn a_record_is_written_once_whenever_its_connection_closes() {
 }
 
 #[tokio::test]
+async fn a_record_whose_repeated_write_is_refused_stays_in_doubt() {
+    let mut scene = Scene::of(1).await.with_versions();
+    let (relay, all) = (scene.relay().await, new_phones(1));
+    // For all that the gate knows, the first request may still arrive.
+    relay.plan([Fate::Passes, Fate::Dropped]);
+    scene.fails(1, Fault::Refused(422));
+    let (word, why, parts) = told(scene.call(1, &all, &scene.looked(&all)).await);
+    assert_eq!((word.as_str(), parts), ("doubt", json!({ "in_doubt": [[1, 1]] })), "{why}");
+}
+
+#[tokio::test]
 async fn fifty_records_take_eighteen_round_trips_if_writes_may_overlap() {
     let reads = [16, 16, 16, 2, 16, 16, 16, 2];
     // Each record is read again right before its write, and the first one goes alone.
