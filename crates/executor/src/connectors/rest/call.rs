@@ -2,13 +2,14 @@
 //! their order, and overlap only if the destination permits that.
 
 use std::collections::HashMap;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use futures::FutureExt as _;
 use parking_lot::Mutex;
 use serde_json::Value;
 use templates::data::TemplateData;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, sleep_until};
 use types::limits::REST_TRIES_MAX;
 use types::{Effect, RestTarget};
 
@@ -160,6 +161,16 @@ pub(super) struct Chunk<'r> {
     pub(super) seen: Vec<FetchedRecord>,
 }
 
+/// Whether other writes of the intent may be under way.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pace {
+    Alone,
+    Overlapping,
+}
+
+/// Records that have met the target's rate limit while others were written, and when to try again.
+type Postponed<'r> = Option<(Chunk<'r>, Instant)>;
+
 impl Writing<'_> {
     pub(super) fn at_a_time(&self) -> usize {
         usize::try_from(self.target.written_at_a_time.max(1)).unwrap_or(1)
@@ -181,7 +192,15 @@ impl Writing<'_> {
 
     async fn ended(&self, records: &[Record], seen: Vec<FetchedRecord>, tally: Tally) -> Outcome {
         let tally = Mutex::new(tally);
-        let stopped = self.write_all(records, seen, &tally).await.err();
+        let stopped =
+            self.write_all(records, seen, &tally).await.err().map(|stopped| match stopped {
+                Stopped::Cancelled(_) if self.steps.have_started() && !self.reading.is_over() => {
+                    let why =
+                        "a freeze, a change of leader or a shutdown stopped the remaining records";
+                    Stopped::Cancelled(why.into())
+                }
+                other => other,
+            });
         let mut tally = tally.into_inner();
         if let Some(effects) = self.order.effects.filter(|_| !tally.images.is_empty()) {
             let rows = std::mem::take(&mut tally.images);
@@ -202,39 +221,43 @@ impl Writing<'_> {
         tally: &Mutex<Tally>,
     ) -> Result<(), Stopped> {
         let at_a_time = self.at_a_time();
-        // Where no version is sure to detect a stale write, and there were others to read, the
-        // record is read again right before it.
-        let looks_again = !self.target.has_versions && records.len() > at_a_time;
-        let (mut seen, mut writes) = (seen.into_iter(), Vec::new());
+        let (mut seen, mut chunks) = (seen.into_iter(), Vec::new());
         for (number, records) in records.chunks(at_a_time).enumerate() {
             let seen: Vec<FetchedRecord> = seen.by_ref().take(records.len()).collect();
-            writes.push(Chunk { first: number * at_a_time, records, seen });
+            chunks.push(Chunk { first: number * at_a_time, records, seen });
         }
-        let mut writes = writes.into_iter();
+        // Where no version is sure to detect a stale write, and there were others to read, the
+        // record is read again right before it.
+        let looks_again = !self.target.has_versions && chunks.len() > 1;
+        let mut chunks = chunks.into_iter();
         // The first write goes alone: it may show that the intent has drifted, or that the target
         // refuses all records.
         while !(self.target.writes_in_parallel && self.steps.have_started()) {
-            let Some(chunk) = writes.next() else { return Ok(()) };
-            self.write_open(chunk, looks_again, tally).await?;
+            let Some(chunk) = chunks.next() else { return Ok(()) };
+            self.write(chunk, looks_again, Pace::Alone, tally).await?;
         }
-        let next = || Some(self.write_open(writes.next()?, looks_again, tally).boxed());
-        self.order.slots.side_by_side(next).await.map(drop)
-    }
-
-    /// Writes some records, unless nothing of them is open.
-    async fn write_open(
-        &self,
-        mut chunk: Chunk<'_>,
-        looks_again: bool,
-        tally: &Mutex<Tally>,
-    ) -> Result<(), Stopped> {
-        if self.open(&chunk, &mut tally.lock()).is_empty() {
-            return Ok(());
+        // Overlapping writes would use up each other's retries at a rate limit, so the rest of the
+        // records then go alone too.
+        let is_limited = &AtomicBool::new(false);
+        let next = || {
+            let chunk = if is_limited.load(Ordering::Relaxed) { None } else { chunks.next() }?;
+            let job = async move {
+                let postponed = self.write(chunk, looks_again, Pace::Overlapping, tally).await?;
+                is_limited.fetch_or(postponed.is_some(), Ordering::Relaxed);
+                Ok(postponed)
+            };
+            Some(job.boxed())
+        };
+        let postponed = self.order.slots.side_by_side(next).await?;
+        let (mut rest, times): (Vec<_>, Vec<_>) = postponed.into_iter().flatten().unzip();
+        rest.extend(chunks);
+        if let Some(latest) = times.into_iter().max() {
+            sleep_until(latest).await;
         }
-        if looks_again {
-            chunk.seen = self.look(chunk.records).await?;
+        for chunk in rest {
+            self.write(chunk, looks_again, Pace::Alone, tally).await?;
         }
-        self.write(chunk, tally).await
+        Ok(())
     }
 
     async fn look(&self, records: &[Record]) -> Result<Vec<FetchedRecord>, Stopped> {
@@ -242,7 +265,19 @@ impl Writing<'_> {
     }
 
     /// Writes the open fields of some records, until none is left or the target refuses them.
-    async fn write(&self, mut chunk: Chunk<'_>, tally: &Mutex<Tally>) -> Result<(), Stopped> {
+    async fn write<'r>(
+        &self,
+        mut chunk: Chunk<'r>,
+        looks_again: bool,
+        pace: Pace,
+        tally: &Mutex<Tally>,
+    ) -> Result<Postponed<'r>, Stopped> {
+        if self.open(&chunk, &mut tally.lock()).is_empty() {
+            return Ok(None);
+        }
+        if looks_again {
+            chunk.seen = self.look(chunk.records).await?;
+        }
         let mut last = WriteResponse::Changed;
         let mut refused_version = None;
         for tries in 0..REST_TRIES_MAX {
@@ -251,7 +286,7 @@ impl Writing<'_> {
                 return Err(Stopped::ForGood("somebody changed a record meanwhile".into()));
             }
             if open.is_empty() {
-                return Ok(());
+                return Ok(None);
             }
             if self.reading.is_over() {
                 return Err(Stopped::Cancelled("the time-out of one claim was reached".into()));
@@ -267,6 +302,9 @@ impl Writing<'_> {
                     refused_version = version;
                     chunk.seen = self.look(chunk.records).await?;
                 }
+                WriteResponse::Busy { pause, is_conflict: false } if pace == Pace::Overlapping => {
+                    return Ok(Some((chunk, Instant::now() + pause)));
+                }
                 WriteResponse::Busy { pause, .. } => {
                     sleep(pause).await;
                     chunk.seen = self.look(chunk.records).await?;
@@ -274,18 +312,27 @@ impl Writing<'_> {
                 WriteResponse::Taken { .. }
                 | WriteResponse::Refused { .. }
                 | WriteResponse::Lost(_) => {
-                    return self.settle(chunk, &open, last, tally).await;
+                    return self.settle(chunk, &open, last, tally).await.map(|()| None);
                 }
             }
         }
+        self.give_up(&chunk, &last, &mut tally.lock()).map(|()| None)
+    }
+
+    /// Notes that the target has taken none of the tries to write some records.
+    fn give_up(
+        &self,
+        chunk: &Chunk<'_>,
+        last: &WriteResponse,
+        tally: &mut Tally,
+    ) -> Result<(), Stopped> {
         if let WriteResponse::Busy { is_conflict: false, .. } = last {
             let why = format!(
                 "the target answered 429 Too Many Requests to a write {REST_TRIES_MAX} times"
             );
             return Err(Stopped::ForNow(why));
         }
-        let tally = &mut *tally.lock();
-        for (at, _) in self.open(&chunk, tally) {
+        for (at, _) in self.open(chunk, tally) {
             tally.set(chunk.first + at, State::Refused);
         }
         tally.because(|| match last {

@@ -157,6 +157,19 @@ async fn overlapping_writes_are_all_accounted_for_when_one_stops_the_rest() {
 }
 
 #[tokio::test]
+async fn after_a_rate_limit_the_remaining_writes_go_alone() {
+    let mut scene = Scene::of(40).await.with_versions();
+    (scene.crm.state().shows_records, scene.target.writes_in_parallel) = (true, true);
+    (2..=17).for_each(|write| scene.fails(write, Fault::Refused(429)));
+    let all = new_phones(40);
+    let (word, why, _) = told(scene.call(1, &all, &scene.looked(&all)).await);
+    assert_eq!(word, "succeeded", "{why}");
+    // All records were read, the first was written, and sixteen writes were turned away.
+    let rest: Vec<_> = (2..=40).map(|n| format!("PATCH /contacts/c{n}")).collect();
+    assert_eq!(scene.crm.state().heads[40 + 1 + 16..], rest);
+}
+
+#[tokio::test]
 async fn overlapping_writes_start_only_if_the_first_has_not_drifted() {
     let mut scene = Scene::of(20).await.with_versions();
     scene.target.writes_in_parallel = true;
