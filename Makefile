@@ -114,7 +114,7 @@ $(RELEASE_CHECKS): release-tools
 release-tools:
 	@scripts/install-tools test test-packages faults proxy-clients
 
-# The random histories use one core, so they come first, while the other groups use the rest.
+# These only compute, so they take the processor time that the other groups leave.
 release-models: build-long simulator ## check planted bugs in the simulator, random histories and fuzzed inputs
 	@nice -n 19 $(call checks,guarantees planted-bugs fuzz)
 

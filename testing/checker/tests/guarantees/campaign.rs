@@ -87,6 +87,16 @@ impl Campaign {
         }
     }
 
+    /// Adds what another campaign has found.
+    pub(crate) fn merge(&mut self, other: Self) {
+        for (violation, example) in other.failures {
+            self.failures.entry(violation).or_insert(example);
+        }
+        self.pairs.merge(&other.pairs);
+        self.kinds.extend(other.kinds);
+        self.page_states.extend(other.page_states);
+    }
+
     /// Records a long history with pauses, in which keys, windows and links expire. Its last steps
     /// redact every other intent.
     pub(crate) fn record(&mut self, seed: u64) -> Recording {

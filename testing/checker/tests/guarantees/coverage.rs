@@ -164,6 +164,12 @@ impl Default for Pairs {
 }
 
 impl Pairs {
+    pub(crate) fn merge(&mut self, other: &Self) {
+        for (count, more) in self.0.as_flattened_mut().iter_mut().zip(other.0.as_flattened()) {
+            *count += more;
+        }
+    }
+
     pub(crate) fn add(&mut self, meetings: &Meetings) {
         for bits in meetings.0.values() {
             let met: Vec<usize> = (0..FEATURES.len()).filter(|bit| bits >> bit & 1 == 1).collect();

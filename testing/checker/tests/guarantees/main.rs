@@ -20,7 +20,11 @@ mod shrink;
 mod system;
 
 use std::num::ParseIntError;
+use std::ops::Range;
 use std::str::FromStr;
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
 
 use types::levels::{FEATURE_LEVEL, PRESENT_RULES_LEVEL, RELEASE_CHECKS_LEVEL};
 
@@ -35,13 +39,7 @@ const LONG_CAMPAIGN: u64 = 100_000;
 fn random_histories_keep_the_guarantees() {
     let (first, histories) = (setting("FIRST_SEED", 0), setting("HISTORIES", SHORT_CAMPAIGN));
     println!("FIRST_SEED={first} HISTORIES={histories}");
-    let mut campaign = Campaign::at_level(setting("LEVEL", FEATURE_LEVEL));
-    for done in 1..=histories {
-        campaign.run(first + done - 1);
-        if done % SHORT_CAMPAIGN == 0 {
-            println!("{done} histories, {} kinds of violation", campaign.failures.len());
-        }
-    }
+    let mut campaign = run_on_all_cores(setting("LEVEL", FEATURE_LEVEL), first..first + histories);
 
     println!("{}", campaign.pairs);
     for (violation, (seed, _)) in campaign.failures.clone() {
@@ -62,6 +60,32 @@ fn random_histories_keep_the_guarantees() {
     if histories >= LONG_CAMPAIGN {
         assert!(campaign.pairs.missing().is_empty(), "never met: {:?}", campaign.pairs.missing());
     }
+}
+
+/// Runs the histories of some seeds. Each thread takes a short campaign at a time.
+fn run_on_all_cores(level: u32, seeds: Range<u64>) -> Campaign {
+    let (all, next) = (Mutex::new((Campaign::at_level(level), 0)), AtomicU64::new(seeds.start));
+    let work = || {
+        loop {
+            let first = next.fetch_add(SHORT_CAMPAIGN, Ordering::Relaxed);
+            if first >= seeds.end {
+                return;
+            }
+            let (mut part, end) =
+                (Campaign::at_level(level), seeds.end.min(first + SHORT_CAMPAIGN));
+            (first..end).for_each(|seed| part.run(seed));
+            let (campaign, done) = &mut *all.lock().unwrap();
+            campaign.merge(part);
+            *done += end - first;
+            println!("{done} histories, {} kinds of violation", campaign.failures.len());
+        }
+    };
+    thread::scope(|scope| {
+        for _ in 0..thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(work);
+        }
+    });
+    all.into_inner().unwrap().0
 }
 
 /// Older feature levels never change, so their faults keep proving that the checker can fail.
