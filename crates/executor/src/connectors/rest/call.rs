@@ -192,15 +192,12 @@ impl Writing<'_> {
 
     async fn ended(&self, records: &[Record], seen: Vec<FetchedRecord>, tally: Tally) -> Outcome {
         let tally = Mutex::new(tally);
-        let stopped =
-            self.write_all(records, seen, &tally).await.err().map(|stopped| match stopped {
-                Stopped::Cancelled(_) if self.steps.have_started() && !self.reading.is_over() => {
-                    let why =
-                        "a freeze, a change of leader or a shutdown stopped the remaining records";
-                    Stopped::Cancelled(why.into())
-                }
-                other => other,
-            });
+        let mut stopped = self.write_all(records, seen, &tally).await.err();
+        let is_midway = self.steps.have_started() && !self.reading.is_over();
+        if is_midway && let Some(Stopped::Cancelled(why)) = &mut stopped {
+            *why =
+                "a freeze, a change of leader or a shutdown stopped the remaining records".into();
+        }
         let mut tally = tally.into_inner();
         if let Some(effects) = self.order.effects.filter(|_| !tally.images.is_empty()) {
             let rows = std::mem::take(&mut tally.images);
@@ -302,7 +299,10 @@ impl Writing<'_> {
                     refused_version = version;
                     chunk.seen = self.look(chunk.records).await?;
                 }
-                WriteResponse::Busy { pause, is_conflict: false } if pace == Pace::Overlapping => {
+                // After a 412 it must stay conditional, which a new start would forget.
+                WriteResponse::Busy { pause, is_conflict: false }
+                    if pace == Pace::Overlapping && refused_version.is_none() =>
+                {
                     return Ok(Some((chunk, Instant::now() + pause)));
                 }
                 WriteResponse::Busy { pause, .. } => {
