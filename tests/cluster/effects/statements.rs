@@ -172,6 +172,9 @@ async fn a_ceiling_comes_only_from_rows_that_policy_or_people_have_seen() {
     // The login works only after a failed preview, so the approval covers none of the rows.
     let later = "CREATE TABLE later AS TABLE comments; GRANT ALL ON later TO open";
     scene.database.batch_execute(&format!("{later}; ALTER ROLE open NOLOGIN")).await.unwrap();
+    let end_sessions = "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity \
+                        WHERE application_name = 'quorum-gate'";
+    scene.database.batch_execute(end_sessions).await.unwrap();
     let id = scene.submit("reviewed.sql", delete("DELETE FROM later")).await;
     eventually("the preview has failed", || async {
         let diff = reviewer.get(&["v1", "intents", &id, "diff"]).await.ok()?.body;
