@@ -10,7 +10,9 @@ const CLOSINGS: [&str; 3] = ["closed and not done", "done, reply lost", "done, r
 
 /// Makes a call that must succeed; returns the id of its intent.
 async fn call(node: &Node, number: usize, fate: &str) -> String {
-    let id = node.submit("line", payload(number, fate)).await;
+    let mut payload = payload(number, fate);
+    payload["lead_id"] = number.into();
+    let id = node.submit("phone.calls", payload).await;
     node.in_phase(&id, "succeeded").await;
     id
 }
@@ -19,7 +21,7 @@ async fn call(node: &Node, number: usize, fate: &str) -> String {
 async fn a_kept_connection_that_closes_causes_neither_a_second_effect_nor_a_doubt() {
     let home = TempDir::new().unwrap();
     let (mut node, phone) = (Node::start(home.path(), LOOPBACK).await, Phone::start().await);
-    node.put("destinations", "line", &phone.patient_document()).await;
+    node.put("destinations", "phone.calls", &phone.patient_document()).await;
     call(&node, 0, "answered").await;
     for (number, fate) in (1..).zip(CLOSINGS) {
         let id = call(&node, number, fate).await;
@@ -36,7 +38,7 @@ async fn a_changed_destination_gets_a_new_connection() {
     let (mut node, phone) = (Node::start(home.path(), LOOPBACK).await, Phone::start().await);
     for round in 1..=2 {
         let document = format!("{}concurrency: {round}\n", phone.patient_document());
-        node.put("destinations", "line", &document).await;
+        node.put("destinations", "phone.calls", &document).await;
         for number in 0..3 {
             call(&node, 3 * round + number, "answered").await;
         }
