@@ -111,8 +111,9 @@ impl<C: Pooled> Pool<C> {
     pub(crate) fn take(&self, key: &PoolKey) -> Option<C> {
         let mut state = self.state.lock();
         let idle = state.idle.get_mut(&key.server)?;
-        idle.retain(|one| one.secrets == key.secrets && one.is_usable(IDLE_MAX));
-        idle.pop().map(|one| one.connection)
+        idle.retain(|one| one.secrets == key.secrets);
+        let found = std::iter::from_fn(|| idle.pop()).find(|one| one.is_usable(IDLE_MAX));
+        found.map(|one| one.connection)
     }
 
     /// Keeps a connection for its next user.

@@ -33,8 +33,6 @@ pub(super) struct Applier<'a> {
     pub(super) side_effects: Option<SideEffects<'a>>,
     /// Present if an update may change other columns of its row.
     pub(super) reactions: Option<Reactions<'a>>,
-    /// Whether a rollback will have the SQL text of deleted values.
-    pub(super) keeps_literals: bool,
     /// One entry for each group of changes that was applied.
     pub(super) applied: Vec<Applied>,
 }
@@ -106,10 +104,7 @@ impl Applier<'_> {
     async fn write_piece(&self, piece: &Piece<'_>) -> Result<(), Fault> {
         let Self { session, table, .. } = *self;
         match piece.records[0].1.operation {
-            Operation::Delete => {
-                let delete = table.delete(session, &piece.records);
-                pipeline!(self.check_restorable(piece), delete).await?;
-            }
+            Operation::Delete => table.delete(session, &piece.records).await?,
             Operation::Update => table.update(session, piece).await?,
             Operation::Insert => table.insert(session, piece).await?,
         }
@@ -219,7 +214,7 @@ impl Applier<'_> {
             record.set.0.insert(column, to_raw_value(&value).expect("a value is JSON"));
         }
         let aside = Change { at: first.at, record: &record, columns };
-        session.run("SAVEPOINT swap").await.map_err(|error| session.fault(&error))?;
+        session.perform("SAVEPOINT swap").await?;
         let (mut applied, mut moved, groups) = (vec![first.at], Vec::new(), self.applied.len());
         if self.try_group(slice::from_ref(&aside)).await?.is_none() {
             moved.push(first.record);
@@ -242,14 +237,14 @@ impl Applier<'_> {
             self.applied.truncate(groups);
         }
         let end = if is_closed { "RELEASE swap" } else { "ROLLBACK TO swap; RELEASE swap" };
-        session.run(end).await.map_err(|error| session.fault(&error))?;
+        session.perform(end).await?;
         Ok(if is_closed { applied } else { Vec::new() })
     }
 
     /// Applies all of a group or none of it; returns why it was refused.
     async fn try_group(&mut self, group: &[Change<'_>]) -> Result<Option<String>, Fault> {
         let session = self.session;
-        session.run("SAVEPOINT records").await.map_err(|error| session.fault(&error))?;
+        session.perform("SAVEPOINT records").await?;
         let (end, why) = match self.apply(group).await {
             Ok(()) => ("RELEASE records", None),
             Err(Fault::Refused(refusal)) => {
@@ -257,17 +252,8 @@ impl Applier<'_> {
             }
             Err(fault) => return Err(fault),
         };
-        session.run(end).await.map_err(|error| session.fault(&error))?;
+        session.perform(end).await?;
         Ok(why)
-    }
-
-    async fn check_restorable(&self, deletes: &Piece<'_>) -> Result<(), Fault> {
-        if self.keeps_literals || deletes.records.iter().all(|(_, record)| record.is_rollback) {
-            return Ok(());
-        }
-        let columns = self.table.stored_columns();
-        let rows = Piece { columns, records: deletes.records.clone() };
-        self.table.check_restorable(self.session, &rows).await
     }
 
     fn check_wanted(&self) -> Result<(), Fault> {

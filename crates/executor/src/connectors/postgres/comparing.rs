@@ -41,7 +41,7 @@ pub(super) struct Comparison<'r> {
 impl<'r> Comparison<'r> {
     /// Takes one round trip, unless a row that a rollback would delete has changed.
     pub(super) async fn run(&self) -> Result<Open<'r>, Fault> {
-        let (ReadBack { session, table, .. }, records) = (*self.rows, self.records);
+        let (ReadBack { session, table }, records) = (*self.rows, self.records);
         let mut existing: Vec<Placed<'r>> = records.iter().enumerate().collect();
         existing.retain(|(_, record)| record.operation != Operation::Insert);
         let superseded: Vec<_> = records.iter().map(|record| record.hints().superseded).collect();
@@ -96,7 +96,7 @@ impl<'r> Comparison<'r> {
     /// Locks the rows that must exist, and returns the places of those that do not. Refuses rows
     /// that differ as a whole, or in what rules have seen of them.
     async fn lock(&self, existing: &[Placed<'r>]) -> Result<BTreeSet<usize>, Fault> {
-        let (ReadBack { session, table, target }, records) = (*self.rows, self.records);
+        let (ReadBack { session, table }, records) = (*self.rows, self.records);
         let (missing, wholes, judged) = pipeline!(
             table.lock(session, existing),
             self.other_wholes(existing),
@@ -104,14 +104,15 @@ impl<'r> Comparison<'r> {
         )
         .await?;
         if let Some(&at) = missing.first().filter(|_| self.differing == Differing::Refuse) {
-            let (record, table, all) = (place(at, &records[at]), &target.table, missing.len());
+            let (record, table, all) =
+                (place(at, &records[at]), &table.target.table, missing.len());
             return Err(refused(format!("{record}: {table} has no such row ({all} are missing)")));
         }
         let (missing, mut differences) = (BTreeSet::from_iter(missing), Differences::default());
         let appeared = existing.iter().filter(|(at, one)| one.was_missing && !missing.contains(at));
         for record in appeared.map(|(at, _)| *at).chain(wholes).map(|at| &records[at]) {
             if record.operation == Operation::Delete {
-                differences.add(&record.id, &target.key);
+                differences.add(&record.id, &table.target.key);
             }
             record.set.0.keys().for_each(|field| differences.add(&record.id, field));
         }
@@ -126,7 +127,7 @@ impl<'r> Comparison<'r> {
         if existing.iter().all(|(_, record)| record.expected_whole.is_none()) {
             return Ok(Vec::new());
         }
-        let (ReadBack { session, table, .. }, pieces) = (*self.rows, pieces(existing));
+        let (ReadBack { session, table }, pieces) = (*self.rows, pieces(existing));
         let found = each(pieces.iter().map(|piece| table.whole(session, piece)).collect()).await?;
         let other = found.into_iter().flatten().filter(|(at, whole)| {
             self.records[*at].expected_whole.is_some_and(|expected| expected != *whole)
@@ -136,7 +137,7 @@ impl<'r> Comparison<'r> {
 
     /// The fields that are no longer as rules saw them, with the places of their records.
     async fn other_judged(&self, existing: &[Placed<'r>]) -> Result<Vec<(usize, String)>, Fault> {
-        let ReadBack { session, table, .. } = *self.rows;
+        let ReadBack { session, table } = *self.rows;
         let judged = existing.iter().filter(|(_, record)| !record.judged.0.is_empty());
         let pieces = pieces_of(judged.map(|&(at, record)| {
             let columns = record.judged.0.keys().filter_map(|name| table.column_like(name));
@@ -159,7 +160,7 @@ impl<'r> Comparison<'r> {
     }
 
     async fn changed(&self, pieces: &[Piece<'_>]) -> Result<Changed, Fault> {
-        let ReadBack { session, table, .. } = *self.rows;
+        let ReadBack { session, table } = *self.rows;
         let reads = pieces.iter().map(|piece| table.differing(session, piece, self.differing));
         Ok(each(reads.collect()).await?.into_iter().flatten().collect())
     }
@@ -202,14 +203,14 @@ impl<'r> Comparison<'r> {
     /// The places of the inserts whose keys are not free. Against a row that is added meanwhile
     /// there is the key's unique constraint.
     async fn taken(&self, inserts: &[Placed<'r>]) -> Result<BTreeSet<usize>, Fault> {
-        let (ReadBack { session, table, target }, bytes) = (*self.rows, AtomicUsize::new(0));
+        let (ReadBack { session, table }, bytes) = (*self.rows, AtomicUsize::new(0));
         let pieces = pieces_of(inserts.iter().map(|placed| (Vec::new(), *placed)));
         let found =
             each(pieces.iter().map(|piece| table.current(session, piece, &bytes)).collect())
                 .await?;
         let taken: BTreeSet<usize> = found.into_iter().flatten().map(|(at, _)| at).collect();
         if let Some(&at) = taken.first().filter(|_| self.differing == Differing::Refuse) {
-            let (record, table) = (place(at, &self.records[at]), &target.table);
+            let (record, table) = (place(at, &self.records[at]), &table.target.table);
             return Err(refused(format!("{record}: {table} already has such a row")));
         }
         Ok(taken)

@@ -23,7 +23,7 @@ type Rows = HashMap<usize, Row>;
 impl ReadBack<'_> {
     /// Reads the columns that records do not set, in a table into which the gate may insert.
     async fn unset(&self, records: &[(usize, &Record)]) -> Result<Rows, Fault> {
-        if records.is_empty() || !self.target.allows(Operation::Insert) {
+        if records.is_empty() || !self.table.target.allows(Operation::Insert) {
             return Ok(Rows::new());
         }
         let readable = self.table.readable_columns();
@@ -69,7 +69,7 @@ impl ReadBack<'_> {
     /// Reports the other columns that updates have changed, if rows may have been inserted.
     pub(super) fn add_reactions(&self, images: &[TargetRow], stored: &mut Stored) {
         let mut bytes = 0;
-        for row in images.iter().filter(|_| self.target.allows(Operation::Insert)) {
+        for row in images.iter().filter(|_| self.table.target.allows(Operation::Insert)) {
             let [old, new] =
                 [&row.before, &row.after].map(|text| parse(text.as_deref().unwrap_or("")));
             stored.replaced.extend(self.entry(&row.id, &old, &mut bytes));
@@ -88,7 +88,7 @@ impl ReadBack<'_> {
         let ids: Vec<&str> = piece.records.iter().map(|(_, record)| record.id.as_str()).collect();
         let (pieces, touch) = (std::slice::from_ref(piece), self.table.rows.touch(other));
         let before = self.read(pieces).await?;
-        session.run("SAVEPOINT touch").await.map_err(|error| session.fault(&error))?;
+        session.perform("SAVEPOINT touch").await?;
         let is_touched = session.change(&touch, &[(&ids, Type::TEXT_ARRAY)]).await.is_ok();
         let after = if is_touched { self.read(pieces).await? } else { Rows::new() };
         let undone = session.run("ROLLBACK TO touch; RELEASE touch").await;

@@ -70,7 +70,9 @@ impl ReadBack<'_> {
             let id = record.id.as_str();
             let fields: Vec<&String> = match (record.operation, differing.get(at)) {
                 (Operation::Insert | Operation::Delete, _) if left_rows.contains(id) => continue,
-                (Operation::Insert, None) | (Operation::Delete, Some(_)) => vec![&self.target.key],
+                (Operation::Insert, None) | (Operation::Delete, Some(_)) => {
+                    vec![&self.table.target.key]
+                }
                 (_, None) => record.set.0.keys().collect(),
                 (_, Some(_)) if reported.contains(id) => continue,
                 (_, Some(row)) => row.keys().collect(),
@@ -98,7 +100,7 @@ pub(super) async fn rewritten_columns(
     let describe = move |session: Arc<Session>| async move { Table::read(&session, target).await };
     let opening = opening(target, Isolation::ReadCommitted);
     let (session, table) = Session::begin(place, &opening, describe).await?;
-    let rows = ReadBack { session: &session, target, table: &table };
+    let rows = ReadBack { session: &session, table: &table };
     for piece in &samples {
         table.lock(&session, &piece.records).await?;
         if !rows.always_rewritten(piece).await?.is_empty() {

@@ -11,7 +11,7 @@ use gate::restore::RecordValues;
 use serde_json::{Map, Value, json};
 use tokio_postgres::types::Type;
 use types::limits::KEPT_AS_BYTES_MAX;
-use types::{IntentId, Operation, PostgresTarget};
+use types::{IntentId, Operation};
 
 use super::pieces::{Piece, pieces};
 use super::pipeline::{both, each};
@@ -41,7 +41,6 @@ pub struct Stored {
 #[derive(Clone, Copy)]
 pub(super) struct ReadBack<'a> {
     pub(super) session: &'a Session,
-    pub(super) target: &'a PostgresTarget,
     pub(super) table: &'a Table<'a>,
 }
 
@@ -57,7 +56,7 @@ impl ReadBack<'_> {
         let mut written = records.to_vec();
         written.retain(|(_, record)| {
             record.operation != Operation::Delete
-                && !left.contains(&(record.id.as_str(), self.target.key.as_str()))
+                && !left.contains(&(record.id.as_str(), self.table.target.key.as_str()))
         });
         let (mut stored, mut bytes) = (Stored::default(), 0);
         for (at, record) in &written {
@@ -101,9 +100,9 @@ impl ReadBack<'_> {
         let query = format!(
             "SELECT w.id FROM unnest($1::text[]) AS w(id) JOIN {} AS t ON {} \
              JOIN {} AS e ON e.intent = $2 WHERE t.xmin = e.xmin",
-            quoted(&self.target.table),
+            quoted(&self.table.target.table),
             self.table.rows.matches,
-            quoted(&self.target.effects),
+            quoted(&self.table.target.effects),
         );
         let ids: Vec<&str> = records.iter().map(|(_, record)| record.id.as_str()).collect();
         let intent = intent.to_string();
@@ -114,7 +113,7 @@ impl ReadBack<'_> {
         untouched.retain(|(_, record)| found.contains(&record.id));
         let differing = self.differing(&untouched).await?;
         let mut stored = self.stored(&untouched, &differing, &Differences::default()).await?;
-        if untouched.len() < records.len() && self.target.allows(Operation::Insert) {
+        if untouched.len() < records.len() && self.table.target.allows(Operation::Insert) {
             self.expect_nulls(&mut stored);
         }
         Ok(stored)
@@ -139,7 +138,9 @@ impl ReadBack<'_> {
                 }
                 Operation::Insert if row.is_some_and(Map::is_empty) => {}
                 Operation::Delete if row.is_none() => {}
-                Operation::Insert | Operation::Delete => left.add(&record.id, &self.target.key),
+                Operation::Insert | Operation::Delete => {
+                    left.add(&record.id, &self.table.target.key);
+                }
             }
         }
         Ok(left)
@@ -159,7 +160,7 @@ impl ReadBack<'_> {
         let mut left = Differences::default();
         for one in skipped.all() {
             let is_open = |field: &str| open.contains(&(one.id.as_str(), field));
-            if is_open(&one.field) || is_open(&self.target.key) {
+            if is_open(&one.field) || is_open(&self.table.target.key) {
                 left.add(&one.id, &one.field);
             }
         }

@@ -28,7 +28,7 @@ pub(super) async fn write(
     wanted: &dyn CallGuard,
 ) -> Result<Written, Fault> {
     table.check(records)?;
-    let rows = &ReadBack { session, target: table.target, table };
+    let rows = &ReadBack { session, table };
     let comparison = Comparison { rows, records, differing };
     let watch = SideEffects::watch(session, table.target, reach, records);
     let (open, side_effects) = both(comparison.run(), watch).await?;
@@ -45,9 +45,8 @@ pub(super) async fn write(
     changes.sort_by_key(|change| change.at);
     let has_reactions = (reach.has_triggers || reach.is_view) && has_updated_rows;
     let reactions = has_reactions.then_some(Reactions { session, table });
-    let (keeps_literals, applied) = (effects.is_some(), Vec::new());
     let mut applier =
-        Applier { session, table, wanted, side_effects, reactions, keeps_literals, applied };
+        Applier { session, table, wanted, side_effects, reactions, applied: Vec::new() };
     let mut written = Written { records: records.len() as u64, ..Written::default() };
     let is_rollback = records.iter().all(|record| record.is_rollback);
     let mut accepted: Vec<Placed<'_>> = records.iter().enumerate().collect();
@@ -58,6 +57,10 @@ pub(super) async fn write(
         accepted.retain(|(at, _)| !written.refused.contains_key(at));
         both(rows.differing(&accepted), same_reach).await?.0
     } else {
+        // Without an effect in the ledger, a rollback has deleted values only as JSON.
+        if effects.is_none() {
+            check_restorable(session, table, &deletes).await?;
+        }
         // Only a rollback checks that its deleted rows are gone.
         accepted.retain(|(_, record)| record.operation != Operation::Delete);
         pipeline!(applier.apply(&changes), rows.differing(&accepted), same_reach).await?.1
@@ -80,6 +83,20 @@ pub(super) async fn write(
     let is_telling = measured != Measurement::default() || reach.has_triggers && has_updated_rows;
     written.measured = (is_telling && effects.is_some()).then(|| Box::new(measured));
     Ok(written)
+}
+
+/// It has a round trip of its own, because a delete that is refused must not run its triggers.
+async fn check_restorable(
+    session: &Session,
+    table: &Table<'_>,
+    deletes: &[Placed<'_>],
+) -> Result<(), Fault> {
+    for piece in pieces(deletes) {
+        table
+            .check_restorable(session, &Piece { columns: table.stored_columns(), ..piece })
+            .await?;
+    }
+    Ok(())
 }
 
 /// Deletes with the columns that their previews have read.
@@ -112,7 +129,7 @@ pub(super) async fn recover(
     table: &Table<'_>,
     write: &Write<'_>,
 ) -> Result<Written, Fault> {
-    let rows = ReadBack { session, target: table.target, table };
+    let rows = ReadBack { session, table };
     let records: Vec<Placed<'_>> = write.records.iter().enumerate().collect();
     let mut written = Written::default();
     if write.differing == Differing::Leave {

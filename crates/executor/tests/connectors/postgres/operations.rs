@@ -147,11 +147,17 @@ async fn a_delete_that_a_rollback_would_not_restore_is_refused() {
         ("timestamptz", "'2026-03-01 10:00+02'",   true),
     ];
     let scene = contacts(&[Delete]).await;
+    // A sequence is not rolled back, so it counts every run of the trigger.
+    let trigger = "CREATE SEQUENCE runs MINVALUE 0; SELECT nextval('runs');
+        CREATE FUNCTION count_run() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+        AS $$ BEGIN PERFORM nextval('runs'); RETURN NULL; END $$;
+        CREATE TRIGGER counted AFTER DELETE ON contacts FOR EACH ROW EXECUTE FUNCTION count_run()";
+    scene.admin.batch_execute(trigger).await.unwrap();
     for (kind, value, is_deleted) in cases {
         let schema = format!(
             "ALTER TABLE contacts DROP IF EXISTS extra; ALTER TABLE contacts ADD extra {kind};
              DELETE FROM contacts WHERE id = 9;
-             INSERT INTO contacts (id, extra) VALUES (9, {value})");
+             INSERT INTO contacts (id, extra) VALUES (9, {value}); SELECT setval('runs', 0)");
         scene.admin.batch_execute(&schema).await.unwrap();
         let outcome = described(&scene.call(1, 7, &json!([{ "op": "delete", "id": 9 }])).await);
         let (expected, left) = match is_deleted {
@@ -160,6 +166,8 @@ async fn a_delete_that_a_rollback_would_not_restore_is_refused() {
         };
         assert!(outcome.contains(expected), "{kind} {value}: {outcome}");
         assert_eq!(ids(&scene).await, left, "{kind} {value}");
+        let runs = scene.admin.query_one("SELECT last_value FROM runs", &[]).await.unwrap();
+        assert_eq!(runs.get::<_, i64>(0), i64::from(is_deleted), "{kind} {value}");
         scene.forget_effects().await;
     }
 }
