@@ -28,6 +28,8 @@ mod postgres_server;
 mod process;
 #[path = "common/run.rs"]
 mod run;
+#[path = "executed/steady.rs"]
+mod steady;
 #[allow(clippy::unwrap_used, reason = "shared with the tests, where it is allowed")]
 #[path = "../tests/support/mod.rs"]
 mod support;
@@ -46,6 +48,7 @@ use tokio::runtime::Builder;
 
 use crate::machine::Machine;
 use crate::numbers::{quotient_down, quotient_up};
+use crate::outbox::Duties;
 use crate::timing::Figures;
 
 /// Compares the writes that three nodes execute with those of an outbox in PostgreSQL.
@@ -69,6 +72,9 @@ pub(crate) struct Options {
     /// Frozen intents of another destination
     #[arg(long, default_value_t = 20_000, value_parser = value_parser!(u64).range(1..))]
     frozen: u64,
+    /// Writes that each system has stored before its steady state is measured
+    #[arg(long, default_value_t = 1_000_000)]
+    stored: u64,
     /// Makes only one of the comparisons
     #[arg(long)]
     only: Option<Comparison>,
@@ -78,7 +84,9 @@ pub(crate) struct Options {
 
 #[derive(Debug, Clone, Copy, PartialEq, ValueEnum)]
 enum Comparison {
-    /// Writes a second, against the outbox
+    /// Writes a second in the steady state, against an outbox with the same duties
+    Steady,
+    /// Writes a second of a new cluster, against the plain outbox
     Outbox,
     /// Processor time, against accepted intents and beside frozen ones
     Cost,
@@ -100,13 +108,31 @@ fn main() -> ExitCode {
 }
 
 async fn run(options: &Options) -> Result<()> {
-    let mut cases = cases(options)?;
-    let Options { writes, rounds, callers, concurrency, frozen, place, .. } = options;
+    for &claim_rows in &options.claims {
+        ensure!(
+            options.concurrency.is_multiple_of(claim_rows),
+            "workers with {claim_rows} rows each cannot make {} calls at once; choose --claims \
+             that divide --concurrency",
+            options.concurrency
+        );
+    }
+    let Options { writes, callers, concurrency, place, .. } = options;
     println!("machine      {}", Machine::of(place.home("executed-")?.path())?);
     println!("build        {}", place.build()?);
     println!("load         {writes} writes, {callers} callers, {concurrency} calls at once");
     println!("times        processor time for each write; `bench` is the callers, the target and");
     println!("             the outbox's workers, and `other` is the rest of the machine");
+    if options.only != Some(Comparison::Steady) {
+        compare_new_systems(options).await?;
+    }
+    if options.only.is_none_or(|only| only == Comparison::Steady) {
+        compare_steady_states(options).await?;
+    }
+    Ok(())
+}
+
+async fn compare_new_systems(options: &Options) -> Result<()> {
+    let (mut cases, Options { rounds, frozen, .. }) = (cases(options), options);
     let mut series = BTreeMap::<Case, Vec<Figures>>::new();
     for round in 1..=*rounds {
         println!("\nround {round} of {rounds}");
@@ -123,24 +149,33 @@ async fn run(options: &Options) -> Result<()> {
     Ok(())
 }
 
-fn cases(options: &Options) -> Result<Vec<Case>> {
+/// Filling a system takes minutes, so all of its rounds follow each other.
+async fn compare_steady_states(options: &Options) -> Result<()> {
+    let Options { stored, rounds, frozen, place, .. } = options;
+    println!("\nsteady state of the gate, with {stored} stored writes");
+    let of_gate = gate::steady(options, place.home("executed-")?.path()).await?;
+    let mut medians = BTreeMap::from([(Case::Executed, Figures::median(&of_gate))]);
+    for &claim_rows in &options.claims {
+        let (case, home) = (Case::Outbox { claim_rows }, place.home("executed-")?);
+        println!("\nsteady state of the {case}, with {stored} stored writes");
+        let of_outbox = outbox::executed(options, home.path(), claim_rows, Duties::Steady).await?;
+        medians.insert(case, Figures::median(&of_outbox));
+    }
+    println!("\nsteady state, median of {rounds} rounds (ratios are rounded against the gate)");
+    print_summary(&medians, *frozen);
+    Ok(())
+}
+
+fn cases(options: &Options) -> Vec<Case> {
     let mut cases = vec![Case::Executed];
     if options.only != Some(Comparison::Outbox) {
         cases.extend([Case::Accepted, Case::BesideFrozen]);
     }
     if options.only != Some(Comparison::Cost) {
-        for &claim_rows in &options.claims {
-            ensure!(
-                options.concurrency.is_multiple_of(claim_rows),
-                "workers with {claim_rows} rows each cannot make {} calls at once; choose --claims \
-                 that divide --concurrency",
-                options.concurrency
-            );
-            cases.push(Case::Outbox { claim_rows });
-        }
+        cases.extend(options.claims.iter().map(|&claim_rows| Case::Outbox { claim_rows }));
     }
     cases.sort_unstable();
-    Ok(cases)
+    cases
 }
 
 async fn measure(options: &Options, case: Case) -> Result<Figures> {
@@ -149,7 +184,10 @@ async fn measure(options: &Options, case: Case) -> Result<Figures> {
         Case::Accepted => gate::accepted(options, home.path()).await,
         Case::BesideFrozen => gate::executed(options, home.path(), options.frozen).await,
         Case::Executed => gate::executed(options, home.path(), 0).await,
-        Case::Outbox { claim_rows } => outbox::executed(options, home.path(), claim_rows).await,
+        Case::Outbox { claim_rows } => {
+            let rounds = outbox::executed(options, home.path(), claim_rows, Duties::Plain).await?;
+            Ok(Figures::median(&rounds))
+        }
     }
 }
 

@@ -46,6 +46,15 @@ impl Submits {
         self.0.submit(&["{", &intent_fields(RESOURCE, lead_id), "}"].concat()).await
     }
 
+    /// Submits an intent with this payload, and fails unless it is allowed.
+    pub(crate) async fn submit_allowed(&mut self, payload: &str) -> Result<()> {
+        let intent = format!(r#"{{"resource":"{RESOURCE}","payload":{payload}}}"#);
+        let (status, body) = self.0.submit(&intent).await?;
+        let answer = String::from_utf8_lossy(body);
+        ensure!(status == 200 && answer.contains(r#""status":"approved""#), "{status}: {answer}");
+        Ok(())
+    }
+
     /// Submits one that is allowed; its id.
     pub(crate) async fn accepted(&mut self, number: u64) -> Result<String> {
         let (status, body) = self.submit(&lead_id(number)).await?;

@@ -28,7 +28,12 @@ pub(crate) struct Gates {
 impl Gates {
     /// Starts it on an empty directory and free ports.
     pub(crate) fn start(binary: &Path, home: &Path) -> Self {
-        Self { cluster: Cluster::start(binary, home, Path::new(POLICIES), 3, base_port()) }
+        Self::with_policies(binary, home, Path::new(POLICIES))
+    }
+
+    /// The same with the policies of another directory.
+    pub(crate) fn with_policies(binary: &Path, home: &Path, policies: &Path) -> Self {
+        Self { cluster: Cluster::start(binary, home, policies, 3, base_port()) }
     }
 
     pub(crate) fn nodes(&self) -> Vec<u64> {

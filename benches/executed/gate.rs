@@ -7,15 +7,19 @@ use client::{Client, Method, Request};
 use serde_json::json;
 
 use crate::Options;
-use crate::callers::RESOURCE;
+use crate::callers::{RESOURCE, Submits};
 use crate::gates::{FLUSHED_AFTER, Gates};
-use crate::load::{Numbers, counted};
-use crate::target::Target;
+use crate::load::{Caller, Numbers, counted};
+use crate::steady::{self, priced_payload};
+use crate::target::{Target, plain_payload};
 use crate::timing::{Figures, Load, wait_for_count};
 
 const FROZEN_RESOURCE: &str = "leads.frozen";
 /// Frozen intents are submitted in batches of this size.
 const BATCH: u64 = 100;
+
+/// Submits intents that are charged to a budget.
+struct PricedSubmits(Submits);
 
 /// Measures intents that have no destination, and so are only accepted.
 pub(crate) async fn accepted(options: &Options, home: &Path) -> Result<Figures> {
@@ -23,7 +27,7 @@ pub(crate) async fn accepted(options: &Options, home: &Path) -> Result<Figures> 
     let admin = gates.client("/admin_key");
     let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
     let finished = async |writes| wait_for_phase(&admin, "allowed", writes).await;
-    load.measure(options.writes, &gates.processes(), finished).await
+    load.measure_warm(options.writes, &gates.processes(), finished).await
 }
 
 /// Measures executed intents, while this many frozen intents of another destination wait.
@@ -31,6 +35,50 @@ pub(crate) async fn executed(options: &Options, home: &Path, frozen: u64) -> Res
     let target = Target::start().await?;
     let gates = Gates::start(&options.place.gate, home);
     let admin = gates.client("/admin_key");
+    put_destinations(options, &admin, &target).await?;
+    let waiting = if frozen > 0 { submit_frozen(&gates, &admin, frozen).await? } else { 0 };
+
+    let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
+    let finished = async |writes| {
+        target.wait_for_calls(writes).await?;
+        wait_for_phase(&admin, "succeeded", writes).await
+    };
+    let figures = load.measure_warm(options.writes, &gates.processes(), finished).await?;
+    wait_for_phase(&admin, "allowed", waiting).await?;
+    drop(gates);
+    target.verify(load.submitted, plain_payload).await?;
+    Ok(figures)
+}
+
+/// Measures the rounds of the steady state. The stored intents are executed ones of the same load.
+pub(crate) async fn steady(options: &Options, home: &Path) -> Result<Vec<Figures>> {
+    let (target, policies) = (Target::start().await?, home.join("policies"));
+    std::fs::create_dir(&policies)?;
+    std::fs::write(policies.join("gates.yaml"), steady::policy())?;
+    let gates = Gates::with_policies(&options.place.gate, home, &policies);
+    let admin = gates.client("/admin_key");
+    put_destinations(options, &admin, &target).await?;
+
+    let callers = gates.submits(gates.leader().await, options.callers).await?;
+    let mut load = Load::new(callers.into_iter().map(PricedSubmits).collect());
+    let finished = async |writes| {
+        target.wait_for_calls(writes).await?;
+        wait_for_phase(&admin, "succeeded", writes).await
+    };
+    let rounds =
+        steady::rounds(options, &mut load, options.stored, &gates.processes(), finished).await?;
+    drop(gates);
+    target.verify(load.submitted, priced_payload).await?;
+    Ok(rounds)
+}
+
+impl Caller for PricedSubmits {
+    async fn call(&mut self, number: u64) -> Result<()> {
+        self.0.submit_allowed(&priced_payload(number)).await
+    }
+}
+
+async fn put_destinations(options: &Options, admin: &Client, target: &Target) -> Result<()> {
     let destination = json!({
         "kind": "http",
         "request": { "url": format!("http://{}/calls", target.address) },
@@ -41,18 +89,7 @@ pub(crate) async fn executed(options: &Options, home: &Path, frozen: u64) -> Res
         let put = Request::new(Method::Put, &["v1", "destinations", resource]);
         admin.send(put.yaml(serde_json::to_vec(&destination)?)).await?;
     }
-    let waiting = if frozen > 0 { submit_frozen(&gates, &admin, frozen).await? } else { 0 };
-
-    let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
-    let finished = async |writes| {
-        target.wait_for_calls(writes).await?;
-        wait_for_phase(&admin, "succeeded", writes).await
-    };
-    let figures = load.measure(options.writes, &gates.processes(), finished).await?;
-    wait_for_phase(&admin, "allowed", waiting).await?;
-    drop(gates);
-    target.verify(load.submitted).await?;
-    Ok(figures)
+    Ok(())
 }
 
 /// Submits at least this many intents under a freeze, and returns their number.

@@ -5,6 +5,7 @@
 
 use std::path::Path;
 use std::sync::{Arc, Once};
+use std::time::Duration;
 
 use anyhow::{Result, bail, ensure};
 use futures::future::try_join_all;
@@ -13,12 +14,13 @@ use tokio::task::JoinSet;
 use tokio_postgres::{Client, Row, Statement};
 
 use crate::Options;
-use crate::callers::{RESOURCE, lead_id, payload};
+use crate::callers::RESOURCE;
 use crate::http::{HttpConnection, random_key};
 use crate::load::Caller;
 use crate::machine::family;
 use crate::postgres_server::{Installed, Server, settings};
-use crate::target::Target;
+use crate::steady::{self, priced_payload};
+use crate::target::{Target, plain_payload};
 use crate::timing::{Figures, Load, wait_for_count};
 
 const SETTINGS: &str = "
@@ -51,23 +53,92 @@ const REPORT: &str = "
 update outbox set finished_at = now(), status = ($2::integer[])[array_position($1::bigint[], id)]
 where id = any($1::bigint[])";
 
-const SUCCEEDED: &str = "outbox where status = 200";
+const SUBMIT_WITH_DUTIES: &str = "select submit($1, $2, $3)";
+/// Finished writes, with ids below those that the load gets.
+const STORE: &str = "
+insert into outbox overriding system value
+select -number, md5(number::text), $2, $3, now(), now(), now(), 200
+from generate_series($1::bigint, 1, -1) as number";
+const EXPIRE_EVERY: Duration = Duration::from_secs(1);
+
 const SYNCHRONOUS_STANDBYS: &str =
     "pg_stat_replication where state = 'streaming' and sync_state = 'quorum'";
 const WAITING_COMMITS: &str = "pg_stat_activity where wait_event = 'SyncRep'";
+
+/// What a submit has to do.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Duties {
+    /// It stores the write under its key.
+    Plain,
+    /// It also keeps a dedup window and a budget, as [`steady`] describes.
+    Steady,
+}
 
 /// A caller that inserts one write at a time.
 struct Submitter {
     client: Client,
     submit: Statement,
+    duties: Duties,
     /// Wakes a worker. Polling would be slower, and so would `NOTIFY`, which serialises commits.
     submitted: Arc<Notify>,
 }
 
-/// Measures the outbox with workers that each claim up to `claim_rows` rows at once.
-pub(crate) async fn executed(options: &Options, home: &Path, claim_rows: u16) -> Result<Figures> {
+/// Measures the outbox with workers that each claim up to `claim_rows` rows at once. It returns one
+/// round with plain duties, and all rounds of the steady state.
+pub(crate) async fn executed(
+    options: &Options,
+    home: &Path,
+    claim_rows: u16,
+    duties: Duties,
+) -> Result<Vec<Figures>> {
+    let target = Target::start().await?;
+    let (primary, standbys) = start_servers(options, home).await?;
+    let admin = primary.connect().await?;
+    let (submitted, mut workers) = (Arc::new(Notify::new()), JoinSet::new());
+    if duties == Duties::Steady {
+        admin.batch_execute(&steady::schema()).await?;
+        let stored = i64::try_from(options.stored)?;
+        admin.execute(STORE, &[&stored, &RESOURCE, &priced_payload(0)]).await?;
+        admin.batch_execute("vacuum analyze outbox").await?;
+        admin.batch_execute("checkpoint").await?;
+        workers.spawn(expire(primary.connect().await?));
+    }
+    for _ in 0..options.concurrency / claim_rows {
+        let open = |_| HttpConnection::open(target.address, "outbox", "application/json");
+        let connections = try_join_all((0..claim_rows).map(open)).await?;
+        workers.spawn(work(primary.connect().await?, connections, submitted.clone()));
+    }
+    let connect = |_| Submitter::connect(&primary, duties, submitted.clone());
+    let mut load = Load::new(try_join_all((0..options.callers).map(connect)).await?);
+    let servers: Vec<u32> =
+        standbys.iter().chain([&primary]).flat_map(|server| family(server.id())).collect();
+    let finished = async |writes: u64| {
+        target.wait_for_calls(writes).await?;
+        // Only the last calls can lack their outcome, and counting all rows would take too long.
+        let last = writes.min(u64::from(options.concurrency) * 10);
+        wait_for_rows(&admin, &succeeded_after(writes - last), last).await
+    };
+    let measured = async {
+        match duties {
+            Duties::Plain => Ok(vec![load.measure_warm(options.writes, &servers, finished).await?]),
+            Duties::Steady => steady::rounds(options, &mut load, 0, &servers, finished).await,
+        }
+    };
+    let rounds = tokio::select! {
+        rounds = measured => rounds?,
+        Some(ended) = workers.join_next() => bail!("a worker stopped: {ended:?}"),
+    };
+    verify_replication(&primary, &standbys, load.submitted).await?;
+    workers.shutdown().await;
+    target.verify(load.submitted, duties.payload()).await?;
+    verify_waiting(&primary, standbys, load.submitted).await?;
+    Ok(rounds)
+}
+
+/// Starts a primary with the table `outbox`, and its two standbys.
+async fn start_servers(options: &Options, home: &Path) -> Result<(Server, [Server; 2])> {
     static DESCRIBED: Once = Once::new();
-    let (target, installed) = (Target::start().await?, Installed::find()?);
+    let installed = Installed::find()?;
     let connections = options.callers + options.concurrency + 10;
     let configuration = format!("{SETTINGS}max_connections = {connections}\n");
     let primary = Server::primary(&installed, &home.join("primary"), &configuration).await?;
@@ -80,42 +151,30 @@ pub(crate) async fn executed(options: &Options, home: &Path, claim_rows: u16) ->
     admin.batch_execute(SCHEMA).await?;
     let description = settings(&admin).await?;
     DESCRIBED.call_once(|| println!("  (PostgreSQL: {description})"));
+    Ok((primary, standbys))
+}
 
-    let (submitted, mut workers) = (Arc::new(Notify::new()), JoinSet::new());
-    for _ in 0..options.concurrency / claim_rows {
-        let open = |_| HttpConnection::open(target.address, "outbox", "application/json");
-        let connections = try_join_all((0..claim_rows).map(open)).await?;
-        workers.spawn(work(primary.connect().await?, connections, submitted.clone()));
+impl Duties {
+    fn payload(self) -> fn(u64) -> String {
+        match self {
+            Self::Plain => plain_payload,
+            Self::Steady => priced_payload,
+        }
     }
-    let connect = |_| Submitter::connect(&primary, submitted.clone());
-    let mut load = Load::new(try_join_all((0..options.callers).map(connect)).await?);
-    let servers: Vec<u32> =
-        standbys.iter().chain([&primary]).flat_map(|server| family(server.id())).collect();
-    let finished = async |writes| {
-        target.wait_for_calls(writes).await?;
-        wait_for_rows(&admin, SUCCEEDED, writes).await
-    };
-    let figures = tokio::select! {
-        figures = load.measure(options.writes, &servers, finished) => figures?,
-        Some(ended) = workers.join_next() => bail!("a worker stopped: {ended:?}"),
-    };
-    workers.shutdown().await;
-    target.verify(load.submitted).await?;
-    verify_replication(&primary, standbys, load.submitted).await?;
-    Ok(figures)
 }
 
 impl Submitter {
-    async fn connect(primary: &Server, submitted: Arc<Notify>) -> Result<Self> {
+    async fn connect(primary: &Server, duties: Duties, submitted: Arc<Notify>) -> Result<Self> {
         let client = primary.connect().await?;
-        let submit = client.prepare(SUBMIT).await?;
-        Ok(Self { client, submit, submitted })
+        let statement = if duties == Duties::Plain { SUBMIT } else { SUBMIT_WITH_DUTIES };
+        let submit = client.prepare(statement).await?;
+        Ok(Self { client, submit, duties, submitted })
     }
 }
 
 impl Caller for Submitter {
     async fn call(&mut self, number: u64) -> Result<()> {
-        let (key, payload) = (random_key(), payload(&lead_id(number)));
+        let (key, payload) = (random_key(), self.duties.payload()(number));
         self.client.query_one(&self.submit, &[&key, &RESOURCE, &payload]).await?;
         self.submitted.notify_one();
         Ok(())
@@ -147,6 +206,15 @@ async fn work(
     }
 }
 
+async fn expire(client: Client) -> Result<()> {
+    loop {
+        tokio::time::sleep(EXPIRE_EVERY).await;
+        for statement in steady::EXPIRE {
+            client.batch_execute(statement).await?;
+        }
+    }
+}
+
 async fn call_target(connection: &mut HttpConnection, row: &Row) -> Result<i32> {
     let key: &str = row.try_get("idempotency_key")?;
     let payload: &str = row.try_get("payload")?;
@@ -154,15 +222,25 @@ async fn call_target(connection: &mut HttpConnection, row: &Row) -> Result<i32> 
     Ok(status.into())
 }
 
-/// Checks that both standbys have every outcome, and that a submit cannot commit without them.
-async fn verify_replication(primary: &Server, standbys: [Server; 2], writes: u64) -> Result<()> {
-    let admin = primary.connect().await?;
-    wait_for_rows(&admin, SYNCHRONOUS_STANDBYS, 2).await?;
-    for standby in &standbys {
-        wait_for_rows(&standby.connect().await?, SUCCEEDED, writes).await?;
+/// The rows with a successful outcome and a larger id. The load's ids count up from 1.
+fn succeeded_after(id: u64) -> String {
+    format!("outbox where id > {id} and status = 200")
+}
+
+/// Checks that both standbys have every outcome.
+async fn verify_replication(primary: &Server, standbys: &[Server; 2], writes: u64) -> Result<()> {
+    wait_for_rows(&primary.connect().await?, SYNCHRONOUS_STANDBYS, 2).await?;
+    for standby in standbys {
+        wait_for_rows(&standby.connect().await?, &succeeded_after(0), writes).await?;
     }
+    Ok(())
+}
+
+/// Checks that a submit cannot commit without the standbys.
+async fn verify_waiting(primary: &Server, standbys: [Server; 2], writes: u64) -> Result<()> {
+    let admin = primary.connect().await?;
     drop(standbys);
-    let mut submitter = Submitter::connect(primary, Arc::default()).await?;
+    let mut submitter = Submitter::connect(primary, Duties::Plain, Arc::default()).await?;
     tokio::select! {
         waiting = wait_for_rows(&admin, WAITING_COMMITS, 1) => waiting,
         ended = submitter.call(writes) => bail!("a commit did not wait for a standby: {ended:?}"),

@@ -1,10 +1,11 @@
 //! The HTTP service that both systems write to. It answers at once and keeps every body. It ignores
 //! idempotency keys, so that a repeated call is noticed.
 
+use std::collections::HashMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
@@ -45,19 +46,23 @@ impl Target {
     }
 
     /// Checks that the payload of each write arrived exactly once, and that nothing else did.
-    pub(crate) async fn verify(&self, writes: u64) -> Result<()> {
+    pub(crate) async fn verify(&self, writes: u64, payload: fn(u64) -> String) -> Result<()> {
         self.wait_for_calls(writes).await?;
-        let mut received = Vec::<Value>::new();
+        let mut missing: HashMap<_, _> = (0..writes).map(|at| (lead_id(at), at)).collect();
         for body in self.bodies.lock().await.iter() {
-            received.push(serde_json::from_slice(body)?);
-        }
-        received.sort_by_cached_key(|body| body["lead_id"].to_string());
-        for (number, body) in (0..).zip(received) {
-            let expected: Value = serde_json::from_str(&payload(&lead_id(number)))?;
+            let body: Value = serde_json::from_slice(body)?;
+            let number = missing.remove(body["lead_id"].as_str().unwrap_or_default());
+            let number = number.with_context(|| format!("the target also received {body}"))?;
+            let expected: Value = serde_json::from_str(&payload(number))?;
             ensure!(body == expected, "the target received {body} in place of {expected}");
         }
         Ok(())
     }
+}
+
+/// The payload of a write without further duties.
+pub(crate) fn plain_payload(number: u64) -> String {
+    payload(&lead_id(number))
 }
 
 async fn serve(listener: TcpListener, bodies: Bodies) -> Result<()> {

@@ -24,29 +24,38 @@ pub(crate) struct Figures {
 /// The callers of a system, and how many writes they have submitted.
 pub(crate) struct Load<C> {
     callers: Vec<C>,
+    numbers: Numbers,
     pub(crate) submitted: u64,
 }
 
 impl<C: Caller> Load<C> {
     pub(crate) fn new(callers: Vec<C>) -> Self {
-        Self { callers, submitted: 0 }
+        Self { callers, numbers: Numbers::default(), submitted: 0 }
     }
 
-    /// Warms up, and then measures from the first submit until `finished` returns. That function
-    /// gets the number of writes so far, and waits until the system has recorded all of them.
+    /// Warms up with a tenth of the writes, and then measures.
+    pub(crate) async fn measure_warm(
+        &mut self,
+        writes: u64,
+        servers: &[u32],
+        finished: impl AsyncFn(u64) -> Result<()>,
+    ) -> Result<Figures> {
+        self.measure(writes / 10, servers, &finished).await?;
+        self.measure(writes, servers, &finished).await
+    }
+
+    /// Measures from the first submit until `finished` returns. That function gets the number of
+    /// writes so far, and waits until the system has recorded all of them.
     pub(crate) async fn measure(
         &mut self,
         writes: u64,
         servers: &[u32],
         finished: impl AsyncFn(u64) -> Result<()>,
     ) -> Result<Figures> {
-        let (numbers, bench) = (Numbers::default(), [std::process::id()]);
-        self.submitted = counted(&mut self.callers, &numbers, writes / 10).await?;
-        finished(self.submitted).await?;
-
+        let bench = [std::process::id()];
         let (servers_before, bench_before) = (Ticks::read(servers), Ticks::read(&bench));
         let began = Instant::now();
-        let writes = counted(&mut self.callers, &numbers, writes).await?;
+        let writes = counted(&mut self.callers, &self.numbers, writes).await?;
         self.submitted += writes;
         finished(self.submitted).await?;
         let took_us = u64::try_from(began.elapsed().as_micros())?;
