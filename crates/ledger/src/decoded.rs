@@ -83,7 +83,8 @@ mod tests {
     use types::{AgentId, KeyId, NamespaceId};
 
     use super::*;
-    use crate::read::{MapState, Overlay};
+    use crate::overlay::Overlay;
+    use crate::read::MapState;
     use crate::table::inline;
 
     proptest! {

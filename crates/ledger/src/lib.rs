@@ -21,6 +21,7 @@ mod event;
 mod execution;
 mod identities;
 mod intents;
+mod overlay;
 mod people;
 pub mod query;
 mod quota;
@@ -109,6 +110,7 @@ pub use intents::involved::{Exclusion, Involved};
 pub use intents::origin::{Rejection, VoteChannel, VoteOrigin};
 pub use intents::preview::{PENDING as PREVIEW_PENDING, comes_first as needs_preview};
 pub use intents::submit::RULES_OUTSIDE_POLICY;
+pub use overlay::Overlay;
 pub use people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, NewDelegation,
     NewStanding, SaltedReason, Selected, SignIn,
@@ -127,7 +129,7 @@ pub use people::viewer::{Sight, Viewer};
 pub use policy::PolicySet;
 pub use query::tree::TreeFault;
 pub use quota::forms::{DailyUse, Exhausted, QuotaEvent, QuotaRow, SetQuota};
-pub use read::{Direction, Fault, MapState, Overlay, Read, Visit};
+pub use read::{Direction, Fault, MapState, Read, Visit};
 pub use reply::{Counted, Duplicate, Effect, OpenIntent, Refusal, Reply};
 pub use retention::prune::DAY_MS;
 pub use retries::forms::{LookupRetry, RetryEvent, RetryLookups};

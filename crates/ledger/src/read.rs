@@ -1,7 +1,6 @@
 //! Access to state: point look-ups and ordered scans over byte rows.
 //!
-//! `store` implements [`Read`] on RocksDB, tests on an ordered map; [`Overlay`] puts the writes of
-//! the running batch over either, so that a command sees what the one before it did.
+//! `store` implements [`Read`] on RocksDB, and tests implement it on an ordered map.
 //! Invariant: a failed look-up is a [`Fault`] that stops the node, never "not found".
 
 use alloc::borrow::Cow;
@@ -13,21 +12,14 @@ use alloc::vec::Vec;
 use core::fmt;
 use core::ops::{Bound, ControlFlow, Range};
 
-use minicbor::{Decode, Encode};
+use minicbor::Decode;
 use policy::PolicySet;
-use types::codec::{CodecError, decode, encode_into};
+use types::codec::{CodecError, decode};
 use types::{Channel, Destination, IntentId, NamespaceId};
 
 use crate::decoded::DecodedRows;
 use crate::table;
-use crate::write_hash::Hashing;
-use crate::writes::{Chores, Writes};
-
-/// What is reserved for writes: the rows of a submit, those of the entry itself, and the bytes of a
-/// row beyond those that came with its command.
-const ROWS_OF_A_COMMAND: usize = 7;
-const ROWS_OF_AN_ENTRY: usize = 16;
-const ROW_BYTES: usize = 128;
+use crate::writes::Writes;
 
 /// State could not be read, or is inconsistent. The node stops: it must not guess.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -75,7 +67,7 @@ pub trait Read {
         Ok(self.get(key)?.map(Cow::Owned))
     }
 
-    /// The cache of decoded rows. Only an [`Overlay`] has one, because it sees every write.
+    /// The cache of decoded rows. Only an [`crate::Overlay`] has one, because it sees every write.
     fn decoded_rows(&self) -> Option<&DecodedRows> {
         None
     }
@@ -212,174 +204,6 @@ impl<R: Read + ?Sized> Read for &R {
 
     fn channels(&self, namespace: NamespaceId, version: u64) -> Result<Arc<Vec<Channel>>, Fault> {
         (**self).channels(namespace, version)
-    }
-}
-
-/// A base with the writes of the running batch over it.
-pub struct Overlay<R> {
-    base: R,
-    writes: Writes,
-    decoded: DecodedRows,
-    /// The buffer of [`Overlay::put_encoded`].
-    encoded: Vec<u8>,
-    /// Hashes the writes as they are made, where it is needed.
-    pub(crate) hashing: Option<Hashing>,
-}
-
-impl<R: Read> Overlay<R> {
-    /// Nothing written yet.
-    pub fn new(base: R) -> Self {
-        let (writes, decoded) = (Writes::new(), DecodedRows::default());
-        Self { base, writes, decoded, encoded: Vec::with_capacity(1_024), hashing: None }
-    }
-
-    /// Makes room for what an entry of this many commands and bytes usually writes.
-    pub(crate) fn reserve_for(&mut self, commands: usize, bytes: usize) {
-        let rows = commands.saturating_mul(ROWS_OF_A_COMMAND).saturating_add(ROWS_OF_AN_ENTRY);
-        self.writes.reserve(rows, bytes.saturating_add(rows.saturating_mul(ROW_BYTES)));
-    }
-
-    /// Writes a row with an encoded value.
-    pub(crate) fn put_encoded(&mut self, key: impl AsRef<[u8]>, value: &impl Encode<()>) {
-        let mut bytes = core::mem::take(&mut self.encoded);
-        bytes.clear();
-        encode_into(&mut bytes, value);
-        self.put(key, &bytes);
-        self.encoded = bytes;
-    }
-
-    /// Writes a row.
-    pub fn put(&mut self, key: impl AsRef<[u8]>, value: impl AsRef<[u8]>) {
-        self.write(key.as_ref(), Some(value.as_ref()));
-    }
-
-    /// Deletes a row.
-    pub fn delete(&mut self, key: impl AsRef<[u8]>) {
-        self.write(key.as_ref(), None);
-    }
-
-    fn write(&mut self, key: &[u8], value: Option<&[u8]>) {
-        self.decoded.invalidate(key);
-        if let Some(hashing) = &mut self.hashing {
-            hashing.write(key, value);
-        }
-        self.writes.insert(key, value);
-    }
-
-    /// What the node has to do once the writes are stored.
-    pub(crate) fn chores(&mut self) -> &mut Chores {
-        &mut self.writes.chores
-    }
-
-    /// All writes so far.
-    pub fn into_writes(self) -> Writes {
-        self.writes
-    }
-}
-
-impl<R: Read> Read for Overlay<R> {
-    fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, Fault> {
-        Ok(self.get_borrowed(key)?.map(Cow::into_owned))
-    }
-
-    fn get_borrowed(&self, key: &[u8]) -> Result<Option<Cow<'_, [u8]>>, Fault> {
-        match self.writes.get(key) {
-            Some(written) => Ok(written.map(Cow::Borrowed)),
-            None => self.base.get_borrowed(key),
-        }
-    }
-
-    fn decoded_rows(&self) -> Option<&DecodedRows> {
-        Some(&self.decoded)
-    }
-
-    fn scan(
-        &self,
-        from: &[u8],
-        to: &[u8],
-        direction: Direction,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), Fault> {
-        if from >= to {
-            return Ok(());
-        }
-        let over = self.writes.range(from, to).into_iter();
-        match direction {
-            Direction::Ascending => self.merge(over, from, to, direction, visit),
-            Direction::Descending => self.merge(over.rev(), from, to, direction, visit),
-        }
-    }
-
-    fn compiled(&self, namespace: NamespaceId, version: u64) -> Result<Arc<PolicySet>, Fault> {
-        let key = table::policy_compiled(namespace, version);
-        match self.writes.get(&key) {
-            Some(Some(bytes)) => Ok(Arc::new(decode(bytes, "policy set")?)),
-            _ => self.base.compiled(namespace, version),
-        }
-    }
-
-    fn destinations(
-        &self,
-        namespace: NamespaceId,
-        version: u64,
-    ) -> Result<Arc<Vec<Destination>>, Fault> {
-        match self.writes.get(&table::destinations(namespace, version)) {
-            Some(Some(bytes)) => Ok(Arc::new(decode(bytes, "destinations")?)),
-            _ => self.base.destinations(namespace, version),
-        }
-    }
-
-    fn channels(&self, namespace: NamespaceId, version: u64) -> Result<Arc<Vec<Channel>>, Fault> {
-        match self.writes.get(&table::channels(namespace, version)) {
-            Some(Some(bytes)) => Ok(Arc::new(decode(bytes, "channels")?)),
-            _ => self.base.channels(namespace, version),
-        }
-    }
-}
-
-impl<R: Read> Overlay<R> {
-    fn merge<'w>(
-        &self,
-        over: impl Iterator<Item = (&'w [u8], Option<&'w [u8]>)>,
-        from: &[u8],
-        to: &[u8],
-        direction: Direction,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), Fault> {
-        let mut over = over.peekable();
-        let mut ended = false;
-        let before = |written: &[u8], stored: &[u8]| match direction {
-            Direction::Ascending => written < stored,
-            Direction::Descending => written > stored,
-        };
-        self.base.scan(from, to, direction, &mut |key, value| {
-            while let Some((written, row)) = over.next_if(|(written, _)| before(written, key)) {
-                if let Some(row) = row
-                    && visit(written, row).is_break()
-                {
-                    ended = true;
-                    return ControlFlow::Break(());
-                }
-            }
-            let flow = match over.next_if(|(written, _)| *written == key) {
-                Some((_, None)) => ControlFlow::Continue(()),
-                Some((written, Some(row))) => visit(written, row),
-                None => visit(key, value),
-            };
-            ended = flow.is_break();
-            flow
-        })?;
-        if ended {
-            return Ok(());
-        }
-        for (written, row) in over {
-            if let Some(row) = row
-                && visit(written, row).is_break()
-            {
-                break;
-            }
-        }
-        Ok(())
     }
 }
 

@@ -18,7 +18,8 @@ use crate::dispatch::decide;
 use crate::event::parts::namespace_of;
 use crate::execution::submit_claim::after_submit;
 use crate::intents::submit_reply::{filled_in, final_reply};
-use crate::read::{Fault, Overlay, Read};
+use crate::overlay::Overlay;
+use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::reply::{Effect, Reply};
 use crate::retention::pause;
@@ -43,21 +44,21 @@ impl<R: Read> Session<R> {
     /// # Errors
     /// [`Fault`] if the base cannot be read.
     pub fn open(base: R) -> Result<Self, Fault> {
-        let time = match base.get(&inline::meta(Meta::LogTime))? {
+        let mut overlay = Overlay::new(base);
+        let time = match overlay.get(&inline::meta(Meta::LogTime))? {
             Some(bytes) => decode(&bytes, "log time")?,
             None => LogTime::default(),
         };
-        let edge = match base.get(&inline::meta(Meta::TreeEdge))? {
+        let edge = match overlay.get(&inline::meta(Meta::TreeEdge))? {
             Some(bytes) => {
                 Edge::decode(&bytes).map_err(|error| Fault(alloc::format!("tree edge: {error}")))?
             }
             None => Edge::new(),
         };
-        let last = match base.get(&inline::meta(Meta::WriteHash))? {
+        let last = match overlay.get(&inline::meta(Meta::WriteHash))? {
             Some(bytes) => decode(&bytes, "write hash")?,
             None => WriteHash::default(),
         };
-        let mut overlay = Overlay::new(base);
         overlay.hashing = Some(Hashing::after(last));
         let recorder = Recorder::new(overlay, edge);
         Ok(Self { recorder, time, effects: Vec::new() })
@@ -232,17 +233,18 @@ impl<R: Read> Session<R> {
             Reply::Submitted(head, _) => StoredAnswer::Submitted(head.id),
             other => StoredAnswer::Reply(encode(other)),
         };
-        let row = RequestKeyRow { body, kept_until, answer };
         let key_row = inline::request_key(namespace, &digest);
-        if self.recorder.ledger.get(&key_row)?.is_none() {
+        let replaced = keys::stored_row(&self.recorder.ledger, namespace, &digest)?;
+        if replaced.is_none() {
             let count = keys::count(&self.recorder.ledger)?.saturating_add(1);
             self.recorder.ledger.put_encoded(inline::meta(Meta::RequestKeyCount), &count);
         } else {
             self.recorder.unlist_reply(&key_row)?;
         }
+        let row = RequestKeyRow { body, kept_until, answer, removed_at: None };
+        let row = self.recorder.schedule_request_key(namespace, digest, row, replaced.as_ref())?;
         self.recorder.ledger.put_encoded(key_row, &row);
         self.recorder.list_reply(reply, &key_row);
-        self.recorder.schedule.add(kept_until, namespace, DueKind::RequestKey, &digest.0);
         Ok(())
     }
 }

@@ -44,6 +44,8 @@ struct Row {
     value: Option<Range<usize>>,
     /// The row of the same table that was added before it.
     previous: Option<usize>,
+    /// It is no write any more.
+    is_removed: bool,
 }
 
 impl Writes {
@@ -67,13 +69,13 @@ impl Writes {
         let hash = hash_of(&self.hasher, key);
         if let Some(at) = self.find(hash, key) {
             if let Some(row) = self.rows.get_mut(at) {
-                row.value = value;
+                (row.value, row.is_removed) = (value, false);
             }
             return;
         }
         let (at, kept) = (self.rows.len(), self.keep(key));
         let previous = self.by_table.insert(prefix_of(key), at);
-        self.rows.push(Row { key: kept, value, previous });
+        self.rows.push(Row { key: kept, value, previous, is_removed: false });
         let Self { bytes, rows, by_key, hasher, .. } = self;
         let rehash = |at: &usize| hash_of(hasher, key_of(bytes, rows, *at));
         by_key.insert_unique(hash, at, rehash);
@@ -83,7 +85,22 @@ impl Writes {
     #[must_use]
     pub fn get(&self, key: &[u8]) -> Option<Option<&[u8]>> {
         let row = self.rows.get(self.find(hash_of(&self.hasher, key), key)?)?;
-        Some(row.value.clone().and_then(|value| self.bytes.get(value)))
+        (!row.is_removed).then(|| self.show(row).1)
+    }
+
+    /// The number of keys that were ever written.
+    pub(crate) fn len(&self) -> usize {
+        self.rows.len()
+    }
+
+    /// Removes the writes that `others` has too.
+    pub(crate) fn remove_equal(&mut self, others: &Self) {
+        for (key, value) in others.rows.iter().map(|row| others.show(row)) {
+            let at = self.find(hash_of(&self.hasher, key), key);
+            if let Some(at) = at.filter(|at| self.show(&self.rows[*at]).1 == value) {
+                self.rows[at].is_removed = true;
+            }
+        }
     }
 
     /// All rows in key order, in which a database writes them fastest.
@@ -117,7 +134,7 @@ impl Writes {
     /// The rows of a table, newest first.
     fn table(&self, newest: usize) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let rows = iter::successors(self.rows.get(newest), |row| self.rows.get(row.previous?));
-        rows.map(|row| self.show(row))
+        rows.filter(|row| !row.is_removed).map(|row| self.show(row))
     }
 
     #[inline]

@@ -118,3 +118,5 @@ pub const UNDONE_MARKS_LEVEL: u32 = 17;
 pub const WRITE_EFFECTS_LEVEL: u32 = 17;
 /// A `rest` destination can have `parallel_writes`.
 pub const PARALLEL_WRITES_LEVEL: u32 = 17;
+/// A tick deletes dedup windows and the keys of submits without reading them.
+pub const REMOVALS_LEVEL: u32 = 17;

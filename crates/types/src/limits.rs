@@ -132,6 +132,8 @@ pub const TICK_ROWS_MAX: usize = 1_000;
 /// Rows that one tick touches, dedup windows included, before it leaves the rest to the next; what
 /// belongs to one intent is never divided.
 pub const TICK_WORK_MAX: usize = 10_000;
+/// How long after a tick new deadlines wait for the next one, in milliseconds.
+pub const TICK_PAUSE_MS: u64 = 250;
 /// Audit leaves of one intent whose texts are erased in one batch, and kept replies about it; the
 /// rest follows immediately.
 pub const REDACTION_ROWS_MAX: usize = 1_000;

@@ -330,10 +330,10 @@ pub(crate) fn order_over(
     (was_due, now): (LogTime, LogTime),
     done: &mut Transition,
 ) -> Result<usize, Fault> {
-    let Some(order) = state::order(ledger, namespace, id)? else { return Ok(0) };
+    let order = state::order(ledger, namespace, id)?;
+    let Some(order) = order.filter(|order| order.report.is_none()) else { return Ok(0) };
     let head = state::expect_head(ledger, namespace, order.intent)?;
-    let silent = order.report.is_none() && head.phase == Phase::Claimed;
-    if !silent || head.execution != Some(id) {
+    if head.phase != Phase::Claimed || head.execution != Some(id) {
         return Ok(0);
     }
     if order.lease.is_some() {

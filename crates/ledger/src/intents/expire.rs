@@ -4,6 +4,7 @@
 //! Every command compares log time with deadlines itself; the tick only records what has expired,
 //! and deletes expired rows. A time-out never approves anything.
 
+use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use types::codec::decode;
@@ -33,10 +34,19 @@ use crate::sameness::windows::is_open;
 use crate::sameness::{keys, rejections, repeats};
 use crate::table;
 use crate::table::DueKind;
+use crate::table::due::changed_mark;
 use crate::transition::{Stop, Transition};
 
 /// Answers that are kept longer are due at whole seconds, so that they share rows of the schedule.
 const DUE_AGAIN_GRID_MS: u64 = 1_000;
+
+/// The times at which rows with a removal have changed.
+struct Marks {
+    /// Those among the rows of this tick.
+    found: BTreeSet<Vec<u8>>,
+    /// The time at which the tick stopped reading the schedule, perhaps before a mark.
+    unknown_at: Option<LogTime>,
+}
 
 /// Processes what is due.
 ///
@@ -55,13 +65,22 @@ pub(crate) fn tick(ledger: &impl Read, stamp: Stamp) -> Result<Transition, Stop>
     })?;
     let mut done = Transition::reply(Reply::Done);
     let (mut work, mut last) = (0_usize, LogTime::default());
+    let is_mark = |key: &&Vec<u8>| matches!(table::parse_due(key), Some((.., DueKind::Changed)));
+    let marks = Marks {
+        found: due.iter().map(|(key, _)| key).filter(is_mark).cloned().collect(),
+        unknown_at: due
+            .last()
+            .filter(|_| more)
+            .and_then(|(key, _)| table::parse_due(key))
+            .map(|(at, ..)| at),
+    };
     for (key, row) in due {
         if work >= TICK_WORK_MAX {
             more = true;
             break;
         }
         last = table::parse_due(&key).map_or(last, |(at, ..)| at);
-        more |= work_off(ledger, stamp.time, key, &row, (&mut work, &mut done))?;
+        more |= work_off(ledger, stamp.time, &marks, key, &row, (&mut work, &mut done))?;
     }
     done.reply = Reply::Ticked { more };
     let up_to = if more { last } else { stamp.time };
@@ -79,6 +98,7 @@ fn count(key: &[u8], row: &[u8]) -> usize {
 fn work_off(
     ledger: &impl Read,
     now: LogTime,
+    marks: &Marks,
     due: Vec<u8>,
     subjects: &[u8],
     (work, done): (&mut usize, &mut Transition),
@@ -91,15 +111,53 @@ fn work_off(
         // Its removal deletes all of its rows.
         left = &[];
     }
+    let is_removal = matches!(kind, DueKind::WindowRemoval | DueKind::KeyRemoval);
+    let has_changed = is_removal && marks.contains(ledger, at, namespace)?;
     while !left.is_empty() && *work < TICK_WORK_MAX {
         let (subject, rest) = left.split_at(kind.subject_bytes().min(left.len()));
-        let (row, windows) = end_of(ledger, (at, now), namespace, (kind, subject), done)?;
+        let (row, windows) = if has_changed && !is_still_due(ledger, at, namespace, kind, subject)?
+        {
+            (None, 0)
+        } else {
+            end_of(ledger, (at, now), namespace, (kind, subject), done)?
+        };
         rows.extend(row);
         *work = work.saturating_add(1).saturating_add(windows);
         left = rest;
     }
     done.events.push(Event::Swept { due, rows, left: left.to_vec() });
     Ok(!left.is_empty())
+}
+
+impl Marks {
+    fn contains(
+        &self,
+        ledger: &impl Read,
+        at: LogTime,
+        namespace: NamespaceId,
+    ) -> Result<bool, Fault> {
+        let mark = changed_mark(at, namespace);
+        Ok(self.found.contains(&mark)
+            || (self.unknown_at == Some(at) && ledger.get(&mark)?.is_some()))
+    }
+}
+
+/// Whether the row that a removal names still states its time.
+fn is_still_due(
+    ledger: &impl Read,
+    at: LogTime,
+    namespace: NamespaceId,
+    kind: DueKind,
+    subject: &[u8],
+) -> Result<bool, Fault> {
+    let removed_at = if kind == DueKind::WindowRemoval {
+        let key = window_key(namespace, subject);
+        state::row(ledger, &key, |b| decode::<WindowRow>(b, "window"))?
+            .and_then(|row| row.removed_at)
+    } else {
+        keys::stored_row(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
+    };
+    Ok(removed_at == Some(at))
 }
 
 /// Ends what is due: returns the row to delete, and how many windows that touches.
@@ -152,8 +210,19 @@ fn end_of(
         }
         DueKind::DeliveryEnd => deliveries::over(ledger, namespace, DeliveryId(number()), now)?,
         DueKind::WindowEnd => over(ledger, window_key(namespace, subject), |bytes| {
-            Ok(!is_open(&decode::<WindowRow>(bytes, "window")?, now))
+            let row: WindowRow = decode(bytes, "window")?;
+            Ok(row.removed_at.is_none() && !is_open(&row, now))
         })?,
+        DueKind::WindowRemoval => Some(window_key(namespace, subject)),
+        DueKind::KeyRemoval => {
+            let (key, until) =
+                (digest(subject), keys::needed_until(ledger, now, namespace, IntentId(number()))?);
+            if now < until {
+                done.events.push(kept_longer(namespace, DueKind::RequestKey, &key.0, until));
+            }
+            (now >= until).then(|| table::request_key(namespace, &key))
+        }
+        DueKind::Changed => None,
         DueKind::Reply => over(ledger, reply_key(subject), |bytes| {
             Ok(now >= decode::<ReplyRow>(bytes, "kept reply")?.kept_until)
         })?,
@@ -204,7 +273,7 @@ fn answer_over(
         head.map_or(now, |head| repeats::kept_until(&head, window_ms, now))
     } else {
         let row: RequestKeyRow = decode(&bytes, "request key")?;
-        if now < row.kept_until {
+        if now < row.kept_until || row.removed_at.is_some() {
             // The key was used again, and is on the schedule for that.
             return Ok(None);
         }
@@ -213,10 +282,14 @@ fn answer_over(
     if now >= until {
         return Ok(Some(key));
     }
+    done.events.push(kept_longer(namespace, kind, subject, until));
+    Ok(None)
+}
+
+fn kept_longer(namespace: NamespaceId, kind: DueKind, subject: &[u8], until: LogTime) -> Event {
     let until = LogTime(until.0.checked_next_multiple_of(DUE_AGAIN_GRID_MS).unwrap_or(until.0));
     let event = OpenEvent::KeptLonger { kind, subject: subject.to_vec(), until };
-    done.events.push(elsewhere(namespace, Event::Open(event)));
-    Ok(None)
+    elsewhere(namespace, Event::Open(event))
 }
 
 /// The key, if its row exists and has expired.
@@ -232,7 +305,7 @@ fn over(
 }
 
 fn digest(subject: &[u8]) -> Digest {
-    Digest(subject.try_into().unwrap_or([0; 32]))
+    Digest(subject.first_chunk().copied().unwrap_or_default())
 }
 
 fn window_key(namespace: NamespaceId, subject: &[u8]) -> Vec<u8> {

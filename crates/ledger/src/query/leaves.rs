@@ -22,7 +22,6 @@ use crate::query::state::{go_on, head, tree_size};
 use crate::read::{Direction, Fault, Read, live, missing};
 use crate::rows::Head;
 use crate::table;
-use crate::table::Table;
 
 /// Rows of a list that are read at a time.
 const ROWS_AT_A_TIME: usize = 32;
@@ -442,20 +441,4 @@ impl List {
         self.read = leaves.into();
         Ok(())
     }
-}
-
-/// The newest leaf about an intent.
-pub(crate) fn last_of_intent(
-    ledger: &(impl Read + ?Sized),
-    namespace: NamespaceId,
-    head: &Head,
-) -> Result<u64, Fault> {
-    let mut from = table::prefix(namespace, Table::IntentLeaves);
-    from.extend_from_slice(&head.id.0.to_be_bytes());
-    let mut last = None;
-    ledger.scan(&from, &table::end_of(&from), Direction::Descending, &mut |key, _| {
-        last = table::last_u64(key);
-        go_on(false)
-    })?;
-    Ok(last.unwrap_or(head.first_leaf))
 }

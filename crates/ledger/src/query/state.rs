@@ -8,6 +8,7 @@ use core::ops::ControlFlow;
 use tlog::Edge;
 use types::codec::{CodecError, decode};
 use types::levels::RELEASE_CHECKS_LEVEL;
+use types::limits::TICK_PAUSE_MS;
 use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::decoded;
@@ -452,6 +453,17 @@ pub fn next_due(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault>
         ControlFlow::Break(())
     })?;
     Ok(next)
+}
+
+/// When the leader ticks next. Deadlines shortly after a tick wait for others, so that a busy
+/// cluster needs few ticks. Work that the last tick has left does not wait.
+///
+/// # Errors
+/// See [`cluster`].
+pub fn next_tick(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault> {
+    let last = swept_to(ledger)?;
+    let gathered = |at: LogTime| if at <= last { at } else { at.max(last.plus_ms(TICK_PAUSE_MS)) };
+    Ok(next_due(ledger)?.map(gathered))
 }
 
 /// The versions of destinations, channels and sinks in force.

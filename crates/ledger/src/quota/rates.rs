@@ -8,9 +8,10 @@ use alloc::vec::Vec;
 use types::codec::{decode, encode};
 use types::{AgentId, Digest, LogTime, NamespaceId};
 
+use crate::overlay::Overlay;
 use crate::query::state;
 use crate::quota::DAY_MS;
-use crate::read::{Fault, Overlay, Read};
+use crate::read::{Fault, Read};
 use crate::table::{Table, with_digest};
 
 /// The intents of one agent in one scope.

@@ -18,7 +18,6 @@ use crate::rows::{Content, Head, WINDOWS_WITH_CONTENT_MAX, WindowRow};
 use crate::sameness::windows;
 use crate::sameness::windows::Change;
 use crate::table;
-use crate::table::DueKind;
 use crate::table::inline;
 
 impl<R: Read> Recorder<R> {
@@ -291,32 +290,17 @@ impl<R: Read> Recorder<R> {
                     Some(same) if same.ends_at == row.ends_at => {
                         self.ledger.put_encoded(key, &same);
                     }
-                    Some(row) => self.put_window(now, namespace, &fingerprint, &row),
-                    None => self.ledger.delete(key),
+                    Some(row) => self.put_window(now, namespace, &fingerprint, &row)?,
+                    None => self.release_window(namespace, &fingerprint)?,
                 },
                 None => {
                     if let Some(row) = windows::reopened(head.id, window_ms, change, now) {
-                        self.put_window(now, namespace, &fingerprint, &row);
+                        self.put_window(now, namespace, &fingerprint, &row)?;
                     }
                 }
             }
         }
         Ok(())
-    }
-
-    pub(crate) fn put_window(
-        &mut self,
-        now: LogTime,
-        namespace: NamespaceId,
-        fingerprint: &Digest,
-        row: &WindowRow,
-    ) {
-        self.ledger.put_encoded(inline::window(namespace, fingerprint), row);
-        if let Some(ends_at) = row.ends_at {
-            // Never before the time up to which the schedule was processed.
-            let at = ends_at.max(now);
-            self.schedule.add(at, namespace, DueKind::WindowEnd, &fingerprint.0);
-        }
     }
 
     pub(super) fn count_phase(

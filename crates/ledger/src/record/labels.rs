@@ -126,7 +126,8 @@ mod tests {
     use types::LogIndex;
 
     use super::*;
-    use crate::read::{MapState, Overlay};
+    use crate::overlay::Overlay;
+    use crate::read::MapState;
 
     proptest! {
         /// Leaves of one entry share a row. Edits keep the others, and the rows stay in order.

@@ -8,6 +8,7 @@ pub(crate) mod freeze;
 pub(crate) mod intent;
 pub(crate) mod kept_replies;
 mod labels;
+mod leaves;
 pub(crate) mod legal_hold;
 pub(crate) mod link;
 pub(crate) mod namespace;
@@ -15,36 +16,33 @@ pub(crate) mod open;
 pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
+mod removals;
 pub(crate) mod restore;
 pub(crate) mod retention;
 pub(crate) mod submit;
 
-use alloc::format;
+pub(crate) use leaves::About;
+
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use tlog::Edge;
-use types::codec::{decode, encode, encode_into};
+use types::codec::{decode, encode};
 use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL};
-use types::limits::LEAF_BYTES_MAX;
-use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
+use types::{AgentId, Digest, LogIndex, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
-use crate::audit::leaf::{LEAF_VERSION, Leaf, LeafDetail};
-use crate::audit::terms::{NamedTerms, Postings, Term};
+use crate::audit::leaf::LeafDetail;
+use crate::audit::terms::{NamedTerms, Postings};
 use crate::event::Event;
-use crate::query::leaves::last_of_intent;
+use crate::overlay::Overlay;
 use crate::query::state;
-use crate::read::{Fault, Overlay, Read};
+use crate::read::{Fault, Read};
 use crate::reply::Effect;
 use crate::rows::{AgentRow, ClusterRow, Decided, Head, KeyRow, NamespaceRow, PolicySourceRow};
 use crate::table;
 use crate::table::due::Schedule;
-use crate::table::inline;
 use crate::table::{DueKind, Meta};
-
-/// Room for the leaf of a usual submit.
-const LEAF_BYTES_USUAL: usize = 512;
 
 /// Writes events into an overlay and the audit tree.
 pub(crate) struct Recorder<R> {
@@ -55,6 +53,8 @@ pub(crate) struct Recorder<R> {
     postings: Postings,
     terms: NamedTerms,
     edge: Edge,
+    /// The number of leaves in the base of `ledger`.
+    stored_leaves: u64,
     /// Hints that follow from rows that were written.
     pub(crate) effects: Vec<Effect>,
     /// Notifications made for the event with this leaf.
@@ -68,6 +68,7 @@ impl<R: Read> Recorder<R> {
             schedule: Schedule::default(),
             postings: Postings::default(),
             terms: NamedTerms::default(),
+            stored_leaves: edge.size(),
             edge,
             effects: Vec::new(),
             deliveries: (0, 0),
@@ -331,7 +332,7 @@ impl<R: Read> Recorder<R> {
         }
         let parsed = table::parse_due(due);
         for row in rows {
-            if self.ledger.get(row)?.is_none() {
+            if self.ledger.is_deleted(row) {
                 // It was due twice, and the other one came first.
                 continue;
             }
@@ -341,6 +342,7 @@ impl<R: Read> Recorder<R> {
                     self.unlist_reply(row)?;
                     self.forget_request_key()?;
                 }
+                Some((.., DueKind::KeyRemoval)) => self.forget_request_key()?,
                 Some((_, namespace, DueKind::DeliveryEnd)) => {
                     self.unlist_delivery(namespace, row)?;
                 }
@@ -370,109 +372,6 @@ impl<R: Read> Recorder<R> {
             hashing.end(entry);
         }
     }
-
-    /// Appends a leaf, its tree nodes, its place in the intent's trail, its search terms and its
-    /// readable side.
-    pub(crate) fn leaf(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        actor: Option<AgentId>,
-        intent: Option<IntentId>,
-        body: LeafBody,
-        detail: &LeafDetail,
-    ) -> Result<(), Fault> {
-        let Some(id) = intent else {
-            return self.append(stamp, namespace, (actor, None), body, detail);
-        };
-        let head = state::expect_head(&self.ledger, namespace, id)?;
-        let content = state::shared_content(&self.ledger, namespace, &head)?;
-        let previous = Some(last_of_intent(&self.ledger, namespace, &head)?);
-        let terms = self.terms.of_intent(&head, &content);
-        let about = About { intent: id, agent: head.agent, previous, terms };
-        let by = (actor, Some(about));
-        let preview = self.mark_preview_in_view(namespace, id, &body)?;
-        let with_preview = preview.map(|_| LeafDetail { preview, ..detail.clone() });
-        let detail = with_preview.as_ref().unwrap_or(detail);
-        match content.redacted {
-            None => self.append(stamp, namespace, by, body, detail),
-            // Texts that arrive after a redaction get into no row, but they are in the log.
-            Some(redaction) => {
-                self.ledger.chores().erasure = true;
-                self.append(stamp, namespace, by, body, &detail.without_words(redaction))
-            }
-        }
-    }
-
-    /// The same, where the intent of the leaf is known.
-    pub(crate) fn append(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        (actor, about): (Option<AgentId>, Option<About>),
-        body: LeafBody,
-        detail: &LeafDetail,
-    ) -> Result<(), Fault> {
-        let sequence = self.edge.size();
-        let mut add = |term| self.postings.add(namespace, term, sequence);
-        add(self.terms.kind(body.kind()));
-        body.phase().map(Term::phase).into_iter().for_each(&mut add);
-        actor.map(Term::actor).into_iter().for_each(&mut add);
-        about.iter().flat_map(|about| about.terms.iter().copied()).for_each(add);
-        if let Some(about) = about.as_ref().filter(|_| body.phase().is_some()) {
-            self.effects.push(Effect::FeedGrew(about.agent));
-        }
-        let (intent, previous) =
-            about.map_or((None, None), |about| (Some(about.intent), about.previous));
-        let leaf = Leaf {
-            version: LEAF_VERSION,
-            sequence,
-            index: stamp.index,
-            position: stamp.position,
-            time: stamp.time,
-            namespace,
-            actor,
-            intent,
-            body,
-            previous,
-        };
-        let mut bytes = Vec::with_capacity(LEAF_BYTES_USUAL);
-        encode_into(&mut bytes, &leaf);
-        if bytes.len() > LEAF_BYTES_MAX {
-            // No command causes this: lists continue in further leaves, and names that are too long
-            // are refused.
-            let length = bytes.len();
-            return Err(Fault(format!("audit leaf {sequence} has {length} bytes, too many")));
-        }
-        let hash = tlog::leaf_hash(&bytes);
-        let ledger = &mut self.ledger;
-        self.edge.append(hash, &mut |node, hash| {
-            // Between these levels a node is eight hashes away from stored ones. Those of level 0
-            // follow from the leaves, which stay.
-            if node.level > 0 && node.is_stored() {
-                ledger.put(table::tree_node(node.level, node.index), hash);
-            }
-        });
-        ledger.put(inline::leaf(sequence), bytes);
-        // An intent's head names its first leaf.
-        if let Some(intent) = intent.filter(|_| previous.is_some()) {
-            ledger.put(table::intent_leaf(namespace, intent, sequence), []);
-        }
-        if *detail != LeafDetail::default() {
-            ledger.put(table::leaf_detail(namespace, sequence), encode(detail));
-        }
-        Ok(())
-    }
-}
-
-/// The intent that a leaf is about.
-pub(crate) struct About {
-    pub(crate) intent: IntentId,
-    pub(crate) agent: AgentId,
-    /// The leaf about it before this one.
-    pub(crate) previous: Option<u64>,
-    /// The search terms of leaves about it.
-    pub(crate) terms: Vec<Term>,
 }
 
 /// The readable side of a decision.

@@ -53,7 +53,12 @@ impl<R: Read> Recorder<R> {
             OpenEvent::StartedInRun { intent, run } => self.move_to_run(namespace, *intent, run),
             OpenEvent::KeptLonger { kind, subject, until } => {
                 self.schedule.add(*until, namespace, *kind, subject);
-                Ok(())
+                match (kind, subject.as_slice().try_into()) {
+                    (DueKind::RequestKey, Ok(key)) => {
+                        self.keep_request_key(namespace, &Digest(key))
+                    }
+                    _ => Ok(()),
+                }
             }
         }
     }
@@ -191,9 +196,14 @@ impl<R: Read> Recorder<R> {
         self.put_content(namespace, &head, (content, &proposal), (payload.as_deref(), &opened));
         for (fingerprint, window_ms) in &opened {
             head.bind_for(*window_ms);
-            let row =
-                WindowRow { first: id, window_ms: *window_ms, since: stamp.time, ends_at: None };
-            self.put_window(stamp.time, namespace, fingerprint, &row);
+            let row = WindowRow {
+                first: id,
+                window_ms: *window_ms,
+                since: stamp.time,
+                ends_at: None,
+                removed_at: None,
+            };
+            self.put_window(stamp.time, namespace, fingerprint, &row)?;
         }
         self.ledger.put(table::intent(namespace, id), encode(&head));
         if revision.reads_rows {

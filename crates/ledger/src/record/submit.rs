@@ -63,7 +63,11 @@ impl<R: Read> Recorder<R> {
             (content, encoded_proposal),
             (payload.as_deref(), &opened),
         );
-        self.ledger.put(inline::intent_by_phase(namespace, phase_byte(head.phase), id), []);
+        // A claim in the same entry takes the intent off these lists before they are stored.
+        let listed = inline::intent_by_phase(namespace, phase_byte(head.phase), id);
+        self.ledger.note_absent(&listed);
+        self.ledger.note_absent(&table::runnable(namespace, id));
+        self.ledger.put(listed, []);
         self.count_phase(namespace, head.phase, 1)?;
         self.index_labels(namespace, &head, content)?;
         let asks_people = head.phase == Phase::Held;
@@ -94,9 +98,14 @@ impl<R: Read> Recorder<R> {
         for window in windows {
             let runs_out = head.phase == Phase::Allowed && head.runs_by.is_none();
             let ends_at = runs_out.then(|| stamp.time.plus_ms(window.window_ms));
-            let row =
-                WindowRow { first: id, window_ms: window.window_ms, since: stamp.time, ends_at };
-            self.put_window(stamp.time, namespace, &window.fingerprint, &row);
+            let row = WindowRow {
+                first: id,
+                window_ms: window.window_ms,
+                since: stamp.time,
+                ends_at,
+                removed_at: None,
+            };
+            self.put_window(stamp.time, namespace, &window.fingerprint, &row)?;
         }
         self.ledger.put_encoded(inline::intent(namespace, id), &head);
         self.submitted_leaves(stamp, namespace, &head, (content, encoded_proposal), &opened)

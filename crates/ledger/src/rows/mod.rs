@@ -391,6 +391,9 @@ pub struct WindowRow {
     /// `None` while the intent's phase holds it open.
     #[n(3)]
     pub ends_at: Option<LogTime>,
+    /// When a tick deletes it without reading it, from feature level 17 on.
+    #[n(4)]
+    pub removed_at: Option<LogTime>,
 }
 
 /// The policy version in force.

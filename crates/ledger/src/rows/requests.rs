@@ -14,6 +14,9 @@ pub(crate) struct RequestKeyRow {
     pub(crate) kept_until: LogTime,
     #[n(2)]
     pub(crate) answer: StoredAnswer,
+    /// When a tick deletes it without reading it, from feature level 17 on.
+    #[n(3)]
+    pub(crate) removed_at: Option<LogTime>,
 }
 
 /// What a remembered header replays.

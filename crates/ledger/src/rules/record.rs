@@ -16,8 +16,9 @@ use types::{Digest, Effect, IntentId, LogTime, LookupAnswer, NamespaceId, Phase,
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
 use crate::intents::judge::policy_in_force;
+use crate::overlay::Overlay;
 use crate::query::state;
-use crate::read::{Direction, Fault, Overlay, Read};
+use crate::read::{Direction, Fault, Read};
 use crate::record::Recorder;
 use crate::rows::{Content, Head};
 use crate::rules::accounts::{
@@ -131,7 +132,8 @@ impl<R: Read> Recorder<R> {
         if head.booked_at.is_none() || !(had_no_effect(head, phase) || phase == Phase::Succeeded) {
             return Ok(());
         }
-        let Content { decision, proposal, .. } = self.content(namespace, head)?;
+        let content = state::shared_content(&self.ledger, namespace, head)?;
+        let Content { decision, proposal, .. } = &*content;
         let booked = (decision.grounds.as_deref(), proposal.undoes.is_some());
         self.settle_grounds((namespace, now), head, phase, booked)
     }

@@ -209,7 +209,7 @@ pub fn request_body(
     Ok((now < kept_until(ledger, now, namespace, &row)?).then_some(row.body))
 }
 
-fn stored_row(
+pub(crate) fn stored_row(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     key: &Digest,

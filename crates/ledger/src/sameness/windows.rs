@@ -65,7 +65,7 @@ pub(crate) fn reopened(
     change: Change,
     now: LogTime,
 ) -> Option<WindowRow> {
-    let over = WindowRow { first, window_ms, since: now, ends_at: None };
+    let over = WindowRow { first, window_ms, since: now, ends_at: None, removed_at: None };
     match change {
         Change::Pinned | Change::Claimed | Change::Restarted => changed(&over, change, now),
         Change::HeldAgain => {
@@ -91,6 +91,7 @@ mod tests {
             window_ms: 300,
             since: LogTime(1_000),
             ends_at: Some(LogTime(1_300)),
+            removed_at: None,
         };
         let now = LogTime(1_200);
         let ends = |change| changed(&row, change, now).map(|row| row.ends_at);
@@ -107,7 +108,13 @@ mod tests {
     #[test]
     fn a_window_is_over_at_its_end_and_not_before() {
         let open = |ends_at, now| {
-            let row = WindowRow { first: IntentId(1), window_ms: 1, since: LogTime(0), ends_at };
+            let row = WindowRow {
+                first: IntentId(1),
+                window_ms: 1,
+                since: LogTime(0),
+                ends_at,
+                removed_at: None,
+            };
             is_open(&row, LogTime(now))
         };
         assert!(open(None, u64::MAX));

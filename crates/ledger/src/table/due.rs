@@ -6,7 +6,7 @@
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;
 
-use types::{LogIndex, LogTime, NamespaceId};
+use types::{Digest, IntentId, LogIndex, LogTime, NamespaceId};
 
 use crate::table::{Table, end_of, prefix};
 
@@ -57,6 +57,20 @@ pub enum DueKind {
     Account = 50,
     /// A distinct value of a budget expires; subject: its digest.
     AccountValue = 51,
+    /// The removal of a dedup window; subject: fingerprint.
+    WindowRemoval = 70,
+    /// The removal of the request key of a submit; subject: digest and intent id.
+    KeyRemoval = 71,
+    /// Some row with a removal at this time has changed; the subject is one zero. It comes after
+    /// the removals, so that it outlasts them if they take several ticks.
+    Changed = 72,
+}
+
+/// A row that a tick deletes without reading it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Removal {
+    Window(Digest),
+    Key(Digest),
 }
 
 impl DueKind {
@@ -84,6 +98,9 @@ impl DueKind {
             Self::NamespaceRows,
             Self::Account,
             Self::AccountValue,
+            Self::WindowRemoval,
+            Self::KeyRemoval,
+            Self::Changed,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -111,14 +128,21 @@ impl DueKind {
             | Self::NonceEnd
             | Self::Account
             | Self::AccountValue
+            | Self::WindowRemoval
             | Self::LinkEnd => 32,
+            Self::KeyRemoval => 40,
+            Self::Changed => 1,
         }
     }
 }
 
 /// The additions of one entry to the schedule.
 #[derive(Default)]
-pub(crate) struct Schedule(BTreeMap<(LogTime, NamespaceId, DueKind), Vec<u8>>);
+pub(crate) struct Schedule {
+    subjects: BTreeMap<(LogTime, NamespaceId, DueKind), Vec<u8>>,
+    /// Each with its time, and a key with its intent.
+    removals: BTreeMap<(NamespaceId, Removal), (LogTime, Option<IntentId>)>,
+}
 
 impl Schedule {
     /// Adds a due item; its subject has the bytes of its kind.
@@ -130,12 +154,36 @@ impl Schedule {
         subject: &[u8],
     ) {
         debug_assert_eq!(subject.len(), kind.subject_bytes(), "the form of a subject is fixed");
-        self.0.entry((at, namespace, kind)).or_default().extend_from_slice(subject);
+        self.subjects.entry((at, namespace, kind)).or_default().extend_from_slice(subject);
+    }
+
+    pub(crate) fn add_removal(
+        &mut self,
+        namespace: NamespaceId,
+        removal: Removal,
+        at: LogTime,
+        intent: Option<IntentId>,
+    ) {
+        self.removals.insert((namespace, removal), (at, intent));
+    }
+
+    /// Returns whether this entry had added the removal.
+    pub(crate) fn drop_removal(&mut self, namespace: NamespaceId, removal: Removal) -> bool {
+        self.removals.remove(&(namespace, removal)).is_some()
     }
 
     /// Writes the rows of the entry, which is complete.
     pub(crate) fn end(&mut self, entry: LogIndex, mut put: impl FnMut(Vec<u8>, &[u8])) {
-        for ((at, namespace, kind), subjects) in core::mem::take(&mut self.0) {
+        for ((namespace, removal), (at, intent)) in core::mem::take(&mut self.removals) {
+            let (kind, digest) = match removal {
+                Removal::Window(fingerprint) => (DueKind::WindowRemoval, fingerprint),
+                Removal::Key(digest) => (DueKind::KeyRemoval, digest),
+            };
+            let subjects = self.subjects.entry((at, namespace, kind)).or_default();
+            subjects.extend(digest.0);
+            subjects.extend(intent.iter().flat_map(|id| id.0.to_be_bytes()));
+        }
+        for ((at, namespace, kind), subjects) in core::mem::take(&mut self.subjects) {
             let rows = subjects.chunks(kind.subject_bytes() * SUBJECTS_MAX);
             for (part, row) in (0_u32..).zip(rows) {
                 put(due(at, namespace, kind, entry, part), row);
@@ -160,6 +208,11 @@ pub fn due(
     key.extend_from_slice(&entry.0.to_be_bytes());
     key.extend_from_slice(&part.to_be_bytes());
     key
+}
+
+/// Key of the row that marks a time as [`DueKind::Changed`].
+pub(crate) fn changed_mark(at: LogTime, namespace: NamespaceId) -> Vec<u8> {
+    due(at, namespace, DueKind::Changed, LogIndex(0), 0)
 }
 
 /// Everything due from `since` up to and including `now`: `from <= key < to`. Beginning after what

@@ -13,7 +13,8 @@ use types::{AgentId, Digest, IntentId, LogIndex, LogTime, NamespaceId, NodeId, P
 use crate::event::parts::namespace_of;
 use crate::intents::expire::tick;
 use crate::intents::judge::{LedgerWorld, Nothing, PolicyInForce, run};
-use crate::read::{Direction, Fault, MapState, Overlay, Read, Visit};
+use crate::overlay::Overlay;
+use crate::read::{Direction, Fault, MapState, Read, Visit};
 use crate::record::Recorder;
 use crate::reply::Reply;
 use crate::rows::{Head, PolicyHead};

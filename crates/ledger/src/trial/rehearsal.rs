@@ -11,8 +11,9 @@ use types::{
 };
 
 use crate::event::Event;
+use crate::overlay::Overlay;
 use crate::query::state;
-use crate::read::{Direction, Fault, Overlay, Read, Visit};
+use crate::read::{Direction, Fault, Read, Visit};
 use crate::record::Recorder;
 use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::Reply;

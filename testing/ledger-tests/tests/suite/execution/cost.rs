@@ -2,7 +2,6 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::sync::Arc;
 
 use ledger::table::Table;
@@ -10,7 +9,7 @@ use ledger::*;
 use serde_json::json;
 use types::*;
 
-use crate::support::{ADMIN, Node, accepted, http_destination, replay};
+use crate::support::{ADMIN, NS, Node, http_destination, replay};
 
 const GATES: &str = "gates:
   - name: calls
@@ -24,6 +23,9 @@ const GATES: &str = "gates:
 /// encrypted again whenever one of its rows changes.
 const PAGED: [Table; 4] = [Table::Intents, Table::Contents, Table::Leaves, Table::IntentsByPhase];
 
+const WRITES: usize = 300;
+
+/// The cost of one write, in hundredths.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Cost {
     entries: usize,
@@ -31,8 +33,17 @@ struct Cost {
     reads: usize,
     /// Rows that are written or deleted.
     writes: usize,
-    /// Writes of a page. Rows of one list in one entry count as one.
+    /// Writes of a page.
     pages: usize,
+}
+
+/// How the leader puts the three commands of each write into log entries.
+#[derive(Clone, Copy)]
+enum Entries {
+    /// A write to an idle destination: each command has its own entry.
+    Separate,
+    /// Frequent writes: a submit shares its entry with its claim, and with the last write's outcome.
+    Shared,
 }
 
 struct Counting<'s> {
@@ -42,73 +53,99 @@ struct Counting<'s> {
 
 #[test]
 fn the_cost_of_an_executed_write_does_not_grow() {
+    // A change that lowers a count lowers it here too, and in docs/development/benchmarks.md.
+    let alone = Cost { entries: 800, reads: 8_400, writes: 8_700, pages: 1_200 };
+    let busy = Cost { entries: 114, reads: 3_878, writes: 5_147, pages: 712 };
+    let two_days_ms = 2 * limits::REQUEST_KEY_KEPT_MS;
+    assert_eq!(
+        [measure(two_days_ms, Entries::Separate), measure(7, Entries::Shared)],
+        [alone, busy]
+    );
+}
+
+/// Makes a write every `gap_ms`, and counts all that happens until the last deadline has passed.
+fn measure(gap_ms: u64, entries: Entries) -> Cost {
     let mut node = Node::new();
     node.send(Some(ADMIN), Command::RaiseFeatureLevel(FEATURE_LEVEL));
     node.apply_policies(&[("gates.yaml", GATES)]);
     node.apply_destinations(vec![http_destination("phone", true)]);
     let (agent, epoch) = (node.register("bot", Role::Agent, None), node.take_over());
-    // The first write also creates rows that all later ones share.
-    let [_, [submit, claim, outcome, expiry]] = [1_u8, 2].map(|lead| {
-        expire_everything(&mut node);
-        let request =
-            json!({"resource": "phone", "payload": {"lead": lead, "customer": "c", "cost": 1}});
-        let (command, digest) = (node.submission(&request), Digest::of(&[lead]));
-        let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(command)));
-        envelope.request_key = Some(RequestKey { digest, body: digest, call: None });
-        let (intent, submit) = measure(&mut node, |node| accepted(&node.commit(&[envelope])[0]));
-        let (reply, claim) = measure(&mut node, |node| node.claim(epoch, intent));
-        let Reply::Claimed(order, _) = reply else { panic!("not claimed: {reply:?}") };
-        let (_, outcome) =
-            measure(&mut node, |node| node.report_attempt(order.id, AttemptEnd::Succeeded));
-        assert_eq!(node.head(intent).phase, Phase::Succeeded);
-        [submit, claim, outcome, measure(&mut node, expire_everything).1]
-    });
-    // A change that lowers a count lowers it here too, and in docs/development/benchmarks.md.
-    let expected = [
-        Cost { entries: 1, reads: 24, writes: 23, pages: 4 },
-        Cost { entries: 1, reads: 21, writes: 21, pages: 4 },
-        Cost { entries: 1, reads: 16, writes: 19, pages: 4 },
-        Cost { entries: 6, reads: 46, writes: 35, pages: 0 },
-    ];
-    assert_eq!([submit, claim, outcome, expiry], expected);
+    tick_until(&mut node, LogTime(u64::MAX));
+
+    let (first, mut waiting_report) = (node.entries.len(), None);
+    for number in 0..WRITES {
+        let next = node.now.plus_ms(gap_ms);
+        let [submit, claim, report] = commands(&mut node, agent, epoch, number);
+        match entries {
+            Entries::Separate => {
+                for command in [submit, claim, report] {
+                    node.commit(&[command]);
+                    node.wait_ms(1);
+                }
+            }
+            Entries::Shared => {
+                let earlier = waiting_report.replace(report);
+                node.commit(&[submit, claim].into_iter().chain(earlier).collect::<Vec<_>>());
+            }
+        }
+        tick_until(&mut node, next);
+        node.now = next;
+    }
+    if let Some(report) = waiting_report {
+        node.commit(&[report]);
+    }
+    tick_until(&mut node, LogTime(u64::MAX));
+    let counts = query::phase_counts(&node.state, NS).unwrap();
+    assert!(counts.contains(&(Phase::Succeeded, WRITES as u64)), "{counts:?}");
+    cost(&node.entries, first)
 }
 
-/// Ticks at each deadline until none is left.
-fn expire_everything(node: &mut Node) {
-    while let Some(at) = query::next_due(&node.state).unwrap() {
+fn commands(node: &mut Node, agent: KeyId, epoch: LogIndex, number: usize) -> [Envelope; 3] {
+    let payload = json!({ "lead": number, "customer": format!("c{number}"), "cost": 1 });
+    let mut submit = node.submission(&json!({ "resource": "phone", "payload": payload }));
+    // Intents of different milliseconds share no page.
+    submit.intent = IntentId(ids::compose(node.now.0, NodeId(1), 0));
+    let (intent, execution) = (submit.intent, ExecutionId(node.draw()));
+    let digest = Digest::of(&number.to_be_bytes());
+    let mut submit = node.envelope(Some(agent), Command::Submit(Box::new(submit)));
+    submit.request_key = Some(RequestKey { digest, body: digest, call: None });
+    let claim = Claim { intent, execution, epoch, facts: None };
+    let (ended, result) = (AttemptEnd::Succeeded, Some("{}".into()));
+    let report = ReportAttempt { execution, ended, result, why: None };
+    let [claim, report] = [Command::Claim(claim.into()), Command::ReportAttempt(report.into())];
+    [submit, node.envelope(None, claim), node.envelope(None, report)]
+}
+
+/// Ticks whenever the leader would.
+fn tick_until(node: &mut Node, end: LogTime) {
+    while let Some(at) = query::next_tick(&node.state).unwrap().filter(|at| *at <= end) {
         node.now = node.now.max(at);
         node.tick();
     }
 }
 
-/// Takes a step 10 ms after the last one, and counts the cost of its entries.
-fn measure<T>(node: &mut Node, step: impl FnOnce(&mut Node) -> T) -> (T, Cost) {
-    node.wait_ms(10);
-    let first = node.entries.len();
-    let result = step(node);
-    (result, cost(&node.entries, first..node.entries.len()))
-}
-
-fn cost(entries: &[Vec<u8>], measured: Range<usize>) -> Cost {
-    let (mut state, reads) = (replay(&entries[..measured.start], 1), Cell::new(0));
-    let mut cost = Cost { entries: measured.len(), ..Cost::default() };
-    for at in measured {
+fn cost(entries: &[Vec<u8>], first: usize) -> Cost {
+    let (mut state, reads) = (replay(&entries[..first], 1), Cell::new(0));
+    let (mut rows, mut pages) = (0, 0);
+    for (at, entry) in entries.iter().enumerate().skip(first) {
         let mut session = Session::open(Counting { state: &state, reads: &reads }).unwrap();
-        session.apply(LogIndex(at as u64 + 1), &entries[at]).unwrap();
+        session.apply(LogIndex(at as u64 + 1), entry).unwrap();
         let writes = session.finish().unwrap();
-        let rows = writes.sorted();
-        cost.writes += rows.len();
-        cost.pages +=
-            rows.iter().filter_map(|(key, _)| paged_list(key)).collect::<BTreeSet<_>>().len();
+        let sorted = writes.sorted();
+        rows += sorted.len();
+        pages += sorted.iter().filter_map(|(key, _)| page(key)).collect::<BTreeSet<_>>().len();
         state.write(&writes);
     }
-    Cost { reads: reads.get(), ..cost }
+    let [entries, reads, writes, pages] =
+        [entries.len() - first, reads.get(), rows, pages].map(|all| all * 100 / WRITES);
+    Cost { entries, reads, writes, pages }
 }
 
-/// The namespace and table of a paged row, with the first byte of its key, which for the lists of
-/// phases is the phase.
-fn paged_list(key: &[u8]) -> Option<&[u8]> {
-    PAGED.iter().any(|table| *table as u8 == key[4]).then(|| &key[..6])
+/// The page of a row, if it has one. A page has the rows whose numbers differ in the last four bits.
+fn page(key: &[u8]) -> Option<Vec<u8>> {
+    let table = PAGED.into_iter().find(|table| *table as u8 == key[4])?;
+    let last = if table == Table::IntentsByPhase { 13 } else { 12 };
+    Some([&key[..last], &[key[last] >> 4]].concat())
 }
 
 impl Read for Counting<'_> {

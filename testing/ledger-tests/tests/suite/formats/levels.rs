@@ -31,6 +31,7 @@ pub(crate) fn all(gates: &str) -> [(&'static str, Node); 18] {
         ("verified.", crate::intents::users::golden_log()),
         ("bound.", crate::rules::release::golden_log()),
         ("identified.", crate::intents::repeats::golden_log()),
+        ("removed.", crate::intents::removals::golden_log()),
     ]
 }
 
