@@ -201,3 +201,4 @@ nav:
           - development/decisions/0035-continuous-backup.md
           - development/decisions/0036-archive.md
           - development/decisions/0037-write-effects.md
+          - development/decisions/0038-what-a-write-costs.md

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use platform::FairPool;
 use tokio::time::Instant;
 use traces::{Span, SpanKind};
-use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase};
+use types::{Digest, IntentId, LogIndex, NamespaceId, NodeId, Phase, TraceContext};
 
 use crate::admin::checks::DocumentChecks;
 use crate::archive::fetch::{Archive, RECALL_TRIES_MAX, overtaken};
@@ -246,8 +246,18 @@ impl Gate {
 
     /// Puts an envelope into the log's queue, in this encoding.
     pub(crate) fn queue(&self, envelope: &Envelope, bytes: impl FnOnce() -> Vec<u8>) -> Queued {
+        self.queue_in_trace(envelope, traces::current(), bytes)
+    }
+
+    /// The same for a command that does not belong to the trace of the current task.
+    pub(crate) fn queue_in_trace(
+        &self,
+        envelope: &Envelope,
+        trace: Option<TraceContext>,
+        bytes: impl FnOnce() -> Vec<u8>,
+    ) -> Queued {
         let sent = self.meters.sent(&envelope.command);
-        let span = Span::child("gate.commit", SpanKind::Internal, traces::current());
+        let span = Span::child("gate.commit", SpanKind::Internal, trace);
         let waits = envelope.command.properties().low_space == LowSpace::Waits;
         let receiver = if waits && !self.log.has_room() {
             Err(ProposeError::DiskFull)

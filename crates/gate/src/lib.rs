@@ -26,6 +26,7 @@ pub mod restore;
 mod tick;
 mod time;
 pub mod undo;
+mod wakeups;
 
 pub use admin::administer::{NewKey, NewNamespace, NewPolicies, NewPrincipal, PolicyChange};
 pub use admin::checks::{
@@ -44,6 +45,7 @@ pub use audit::results::shown_reason;
 pub use audit::sinks::SinkPart;
 pub use errors::{ErrorCode, GateError};
 pub use execution::collector::Collector;
+pub use execution::command_batch::{EarlyClaim, FreeSlots};
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
 pub use execution::judged_fields::JudgedFields;
 pub use execution::notify::{
@@ -93,3 +95,4 @@ pub use people::sessions::NewSession;
 pub use people::summary::{Impact, Summary, outline};
 pub use read::Freshness;
 pub use tick::run_tick;
+pub use wakeups::Wakeups;

@@ -8,45 +8,47 @@ use types::NamespaceId;
 
 use crate::handle::Gate;
 
-/// Poll interval of the leader. A deadline is processed at most twice this late.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// The shortest pause between two reads of the schedule.
+const PAUSE: Duration = Duration::from_millis(50);
 
 /// An idle leader ticks this often, so that the ledger can tell idle days from a jump of the time.
 const IDLE_MS_MAX: u64 = 60 * 60 * 1_000;
 
-/// Polls for what is due while this node is the leader, until `stop` resolves.
+/// Processes what is due while this node is the leader, until `stop` resolves.
 pub async fn run_tick(gate: Arc<Gate>, stop: impl Future<Output = ()>) {
     tokio::pin!(stop);
-    let mut clock = tokio::time::interval(LOOK_EVERY);
-    clock.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut wakeups = gate.wakeups(PAUSE);
     loop {
+        let wait = until_due(&gate);
+        if wait.is_zero() {
+            match tick(&gate).await {
+                Ok(true) => continue,
+                Ok(false) => {}
+                Err(error) => tracing::debug!(%error, "a tick got no reply; the next one retries"),
+            }
+        }
         tokio::select! {
             () = &mut stop => return,
-            _ = clock.tick() => {}
-        }
-        while due(&gate) {
-            match tick(&gate).await {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => {
-                    tracing::debug!(%error, "a tick got no reply; the next one retries");
-                    break;
-                }
-            }
+            () = wakeups.after_entry_or(wait) => {}
         }
     }
 }
 
-fn due(gate: &Gate) -> bool {
-    let Some(now) = gate.log.leader_time() else { return false };
-    match gate.look(|state, _| Ok(query::next_due(state)?)) {
+/// The time until the next tick, unless an entry changes the schedule first.
+fn until_due(gate: &Gate) -> Duration {
+    let Some(now) = gate.log.leader_time() else {
+        // A new leader may not know the time yet.
+        return if gate.leading_term().is_some() { PAUSE } else { Duration::MAX };
+    };
+    match gate.look(|state, _| Ok(query::next_tick(state)?)) {
         Ok((next, applied)) => {
-            let is_idle = applied.time.0 > 0 && now.since_ms(applied.time) >= IDLE_MS_MAX;
-            is_idle || next.is_some_and(|at| at <= now)
+            let idle_at = (applied.time.0 > 0).then(|| applied.time.plus_ms(IDLE_MS_MAX));
+            let first = next.into_iter().chain(idle_at).min();
+            first.map_or(Duration::MAX, |at| Duration::from_millis(at.since_ms(now)))
         }
         Err(error) => {
             tracing::warn!(%error, "cannot read the schedule");
-            false
+            Duration::MAX
         }
     }
 }

@@ -64,7 +64,7 @@ pub(crate) async fn run(core: Arc<Core>) {
             free.ok().and_then(|mut free| free.split(1))
         };
         let Some(permit) = permit else { break };
-        let Some(items) = overdue.look_during(core.queue.take()).await else { break };
+        let Some(items) = overdue.next_batch().await else { break };
         if core.open_route() != Some(route) {
             core.queue.put_back(items, false);
             continue;
@@ -263,6 +263,17 @@ impl Overdue {
                 biased;
                 output = &mut other => return output,
                 _ = self.look.tick() => self.give_up(),
+            }
+        }
+    }
+
+    /// Waits for commands. Meanwhile the queue is empty, so only batches in flight can time out.
+    async fn next_batch(&mut self) -> Option<Vec<Item>> {
+        loop {
+            tokio::select! {
+                biased;
+                items = self.core.queue.take() => return items,
+                _ = self.look.tick(), if !self.watched.is_empty() => self.give_up(),
             }
         }
     }

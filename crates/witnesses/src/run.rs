@@ -64,7 +64,7 @@ async fn run_until_stopped(
     loop {
         tokio::select! {
             _ = stopping.wait_for(|stop| *stop) => return,
-            _ = clock.tick() => round.look(),
+            _ = clock.tick(), if !round.places.is_empty() => round.look(),
             Some(ended) = round.asked.next() => round.ended(ended),
         }
         if !round.has_news() {
@@ -133,7 +133,7 @@ impl Round {
 
     /// Asks all that have not cosigned the newest head yet, once the previous round is over.
     fn look(&mut self) {
-        if self.places.is_empty() || self.places.iter().any(WitnessState::is_waited_for) {
+        if self.places.iter().any(WitnessState::is_waited_for) {
             return;
         }
         let newest = match self.gate.newest_head() {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::restore::{CurrentRows, RecordsToRead, TableFacts};
-use gate::{Asker, Gate, LookupReader};
+use gate::{Asker, Gate, LookupReader, woken};
 use ledger::Effect;
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
@@ -27,12 +27,7 @@ pub fn install(gate: &Arc<Gate>, lookups: Lookups) -> impl Future<Output = ()> +
         loop {
             tokio::select! {
                 _ = sweeps.tick() => pools.close_idle(IDLE_MAX),
-                hints = effects.recv(), if !effects.is_closed() => {
-                    // A hint that was missed may have been this one.
-                    if hints.ok().is_none_or(|hints| hints.contains(&Effect::SettingsChanged)) {
-                        pools.clear();
-                    }
-                }
+                () = woken(&mut effects, &[Effect::SettingsChanged]) => pools.clear(),
             }
         }
     }

@@ -10,11 +10,10 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use failpoints::Bug;
-use gate::{Claimed, Gate, GateError, Pending};
+use gate::{Claimed, EarlyClaim, Gate, GateError, Pending};
 use ledger::query::Step;
-use ledger::{AttemptEnd, OrderRow, Serving};
+use ledger::{AttemptEnd, OrderRow, ReportAttempt, Serving};
 use parking_lot::Mutex;
-use serde_json::Value;
 use types::{Destination, ExecutionId, IntentId, LogIndex, NamespaceId};
 
 use crate::connectors::{self, Outcome};
@@ -24,7 +23,7 @@ use crate::scheduler::breakers::{Health, HealthSignal};
 use crate::scheduler::in_flight::InFlight;
 use crate::scheduler::lanes::LaneId;
 use crate::scheduler::queues::Job;
-use crate::scheduler::report::{counted, log, not_started, reported};
+use crate::scheduler::report::{command, counted, log, not_started, reported};
 use crate::scheduler::rollbacks::RollbackTurns;
 use crate::scheduler::spans;
 use crate::scheduler::waiting::Waiting;
@@ -144,6 +143,16 @@ impl LeaderTerm {
         }
     }
 
+    /// Runs an intent if the claim that was sent with its submit is granted.
+    pub(crate) async fn run_early_claim(&self, claim: EarlyClaim) -> AttemptResult {
+        let namespace = claim.namespace;
+        match self.gate.early_claim_result(claim).await {
+            Ok(Claimed::Run(order, destination)) => self.run(namespace, &order, &destination).await,
+            // The intent is read next, and the ledger says what is left to do for it.
+            Ok(_) | Err(_) => AttemptResult::Done,
+        }
+    }
+
     /// Claims an intent, or a requested order for it that is waiting, and runs it.
     async fn claim_and_run(
         &self,
@@ -205,7 +214,7 @@ impl LeaderTerm {
             Some(destination) => self.run(namespace, order, destination).await,
             None => {
                 let why = "the destination's document changed before the call";
-                self.report(namespace, order, AttemptEnd::NotStarted, None, Some(why.into())).await;
+                self.report(namespace, command(order, not_started(why)), None).await;
                 AttemptResult::Later(0)
             }
         }
@@ -285,11 +294,16 @@ impl LeaderTerm {
         if ended == AttemptEnd::Succeeded {
             self.succeeded.lock().push(Job { namespace, intent: order.intent });
         }
+        // If the leader fails before the report, the call is repeated, and nobody has to decide.
+        let may_wait = ended == AttemptEnd::Succeeded
+            && destination.may_repeat()
+            && destination.order_by.is_none();
         let reporting = async {
             if let Some(why) = &why {
                 log(ended, order, &destination.name, why);
             }
-            self.report(namespace, order, ended, result, why).await
+            let report = command(order, (ended, result, why));
+            self.report(namespace, report, may_wait.then_some(order.intent)).await
         };
         let is_reported = spans::within(trace, reporting).await;
         spans::end_attempt(span, ended);
@@ -382,19 +396,14 @@ impl LeaderTerm {
     async fn report(
         &self,
         namespace: NamespaceId,
-        order: &OrderRow,
-        ended: AttemptEnd,
-        result: Option<Value>,
-        why: Option<String>,
+        report: ReportAttempt,
+        may_wait: Option<IntentId>,
     ) -> bool {
-        let result = result.map(|value| value.to_string());
         loop {
-            let reported =
-                self.gate.report_attempt(namespace, order.id, ended, result.clone(), why.clone());
-            match reported.await {
+            match self.gate.report_attempt(namespace, report.clone(), may_wait).await {
                 Ok(_) => return true,
                 Err(error) => {
-                    tracing::debug!(execution = %order.id, %error, "a report got no answer");
+                    tracing::debug!(execution = %report.execution, %error, "a report got no answer");
                 }
             }
             if self.over.load(Ordering::Acquire) {

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::{GateError, Obstacle, Pending};
+use gate::{EarlyClaim, FreeSlots, GateError, Obstacle, Pending};
 use ledger::query::Step;
 use tokio::time::Instant;
 use types::LogTime;
@@ -70,7 +70,7 @@ impl Dispatcher {
         for job in self.term.take_succeeded() {
             let Some(running) = self.running.get_mut(&job) else { continue };
             if std::mem::take(&mut running.has_slot) {
-                self.lanes.give_back(&running.slot);
+                self.lanes.give_back(&running.slot, true);
                 has_backlog |= self.queues.first(&Wait::Claim(running.slot.lane.clone())).is_some();
             }
         }
@@ -84,7 +84,7 @@ impl Dispatcher {
             return;
         };
         if has_slot {
-            self.lanes.give_back(&slot);
+            self.lanes.give_back(&slot, false);
         }
         if let Some(turn) = turn {
             self.turns.remove(&turn);
@@ -127,6 +127,33 @@ impl Dispatcher {
             }
         }
         true
+    }
+
+    /// The slots for early claims. Call it only when [`Self::advance`] has nothing left to start.
+    pub(super) fn free_for_early_claims(&self) -> impl Iterator<Item = FreeSlots> {
+        self.lanes.free().map(|(lane, count)| FreeSlots {
+            epoch: self.term.epoch,
+            namespace: lane.namespace,
+            destination: lane.name.clone(),
+            count,
+        })
+    }
+
+    /// Starts the task of a claim that was sent with its submit.
+    pub(super) fn start_early_claim(&mut self, claim: EarlyClaim) {
+        let job = Job { namespace: claim.namespace, intent: claim.intent };
+        // A submit can be sent twice. The intent is read after its task, which finds any open claim.
+        if self.running.contains_key(&job) {
+            return;
+        }
+        let lane = LaneId::new(job.namespace, Some(&claim.destination));
+        let slot = Slot { lane, is_claim: true };
+        self.queues.remove(job);
+        self.lanes.take(&slot);
+        let rank = Rank::Submitted(0);
+        self.running.insert(job, Running { slot, has_slot: true, rank, turn: None });
+        let term = self.term.clone();
+        self.tasks.spawn(job, async move { term.run_early_claim(claim).await });
     }
 
     pub(super) fn close_idle_lanes(&mut self) {

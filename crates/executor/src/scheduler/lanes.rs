@@ -38,6 +38,8 @@ pub(super) struct Lane {
     /// The running tasks that began with a claim.
     claims: usize,
     last_turn: u64,
+    /// The last task that gave back a slot had made a successful call.
+    has_succeeded: bool,
     /// Its circuit breaker was found open, and admits one call from this time on.
     pub(super) probe_at: Option<LogTime>,
 }
@@ -84,6 +86,17 @@ impl Lanes {
             .map(|(_, work)| work)
     }
 
+    /// The slots that early claims may take, which are shared ones. A destination gets them only
+    /// while its calls succeed, because an early claim comes before any check of its secrets.
+    pub(super) fn free(&self) -> impl Iterator<Item = (&LaneId, usize)> {
+        let mut shared = SHARED_SLOTS.saturating_sub(self.running);
+        self.lanes.iter().filter(|(_, lane)| lane.has_succeeded).filter_map(move |(id, lane)| {
+            let count = lane.concurrency.saturating_sub(lane.running).min(shared);
+            shared -= count;
+            (count > 0).then_some((id, count))
+        })
+    }
+
     pub(super) fn take(&mut self, slot: &Slot) {
         let lane = self.lanes.entry(slot.lane.clone()).or_default();
         self.turns += 1;
@@ -93,11 +106,12 @@ impl Lanes {
         lane.last_turn = self.turns;
     }
 
-    pub(super) fn give_back(&mut self, slot: &Slot) {
+    pub(super) fn give_back(&mut self, slot: &Slot, has_succeeded: bool) {
         let lane = self.lanes.get_mut(&slot.lane).expect("a lane with a task is not closed");
         self.running -= 1;
         lane.running -= 1;
         lane.claims -= usize::from(slot.is_claim);
+        lane.has_succeeded = has_succeeded;
     }
 
     /// Has every circuit breaker read again before its next claim.
@@ -143,6 +157,19 @@ mod tests {
     }
 
     #[test]
+    fn early_claims_get_the_shared_slots_of_destinations_whose_calls_succeed() {
+        let mut lanes = Lanes::default();
+        for (number, concurrency, has_succeeded) in [(0, 4, true), (1, 4, false), (2, 256, true)] {
+            let slot = Slot { lane: lane(number), is_claim: true };
+            lanes.open(&slot.lane, concurrency);
+            (0..2).for_each(|_| lanes.take(&slot));
+            lanes.give_back(&slot, has_succeeded);
+        }
+        let free: Vec<_> = lanes.free().collect();
+        assert_eq!(free, [(&lane(0), 3), (&lane(2), SHARED_SLOTS - 3 - 3)]);
+    }
+
+    #[test]
     fn freed_slots_even_out_the_shares() {
         let mut lanes = Lanes::default();
         lanes.open(&lane(0), 256);
@@ -150,7 +177,7 @@ mod tests {
         lanes.open(&lane(1), 256);
         lanes.open(&lane(2), 4);
         for slot in &first {
-            lanes.give_back(slot);
+            lanes.give_back(slot, true);
             fill(&mut lanes);
         }
         let running: Vec<_> = lanes.lanes.values().map(|lane| lane.running).collect();

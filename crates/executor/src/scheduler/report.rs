@@ -1,7 +1,7 @@
 //! What the ledger, the log and the metrics are told of a connector's outcome.
 
 use gate::Gate;
-use ledger::{AttemptEnd, OrderRow};
+use ledger::{AttemptEnd, OrderRow, ReportAttempt};
 use serde_json::{Value, json};
 use types::levels::RESUMPTION_LEVEL;
 use types::{Destination, Effect};
@@ -75,4 +75,9 @@ pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination)
 
 pub(super) fn not_started(why: &str) -> AttemptReport {
     (AttemptEnd::NotStarted, None, Some(why.to_owned()))
+}
+
+/// The command that records how the attempt of an order ended.
+pub(super) fn command(order: &OrderRow, (ended, result, why): AttemptReport) -> ReportAttempt {
+    ReportAttempt { execution: order.id, ended, result: result.map(|it| it.to_string()), why }
 }

@@ -40,6 +40,8 @@ pub(super) struct Scheduler {
     holdups_at: Instant,
     /// Until when the collected commands wait for more.
     send_at: Option<Instant>,
+    /// Until when the collected reports wait for the next submit.
+    report_at: Option<Instant>,
 }
 
 impl Scheduler {
@@ -53,6 +55,7 @@ impl Scheduler {
             review_at: now + REVIEW_EVERY,
             holdups_at: now,
             send_at: None,
+            report_at: None,
         }
     }
 
@@ -64,7 +67,7 @@ impl Scheduler {
         let mut timer = std::pin::pin!(sleep_until(Instant::now()));
         while self.term.is_current() {
             let has_more = self.round(&collector);
-            let timers = [self.send_at, self.dispatcher.queues.next_timer()];
+            let timers = [self.send_at, self.report_at, self.dispatcher.queues.next_timer()];
             let wake_at = timers.into_iter().flatten().fold(self.holdups_at, Instant::min);
             if timer.deadline() != wake_at {
                 timer.as_mut().reset(wake_at);
@@ -74,7 +77,7 @@ impl Scheduler {
             }
             tokio::select! {
                 biased;
-                _ = stopping.wait_for(|stop| *stop) => return,
+                _ = stopping.wait_for(|stop| *stop) => break,
                 hints = effects.recv(), if !effects.is_closed() => self.note(hints),
                 Some(ended) = self.dispatcher.tasks.next() => self.dispatcher.ended(ended),
                 () = collector.added() => {}
@@ -88,6 +91,8 @@ impl Scheduler {
                 }
             }
         }
+        // Their tasks give the orders back, which would otherwise be in doubt.
+        self.start_early_claims(&collector);
     }
 
     /// Lets started calls complete; what has not by then is in doubt.
@@ -133,9 +138,17 @@ impl Scheduler {
         self.dispatcher.lanes.forget_pauses();
     }
 
+    /// Takes back the slots that were offered, and starts a task for each one that was taken.
+    fn start_early_claims(&mut self, collector: &Collector) {
+        for claim in collector.withdraw_offer() {
+            self.dispatcher.start_early_claim(claim);
+        }
+    }
+
     /// Does a bounded amount of work, and returns whether more is left.
     fn round(&mut self, collector: &Collector) -> bool {
         let now = Instant::now();
+        self.start_early_claims(collector);
         while let Some(ended) = self.dispatcher.tasks.try_next() {
             self.dispatcher.ended(ended);
         }
@@ -149,10 +162,14 @@ impl Scheduler {
         let has_more =
             self.dispatcher.advance(self.term.gate.log().leader_time().unwrap_or_default());
         let tasks = self.dispatcher.tasks.len();
+        self.report_at = None;
         // Once every task waits for the log, no further command can come.
         if self.send_at.is_none_or(|at| at <= now) || collector.unanswered() >= tasks {
             self.send_at = None;
-            collector.send();
+            self.report_at = collector.send(now);
+        }
+        if !has_more && self.sweeps_left == 0 {
+            collector.offer(self.dispatcher.free_for_early_claims());
         }
         self.term.meters.running(tasks);
         self.term.meters.without_secret(self.term.waiting.count());

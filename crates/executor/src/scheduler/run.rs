@@ -16,8 +16,8 @@ use crate::meters::ExecutorMeters;
 use crate::scheduler::attempt::LeaderTerm;
 use crate::scheduler::rounds::Scheduler;
 
-/// How often a follower checks whether it leads.
-const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// The shortest pause between two attempts to take over.
+const PAUSE: Duration = Duration::from_millis(50);
 
 /// Runs what is runnable until the stop signal. Started calls then complete, limited by their own
 /// time-outs, and no new ones start.
@@ -64,18 +64,21 @@ async fn begin(
     context: &Arc<Context>,
     meters: &Arc<ExecutorMeters>,
 ) -> Arc<LeaderTerm> {
+    let mut wakeups = gate.wakeups(PAUSE);
     loop {
+        let Some(term) = gate.leading_term() else {
+            wakeups.after_entry().await;
+            continue;
+        };
         // If leadership is lost before the take-over is committed, the term is over as it begins.
-        if let Some(term) = gate.leading_term() {
-            match gate.take_over().await {
-                Ok(epoch) => {
-                    let (gate, context) = (gate.clone(), context.clone());
-                    return Arc::new(LeaderTerm::new(gate, context, meters.clone(), (epoch, term)));
-                }
-                Err(error) => tracing::debug!(%error, "the executor cannot start yet; retrying"),
+        match gate.take_over().await {
+            Ok(epoch) => {
+                let (gate, context) = (gate.clone(), context.clone());
+                return Arc::new(LeaderTerm::new(gate, context, meters.clone(), (epoch, term)));
             }
+            Err(error) => tracing::debug!(%error, "the executor cannot start yet; retrying"),
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(PAUSE).await;
     }
 }
 

@@ -11,36 +11,44 @@ use failpoints::Bug;
 use ledger::{
     Checkpoint, Command, EndorseKey, KeepCheckpoint, Refusal, Reply, SigningKey, origin, query,
 };
-use tokio::time::{Instant, MissedTickBehavior};
+use tokio::time::Instant;
 use types::NamespaceId;
 use types::limits::{CHECKPOINT_LEAVES_MAX, CHECKPOINT_MS};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 
-/// Poll interval of the leader.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// The shortest pause between two looks at the tree.
+const PAUSE: Duration = Duration::from_millis(100);
 
 /// Signs with this key while this node is the leader, until `stop` resolves.
 pub async fn run_checkpoints(gate: Arc<Gate>, key: SigningKey, stop: impl Future<Output = ()>) {
     tokio::pin!(stop);
-    let mut clock = tokio::time::interval(LOOK_EVERY);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut signed_at: Option<Instant> = None;
+    let (mut wakeups, mut wait) = (gate.wakeups(PAUSE), Duration::ZERO);
+    let mut signs_at = Instant::now();
     loop {
         tokio::select! {
             () = &mut stop => return,
-            _ = clock.tick() => {}
+            () = wakeups.after_entry_or(wait) => {}
         }
         if !gate.leads() {
+            // A new leader may not know the time yet.
+            wait = if gate.leading_term().is_some() { PAUSE } else { Duration::MAX };
             continue;
         }
-        let waited = signed_at.is_none_or(|at| at.elapsed().as_millis() >= CHECKPOINT_MS.into());
-        match gate.sign_head(&key, waited).await {
-            Ok(true) => signed_at = Some(Instant::now()),
-            Ok(false) => {}
-            Err(error) => tracing::debug!(%error, "a checkpoint got no reply; retrying"),
-        }
+        let left = signs_at.saturating_duration_since(Instant::now());
+        wait = match gate.sign_head(&key, left.is_zero()).await {
+            Ok(true) => {
+                signs_at = Instant::now() + Duration::from_millis(CHECKPOINT_MS);
+                Duration::MAX
+            }
+            Ok(false) if left.is_zero() => Duration::MAX,
+            Ok(false) => left,
+            Err(error) => {
+                tracing::debug!(%error, "a checkpoint got no reply; retrying");
+                PAUSE
+            }
+        };
     }
 }
 
@@ -50,7 +58,7 @@ impl Gate {
         let (found, _) = self.look(|state, _| {
             let signed = query::checkpoint(state)?.map_or(0, |row| row.size);
             let least = if waited { 1 } else { CHECKPOINT_LEAVES_MAX };
-            // Most polls end here.
+            // Most looks end here.
             if query::tree_size(state)? < signed.saturating_add(least) {
                 return Ok(None);
             }

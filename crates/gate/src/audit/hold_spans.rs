@@ -14,7 +14,8 @@ use types::{IntentId, LogTime, Phase};
 use crate::errors::GateError;
 use crate::handle::Gate;
 
-const POLL_EVERY: Duration = Duration::from_millis(200);
+/// The shortest pause between two reads of new leaves.
+const PAUSE: Duration = Duration::from_millis(200);
 /// Leaves that are read at a time.
 const PAGE_LEAVES: u64 = 2_000;
 /// An intent has one leaf for each vote, revision and notification. A hold that ends after more
@@ -23,7 +24,7 @@ const TRAIL_LEAVES_MAX: usize = 1_000;
 
 /// Records a span for each hold that ends while this node leads. It runs until it is dropped.
 pub async fn run_hold_spans(gate: Arc<Gate>) {
-    let mut next = None;
+    let (mut next, mut wakeups) = (None, gate.wakeups(PAUSE));
     loop {
         let gate = gate.clone();
         match platform::blocking(move || record_page(&gate, next)).await {
@@ -39,7 +40,7 @@ pub async fn run_hold_spans(gate: Arc<Gate>) {
             }
             Err(_) => next = None,
         }
-        tokio::time::sleep(POLL_EVERY).await;
+        wakeups.after_entry().await;
     }
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod claim_queues;
 pub(crate) mod collector;
 pub(crate) mod command_batch;
+pub(crate) mod early_claims;
 pub(crate) mod execute;
 pub(crate) mod judged_fields;
 pub(crate) mod notify;

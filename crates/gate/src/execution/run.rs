@@ -7,8 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ledger::{
-    AttemptEnd, Claim, Command, Content, Effect, Head, OrderRow, Refusal, Reply, ReportAttempt,
-    Serving, SwitchBreaker, TakeOver, query,
+    Claim, Command, Content, Effect, Head, OrderRow, Refusal, Reply, ReportAttempt, Serving,
+    SwitchBreaker, TakeOver, query,
 };
 use tokio::sync::broadcast;
 use types::levels::RESUMPTION_LEVEL;
@@ -50,6 +50,18 @@ pub enum Claimed {
     Frozen(FreezeId),
     /// Another executor has taken over; this one must stop.
     EpochOver,
+}
+
+impl Claimed {
+    pub(super) fn from_reply(reply: Reply) -> Self {
+        match reply {
+            Reply::Claimed(order, destination) => Self::Run(order, destination),
+            Reply::RowsFirst => Self::RowsFirst,
+            Reply::Refused(Refusal::EpochOver) => Self::EpochOver,
+            Reply::Refused(Refusal::Frozen { freeze, .. }) => Self::Frozen(freeze),
+            _ => Self::Nothing,
+        }
+    }
 }
 
 impl Gate {
@@ -245,38 +257,30 @@ impl Gate {
         for _ in 0..TRIES_MAX {
             let execution = order.unwrap_or_else(|| ExecutionId(self.ids.next()));
             let claim = Claim { intent, execution, epoch, facts: facts.take() };
-            let answer = self.send_in_batch(namespace, Command::Claim(Box::new(claim))).await?;
-            match answer.reply {
-                Reply::Claimed(order, destination) => return Ok(Claimed::Run(order, destination)),
+            let command = Command::Claim(Box::new(claim));
+            match self.send_in_batch(namespace, command, None).await?.reply {
                 Reply::IdTaken => {}
                 Reply::FactsNeeded { .. } => {
                     facts = self.facts_again(namespace, intent, Answers::Fresh).await?;
                 }
-                Reply::RowsFirst => return Ok(Claimed::RowsFirst),
-                Reply::Refused(Refusal::EpochOver) => return Ok(Claimed::EpochOver),
-                Reply::Refused(Refusal::Frozen { freeze, .. }) => {
-                    return Ok(Claimed::Frozen(freeze));
-                }
-                _ => return Ok(Claimed::Nothing),
+                reply => return Ok(Claimed::from_reply(reply)),
             }
         }
         Err(GateError::PolicyMoving)
     }
 
-    /// Reports the outcome of an attempt. Repeated reports have no further effect.
+    /// Reports the outcome of an attempt. Repeated reports have no further effect. If `may_wait`
+    /// names the attempt's intent, the report may wait a moment for the entry of the next submit.
     ///
     /// # Errors
     /// [`GateError`]: it must be reported again.
     pub async fn report_attempt(
         &self,
         namespace: NamespaceId,
-        execution: ExecutionId,
-        ended: AttemptEnd,
-        result: Option<String>,
-        why: Option<String>,
+        report: ReportAttempt,
+        may_wait: Option<IntentId>,
     ) -> Result<CommandReply, GateError> {
-        let report = ReportAttempt { execution, ended, result, why };
-        self.send_in_batch(namespace, Command::ReportAttempt(Box::new(report))).await
+        self.send_in_batch(namespace, Command::ReportAttempt(Box::new(report)), may_wait).await
     }
 }
 

@@ -110,7 +110,7 @@ impl Gate {
                     *turn = self.turns().single(caller.who(), bytes).await;
                 }
             }
-            let queued = self.queue(candidate.envelope(), || command);
+            let queued = self.queue_submit(candidate.envelope(), command);
             let again = match self.turn(candidate, queued).await {
                 Turn::Done(answer) => return answer,
                 Turn::Again(again) => again,

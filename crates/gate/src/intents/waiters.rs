@@ -26,6 +26,10 @@ impl Waiters {
         Waiter { waiters: self, watched, notify }
     }
 
+    pub(crate) fn has(&self, watched: Watched) -> bool {
+        self.by_watched.lock().contains_key(&watched)
+    }
+
     pub(crate) fn wake(&self, watched: Watched) {
         if let Some(notify) = self.by_watched.lock().get(&watched) {
             notify.notify_waiters();

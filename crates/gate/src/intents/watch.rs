@@ -70,6 +70,7 @@ impl Gate {
     ) -> Result<(Option<Head>, ReadPoint), GateError> {
         let ends = tokio::time::Instant::now() + wait;
         let waiter = self.waiters.join(Watched::Intent(id));
+        self.command_batch.hurry(id);
         loop {
             let changed = waiter.notify.notified();
             tokio::pin!(changed);

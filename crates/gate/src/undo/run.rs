@@ -9,7 +9,6 @@ use std::time::Duration;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use ledger::{AdvanceUndo, Command, Head, Read, Reply, UndoAction, UndoRow, query};
-use tokio::time::MissedTickBehavior;
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
@@ -20,7 +19,7 @@ use crate::people::caller::Caller;
 use crate::read::Freshness;
 use crate::undo::plan::{Cause, Plan, Step, Work, ids};
 
-/// How often the leader looks for undos, and whether one has been stopped.
+/// How often at most the leader looks for undos, and whether one has been stopped.
 const POLL_EVERY: Duration = Duration::from_millis(100);
 /// The pause after an error.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -38,8 +37,7 @@ pub enum Advance {
 
 /// Runs undos while this node leads. It runs until it is dropped.
 pub async fn run_undos(gate: Arc<Gate>) {
-    let mut clock = tokio::time::interval(POLL_EVERY);
-    clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut wakeups = gate.wakeups(POLL_EVERY);
     let (mut running, mut runs) = (BTreeSet::new(), FuturesUnordered::new());
     loop {
         tokio::select! {
@@ -48,7 +46,7 @@ pub async fn run_undos(gate: Arc<Gate>) {
                 running.remove(&ended);
                 continue;
             }
-            _ = clock.tick() => {}
+            () = wakeups.after_entry() => {}
         }
         let due = decided(&gate).inspect_err(|error| tracing::warn!(%error, "cannot list undos"));
         for (namespace, undo) in due.unwrap_or_default() {

@@ -65,7 +65,7 @@ async fn run_until_stopped(
     context: Arc<SinkContext>,
     mut stopping: watch::Receiver<bool>,
 ) {
-    let mut effects = gate.effects();
+    let (mut effects, mut wakeups) = (gate.effects(), gate.wakeups(LOOK_EVERY));
     let mut round = Round {
         gate,
         context,
@@ -79,10 +79,11 @@ async fn run_until_stopped(
         if let Err(error) = round.go_on() {
             tracing::warn!(%error, "the state of the sinks cannot be read; retrying");
         }
+        let wait = if round.is_idle() { Duration::MAX } else { LOOK_EVERY };
         tokio::select! {
             _ = stopping.wait_for(|stop| *stop) => break,
             () = woken(&mut effects, &[Effect::SettingsChanged]) => round.is_listed = false,
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = wakeups.after_entry_or(wait) => {}
             Some(ended) = round.tasks.join_next() => round.ended(ended),
         }
     }
@@ -117,6 +118,11 @@ struct Round {
 }
 
 impl Round {
+    /// Whether only a new log entry can bring work.
+    fn is_idle(&self) -> bool {
+        self.gate.leading_term().is_none() || (self.is_listed && self.sinks.is_empty())
+    }
+
     /// Starts what is due and has a slot.
     fn go_on(&mut self) -> Result<(), GateError> {
         // A node that wrongly believes that it leads would repeat what another one sent long ago,

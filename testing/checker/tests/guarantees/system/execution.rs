@@ -1,7 +1,10 @@
 //! The calls of whoever makes the write: the agent, a worker or the executor.
 
 use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
-use ledger::{AttemptEnd, DiffCounts, KeptStates, Reply, Resolve, RowsRead, TargetRow, TargetRows};
+use ledger::{
+    AttemptEnd, DiffCounts, KeptStates, Reply, ReportAttempt, Resolve, RowsRead, TargetRow,
+    TargetRows,
+};
 use types::levels::GUARDED_ROLLBACKS_LEVEL;
 use types::{Effect, IntentId, Operation};
 
@@ -163,7 +166,15 @@ impl System {
         } else {
             // The executor describes every attempt whose outcome it does not know.
             let account = matches!(end, AttemptEnd::InDoubt).then(|| "{}".into());
-            answered(self.gate.report_attempt(NS, execution, end, account, None).await);
+            answered(
+                self.gate
+                    .report_attempt(
+                        NS,
+                        ReportAttempt { execution, ended: end, result: account, why: None },
+                        None,
+                    )
+                    .await,
+            );
         }
         if writes(attempt) {
             self.at_bank(|bank| bank.write(&request));
