@@ -149,7 +149,8 @@ async fn a_delete_that_a_rollback_would_not_restore_is_refused() {
     let scene = contacts(&[Delete]).await;
     // A sequence is not rolled back, so it counts every run of the trigger.
     let trigger = "CREATE SEQUENCE runs MINVALUE 0; SELECT nextval('runs');
-        CREATE FUNCTION count_run() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
+        CREATE FUNCTION count_run() RETURNS trigger LANGUAGE plpgsql
+        SECURITY DEFINER SET search_path FROM CURRENT
         AS $$ BEGIN PERFORM nextval('runs'); RETURN NULL; END $$;
         CREATE TRIGGER counted AFTER DELETE ON contacts FOR EACH ROW EXECUTE FUNCTION count_run()";
     scene.admin.batch_execute(trigger).await.unwrap();

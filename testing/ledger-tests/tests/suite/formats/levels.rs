@@ -11,7 +11,7 @@ use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, Node, accepted, channel, http_destination, postgres_destination};
 
 /// One log for each level, with its name among the golden bytes.
-pub(crate) fn all(gates: &str) -> [(&'static str, Node); 18] {
+pub(crate) fn all(gates: &str) -> [(&'static str, Node); 19] {
     [
         ("reminded.", reminded(gates)),
         ("interrupted.", interrupted()),

@@ -8,7 +8,7 @@ pub(crate) mod guards;
 pub(crate) mod links;
 pub(crate) mod pages;
 pub(crate) mod previews;
-pub mod removals;
+pub(crate) mod removals;
 pub(crate) mod repeats;
 pub(crate) mod resent;
 pub(crate) mod revisions;

@@ -112,7 +112,7 @@ impl Scene {
 }
 
 /// A window and two keys with their removals, and the mark of a window that was used again.
-pub fn golden_log() -> Node {
+pub(crate) fn golden_log() -> Node {
     let mut scene = Scene::new(levels::REMOVALS_LEVEL);
     scene.submit("chat", 1, 1);
     scene.node.wait_ms(WINDOW_MS);
