@@ -206,8 +206,12 @@ impl Lifecycle {
                     let mut claims = end.claims.iter_mut();
                     let claim = claims.find(|claim| claim.execution == execution);
                     let is_late = |claim: &Claim<'_>| {
-                        let knows =
-                            matches!(became, ExecutionEnd::Succeeded | ExecutionEnd::Failed);
+                        let knows = matches!(
+                            became,
+                            ExecutionEnd::Succeeded
+                                | ExecutionEnd::Failed
+                                | ExecutionEnd::GivenBack
+                        );
                         claim.became == Some(ExecutionEnd::Doubt) && knows
                     };
                     match claim {

@@ -12,6 +12,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
+use types::levels::UNSENT_WAITS_LEVEL;
 use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
 use types::{Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp};
 
@@ -396,7 +397,7 @@ pub(crate) fn report_attempt(
 }
 
 /// Whether a former leader's report that it sent nothing ends the doubt that the take-over began.
-/// Writes that wait for their target are often claimed when leadership moves to its region.
+/// Below [`UNSENT_WAITS_LEVEL`], it does only for a destination with `if_unreachable: wait`.
 fn waits_again(
     ledger: &impl Read,
     namespace: NamespaceId,
@@ -405,6 +406,9 @@ fn waits_again(
 ) -> Result<bool, Stop> {
     if order.follows_a_doubt() || order.interruption.is_some() || order.account.is_some() {
         return Ok(false);
+    }
+    if state::feature_level(ledger)? >= UNSENT_WAITS_LEVEL {
+        return Ok(true);
     }
     let content = state::shared_content(ledger, namespace, head)?;
     let destination = serving(ledger, namespace, &content.proposal.destination)?;

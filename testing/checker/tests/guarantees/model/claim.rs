@@ -246,9 +246,7 @@ impl Model {
         let now = self.now;
         let intent = self.intent(name);
         intent.may_have_arrived |= matches!(attempt, Attempt::Unknown);
-        let waits_again = matches!(attempt, Attempt::NotStarted)
-            && intent.request.resource == Resource::Debit
-            && !intent.may_have_arrived;
+        let waits_again = matches!(attempt, Attempt::NotStarted) && !intent.may_have_arrived;
         match attempt {
             Attempt::Succeeded => intent.end(Phase::Succeeded, now),
             Attempt::FailedHalfway => intent.end(Phase::Failed, now),

@@ -8,8 +8,7 @@ pub(crate) enum Resource {
     /// The agent or a worker takes the amount from the account's balance. It is a guarded call,
     /// so only a worker with its function can roll it back.
     Payout,
-    /// The executor does the same, for one intent of an account at a time (`order_by`). A write
-    /// that was not sent waits again, even after a take-over (`if_unreachable: wait`).
+    /// The executor does the same, for one intent of an account at a time (`order_by`).
     Debit,
     /// The executor overwrites the mandate, also one at a time, with previews and rollbacks.
     Mandate,

@@ -83,14 +83,18 @@ fn what_runs_on_request_goes_in_the_order_of_requests() {
 
 #[test]
 fn a_write_that_a_former_leader_never_sent_waits_in_its_place() {
-    for (waits_if_unreachable, was_sent, phase) in
-        [(true, false, "allowed"), (true, true, "in_doubt"), (false, false, "in_doubt")]
-    {
+    for (level, waits_if_unreachable, was_sent, phase) in [
+        (16, true, false, "allowed"),
+        (16, true, true, "in_doubt"),
+        (16, false, false, "in_doubt"),
+        (17, false, false, "allowed"),
+        (17, false, true, "in_doubt"),
+    ] {
         let mut scene = Scene::of(true);
         let (digest, order_by) = (Digest::of(b"waits"), Some("region".into()));
         let phone = http_destination("phone", true);
         let phone = Destination { digest, order_by, waits_if_unreachable, ..phone };
-        scene.node.send(Some(support::ADMIN), ledger::Command::RaiseFeatureLevel(16));
+        scene.node.send(Some(support::ADMIN), ledger::Command::RaiseFeatureLevel(level));
         scene.node.apply_destinations(vec![phone]);
         let [first, second] = [1, 2].map(|lead| allowed(&mut scene, lead, "eu"));
         let mut order = scene.claim(first).unwrap();
