@@ -239,6 +239,7 @@ impl<R: Read> Overlay<R> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::option;
     use proptest::prelude::*;
 
     use super::*;
@@ -249,9 +250,10 @@ mod tests {
         #[test]
         fn only_rows_that_change_are_written(
             before in prop::collection::btree_map(0..6_u8, 0..3_u8, 0..6),
-            steps in prop::collection::vec((0..6_u8, prop::option::of(prop::option::of(0..3_u8))), 0..30),
+            steps in prop::collection::vec((0..6_u8, option::of(option::of(0..3_u8))), 0..30),
         ) {
-            let base = MapState(before.iter().map(|(key, row)| ([*key].into(), [*row].into())).collect());
+            let rows = before.iter().map(|(key, row)| ([*key].into(), [*row].into()));
+            let base = MapState(rows.collect());
             let (mut overlay, mut expected) = (Overlay::new(base.clone()), base.clone());
             for (key, write) in steps {
                 prop_assert_eq!(overlay.get(&[key]), expected.get(&[key]));

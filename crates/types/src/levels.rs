@@ -120,5 +120,5 @@ pub const WRITE_EFFECTS_LEVEL: u32 = 17;
 pub const PARALLEL_WRITES_LEVEL: u32 = 17;
 /// A tick deletes dedup windows and the keys of submits without reading them.
 pub const REMOVALS_LEVEL: u32 = 17;
-/// A write that a former leader reports as not sent is no longer in doubt, whatever its destination.
+/// A write that a former leader reports as not sent is no longer in doubt, for any destination.
 pub const UNSENT_WAITS_LEVEL: u32 = 17;

@@ -403,7 +403,8 @@ impl LeaderTerm {
             match self.gate.report_attempt(namespace, report.clone(), may_wait).await {
                 Ok(_) => return true,
                 Err(error) => {
-                    tracing::debug!(execution = %report.execution, %error, "a report got no answer");
+                    let execution = report.execution;
+                    tracing::debug!(%execution, %error, "a report got no answer");
                 }
             }
             if self.over.load(Ordering::Acquire) {

@@ -142,7 +142,7 @@ impl Dispatcher {
     /// Starts the task of a claim that was sent with its submit.
     pub(super) fn start_early_claim(&mut self, claim: EarlyClaim) {
         let job = Job { namespace: claim.namespace, intent: claim.intent };
-        // A submit can be sent twice. The intent is read after its task, which finds any open claim.
+        // Its id may be that of another intent. That is read after its task, with any open claim.
         if self.running.contains_key(&job) {
             return;
         }

@@ -2,7 +2,7 @@
 //!
 //! An early claim is an ordinary claim. The ledger refuses it if the submit has not created an
 //! intent that may run, and the executor then treats the intent like any other.
-//! Invariant: each early claim takes a slot that the executor has offered, and the executor gets it.
+//! Invariant: each early claim takes a slot that the executor has offered, and is handed to it.
 
 use cluster_keys::random;
 use ledger::{Claim, Command, Envelope, Serving, Submit, encode_command, query};

@@ -65,15 +65,7 @@ pub(crate) fn tick(ledger: &impl Read, stamp: Stamp) -> Result<Transition, Stop>
     })?;
     let mut done = Transition::reply(Reply::Done);
     let (mut work, mut last) = (0_usize, LogTime::default());
-    let is_mark = |key: &&Vec<u8>| matches!(table::parse_due(key), Some((.., DueKind::Changed)));
-    let marks = Marks {
-        found: due.iter().map(|(key, _)| key).filter(is_mark).cloned().collect(),
-        unknown_at: due
-            .last()
-            .filter(|_| more)
-            .and_then(|(key, _)| table::parse_due(key))
-            .map(|(at, ..)| at),
-    };
+    let marks = Marks::new(&due, more);
     for (key, row) in due {
         if work >= TICK_WORK_MAX {
             more = true;
@@ -130,6 +122,15 @@ fn work_off(
 }
 
 impl Marks {
+    fn new(due: &[(Vec<u8>, Vec<u8>)], is_cut_short: bool) -> Self {
+        let keys = || due.iter().map(|(key, _)| key);
+        let is_mark =
+            |key: &&Vec<u8>| matches!(table::parse_due(key), Some((.., DueKind::Changed)));
+        let last = keys().next_back().and_then(|key| table::parse_due(key));
+        let unknown_at = last.filter(|_| is_cut_short).map(|(at, ..)| at);
+        Self { found: keys().filter(is_mark).cloned().collect(), unknown_at }
+    }
+
     fn contains(
         &self,
         ledger: &impl Read,

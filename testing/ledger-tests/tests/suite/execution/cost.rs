@@ -42,7 +42,7 @@ struct Cost {
 enum Entries {
     /// A write to an idle destination: each command has its own entry.
     Separate,
-    /// Frequent writes: a submit shares its entry with its claim, and with the last write's outcome.
+    /// Frequent writes: a submit shares its entry with its claim and the last write's outcome.
     Shared,
 }
 
@@ -141,7 +141,7 @@ fn cost(entries: &[Vec<u8>], first: usize) -> Cost {
     Cost { entries, reads, writes, pages }
 }
 
-/// The page of a row, if it has one. A page has the rows whose numbers differ in the last four bits.
+/// The page of a row, if it has one. The numbers of a page's rows differ in the last four bits.
 fn page(key: &[u8]) -> Option<Vec<u8>> {
     let table = PAGED.into_iter().find(|table| *table as u8 == key[4])?;
     let last = if table == Table::IntentsByPhase { 13 } else { 12 };

@@ -3,6 +3,7 @@
 use ledger::table::{self, Meta, Table};
 use ledger::*;
 use proptest::prelude::*;
+use proptest::sample::select;
 use serde_json::json;
 use types::limits::{REQUEST_KEY_KEPT_MS, TICK_ROWS_MAX};
 use types::*;
@@ -128,8 +129,8 @@ fn step() -> impl Strategy<Value = Step> {
     let waits = vec![1, WINDOW_MS / 2, WINDOW_MS, 70_000, day, day + 60_000];
     prop_oneof![
         8 => submit.prop_map(|(resource, lead, key)| Step::Submit { resource, lead, key }),
-        4 => (0..2_usize, prop::sample::select(ends.to_vec())).prop_map(|(at, end)| Step::Run(at, end)),
-        5 => prop::sample::select(waits).prop_map(Step::Wait),
+        4 => (0..2_usize, select(ends.to_vec())).prop_map(|(at, end)| Step::Run(at, end)),
+        5 => select(waits).prop_map(Step::Wait),
         4 => Just(Step::Tick),
         1 => Just(Step::RaiseLevel),
     ]
@@ -142,7 +143,8 @@ proptest! {
         level in prop_oneof![Just(levels::REMOVALS_LEVEL - 1), Just(FEATURE_LEVEL)],
         steps in prop::collection::vec(step(), 0..60),
     ) {
-        let (mut reading, mut removing) = (Scene::new(levels::REMOVALS_LEVEL - 1), Scene::new(level));
+        let mut reading = Scene::new(levels::REMOVALS_LEVEL - 1);
+        let mut removing = Scene::new(level);
         for step in &steps {
             let expected = if matches!(step, Step::RaiseLevel) { "" } else { reading.take(step) };
             prop_assert_eq!(removing.take(step), expected, "{:?}", step);
