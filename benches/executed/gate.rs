@@ -39,10 +39,7 @@ pub(crate) async fn executed(options: &Options, home: &Path, frozen: u64) -> Res
     let waiting = if frozen > 0 { submit_frozen(&gates, &admin, frozen).await? } else { 0 };
 
     let mut load = Load::new(gates.submits(gates.leader().await, options.callers).await?);
-    let finished = async |writes| {
-        target.wait_for_calls(writes).await?;
-        wait_for_phase(&admin, "succeeded", writes).await
-    };
+    let finished = async |writes| wait_until_executed(&target, &admin, writes).await;
     let figures = load.measure_warm(options.writes, &gates.processes(), finished).await?;
     wait_for_phase(&admin, "allowed", waiting).await?;
     drop(gates);
@@ -61,10 +58,7 @@ pub(crate) async fn steady(options: &Options, home: &Path) -> Result<Vec<Figures
 
     let callers = gates.submits(gates.leader().await, options.callers).await?;
     let mut load = Load::new(callers.into_iter().map(PricedSubmits).collect());
-    let finished = async |writes| {
-        target.wait_for_calls(writes).await?;
-        wait_for_phase(&admin, "succeeded", writes).await
-    };
+    let finished = async |writes| wait_until_executed(&target, &admin, writes).await;
     let rounds =
         steady::rounds(options, &mut load, options.stored, &gates.processes(), finished).await?;
     drop(gates);
@@ -76,6 +70,11 @@ impl Caller for PricedSubmits {
     async fn call(&mut self, number: u64) -> Result<()> {
         self.0.submit_allowed(&priced_payload(number)).await
     }
+}
+
+async fn wait_until_executed(target: &Target, admin: &Client, writes: u64) -> Result<()> {
+    target.wait_for_calls(writes).await?;
+    wait_for_phase(admin, "succeeded", writes).await
 }
 
 async fn put_destinations(options: &Options, admin: &Client, target: &Target) -> Result<()> {

@@ -3,6 +3,7 @@
 //! As in the gate, the submit, the claim and the outcome are each on two of three disks before the
 //! next step begins. Each is one prepared statement that commits by itself.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::sync::{Arc, Once};
 use std::time::Duration;
@@ -112,11 +113,12 @@ pub(crate) async fn executed(
     let mut load = Load::new(try_join_all((0..options.callers).map(connect)).await?);
     let servers: Vec<u32> =
         standbys.iter().chain([&primary]).flat_map(|server| family(server.id())).collect();
+    let counted = Cell::new(0);
     let finished = async |writes: u64| {
         target.wait_for_calls(writes).await?;
-        // Only the last calls can lack their outcome, and counting all rows would take too long.
-        let last = writes.min(u64::from(options.concurrency) * 10);
-        wait_for_rows(&admin, &succeeded_after(writes - last), last).await
+        // The rows of earlier rounds have been counted.
+        let before = counted.replace(writes);
+        wait_for_rows(&admin, &succeeded_after(before), writes - before).await
     };
     let measured = async {
         match duties {

@@ -18,6 +18,9 @@ use crate::support::target::Target;
 use crate::support::until;
 
 const REQUESTS: usize = 25;
+/// Requests go to these in turn. A claim may share the log entry of its submit, except for a
+/// destination that runs one call at a time.
+const CONCURRENCIES: [usize; 2] = [1, 4];
 /// The log is encrypted, so the write of a submit is recognised by its size. Each payload is longer
 /// than any other write of that time, but too short to be packed.
 const PADDING_BYTES: usize = 2_000;
@@ -114,7 +117,9 @@ fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
     let submits = &long[long.len().checked_sub(markers.len()).expect("a write for each submit")..];
     let turns = submits.iter().zip(calling.clone()).flat_map(|(one, call)| [one.begin, call.begin]);
     assert!(turns.is_sorted(), "the long writes and the calls do not alternate");
-    for (marker, submit) in markers.iter().zip(submits) {
+    for ((marker, submit), concurrency) in
+        markers.iter().zip(submits).zip(CONCURRENCIES.into_iter().cycle())
+    {
         let answers = answers.iter().filter(|call| call.begin > submit.begin);
         let answer = answers.min_by_key(|call| call.begin);
         let answer = answer.unwrap_or_else(|| panic!("{marker} was never answered"));
@@ -122,10 +127,11 @@ fn unsynced(calls: &[Call], markers: &[String]) -> Vec<String> {
         if submit_synced.is_none_or(|end| end > answer.begin) {
             missing.push(format!("the answer to {marker}"));
         }
-        // They come in the order of the submits, each with its claim: the write after the submit's.
+        // They come in the order of the submits.
         let call = calling.next().unwrap_or_else(|| panic!("no call was made for {marker}"));
-        let since = submit_synced.unwrap_or(submit.end);
-        let mut claims = writes.iter().filter(|write| write.begin > since);
+        let since =
+            if concurrency == 1 { submit_synced.unwrap_or(submit.end) + 1 } else { submit.begin };
+        let mut claims = writes.iter().filter(|write| write.begin >= since);
         if !claims.any(|claim| synced(&syncs, claim).is_some_and(|end| end < call.begin)) {
             missing.push(format!("the call for {marker}"));
         }
@@ -147,14 +153,17 @@ async fn no_answer_and_no_call_comes_before_its_sync() {
     let before = [&tracer[..], &["-o", file]].concat();
     let mut target = Target::start().await;
     let mut node = Node::start_under(home.path(), LOOPBACK, &before).await;
-    let document =
-        format!("kind: http\nrequest: {{url: \"{}\", timeout: 2m}}\n", target.url("/calls"));
-    node.put("destinations", "phone.calls", &document).await;
+    for concurrency in CONCURRENCIES {
+        let request = format!("{{url: \"{}\", timeout: 2m}}", target.url("/calls"));
+        let document = format!("kind: http\nconcurrency: {concurrency}\nrequest: {request}\n");
+        node.put("destinations", &format!("phone.calls{concurrency}"), &document).await;
+    }
     let mut markers = Vec::new();
-    for number in 0..REQUESTS {
+    for (number, concurrency) in (0..REQUESTS).zip(CONCURRENCIES.into_iter().cycle()) {
         let marker = format!("sync-marker-{number}-of-{REQUESTS}");
         let note = ".".repeat(PADDING_BYTES);
-        let id = node.submit("phone.calls", json!({ "lead_id": marker, "note": note })).await;
+        let resource = format!("phone.calls{concurrency}");
+        let id = node.submit(&resource, json!({ "lead_id": marker, "note": note })).await;
         target.next().await.answer(200, "").await;
         node.in_phase(&id, "succeeded").await;
         markers.push(marker);

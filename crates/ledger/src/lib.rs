@@ -56,6 +56,7 @@ pub use audit::leaf::{
     LeafRevision, LeafRows, LeafShadow, LeafTree,
 };
 pub use audit::namespace::LeafTemporary;
+pub use audit::recent_terms::with_recent_terms;
 pub use audit::restore::{LeafRestore, Lineage};
 pub use audit::scrub::Scrub;
 pub use audit::sinks::StreamedLeaf;

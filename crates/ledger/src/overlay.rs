@@ -107,11 +107,6 @@ impl<R: Read> Overlay<R> {
         self.writes.get(key) == Some(None)
     }
 
-    /// The largest key with `from <= key < to` that was written here, whatever the base has.
-    pub(crate) fn last_written(&self, from: &[u8], to: &[u8]) -> Option<&[u8]> {
-        self.writes.range(from, to).into_iter().rfind(|(_, row)| row.is_some()).map(|(key, _)| key)
-    }
-
     /// All writes so far, except those that are known to change nothing.
     pub fn into_writes(mut self) -> Writes {
         self.writes.remove_equal(self.stored.get_mut());

@@ -9,6 +9,7 @@ use tlog::Edge;
 use types::codec::{decode, encode};
 use types::{LogIndex, LogTime, NamespaceId, Stamp, limits};
 
+use crate::audit::recent_terms::index_recent_terms;
 use crate::command::cluster::ChangeCluster;
 use crate::command::codec::{decode_command, open_batch};
 use crate::command::properties::KeepsReply;
@@ -98,8 +99,7 @@ impl<R: Read> Session<R> {
             let stamp = Stamp { index, position, time: self.time, proposer: header.proposer };
             answer(self.step(stamp, &decode_command(command)?)?);
         }
-        self.recorder.end_entry(index);
-        Ok(())
+        self.recorder.end_entry(index)
     }
 
     /// Log time after the last applied entry.
@@ -136,6 +136,9 @@ impl<R: Read> Session<R> {
         let keys = Keys::from_envelope(&self.recorder.ledger, envelope)?;
         if let Some(first) = self.remembered(stamp, envelope, keys)? {
             return Ok(first);
+        }
+        if matches!(envelope.command, Command::Archive(_)) {
+            index_recent_terms(&mut self.recorder.ledger)?;
         }
         let done = decide(&self.recorder.ledger, stamp, envelope)?;
         if let Command::ChangeCluster(ChangeCluster::ConfirmTime(time)) = envelope.command

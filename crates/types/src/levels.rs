@@ -122,3 +122,6 @@ pub const PARALLEL_WRITES_LEVEL: u32 = 17;
 pub const REMOVALS_LEVEL: u32 = 17;
 /// A write that a former leader reports as not sent is no longer in doubt, for any destination.
 pub const UNSENT_WAITS_LEVEL: u32 = 17;
+/// An executed write stores fewer rows: search terms are collected before they are indexed, a head
+/// names its last leaf, and an early claim is in no list and has no deadlines of its own.
+pub const FEWER_ROWS_LEVEL: u32 = 17;

@@ -148,10 +148,7 @@ impl Dispatcher {
         }
         let lane = LaneId::new(job.namespace, Some(&claim.destination));
         let slot = Slot { lane, is_claim: true };
-        self.queues.remove(job);
-        self.lanes.take(&slot);
-        let rank = Rank::Submitted(0);
-        self.running.insert(job, Running { slot, has_slot: true, rank, turn: None });
+        self.mark_running(job, slot, Rank::Submitted(0), None);
         let term = self.term.clone();
         self.tasks.spawn(job, async move { term.run_early_claim(claim).await });
     }
@@ -239,12 +236,16 @@ impl Dispatcher {
         if slot.is_claim {
             self.tried.insert(slot.lane.clone());
         }
+        self.mark_running(job, slot, rank(&pending), turn);
+        let term = self.term.clone();
+        self.tasks.spawn(job, async move { term.take_step(job.namespace, &pending).await });
+    }
+
+    fn mark_running(&mut self, job: Job, slot: Slot, rank: Rank, turn: Option<Wait>) {
         self.queues.remove(job);
         self.lanes.take(&slot);
         self.turns.extend(turn.clone());
-        self.running.insert(job, Running { slot, has_slot: true, rank: rank(&pending), turn });
-        let term = self.term.clone();
-        self.tasks.spawn(job, async move { term.take_step(job.namespace, &pending).await });
+        self.running.insert(job, Running { slot, has_slot: true, rank, turn });
     }
 
     /// Forgets an intent for which nothing is left to do.

@@ -83,7 +83,7 @@ impl Gate {
             .as_ref()?
             .free
             .iter()
-            .find(|it| it.namespace == namespace)?;
+            .find(|slots| slots.count > 0 && slots.namespace == namespace)?;
         let found = self.look(|state, _| {
             let serving = query::serving(state, namespace, &submit.proposal.destination)?;
             let Some(destination) = serving.filter(|it| allows_early_claims(it)) else {

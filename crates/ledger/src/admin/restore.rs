@@ -21,6 +21,7 @@ use crate::command::restore::RestoreCluster;
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::execution::doubt;
+use crate::execution::early_claims::with_early_claims;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
@@ -100,7 +101,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
 fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
     let seen = last_marked(ledger)?;
     let marks_held = state::feature_level(ledger)? >= PRECAUTION_LEVEL;
-    let mut open = Vec::new();
+    let (lists, mut open) = (with_early_claims(ledger)?, Vec::new());
     for namespace in state::namespaces(ledger)? {
         let from = match seen {
             Some((last, _)) if namespace.id < last => continue,
@@ -120,7 +121,7 @@ fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Faul
             let from = table::intent_by_phase(namespace.id, phase, from);
             let to = table::intent_by_phase(namespace.id, phase, IntentId(u64::MAX));
             let enough = found.len().saturating_add(TAKE_OVER_ROWS_MAX);
-            ledger.scan(&from, &to, Direction::Ascending, &mut |key, _| {
+            lists.scan(&from, &to, Direction::Ascending, &mut |key, _| {
                 found.push(IntentId(table::last_u64(key).unwrap_or_default()));
                 state::go_on(found.len() <= enough)
             })?;

@@ -14,6 +14,7 @@ use crate::archived::submissions::Submissions;
 use crate::archived::view::View;
 use crate::audit::LeafBody;
 use crate::audit::leaf::Leaf;
+use crate::audit::recent_terms::with_recent_terms;
 use crate::audit::terms::{Postings, Term, gate_terms, leaves_of};
 use crate::query::state::go_on;
 use crate::query::tree::tree_leaves;
@@ -85,8 +86,9 @@ pub fn draft_seal(ledger: &dyn Read, leaves: Range<u64>) -> Result<Draft, Fault>
         last_time = leaf.time;
         rows.push((table::leaf(leaf.sequence).into(), bytes.into()));
     }
+    let index = with_recent_terms(ledger)?;
     for namespace in namespaces {
-        copy_gate_terms(ledger, namespace, &leaves, &mut postings)?;
+        copy_gate_terms(&index, namespace, &leaves, &mut postings)?;
     }
     postings.end(|key, row| rows.push((key.into(), row.into())));
     rows.sort_unstable();

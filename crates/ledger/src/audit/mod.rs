@@ -5,6 +5,7 @@ pub(crate) mod checkpoint;
 pub(crate) mod kinds;
 pub(crate) mod leaf;
 pub(crate) mod namespace;
+pub(crate) mod recent_terms;
 pub(crate) mod restore;
 pub(crate) mod scrub;
 pub(crate) mod sinks;

@@ -1,14 +1,16 @@
 //! The search index of the audit log: the terms of each leaf, and for each term the leaves that
 //! have it.
 //!
-//! One entry of the log writes one row for each term, however many of its leaves have it: many
-//! submits of one agent cost little more than one. Invariant: rows of one term never overlap, since
-//! each entry's leaves come after those of the entry before.
+//! Neighbouring leaves share one row for each of their terms: those of one log entry, or from
+//! feature level 17 on those that were [collected](super::recent_terms) together.
+//! Invariant: rows of one term never overlap, since leaves are added in their order.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use minicbor::bytes::ByteArray;
+use minicbor::{Decode, Encode};
 use types::{AgentId, Digest, NamespaceId, Phase, RuleSource};
 
 use crate::query::state::{go_on, phase_byte};
@@ -22,6 +24,9 @@ const LEAVES_MAX: usize = 256;
 
 /// Bytes of the value of a term.
 const VALUE_BYTES: usize = 16;
+
+/// Bytes with which the keys of a term begin: its namespace, table, facet and value.
+const PREFIX_BYTES: usize = 6 + VALUE_BYTES;
 
 /// Names whose terms are remembered at most.
 const NAMES_MAX: usize = 16;
@@ -161,28 +166,43 @@ impl NamedTerms {
     }
 }
 
-/// The search terms of the leaves of one entry.
-#[derive(Default)]
-pub(crate) struct Postings(BTreeMap<(NamespaceId, Term), Vec<u64>>);
+/// The leaves of some search terms, by the prefix of each term's keys.
+#[derive(Default, Encode, Decode)]
+#[cbor(transparent)]
+pub(crate) struct Postings(#[n(0)] BTreeMap<ByteArray<PREFIX_BYTES>, Vec<u64>>);
 
 impl Postings {
     /// Adds a term of a leaf; leaves come in their order.
     pub(crate) fn add(&mut self, namespace: NamespaceId, term: Term, sequence: u64) {
-        self.0.entry((namespace, term)).or_default().push(sequence);
+        let mut prefix = [0; PREFIX_BYTES];
+        let bytes = namespace.0.to_be_bytes().into_iter().chain([table::Table::LeafTerms as u8]);
+        prefix.iter_mut().zip(bytes.chain(term.bytes())).for_each(|(to, byte)| *to = byte);
+        self.0.entry(prefix.into()).or_default().push(sequence);
     }
 
-    /// Writes the rows of the entry, which is complete.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Takes all terms of some later leaves.
+    pub(crate) fn append(&mut self, later: &mut Self) {
+        for (prefix, leaves) in core::mem::take(&mut later.0) {
+            self.0.entry(prefix).or_default().extend(leaves);
+        }
+    }
+
+    /// Turns all terms into rows of the index.
     pub(crate) fn end(&mut self, mut put: impl FnMut(Vec<u8>, Vec<u8>)) {
-        for ((namespace, term), leaves) in core::mem::take(&mut self.0) {
+        for (prefix, leaves) in core::mem::take(&mut self.0) {
             for leaves in leaves.chunks(LEAVES_MAX) {
                 let Some((last, others)) = leaves.split_last() else { continue };
                 let mut row = Vec::with_capacity(others.len() * 4);
                 for leaf in others {
-                    // A row spans the leaves of one entry, far fewer than 2^32.
+                    // A row spans far fewer than 2^32 leaves.
                     let distance = u32::try_from(last - leaf).unwrap_or(u32::MAX);
                     row.extend_from_slice(&distance.to_be_bytes());
                 }
-                put(table::leaf_term(namespace, &term, *last), row);
+                put([&prefix[..], &last.to_be_bytes()].concat(), row);
             }
         }
     }

@@ -196,7 +196,8 @@ pub enum Event {
         /// The order.
         order: Box<OrderRow>,
     },
-    /// An order was due, and heartbeats have extended its lease. No leaf.
+    /// An order is put on the schedule: heartbeats have extended its lease, or it is an early claim
+    /// that is still open. No leaf.
     LeaseContinued {
         /// Which order.
         execution: ExecutionId,

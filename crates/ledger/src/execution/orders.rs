@@ -342,7 +342,7 @@ pub(crate) fn order_over(
             done.events.push(elsewhere(namespace, event));
             return Ok(0);
         }
-    } else if was_due != order.expires_at {
+    } else if was_due != order.expires_at && head.has_early_claim.is_none() {
         // A waiting order was due at another time too, and is to end once.
         return Ok(0);
     }

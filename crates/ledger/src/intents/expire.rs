@@ -17,8 +17,7 @@ use crate::admin::{freeze, namespaces};
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::event::parts::elsewhere;
-use crate::execution::deliveries;
-use crate::execution::orders;
+use crate::execution::{deliveries, early_claims, orders};
 use crate::intents::expired::expired;
 use crate::people::escalation;
 use crate::query::state;
@@ -152,9 +151,7 @@ fn is_still_due(
     subject: &[u8],
 ) -> Result<bool, Fault> {
     let removed_at = if kind == DueKind::WindowRemoval {
-        let key = window_key(namespace, subject);
-        state::row(ledger, &key, |b| decode::<WindowRow>(b, "window"))?
-            .and_then(|row| row.removed_at)
+        windows::window(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
     } else {
         keys::stored_row(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
     };
@@ -222,6 +219,10 @@ fn end_of(
                 done.events.push(kept_longer(namespace, DueKind::RequestKey, &key.0, until));
             }
             (now >= until).then(|| table::request_key(namespace, &key))
+        }
+        DueKind::EarlyClaims => {
+            done.events.extend(early_claims::check(ledger, at, now)?);
+            None
         }
         DueKind::Changed => None,
         DueKind::Reply => over(ledger, reply_key(subject), |bytes| {

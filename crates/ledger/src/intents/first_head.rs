@@ -64,6 +64,8 @@ pub(super) fn first_head(
         key_lifetime_ms: None,
         revokes: None,
         rollbacks: None,
+        last_leaf: None,
+        has_early_claim: None,
         revocations: None,
     }
 }

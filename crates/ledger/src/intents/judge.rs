@@ -13,10 +13,11 @@ use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::admin::settings;
 use crate::decoded;
+use crate::query::windows::window;
 use crate::query::{intents, state};
 use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
-use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead, WindowRow};
+use crate::rows::{AgentRow, Content, Decided, Decision, Head, PolicyHead};
 use crate::rules::check::check_accounts;
 use crate::rules::grounds::Grounds;
 use crate::sameness::windows;
@@ -242,12 +243,9 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
     }
 
     fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        let Some(bytes) = self.ledger.get(&inline::window(self.namespace, fingerprint))? else {
-            return Ok(None);
-        };
-        let row: WindowRow = decode(&bytes, "window")?;
-        Ok(windows::is_open(&row, self.now)
-            .then_some(OpenWindow { first: row.first, ends_at: row.ends_at }))
+        let row = window(self.ledger, self.namespace, fingerprint)?;
+        let open = row.filter(|row| windows::is_open(row, self.now));
+        Ok(open.map(|row| OpenWindow { first: row.first, ends_at: row.ends_at }))
     }
 }
 

@@ -8,6 +8,7 @@ use types::{IntentId, NamespaceId};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail};
+use crate::execution::claim::EXECUTOR;
 use crate::query::state::{agent, go_on, head, row};
 use crate::read::{Direction, Fault, Read, missing};
 use crate::rows::Head;
@@ -121,11 +122,15 @@ pub(crate) fn with_detail(
     let key = table::leaf_detail(leaf.namespace, leaf.sequence);
     let detail = row(ledger, &key, |bytes| decode(bytes, "audit detail"))?;
     let mut detail: LeafDetail = detail.unwrap_or_default();
-    if let (LeafBody::Submitted { .. } | LeafBody::SubmissionContinued(_), None, Some(id)) =
-        (&leaf.body, &detail.actor_name, leaf.actor)
-    {
-        // A principal keeps its name.
-        detail.actor_name = agent(ledger, leaf.namespace, id)?.map(|agent| agent.name);
+    if detail.actor_name.is_none() {
+        detail.actor_name = match (&leaf.body, leaf.actor) {
+            // A principal keeps its name.
+            (LeafBody::Submitted { .. } | LeafBody::SubmissionContinued(_), Some(id)) => {
+                agent(ledger, leaf.namespace, id)?.map(|agent| agent.name)
+            }
+            (LeafBody::OrderIssued { .. }, None) => Some(EXECUTOR.into()),
+            _ => None,
+        };
     }
     Ok((leaf, detail))
 }

@@ -9,6 +9,7 @@ use types::codec::decode;
 use types::limits::PAGE_LOOKS_MAX;
 use types::{AgentId, IntentId, NamespaceId, Phase};
 
+use crate::execution::early_claims::with_early_claims;
 use crate::query::bisect::bisect;
 use crate::query::state::{go_on, head, phase_byte, row};
 use crate::read::{Direction, Fault, Read, live, missing};
@@ -62,7 +63,11 @@ pub fn intents(
             for phase in filter.phases {
                 let mut prefix = table::prefix(namespace, Table::IntentsByPhase);
                 prefix.push(phase_byte(*phase));
-                found.add(ledger, namespace, &prefix, filter)?;
+                if *phase == Phase::Claimed {
+                    found.add(&with_early_claims(ledger)?, namespace, &prefix, filter)?;
+                } else {
+                    found.add(ledger, namespace, &prefix, filter)?;
+                }
             }
         }
         None => {

@@ -15,6 +15,7 @@ use types::limits::{PAGE_BYTES_MAX, PAGE_LOOKS_MAX};
 use types::{IntentId, NamespaceId};
 
 use crate::audit::leaf::Leaf;
+use crate::audit::recent_terms::with_recent_terms;
 use crate::audit::terms::{Term, leaves_of};
 use crate::query::archived_terms::ArchivedTerms;
 use crate::query::audit::{LeafEntry, with_detail};
@@ -265,7 +266,7 @@ pub(super) fn in_lists(
     };
     let (mut found, mut looks) = (Vec::new(), 0_usize);
     let archived = ledger.archived().map(|archive| ArchivedTerms::new(archive, namespace, order));
-    let mut archived = archived.transpose()?;
+    let (mut archived, index) = (archived.transpose()?, with_recent_terms(ledger)?);
     'next: loop {
         if archived.as_ref().is_some_and(|archived| archived.is_exhausted(at)) {
             return Ok((found, before(order, at, (from, to))));
@@ -276,8 +277,9 @@ pub(super) fn in_lists(
             for list in union {
                 let next = match (&mut archived, list.source) {
                     (Some(archived), Source::Term(_, term)) => {
-                        archived.next(term, at, || list.next(ledger, order, at, (from, to)))?
+                        archived.next(term, at, || list.next(&index, order, at, (from, to)))?
                     }
+                    (None, Source::Term(..)) => list.next(&index, order, at, (from, to))?,
                     _ => list.next(ledger, order, at, (from, to))?,
                 };
                 nearest = nearer(order, nearest, next.filter(|leaf| (from..to).contains(leaf)));

@@ -9,8 +9,17 @@ use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::{Head, WindowRow};
 use crate::sameness::windows::is_open;
-use crate::table;
+use crate::table::{self, inline};
 use crate::trial::shadow;
+
+/// A dedup window, whether it is open or not.
+pub(crate) fn window(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    fingerprint: &Digest,
+) -> Result<Option<WindowRow>, Fault> {
+    state::row(ledger, &inline::window(namespace, fingerprint), |bytes| decode(bytes, "window"))
+}
 
 /// Another intent that holds one of the windows which this one had.
 pub(crate) fn window_holder(
@@ -20,8 +29,7 @@ pub(crate) fn window_holder(
     now: LogTime,
 ) -> Result<Option<IntentId>, Fault> {
     for (fingerprint, _) in windows(ledger, namespace, head)? {
-        let key = table::window(namespace, &fingerprint);
-        let window: Option<WindowRow> = state::row(ledger, &key, |b| decode(b, "window"))?;
+        let window = window(ledger, namespace, &fingerprint)?;
         let other = window.filter(|row| row.first != head.id && is_open(row, now));
         if let Some(row) = other {
             return Ok(Some(row.first));

@@ -14,7 +14,7 @@ use crate::query::state::phase_byte;
 use crate::query::windows as open_windows;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, commit_reason, detail_of, mark};
-use crate::rows::{Content, Head, WINDOWS_WITH_CONTENT_MAX, WindowRow};
+use crate::rows::{Content, Head, WINDOWS_WITH_CONTENT_MAX};
 use crate::sameness::windows;
 use crate::sameness::windows::Change;
 use crate::table;
@@ -212,8 +212,12 @@ impl<R: Read> Recorder<R> {
         phase: Phase,
     ) -> Result<(), Fault> {
         let id = head.id;
-        self.ledger.delete(inline::intent_by_phase(namespace, phase_byte(head.phase), id));
-        self.ledger.put(inline::intent_by_phase(namespace, phase_byte(phase), id), []);
+        if !self.end_early_claim(stamp.time, namespace, &mut head, phase) {
+            self.ledger.delete(inline::intent_by_phase(namespace, phase_byte(head.phase), id));
+        }
+        if head.has_early_claim.is_none() {
+            self.ledger.put(inline::intent_by_phase(namespace, phase_byte(phase), id), []);
+        }
         self.count_phase(namespace, head.phase, -1)?;
         self.count_phase(namespace, phase, 1)?;
         self.list_runnable(namespace, &head, phase);
@@ -277,10 +281,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         for (fingerprint, window_ms) in held.iter().copied() {
             let key = inline::window(namespace, &fingerprint);
-            let row: Option<WindowRow> = match self.ledger.get(&key)? {
-                Some(bytes) => Some(decode(&bytes, "window")?),
-                None => None,
-            };
+            let row = open_windows::window(&self.ledger, namespace, &fingerprint)?;
             let standing = row.filter(|row| row.first == head.id || windows::is_open(row, now));
             match standing {
                 // The window ended and belongs to a later intent by now.

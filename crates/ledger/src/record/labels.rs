@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 
 use types::{Digest, IntentId, NamespaceId};
 
+use crate::audit::recent_terms::index_recent_terms;
 use crate::audit::terms::{Term, leaves_of};
 use crate::query::state::{self, go_on};
 use crate::query::submits::label_index;
@@ -94,6 +95,7 @@ impl<R: Read> Recorder<R> {
         has_term: bool,
     ) -> Result<(), Fault> {
         let Self { postings, ledger, .. } = self;
+        index_recent_terms(ledger)?;
         // The leaf may belong to the running entry.
         postings.end(|key, row| ledger.put(key, row));
         let from = table::leaf_term(namespace, &term, leaf);
@@ -130,18 +132,20 @@ mod tests {
     use crate::read::MapState;
 
     proptest! {
-        /// Leaves of one entry share a row. Edits keep the others, and the rows stay in order.
+        /// Neighbouring leaves share a row. Edits keep the others, and the rows stay in order.
         #[test]
         fn an_edit_changes_only_its_leaf(
             steps in prop::collection::vec((0..5_u8, 0..6_u64), 0..40),
+            level in 16..=17_u32,
         ) {
             let (namespace, term) = (NamespaceId::DEFAULT, Term::kind("any"));
-            let state = MapState::default();
+            let level = (table::meta(table::Meta::FeatureLevel), types::codec::encode(&level));
+            let state = MapState([level].into());
             let mut recorder = Recorder::new(Overlay::new(state), tlog::Edge::default());
             let mut expected = BTreeSet::new();
             for (leaf, (step, back)) in (6_u64..).zip(steps) {
                 match step {
-                    0 => recorder.end_entry(LogIndex(leaf)),
+                    0 => recorder.end_entry(LogIndex(leaf)).unwrap(),
                     1 | 2 => {
                         recorder.set_term(namespace, term, leaf - back, step == 1).unwrap();
                         expected.remove(&(leaf - back));
@@ -153,7 +157,8 @@ mod tests {
                     }
                 }
             }
-            recorder.end_entry(LogIndex(99));
+            recorder.end_entry(LogIndex(99)).unwrap();
+            index_recent_terms(&mut recorder.ledger).unwrap();
             let mut state = MapState::default();
             state.write(&recorder.ledger.into_writes());
             let stored: Vec<_> = state.0.iter().flat_map(|(k, row)| leaves_of(k, row)).collect();

@@ -107,6 +107,7 @@ impl<R: Read> Recorder<R> {
         // An intent's head names its first leaf.
         if let Some(intent) = intent.filter(|_| previous.is_some()) {
             ledger.put(table::intent_leaf(namespace, intent, sequence), []);
+            self.last_leaves.insert((namespace, intent), sequence);
         }
         if *detail != LeafDetail::default() {
             ledger.put(table::leaf_detail(namespace, sequence), encode(detail));
@@ -114,19 +115,31 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
+    /// Writes the newest leaves into their heads. This waits for the end of the entry, because an
+    /// event may store a head that was read before the leaves of its command.
+    pub(super) fn store_last_leaves(&mut self) -> Result<(), Fault> {
+        for ((namespace, id), leaf) in core::mem::take(&mut self.last_leaves) {
+            let head = state::head(&self.ledger, namespace, id)?;
+            if let Some(head) = head.filter(|head| head.last_leaf.is_some()) {
+                let head = Head { last_leaf: Some(leaf), ..head };
+                self.ledger.put_encoded(inline::intent(namespace, id), &head);
+            }
+        }
+        Ok(())
+    }
+
     /// The newest leaf about an intent.
     fn last_leaf(&self, namespace: NamespaceId, head: &Head) -> Result<u64, Fault> {
-        let from = table::with_u64(namespace, Table::IntentLeaves, head.id.0);
-        let to = table::end_of(&from);
-        let mut last = None;
-        if head.first_leaf >= self.stored_leaves {
-            last = self.ledger.last_written(&from, &to).and_then(table::last_u64);
-        } else {
-            self.ledger.scan(&from, &to, Direction::Descending, &mut |key, _| {
-                last = table::last_u64(key);
-                state::go_on(false)
-            })?;
+        if let Some(leaf) = self.last_leaves.get(&(namespace, head.id)).copied().or(head.last_leaf)
+        {
+            return Ok(leaf);
         }
+        let from = table::with_u64(namespace, Table::IntentLeaves, head.id.0);
+        let mut last = None;
+        self.ledger.scan(&from, &table::end_of(&from), Direction::Descending, &mut |key, _| {
+            last = table::last_u64(key);
+            state::go_on(false)
+        })?;
         Ok(last.unwrap_or(head.first_leaf))
     }
 }

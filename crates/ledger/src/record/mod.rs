@@ -23,16 +23,18 @@ pub(crate) mod submit;
 
 pub(crate) use leaves::About;
 
+use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL};
-use types::{AgentId, Digest, LogIndex, NamespaceId, Phase, Stamp};
+use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL, FEWER_ROWS_LEVEL};
+use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
+use crate::audit::recent_terms::collect_terms;
 use crate::audit::terms::{NamedTerms, Postings};
 use crate::event::Event;
 use crate::overlay::Overlay;
@@ -53,8 +55,8 @@ pub(crate) struct Recorder<R> {
     postings: Postings,
     terms: NamedTerms,
     edge: Edge,
-    /// The number of leaves in the base of `ledger`.
-    stored_leaves: u64,
+    /// The newest leaf of each intent that the running entry has added a further leaf to.
+    last_leaves: BTreeMap<(NamespaceId, IntentId), u64>,
     /// Hints that follow from rows that were written.
     pub(crate) effects: Vec<Effect>,
     /// Notifications made for the event with this leaf.
@@ -68,7 +70,7 @@ impl<R: Read> Recorder<R> {
             schedule: Schedule::default(),
             postings: Postings::default(),
             terms: NamedTerms::default(),
-            stored_leaves: edge.size(),
+            last_leaves: BTreeMap::new(),
             edge,
             effects: Vec::new(),
             deliveries: (0, 0),
@@ -364,13 +366,24 @@ impl<R: Read> Recorder<R> {
     }
 
     /// An entry has ended: its schedule and its search terms become rows.
-    pub(crate) fn end_entry(&mut self, entry: LogIndex) {
+    pub(crate) fn end_entry(&mut self, entry: LogIndex) -> Result<(), Fault> {
+        self.store_last_leaves()?;
+        let collects_terms = self.stores_fewer_rows()?;
         let Self { schedule, postings, ledger, .. } = self;
         schedule.end(entry, |key, row| ledger.put(key, row));
-        postings.end(|key, row| ledger.put(key, row));
+        if collects_terms {
+            collect_terms(ledger, postings)?;
+        } else {
+            postings.end(|key, row| ledger.put(key, row));
+        }
         if let Some(hashing) = &mut ledger.hashing {
             hashing.end(entry);
         }
+        Ok(())
+    }
+
+    pub(crate) fn stores_fewer_rows(&self) -> Result<bool, Fault> {
+        Ok(state::feature_level(&self.ledger)? >= FEWER_ROWS_LEVEL)
     }
 }
 

@@ -15,6 +15,7 @@ use types::{AgentId, ExecutionId, FreezeId, LogTime, NamespaceId, Stamp};
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
 use crate::audit::namespace::LeafTemporary;
+use crate::audit::recent_terms::index_recent_terms;
 use crate::event::namespace::NamespaceEvent;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
@@ -118,6 +119,7 @@ impl<R: Read> Recorder<R> {
 
     /// The position is kept, since a disk scans deleted rows as slowly as others.
     fn delete_rows(&mut self, id: NamespaceId, before: &[u8]) -> Result<Option<Removal>, Fault> {
+        index_recent_terms(&mut self.ledger)?;
         let (mut keys, mut bytes) = (Vec::new(), 0_usize);
         let mut is_full = false;
         let from = table::prefix(id, Table::Meta);

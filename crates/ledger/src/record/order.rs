@@ -75,9 +75,16 @@ impl<R: Read> Recorder<R> {
         if order.mode == RESTORE_MODE {
             self.begin_restore(namespace, &head)?;
         }
+        let stores_fewer_rows = self.stores_fewer_rows()?;
+        if stores_fewer_rows {
+            self.begin_early_claim(namespace, &mut head, order)?;
+        }
+        if head.has_early_claim.is_none() {
+            self.schedule_order_end(namespace, order);
+        }
         self.change_phase(stamp, namespace, head, Phase::Claimed)?;
         self.ledger.put(table::order_namespace(order.id), encode(&namespace));
-        self.put_open_order(namespace, order, None)?;
+        self.put_open_order(namespace, order)?;
         let body = LeafBody::OrderIssued {
             execution: order.id,
             attempt: order.attempt,
@@ -85,8 +92,10 @@ impl<R: Read> Recorder<R> {
             mode: order.mode.clone(),
             expires_at: order.expires_at,
         };
-        let detail = LeafDetail { actor_name: Some(name.into()), ..LeafDetail::default() };
         let actor = (name != EXECUTOR).then_some(order.issued_to);
+        // Readers know that an order without an actor is the executor's.
+        let actor_name = (actor.is_some() || !stores_fewer_rows).then(|| name.into());
+        let detail = LeafDetail { actor_name, ..LeafDetail::default() };
         self.leaf(stamp, namespace, actor, Some(order.intent), body, &detail)
     }
 
@@ -103,7 +112,10 @@ impl<R: Read> Recorder<R> {
         if waited.is_some() {
             self.ledger.delete(table::waiting_order(order.id));
         }
-        self.put_open_order(namespace, order, waited.as_ref())?;
+        self.put_open_order(namespace, order)?;
+        if waited.is_none_or(|before| before.expires_at != order.expires_at) {
+            self.schedule_order_end(namespace, order);
+        }
         let epoch = order.executor.map_or(LogIndex(0), |claim| claim.epoch);
         let (execution, expires_at) = (order.id, order.expires_at);
         let body = LeafBody::ExecutionClaimed { execution, epoch, expires_at };
@@ -111,14 +123,8 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, None, Some(order.intent), body, &detail)
     }
 
-    /// Stores an order without an outcome, in the list of those who must act on it, and once on the
-    /// schedule for its end.
-    fn put_open_order(
-        &mut self,
-        namespace: NamespaceId,
-        order: &OrderRow,
-        before: Option<&OrderRow>,
-    ) -> Result<(), Fault> {
+    /// Stores an order without an outcome, in the list of those who must act on it.
+    fn put_open_order(&mut self, namespace: NamespaceId, order: &OrderRow) -> Result<(), Fault> {
         self.put_order(namespace, order);
         if order.waits() {
             let waiting = encode(&(namespace, order.intent));
@@ -129,11 +135,12 @@ impl<R: Read> Recorder<R> {
             self.effects.push(Effect::WorkChanged(namespace, order.intent));
             self.take_turn(namespace, &state::expect_head(&self.ledger, namespace, order.intent)?);
         }
-        let subject = order.id.0.to_be_bytes();
-        if before.is_none_or(|before| before.expires_at != order.expires_at) {
-            self.schedule.add(order.expires_at, namespace, DueKind::OrderEnd, &subject);
-        }
         Ok(())
+    }
+
+    fn schedule_order_end(&mut self, namespace: NamespaceId, order: &OrderRow) {
+        let subject = order.id.0.to_be_bytes();
+        self.schedule.add(order.expires_at, namespace, DueKind::OrderEnd, &subject);
     }
 
     fn reported(

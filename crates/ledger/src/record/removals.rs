@@ -7,14 +7,15 @@
 //!
 //! Invariant: a removal at a time that is not marked finds the row that it was scheduled for.
 
-use types::codec::decode;
 use types::levels::REMOVALS_LEVEL;
 use types::{Digest, LogTime, NamespaceId};
 
 use crate::query::state;
+use crate::query::windows::window;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::rows::{RequestKeyRow, StoredAnswer, WindowRow};
+use crate::sameness::keys;
 use crate::table::due::{Removal, changed_mark};
 use crate::table::{DueKind, inline};
 
@@ -83,11 +84,10 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         digest: &Digest,
     ) -> Result<(), Fault> {
-        let key = inline::request_key(namespace, digest);
-        let row: Option<RequestKeyRow> =
-            state::row(&self.ledger, &key, |b| decode(b, "request key"))?;
+        let row = keys::stored_row(&self.ledger, namespace, digest)?;
         if let Some(row) = row.filter(|row| row.removed_at.is_some()) {
-            self.ledger.put_encoded(key, &RequestKeyRow { removed_at: None, ..row });
+            let row = RequestKeyRow { removed_at: None, ..row };
+            self.ledger.put_encoded(inline::request_key(namespace, digest), &row);
         }
         Ok(())
     }
@@ -101,9 +101,7 @@ impl<R: Read> Recorder<R> {
         if !self.has_removals()? {
             return Ok(false);
         }
-        let key = inline::window(namespace, fingerprint);
-        let old: Option<WindowRow> = state::row(&self.ledger, &key, |b| decode(b, "window"))?;
-        let at = old.and_then(|old| old.removed_at);
+        let at = window(&self.ledger, namespace, fingerprint)?.and_then(|old| old.removed_at);
         self.cancel_removal(namespace, Removal::Window(*fingerprint), at);
         Ok(true)
     }

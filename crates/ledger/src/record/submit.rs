@@ -45,6 +45,7 @@ impl<R: Read> Recorder<R> {
         };
         let mut head = head.as_ref().clone();
         head.first_leaf = self.next_leaf();
+        head.last_leaf = self.stores_fewer_rows()?.then_some(head.first_leaf);
         let id = head.id;
         let opened: Vec<(Digest, u64)> =
             windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
@@ -63,10 +64,12 @@ impl<R: Read> Recorder<R> {
             (content, encoded_proposal),
             (payload.as_deref(), &opened),
         );
-        // A claim in the same entry takes the intent off these lists before they are stored.
         let listed = inline::intent_by_phase(namespace, phase_byte(head.phase), id);
-        self.ledger.note_absent(&listed);
-        self.ledger.note_absent(&table::runnable(namespace, id));
+        if head.phase == Phase::Allowed {
+            // A claim in the same entry takes the intent off these lists before they are stored.
+            self.ledger.note_absent(&listed);
+            self.ledger.note_absent(&table::runnable(namespace, id));
+        }
         self.ledger.put(listed, []);
         self.count_phase(namespace, head.phase, 1)?;
         self.index_labels(namespace, &head, content)?;

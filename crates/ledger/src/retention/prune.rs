@@ -12,6 +12,7 @@ use types::limits::{PRUNED_AT_ONCE_MAX, PRUNED_CHUNKS_MAX, PRUNED_STEPS_MAX, PRU
 use types::{IntentId, LegalHoldId, LogTime, NamespaceId, Phase};
 
 use crate::admin::unknown_time::payloads_stay_until;
+use crate::audit::recent_terms::with_recent_terms;
 use crate::audit::terms::{Term, leaves_of};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
@@ -117,7 +118,7 @@ pub(crate) fn standing(
 
 /// The first leaves, from a given one on, that ended an intent.
 fn ends_since(ledger: &impl Read, namespace: NamespaceId, from: u64) -> Result<Vec<u64>, Fault> {
-    let mut ends: Vec<u64> = Vec::new();
+    let (ledger, mut ends) = (with_recent_terms(ledger)?, Vec::<u64>::new());
     for phase in Phase::ALL.into_iter().filter(|phase| phase.is_terminal()) {
         let term = Term::phase(phase);
         let to = table::end_of(&table::leaf_terms(namespace, &term));

@@ -259,6 +259,14 @@ pub struct Head {
     /// All its rollbacks, oldest first, once one was requested at feature level 17 or later.
     #[n(46)]
     pub rollbacks: Option<Vec<IntentId>>,
+    /// Its newest leaf at the end of the last log entry, if it was submitted at feature level 17
+    /// or later.
+    #[n(47)]
+    pub last_leaf: Option<u64>,
+    /// Present while it has a claim that the executor made in the log entry of its submit; from
+    /// feature level 17 on.
+    #[n(48)]
+    pub has_early_claim: Option<bool>,
 }
 
 impl Head {

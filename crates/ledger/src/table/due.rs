@@ -64,6 +64,8 @@ pub enum DueKind {
     /// Some row with a removal at this time has changed; the subject is one zero. It comes after
     /// the removals, so that it outlasts them if they take several ticks.
     Changed = 72,
+    /// A check for early claims that are still open; the subject is one zero.
+    EarlyClaims = 73,
 }
 
 /// A row that a tick deletes without reading it.
@@ -101,6 +103,7 @@ impl DueKind {
             Self::WindowRemoval,
             Self::KeyRemoval,
             Self::Changed,
+            Self::EarlyClaims,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -131,7 +134,7 @@ impl DueKind {
             | Self::WindowRemoval
             | Self::LinkEnd => 32,
             Self::KeyRemoval => 40,
-            Self::Changed => 1,
+            Self::Changed | Self::EarlyClaims => 1,
         }
     }
 }
@@ -155,6 +158,24 @@ impl Schedule {
     ) {
         debug_assert_eq!(subject.len(), kind.subject_bytes(), "the form of a subject is fixed");
         self.subjects.entry((at, namespace, kind)).or_default().extend_from_slice(subject);
+    }
+
+    /// Returns whether this entry had added the expiry of the intent.
+    pub(crate) fn drop_expiry(
+        &mut self,
+        at: LogTime,
+        namespace: NamespaceId,
+        id: IntentId,
+    ) -> bool {
+        let Some(ids) = self.subjects.get_mut(&(at, namespace, DueKind::IntentExpiry)) else {
+            return false;
+        };
+        let id = id.0.to_be_bytes();
+        let Some(place) = ids.chunks_exact(id.len()).rposition(|other| other == id) else {
+            return false;
+        };
+        ids.drain(place * id.len()..(place + 1) * id.len());
+        true
     }
 
     pub(crate) fn add_removal(

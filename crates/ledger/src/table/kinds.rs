@@ -64,7 +64,7 @@ pub enum Table {
     Joinable = 39,
     /// Intents by agent, each with its number among the agent's and its time.
     IntentsByAgent = 40,
-    /// Intents by phase.
+    /// Intents by phase, except those with an early claim.
     IntentsByPhase = 41,
     /// Audit leaves by intent.
     IntentLeaves = 42,
@@ -235,4 +235,8 @@ pub enum Meta {
     RetentionPause = 12,
     /// How far archiving has come.
     Archive = 13,
+    /// The search terms of the newest leaves, until they move to [`Table::LeafTerms`].
+    RecentTerms = 14,
+    /// The time of the last check for early claims that was put on the schedule.
+    EarlyClaimsCheck = 15,
 }

@@ -94,7 +94,7 @@ impl Counters {
         Ok(result)
     }
 
-    fn session<T, E>(
+    fn session<T, E: From<Fault>>(
         &mut self,
         change: impl FnOnce(&mut CounterSession<'_>) -> Result<T, E>,
     ) -> Result<T, E> {
@@ -102,7 +102,7 @@ impl Counters {
         let recorder = Recorder::new(Overlay::new(&*self), Edge::new());
         let mut session = CounterSession { recorder, counters: self, time: LogTime(0) };
         let result = change(&mut session)?;
-        session.recorder.end_entry(LogIndex(self.sessions));
+        session.recorder.end_entry(LogIndex(self.sessions))?;
         let writes = session.recorder.into_parts().0.into_writes();
         self.rows.write(&writes);
         Ok(result)

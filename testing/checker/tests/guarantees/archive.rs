@@ -213,7 +213,7 @@ impl Archiving {
             let mut numbers = key.windows(8).filter_map(table::last_u64);
             assert!(!numbers.any(|number| ids.contains(&number)), "{key:?} was left behind");
         }
-        for (term, leaf) in postings(&self.rows) {
+        for (term, leaf) in postings(&indexed(&self.rows)) {
             assert!(self.rows.0.contains_key(&table::leaf(leaf)), "{term:?} names leaf {leaf}");
         }
     }
@@ -231,6 +231,7 @@ fn applies_rate_limit(entry: &Entry) -> bool {
 }
 
 fn assert_same_rows(recalled: &MapState, expected: &MapState) {
+    let (recalled, expected) = (&indexed(recalled), &indexed(expected));
     let write_hash = table::meta(Meta::WriteHash);
     for key in recalled.0.keys().chain(expected.0.keys()) {
         if !is_of_catalog(key) && key[4] != Table::LeafTerms as u8 && *key != write_hash {
@@ -250,6 +251,13 @@ fn assert_same_rows(recalled: &MapState, expected: &MapState) {
         };
         assert!(!is_needed, "leaf {leaf} has lost {term:?}");
     }
+}
+
+/// The same state with the terms of its newest leaves in the index.
+fn indexed(rows: &MapState) -> MapState {
+    let mut all = rows.clone();
+    all.write(&ledger::with_recent_terms(rows).unwrap().into_writes());
+    all
 }
 
 fn is_of_catalog(key: &[u8]) -> bool {

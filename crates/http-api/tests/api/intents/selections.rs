@@ -148,7 +148,11 @@ async fn an_index_finds_an_intent_behind_more_than_a_page_of_others() {
 async fn index_keys_are_secret_and_go_away_with_a_redaction() {
     let prefix = [table::prefix(NamespaceId::DEFAULT, Table::LeafTerms), vec![7]].concat();
     let keys = |api: &TestApi| -> Vec<Vec<u8>> {
-        api.log.state.lock().0.0.keys().filter(|key| key.starts_with(&prefix)).cloned().collect()
+        let mut state = api.log.state.lock().0.clone();
+        state.write(&ledger::with_recent_terms(&state).unwrap().into_writes());
+        // A row has four bytes for each leaf besides the one in its key.
+        let rows = state.0.into_iter().filter(|(key, _)| key.starts_with(&prefix));
+        rows.flat_map(|(key, row)| vec![key; 1 + row.len() / 4]).collect()
     };
     let mut of_other_cluster = Vec::new();
     for _ in 0..2 {

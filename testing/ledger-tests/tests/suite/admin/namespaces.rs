@@ -128,15 +128,19 @@ fn rows(node: &Node) -> BTreeMap<Vec<u8>, Vec<u8>> {
 #[test]
 fn a_removal_leaves_nothing_behind_and_touches_no_neighbour() {
     const LATER_MS: u64 = 40 * 24 * 60 * MINUTE_MS;
-    for is_asked_for in [true, false] {
+    for (is_asked_for, level) in [(true, 6), (false, 6), (true, FEATURE_LEVEL)] {
         let mut node = cluster();
+        node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
         let below = create(&mut node, "below", None);
         let trial = create(&mut node, "trial", Some(MINUTE_MS));
         let above = create(&mut node, "above", None);
         let of_neighbours = |node: &Node| {
             let mut rows = rows(node);
             rows.retain(|key, _| {
-                [below.0, above.0].iter().any(|id| key[..4] == id.0.to_be_bytes())
+                // Their search terms may reach the index later.
+                let is_indexed_later = level > 6 && key[4] == Table::LeafTerms as u8;
+                !is_indexed_later
+                    && [below.0, above.0].iter().any(|id| key[..4] == id.0.to_be_bytes())
             });
             rows
         };
@@ -169,10 +173,20 @@ fn a_removal_leaves_nothing_behind_and_touches_no_neighbour() {
         assert_eq!(of_neighbours(&node), neighbours);
 
         node.pass(LATER_MS);
-        let left: Vec<_> =
-            rows(&node).into_keys().filter(|key| !before.contains_key(key)).collect();
+        let is_new = |key: &Vec<u8>| !before.contains_key(key) && key[4] != Table::LeafTerms as u8;
+        let left: Vec<_> = rows(&node).into_keys().filter(is_new).collect();
         assert!(left.is_empty(), "{left:?}");
         assert!(node.state.0.keys().all(|key| key[..4] != trial.0.0.to_be_bytes()));
+        let submits = query::LeafSearch {
+            namespaces: &[trial.0],
+            terms: &[Term::kind("intent_submitted")],
+            intent: None,
+            from: 0,
+            to: u64::MAX,
+            order: Direction::Ascending,
+            limit: 1,
+        };
+        assert_eq!(query::search(&node.state, submits).unwrap().entries, []);
         assert_eq!(node.state.0[&table::meta(table::Meta::RequestKeyCount)], [0]);
         let mut told = leaves(&node.state, &[NS], None, 100).entries;
         told.retain(|entry| matches!(entry.leaf.body, LeafBody::Temporary(_)));

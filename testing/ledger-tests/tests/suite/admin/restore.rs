@@ -19,7 +19,7 @@ fn new_node(id: u64) -> NewNode {
     NewNode { id: NodeId(id), incarnation: [9; 16] }
 }
 
-pub(super) fn command(node: u64) -> RestoreCluster {
+pub(crate) fn command(node: u64) -> RestoreCluster {
     RestoreCluster {
         cluster_id: "d".repeat(32),
         node: new_node(node),

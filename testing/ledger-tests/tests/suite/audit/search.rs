@@ -23,15 +23,19 @@ const GATES: &str = "gates:
 ";
 const RESOURCES: [&str; 3] = ["crm.contacts", "crm.deals", "phone"];
 
-/// A log with many kinds of leaves of three agents.
-fn history(steps: &[(usize, usize, u64)]) -> (Node, Vec<KeyId>) {
+/// A log with many kinds of leaves of three agents. The feature level is raised before one step.
+fn history(steps: &[(usize, usize, u64)], raised_at: usize) -> (Node, Vec<KeyId>) {
     let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
     node.apply_destinations(vec![http_destination("phone", true)]);
     let agents: Vec<KeyId> =
         ["a", "b", "c"].iter().map(|name| node.register(name, Role::Agent, None)).collect();
     let person = node.register("rita", Role::Reviewer, None);
     let epoch = node.take_over();
-    for (agent, resource, count) in steps {
+    let mut last = None;
+    for (step, (agent, resource, count)) in steps.iter().enumerate() {
+        if step == raised_at {
+            node.send(Some(ADMIN), Command::RaiseFeatureLevel(ledger::FEATURE_LEVEL));
+        }
         let resource = RESOURCES[*resource];
         let request = json!({
             "resource": resource, "recordCount": count, "payload": {"lead_id": count % 7},
@@ -39,6 +43,8 @@ fn history(steps: &[(usize, usize, u64)]) -> (Node, Vec<KeyId>) {
         let reply = node.submit(agents[*agent], &request);
         node.wait_ms(1_000);
         let Reply::Submitted(head, _) = reply else { continue };
+        // Each intent continues after the submit of the next one.
+        let Some(head) = last.replace(head) else { continue };
         match (head.phase, count % 3) {
             (Phase::Held, 0) => _ = node.reject(person, head.id),
             (Phase::Held, 1) => _ = node.approve(person, head.id, None),
@@ -139,13 +145,14 @@ proptest! {
     #[test]
     fn a_search_finds_what_reading_everything_finds(
         steps in prop::collection::vec((0..3_usize, 0..3_usize, 1..20_u64), 1..60),
+        raised_at in 0..30_usize,
         questions in prop::collection::vec(
             (0..5_usize, 0..5_usize, 0..5_usize, 0..5_usize, 0..5_usize, 0..9_usize,
              1..12_usize, any::<(u16, u16)>()),
             12,
         ),
     ) {
-        let (node, agents) = history(&steps);
+        let (node, agents) = history(&steps, raised_at);
         let size = query::tree(&node.state).unwrap().0;
         let leaf = |at: u64| query::leaf(&node.state, at).unwrap().unwrap().0;
         let all: Vec<ledger::Leaf> = (0..size).map(leaf).collect();
@@ -221,7 +228,7 @@ fn a_search_that_begins_within_a_log_entry_continues_to_the_end() {
 
 #[test]
 fn time_is_found_by_halves() {
-    let (node, _) = history(&[(0, 0, 1), (1, 1, 1), (2, 2, 1), (0, 2, 2)]);
+    let (node, _) = history(&[(0, 0, 1), (1, 1, 1), (2, 2, 1), (0, 2, 2)], 0);
     let size = query::tree(&node.state).unwrap().0;
     let times: Vec<LogTime> =
         (0..size).map(|at| query::leaf(&node.state, at).unwrap().unwrap().0.time).collect();

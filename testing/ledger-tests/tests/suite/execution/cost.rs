@@ -54,8 +54,8 @@ struct Counting<'s> {
 #[test]
 fn the_cost_of_an_executed_write_does_not_grow() {
     // A change that lowers a count lowers it here too, and in docs/development/benchmarks.md.
-    let alone = Cost { entries: 800, reads: 8_400, writes: 8_700, pages: 1_200 };
-    let busy = Cost { entries: 114, reads: 3_878, writes: 5_147, pages: 712 };
+    let alone = Cost { entries: 800, reads: 8_900, writes: 7_617, pages: 1_200 };
+    let busy = Cost { entries: 107, reads: 3_751, writes: 3_646, pages: 512 };
     let two_days_ms = 2 * limits::REQUEST_KEY_KEPT_MS;
     assert_eq!(
         [measure(two_days_ms, Entries::Separate), measure(7, Entries::Shared)],

@@ -3,6 +3,7 @@
 pub(crate) mod breakers;
 pub(crate) mod cost;
 pub(crate) mod deliveries;
+pub(crate) mod early_claims;
 pub(crate) mod executor;
 pub(crate) mod guarded_rollbacks;
 pub(crate) mod ordering;
