@@ -17,6 +17,7 @@ mod moments;
 mod observed;
 mod operated;
 mod outsider;
+mod rehearsed;
 mod restored;
 mod searched;
 mod services;

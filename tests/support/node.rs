@@ -81,6 +81,29 @@ impl Node {
         Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
     }
 
+    /// Restores this node's cluster in another directory, and starts the copy as node `id`.
+    pub async fn restored(&self, home: &Path, id: u64, more: &str, options: &[&str]) -> Self {
+        let port = base_port();
+        let metrics = format!("127.0.0.1:{}", port + 3);
+        let text = format!(
+            "node: {{id: {id}}}\ndata_dir: data\nhttp: {{listen: \"127.0.0.1:{port}\"}}\n\
+             metrics: {{listen: \"{metrics}\"}}\n{NO_BALLAST}{more}"
+        );
+        fs::create_dir_all(home).unwrap();
+        fs::write(home.join("node.yaml"), text).unwrap();
+        let mut restore = qgate();
+        restore.args(["cluster", "restore", "--by", "Ada", "--reason", "a test"]).args(options);
+        let output = restore.arg("--config").arg(home.join("node.yaml")).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        let (http, mut process) = (format!("http://127.0.0.1:{port}"), serve(home, 1, &[]));
+        ready(&client_of(&http, None), &mut process, home).await;
+        let admin_key = fs::read_to_string(self.home.join("admin.key")).unwrap();
+        let [admin, reviewer, agent] =
+            [admin_key.trim(), &self.keys[0], &self.keys[1]].map(|key| client_of(&http, Some(key)));
+        let (home, keys) = (home.to_owned(), self.keys.clone());
+        Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
+    }
+
     /// Another principal of a role.
     pub async fn register(&self, role: &str) -> Client {
         register(&self.http, &self.admin, role).await.0

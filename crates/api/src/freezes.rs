@@ -85,6 +85,17 @@ pub struct WaitingIntents {
     pub intents: u64,
 }
 
+/// A request to end a freeze.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
+pub struct UnfreezeRequest {
+    /// The reason, which is recorded in the audit log.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
+    /// Lets a restored cluster take over although the old cluster has uploaded its backup lately.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub even_if_old_cluster_runs: Option<bool>,
+}
+
 /// A vote to end a freeze.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct UnfreezeVote {

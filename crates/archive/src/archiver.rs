@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures::future::{join_all, join3};
 use gate::Gate;
+use ledger::query::ClusterMode;
 use ledger::{Read, archive, query};
 use parking_lot::Mutex;
 use tokio::time::{sleep, timeout};
@@ -236,6 +237,12 @@ impl Job {
     ];
 
     async fn run_once(self, leader: &Leader<'_>, memory: &mut Memory) -> Result<(), ArchiveError> {
+        match look(&leader.node.gate, |state| query::cluster_mode(state))? {
+            Some(ClusterMode::Production) => {}
+            // Only the readable files are outside the cluster's own folder.
+            Some(ClusterMode::Standby) if self != Self::Export => {}
+            _ => return Ok(()),
+        }
         match self {
             Self::Retention => memory.retention.recall_due(leader).await,
             Self::Rewrite => moves::rewrite_stale(leader).await,

@@ -50,12 +50,9 @@ pub(crate) async fn first_unshared_step(leader: &Leader<'_>) -> Result<u64, Arch
 
 /// The first marker stays. If it is written late, it claims more than is needed, but never less.
 async fn claim_inheritance(leader: &Leader<'_>) -> Result<(), ArchiveError> {
-    let (step, keys) = look(&leader.node.gate, |state| {
-        Ok((archive::state(state)?.step, query::audit_keys(state)?))
+    let (step, ancestors) = look(&leader.node.gate, |state| {
+        Ok((archive::state(state)?.step, query::ancestors(state)?))
     })?;
-    // A restore marks the keys that signed the audit log with the cluster that used them.
-    let mut ancestors: Vec<String> = keys.into_iter().filter_map(|key| key.cluster_id).collect();
-    ancestors.dedup();
     for ancestor in ancestors {
         let name = leader.folder.restore_marker(&ancestor);
         leader.node.bucket().create(&name, step.to_string().into()).await?;

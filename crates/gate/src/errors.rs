@@ -236,6 +236,7 @@ error_codes! {
     SignInFailed: "sign_in_failed", 400;
     StandingApprovalEnded: "standing_approval_ended", 409;
     SubmitterInactive: "submitter_inactive", 409;
+    TakeOverRefused: "take_over_refused", 409;
     TemporaryNamespace: "temporary_namespace", 409;
     TooManyIdempotencyKeys: "too_many_idempotency_keys", 429;
     TooManyKeys: "too_many_keys", 409;

@@ -14,7 +14,7 @@ use gate::Gate;
 
 pub use routes::table::operations;
 pub use server::exporter::{Exporter, Sampler, Samplers};
-pub use service::{Config as HttpConfig, Outside};
+pub use service::{Config as HttpConfig, OldCluster, Outside};
 pub use tls::Entrance;
 
 /// The HTTP API of one node. Requests from its listener and from this process share the limits for

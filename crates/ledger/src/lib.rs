@@ -82,7 +82,7 @@ pub use command::outward::{
 pub use command::pack::{encode_command, unpacked_bytes};
 pub use command::preview::{EndReading, KeepEffect, KeepRows, Reading};
 pub use command::properties::{COMMANDS, LowSpace, Properties, Sender};
-pub use command::restore::{CopyOf, RestoreCluster};
+pub use command::restore::{CopyOf, RestoreCluster, RestoreOptions};
 pub use command::retention::{LiftLegalHold, PlaceLegalHold};
 pub use command::retention::{Redact, Redacted, RetentionRefusal};
 pub use command::revise::{PayloadChange, Revise, RevisionFault};

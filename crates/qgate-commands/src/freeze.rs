@@ -68,6 +68,10 @@ pub(crate) struct UnfreezeArgs {
     /// Only show the intents that will run once it ends
     #[arg(long, conflicts_with = "reason")]
     dry_run: bool,
+    /// Let a restored cluster take over although the old cluster has uploaded its backup in the
+    /// last two minutes. Make sure that all its nodes are stopped
+    #[arg(long, conflicts_with = "dry_run")]
+    even_if_old_cluster_runs: bool,
 }
 
 fn freeze_id(text: &str) -> Result<String, String> {
@@ -172,7 +176,8 @@ pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     {
         say_waiting(&standing.data);
     }
-    let body = api::OptionalReason { reason: args.reason };
+    let even_if_old_cluster_runs = args.even_if_old_cluster_runs.then_some(true);
+    let body = api::UnfreezeRequest { reason: args.reason, even_if_old_cluster_runs };
     let request = Request::post(&["v1", "freezes", &args.id, "unfreeze"], &body);
     let mut answer = client.fetch::<api::Freeze>(request).await?;
     Names::new(&client, output).replace(&mut answer.data.matches).await;

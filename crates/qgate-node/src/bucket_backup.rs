@@ -1,4 +1,4 @@
-//! `qgate cluster check-backup`, and what it shares with a restore from a bucket.
+//! What the commands share that read a continuous backup: opening it, progress, and errors.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -7,94 +7,17 @@ use std::time::{Duration, Instant};
 
 use bucket::Bucket;
 use jiff::Timestamp;
-use qgate_terminal::failure::{Exit, Failure, Outcome};
-use qgate_terminal::output::{Column, Output, cell, harmless, note};
-use qgate_terminal::recovery::CheckBackupArgs;
+use qgate_terminal::failure::{Failure, Outcome};
+use qgate_terminal::output::{Output, harmless, note};
 use qgate_terminal::runtime::block_on;
-use replica::{ArchiveObjects, BackupError, BucketSource, ListedBackup, ReadProgress};
-use serde_json::{Value, json};
+use replica::{BackupError, BackupKind, ListedBackup, ReadProgress};
 use types::LogTime;
 
-use crate::archive_check;
 use crate::config::Config;
 use crate::config::backup::invalid_bucket;
-use crate::keys::data_key;
 use crate::serve::outward;
 
 const REPORT_EVERY: Duration = Duration::from_secs(2);
-
-/// Even an idle cluster uploads once a minute.
-const STALE_AFTER_SECONDS: u64 = 120;
-
-const CHECKED: &[Column<Value>] = &[
-    ("folder", |row| cell(&row["folder"])),
-    ("oldest state", |row| cell(&row["oldest"])),
-    ("no gap since", |row| cell(&row["unbroken_since"])),
-    ("last upload", |row| cell(&row["newest"])),
-    ("base backups", |row| cell(&row["bases"])),
-    ("last entry", |row| cell(&row["last_index"])),
-    ("state hash", |row| cell(&row["state_hash"])),
-    ("audit leaves", |row| cell(&row["tree_size"])),
-    ("audit root", |row| cell(&row["tree_root"])),
-    ("archive objects read", |row| cell(&row["archive_objects"])),
-];
-
-/// Runs `qgate cluster check-backup`.
-pub fn check_backup(output: Output, args: CheckBackupArgs) -> Outcome {
-    on_own_runtime(move || check(output, args))
-}
-
-async fn check(output: Output, args: CheckBackupArgs) -> Outcome {
-    let config = Config::load(&args.config).map_err(Failure::usage)?;
-    let bucket = open(&config, args.from.as_deref())?;
-    let data_key = data_key::load(&config.data_key_file, false)?;
-    let place = args.scratch.unwrap_or_else(std::env::temp_dir);
-    let cannot_create = |why: String| {
-        Failure::refused(format!("cannot create a scratch directory: {why}"))
-            .next("name a directory with free space with --scratch")
-    };
-    let scratch = tempfile::Builder::new().prefix("qgate-check-").tempdir_in(place);
-    let scratch = scratch.map_err(|error| cannot_create(error.to_string()))?;
-    let dir = scratch.path().join("data");
-    qgate_terminal::files::make_private_dir(&dir)
-        .map_err(|error| cannot_create(error.to_string()))?;
-    let report = reporter(output);
-    let source = BucketSource { bucket, cluster: args.cluster, at: None, report: &report };
-    let began = log_time(Timestamp::now());
-    let checked = replica::check_backup(&source, &data_key, &dir).await;
-    let checked = checked.map_err(|error| failed(&error))?;
-    let archive_objects = if args.skip_archive {
-        0
-    } else {
-        let objects = ArchiveObjects::open(&dir, &data_key).map_err(|error| failed(&error))?;
-        let names = objects.names_since(checked.oldest_index).map_err(|error| failed(&error))?;
-        archive_check::verify_all(&config, &names, output).await?;
-        names.len()
-    };
-    let age_seconds = began.since_ms(checked.newest) / 1_000;
-    let body = json!({
-        "folder": checked.folder,
-        "oldest": time_text(checked.oldest),
-        "unbroken_since": time_text(checked.unbroken_since),
-        "newest": time_text(checked.newest),
-        "age_seconds": age_seconds,
-        "bases": checked.bases,
-        "last_index": checked.last_index.0,
-        "state_hash": checked.state_hash.to_string(),
-        "tree_size": checked.tree_size,
-        "tree_root": checked.tree_root.to_string(),
-        "archive_objects": archive_objects,
-    });
-    output.fields(&body, &body, CHECKED);
-    if age_seconds > STALE_AFTER_SECONDS {
-        note(&format!(
-            "warning: the backup is stale, as its last upload was {} minutes ago; if the cluster \
-             is running, check `qgate cluster status` and that it backs up to this URL",
-            age_seconds / 60
-        ));
-    }
-    Ok(Exit::Done)
-}
 
 /// The client commands call these commands synchronously, from a thread that has a runtime.
 pub(crate) fn on_own_runtime<F: Future<Output = Outcome>>(
@@ -146,6 +69,13 @@ pub(crate) fn reporter(output: Output) -> impl Fn(ReadProgress<'_>) {
                 output.remark(&format!("{stage}: {done} of {total}"));
             }
         }
+        ReadProgress::Chosen { passed_over: [], .. } => {}
+        ReadProgress::Chosen { chosen, passed_over } => note(&format!(
+            "reading {}: {}\nthe URL also has these backups{}",
+            harmless(&chosen.folder),
+            describe(chosen),
+            passed_over.iter().map(choice).collect::<String>()
+        )),
         ReadProgress::SkippedBase(error) => {
             note(&format!("warning: {error}; starting from an older base backup instead"));
         }
@@ -167,8 +97,7 @@ pub(crate) fn failed(error: &BackupError) -> Failure {
             failure.next(format!("the earliest possible time is `--at {}`", time_text(*oldest)))
         }
         BackupError::SeveralClusters(all) => failure.next(format!(
-            "choose one; `qgate cluster status` shows the id of a running cluster. If a folder is \
-             from a rehearsal, stop that cluster and delete its folder{}",
+            "choose one; `qgate cluster status` shows the id of a running cluster{}",
             all.iter().map(choice).collect::<String>()
         )),
         BackupError::UnknownCluster(all) => {
@@ -196,6 +125,16 @@ fn remedy(error: &BackupError) -> Option<&'static str> {
 }
 
 fn choice(backup: &ListedBackup) -> String {
+    format!("\n  --cluster {}\n      {}", harmless(&backup.folder), describe(backup))
+}
+
+fn describe(backup: &ListedBackup) -> String {
+    let kind = match backup.kind {
+        BackupKind::Production => "production",
+        BackupKind::Replaced => "replaced by a later cluster",
+        BackupKind::Copy => "a copy that has not taken over",
+        BackupKind::Unknown => "not known to be production",
+    };
     let origin = match &backup.restored_from {
         Some(id) => format!("restored from {}", harmless(id)),
         None => "created".to_owned(),
@@ -204,8 +143,7 @@ fn choice(backup: &ListedBackup) -> String {
         Some(time) => format!("last upload at {}", time_text(time)),
         None => "its log is missing or damaged, or needs another data.key".to_owned(),
     };
-    let (folder, created_at) = (harmless(&backup.folder), time_text(backup.created_at));
-    format!("\n  --cluster {folder}\n      {origin} at {created_at}; {state}")
+    format!("{kind}; {origin} at {}; {state}", time_text(backup.created_at))
 }
 
 pub(crate) fn log_time(time: Timestamp) -> LogTime {

@@ -3,6 +3,7 @@
 #![forbid(unsafe_code)]
 
 mod archive_check;
+mod backup_checks;
 mod bucket_backup;
 pub mod config;
 mod inspect;
@@ -17,8 +18,9 @@ mod restore;
 mod serve;
 #[cfg(target_os = "linux")]
 mod service_manager;
+mod take_over;
 
-pub use crate::bucket_backup::check_backup;
+pub use crate::backup_checks::{check_backup, rehearse};
 pub use crate::inspect::{InspectArgs, inspect};
 pub use crate::keys::admin_recovery::recover_admin;
 pub use crate::listeners::BIND_WITHIN;

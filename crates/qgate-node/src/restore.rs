@@ -5,6 +5,7 @@
 
 use std::path::PathBuf;
 
+use ledger::RestoreOptions;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::output::{Column, Output, cell, note};
@@ -46,25 +47,31 @@ pub fn restore(output: Output, args: RestoreArgs) -> Outcome {
         let what = "--at and --cluster need a continuous backup, but --from is not a URL";
         return Err(Failure::usage(what).next("write s3://BUCKET/PREFIX or file:///DIRECTORY"));
     }
-    from_files(output, &Source::Backup(args.from), args.begin)
+    let options = RestoreOptions { is_rehearsal: args.rehearsal, backup_url: None };
+    from_files(output, &Source::Backup(args.from), &NewNode::prepare(args.begin, options)?)
 }
 
 /// Runs `qgate cluster force-new`.
 pub fn force_new(output: Output, args: ForceNewArgs) -> Outcome {
-    from_files(output, &Source::Node(args.from), args.begin)
+    from_files(
+        output,
+        &Source::Node(args.from),
+        &NewNode::prepare(args.begin, RestoreOptions::default())?,
+    )
 }
 
-fn from_files(output: Output, from: &Source, args: BeginArgs) -> Outcome {
-    let node = NewNode::prepare(args)?;
+fn from_files(output: Output, from: &Source, node: &NewNode) -> Outcome {
     let restored = restore_cluster(&node.settings, from, &node.words);
     let restored = restored.map_err(|error| failed(&error))?;
     on_own_runtime(|| node.finish(output, &restored))
 }
 
 async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
-    let (node, report) = (NewNode::prepare(args.begin)?, reporter(output));
+    let url = args.from.to_string_lossy().into_owned();
+    let options = RestoreOptions { is_rehearsal: args.rehearsal, backup_url: Some(url.clone()) };
+    let (node, report) = (NewNode::prepare(args.begin, options)?, reporter(output));
     let source = BucketSource {
-        bucket: bucket_backup::open(&node.config, Some(&args.from.to_string_lossy()))?,
+        bucket: bucket_backup::open(&node.config, Some(&url))?,
         cluster: args.cluster,
         at: args.at.map(bucket_backup::log_time),
         report: &report,
@@ -82,7 +89,7 @@ struct NewNode {
 }
 
 impl NewNode {
-    fn prepare(args: BeginArgs) -> Result<Self, Failure> {
+    fn prepare(args: BeginArgs, options: RestoreOptions) -> Result<Self, Failure> {
         let config = Config::load(&args.config).map_err(Failure::usage)?;
         if config.cluster.join.is_some() {
             let what = "cluster.join is for a node that joins a cluster, and this one creates one";
@@ -93,7 +100,7 @@ impl NewNode {
         let settings = replica_config(&config, &data_key, identity(&config)?, true)?;
         files::make_private_dir(&config.data_dir)
             .map_err(|error| Failure::refused(error.to_string()))?;
-        let words = RestoreReason { by: args.by, reason: args.reason };
+        let words = RestoreReason { by: args.by, reason: args.reason, options };
         Ok(Self { config_file: args.config, config, settings, words })
     }
 
@@ -116,10 +123,15 @@ impl NewNode {
             "data_dir": self.config.data_dir.display().to_string(),
         });
         output.fields(&body, &body, BEGUN);
+        let start = format!("start it with `qgate serve --config {}`", self.config_file.display());
+        if self.words.options.is_rehearsal {
+            return note(&format!(
+                "{start}; as a rehearsal, it sends and uploads nothing, and cannot take over"
+            ));
+        }
         note(&format!(
-            "start it with `qgate serve --config {}`; it executes nothing until somebody has \
-             checked what is in doubt and ended the freeze (`qgate freeze --list`)",
-            self.config_file.display()
+            "{start}; it sends nothing to other systems until somebody has checked what is in \
+             doubt and ended the freeze (`qgate freeze --list`)"
         ));
         note(&format!(
             "data that was redacted after {} is back; repeat those erasures",
@@ -141,7 +153,7 @@ impl NewNode {
     }
 }
 
-fn failed(error: &RestoreError) -> Failure {
+pub(crate) fn failed(error: &RestoreError) -> Failure {
     let failure = Failure::refused(error.to_string());
     match error {
         RestoreError::Bucket(error) => bucket_backup::failed(error),

@@ -45,6 +45,7 @@ use crate::replication::{
 };
 #[cfg(target_os = "linux")]
 use crate::service_manager;
+use crate::take_over::{OldUploads, TakeOver};
 
 /// The name of this module in log lines and filters.
 const LOG_TARGET: &str = "qgate::commands::serve";
@@ -364,11 +365,17 @@ impl Node {
             "serving"
         );
         let recovery = admin_recovery::serve(&self.gate, &config.data_dir);
-        let issuers = self.issuers.clone();
+        let old_uploads = OldUploads { gate: self.gate.clone(), config: config.clone() };
+        let outside = http_api::Outside {
+            issuers: self.issuers.clone(),
+            channels: Some(self.outward.channels()),
+            old_cluster: Some(Arc::new(old_uploads)),
+        };
         let config =
             HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };
-        let outgoing = self.outward.start(&self.gate, &self.outgoing, self.calls.clone());
-        let outside = http_api::Outside { issuers, channels: Some(self.outward.channels()) };
+        let (gate, replica) = (self.gate.clone(), self.replica.clone());
+        let take_over = TakeOver { gate, replica, stopping: self.outgoing.subscribe() };
+        let outgoing = self.outward.start(&take_over, self.calls.clone());
         let server = http_api::HttpServer::with_outside(self.gate.clone(), config, outside);
         let mut server = tokio::spawn(sockets.serve(server, self.stopping.subscribe()));
         #[cfg(target_os = "linux")]

@@ -1,7 +1,8 @@
-//! The options of `qgate cluster restore`, `check-backup`, `force-new` and `recover-admin`. They
-//! are parsed with the client commands, and carried out by the node's code.
+//! The options of `qgate cluster restore`, `rehearse`, `check-backup`, `force-new` and
+//! `recover-admin`. They are parsed with the client commands, and carried out by the node's code.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
 use clap::builder::NonEmptyStringValueParser;
@@ -14,6 +15,8 @@ use crate::output::Output;
 pub struct Recovery {
     /// Runs `qgate cluster restore`.
     pub restore: fn(Output, RestoreArgs) -> Outcome,
+    /// Runs `qgate cluster rehearse`.
+    pub rehearse: fn(Output, RehearseArgs) -> Outcome,
     /// Runs `qgate cluster check-backup`.
     pub check_backup: fn(Output, CheckBackupArgs) -> Outcome,
     /// Runs `qgate cluster force-new`.
@@ -29,7 +32,7 @@ pub struct Recovery {
     down\"\n\n\
     The new node needs the old cluster's data key, and an id that no old node had. If it uses\n\
     peer.tls, it also needs a certificate for a new cluster id. The new cluster starts frozen,\n\
-    and executes no intents until a person ends the freeze\n\
+    and sends nothing to other systems until a person ends the freeze\n\
     (docs/guides/operate/recovery.md).")]
 pub struct RestoreArgs {
     /// URL of a continuous backup, or a directory from `qgate cluster backup`, e.g.
@@ -43,6 +46,9 @@ pub struct RestoreArgs {
     /// Id or folder of the cluster to restore, if the URL has several, e.g. 3f9c0a7e
     #[arg(long, value_name = "ID")]
     pub cluster: Option<String>,
+    /// Make a copy that can never take over, and that uploads nothing
+    #[arg(long)]
+    pub rehearsal: bool,
     /// What both commands take.
     #[command(flatten)]
     pub begin: BeginArgs,
@@ -54,6 +60,25 @@ pub struct RestoreArgs {
 #[command(after_help = "Example: qgate cluster check-backup --config node.yaml\n\n\
     The command only reads the bucket, and does not contact the cluster.")]
 pub struct CheckBackupArgs {
+    /// The backup, and how it is checked.
+    #[command(flatten)]
+    pub backup: BackupArgs,
+}
+
+/// Rehearse a restore: restore a continuous backup into a temporary directory, verify its audit log
+/// and its archive, and delete it again.
+#[derive(Debug, Args)]
+#[command(after_help = "Example: qgate cluster rehearse --config node.yaml --max-age 5m\n\n\
+    The command only reads the buckets, and starts no node, so it is safe beside production.")]
+pub struct RehearseArgs {
+    /// The backup, and how it is checked.
+    #[command(flatten)]
+    pub backup: BackupArgs,
+}
+
+/// A continuous backup to read into a temporary directory.
+#[derive(Debug, Args)]
+pub struct BackupArgs {
     /// Configuration file that names the bucket and the data key, e.g. node.yaml
     #[arg(long, value_name = "FILE")]
     pub config: PathBuf,
@@ -70,6 +95,10 @@ pub struct CheckBackupArgs {
     /// Do not read the objects of the archive, which can be far larger than the backup
     #[arg(long)]
     pub skip_archive: bool,
+    /// Exit with 1 if the last upload is older than this, e.g. 5m. An idle cluster uploads once a
+    /// minute
+    #[arg(long, value_name = "DURATION", value_parser = duration)]
+    pub max_age: Option<Duration>,
 }
 
 /// Create a new cluster from one surviving node, after a majority of nodes is permanently lost.
@@ -125,6 +154,12 @@ pub struct RecoverAdminArgs {
     pub raise_level: bool,
 }
 
+fn duration(text: &str) -> Result<Duration, String> {
+    let whole_days = jiff::SpanRelativeTo::days_are_24_hours();
+    let duration = text.parse::<jiff::Span>().and_then(|span| span.to_duration(whole_days));
+    duration.and_then(Duration::try_from).map_err(|_| "write it like 90s, 5m or 1d".into())
+}
+
 fn past_time(text: &str) -> Result<jiff::Timestamp, String> {
     let now = jiff::Timestamp::now();
     match text.parse::<jiff::Timestamp>() {
@@ -142,6 +177,13 @@ fn past_time(text: &str) -> Result<jiff::Timestamp, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn duration_has_a_unit_and_is_not_negative() {
+        let seconds =
+            ["90s", "5m", "1d", "5", "-1h"].map(|text| duration(text).ok().map(|it| it.as_secs()));
+        assert_eq!(seconds, [Some(90), Some(300), Some(86_400), None, None]);
+    }
 
     #[test]
     fn time_of_a_restore_has_a_zone_and_is_past() {

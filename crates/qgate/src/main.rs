@@ -23,6 +23,7 @@ const PROGRAM: Program = Program {
     definition: cli::command,
     recovery: Recovery {
         restore: node::restore,
+        rehearse: node::rehearse,
         check_backup: node::check_backup,
         force_new: node::force_new,
         recover_admin: node::recover_admin,

@@ -30,13 +30,15 @@ mod snapshots;
 mod status;
 
 pub use backup::archive_objects::ArchiveObjects;
-pub use backup::error::{BackupError, ListedBackup};
+pub use backup::error::{BackupError, BackupKind, ListedBackup};
+pub use backup::histories::running_predecessor;
 pub use backup::read::{BucketSource, CheckedBackup, ReadProgress, check_backup};
 pub use backup::settings::BackupSettings;
 pub use config::JoinPlan;
 pub use config::{Begin, Config, ERASURE_DELAY_MAX, Profile, master_key};
 pub use health::disk::DiskLimits;
 pub use membership::begin::StartError;
+pub use membership::rehearsal::rehearse_restore;
 pub use membership::restore::{
     RestoreError, RestoreReason, Restored, Source, is_unfinished, restore_cluster,
     restore_from_bucket,

@@ -266,12 +266,17 @@ impl Replica {
         self.core.look.bars.lock().unfit == Some(StateFault::Damaged)
     }
 
+    /// Waits a few seconds at most until the continuous backup has all that is applied here.
+    pub async fn wait_for_upload(&self) {
+        let applied = self.core.listeners.progress.borrow().index.0;
+        self.core.wait_for_upload(applied).await;
+    }
+
     /// Stops the node: answers what waits, and releases the disk.
     pub async fn shutdown(&self) {
         // No other node may be left to upload the last entries.
         if self.core.leading_term().is_some() && self.core.is_healthy() {
-            let applied = self.core.listeners.progress.borrow().index.0;
-            self.core.wait_for_upload(applied).await;
+            self.wait_for_upload().await;
         }
         self.core.stopping.send_replace(true);
         self.core.queue.close();

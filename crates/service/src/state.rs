@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use types::KeyId;
 use types::limits::IN_FLIGHT_PER_KEY_MAX;
 
+use crate::admin::take_over::OldCluster;
 use crate::intents::diff::cache::DiffCache;
 use crate::intents::undo::tallies::StepTallies;
 use crate::sign_in::sessions::FirstUses;
@@ -31,6 +32,8 @@ pub struct Outside {
     pub issuers: Arc<oidc::Issuers>,
     /// What answering the buttons of channels needs.
     pub channels: Option<Arc<notifier::Context>>,
+    /// The cluster that this one was restored from, as far as its backup shows it.
+    pub old_cluster: Option<Arc<dyn OldCluster>>,
 }
 
 /// Shared by all requests; cheap to clone.

@@ -5,6 +5,7 @@
 //! and nothing else in the domain of nodes, so no certificate is valid for two nodes or a wildcard.
 
 use rustls::pki_types::CertificateDer;
+use rustls::pki_types::pem::PemObject as _;
 use x509_parser::certificate::X509Certificate;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::FromDer as _;
@@ -16,6 +17,14 @@ use crate::name::{NodeName, is_in_domain};
 #[must_use]
 pub fn expiry_of(certificate: &[u8]) -> Option<u64> {
     Contents::read(&certificate.into()).ok().map(|contents| contents.ends_at)
+}
+
+/// The node that the first certificate in a PEM text names.
+///
+/// # Errors
+/// What is wrong with the certificate.
+pub fn node_name_in(pem: &[u8]) -> Result<NodeName, String> {
+    node_of(&CertificateDer::from_pem_slice(pem).map_err(|_| "is not a certificate in PEM")?)
 }
 
 /// The parts of a certificate that we use.

@@ -19,7 +19,7 @@ mod session;
 mod stream;
 mod watch;
 
-pub use certificate::expiry_of;
+pub use certificate::{expiry_of, node_name_in};
 pub use credentials::Files;
 pub use entrance::{Connection, Entrance};
 pub use error::TlsError;

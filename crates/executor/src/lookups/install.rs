@@ -40,9 +40,16 @@ struct GateReader {
 }
 
 impl GateReader {
-    fn namespace_name(&self, namespace: NamespaceId) -> Result<String, String> {
+    /// The gate, if it may read destinations.
+    fn gate(&self) -> Result<Arc<Gate>, &'static str> {
         let gate = self.gate.upgrade().ok_or("this node is stopping")?;
-        gate.namespace_name(namespace).map_err(|error| error.to_string())
+        let is_copy =
+            "this cluster is a restored copy, and reads no destination until it takes over";
+        gate.is_in_production().then_some(gate).ok_or(is_copy)
+    }
+
+    fn namespace_name(&self, namespace: NamespaceId) -> Result<String, String> {
+        self.gate()?.namespace_name(namespace).map_err(|error| error.to_string())
     }
 }
 
@@ -69,7 +76,7 @@ impl LookupReader for GateReader {
         records: RecordsToRead<'a>,
     ) -> BoxFuture<'a, CurrentRows> {
         Box::pin(async move {
-            let gate = self.gate.upgrade().ok_or("this node is stopping")?;
+            let gate = self.gate()?;
             let work = gate.work(namespace, records.intent).map_err(|error| error.to_string())?;
             let work = work.ok_or("the intent that wrote it is not stored any more")?;
             let intent = material(&work).intent;

@@ -117,6 +117,13 @@ impl Gate {
         self.command(caller, request_key, command).await
     }
 
+    /// Whether this node knows that its cluster is not a restored copy, or has taken over.
+    #[must_use]
+    pub fn is_in_production(&self) -> bool {
+        let mode = self.look(|state, _| Ok(query::cluster_mode(state)?));
+        matches!(mode, Ok((Some(query::ClusterMode::Production), _)))
+    }
+
     /// All active freezes in all namespaces, and whether each is settled.
     ///
     /// # Errors

@@ -31,6 +31,20 @@ pub struct RestoreCluster {
     /// For the commitments to both in the audit tree.
     #[n(6)]
     pub salt: Salt,
+    /// Releases up to `ed34ae8` leave it out.
+    #[n(7)]
+    pub options: Option<RestoreOptions>,
+}
+
+/// How a restore was requested. The nodes act on it, and the ledger only stores it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct RestoreOptions {
+    /// Whether the copy must never take over.
+    #[n(0)]
+    pub is_rehearsal: bool,
+    /// The URL of the continuous backup that was restored.
+    #[n(1)]
+    pub backup_url: Option<String>,
 }
 
 /// The source of a restore.

@@ -20,6 +20,7 @@ mod scan;
 pub(crate) mod sealed;
 pub(crate) mod state;
 pub(crate) mod submits;
+pub(crate) mod take_over;
 mod texts;
 pub(crate) mod tree;
 pub(crate) mod undone;
@@ -73,6 +74,7 @@ pub use crate::query::state::{
     policy_source, settings_head, submitted, tree, tree_size,
 };
 pub use crate::query::submits::{SubmitPage, label_index, submits_with};
+pub use crate::query::take_over::{ClusterMode, RestoreRow, ancestors, cluster_mode, last_restore};
 pub use crate::query::texts::{TextReach, has_text};
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,

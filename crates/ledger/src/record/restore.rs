@@ -17,6 +17,7 @@ use crate::command::restore::RestoreCluster;
 use crate::event::Event;
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
+use crate::query::take_over::RestoreRow;
 use crate::read::{Direction, Fault, Read, missing};
 use crate::record::Recorder;
 use crate::rows::ClusterRow;
@@ -45,7 +46,8 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         command: &RestoreCluster,
     ) -> Result<(), Fault> {
-        let RestoreCluster { cluster_id, node, from, last_index, by, reason, salt } = command;
+        let RestoreCluster { cluster_id, node, from, last_index, by, reason, salt, options } =
+            command;
         let old = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
         let (size, root) = (self.next_leaf(), self.root());
         for row in audit_keys(&self.ledger)? {
@@ -70,6 +72,10 @@ impl<R: Read> Recorder<R> {
             has_ended_precaution: false,
         };
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
+        if let Some(options) = options.clone() {
+            let row = RestoreRow { source_id: old.id.clone(), options };
+            self.ledger.put(table::meta(Meta::Restore), encode(&row));
+        }
         let lineage = Lineage {
             cluster_id: old.id,
             size,

@@ -239,4 +239,6 @@ pub enum Meta {
     RecentTerms = 14,
     /// The time of the last check for early claims that was put on the schedule.
     EarlyClaimsCheck = 15,
+    /// The restore that created this cluster.
+    Restore = 16,
 }

@@ -11,7 +11,7 @@ use qgate_terminal::output::{
     Column, bytes, cell, harmless, line, micros, narrow_table_of, note, table_of, wrapped,
 };
 use qgate_terminal::recovery::{
-    CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, Recovery, RestoreArgs,
+    CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, Recovery, RehearseArgs, RestoreArgs,
 };
 use types::limits::CLUSTER_CHANGE_MS_MAX;
 
@@ -131,6 +131,7 @@ pub(crate) enum ClusterCommand {
     #[command(after_help = "Example: qgate cluster rotate-storage-keys")]
     RotateStorageKeys,
     CheckBackup(CheckBackupArgs),
+    Rehearse(RehearseArgs),
     Restore(RestoreArgs),
     ForceNew(ForceNewArgs),
     RecoverAdmin(RecoverAdminArgs),
@@ -192,6 +193,7 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
             Ok(exit)
         }
         ClusterCommand::CheckBackup(args) => (recovery.check_backup)(global.output(), args),
+        ClusterCommand::Rehearse(args) => (recovery.rehearse)(global.output(), args),
         ClusterCommand::Restore(args) => (recovery.restore)(global.output(), args),
         ClusterCommand::ForceNew(args) => (recovery.force_new)(global.output(), args),
         ClusterCommand::RecoverAdmin(args) => (recovery.recover_admin)(global.output(), args),

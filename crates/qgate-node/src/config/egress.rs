@@ -10,13 +10,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use executor::connectors;
-use gate::{DocumentChecks, Gate, WitnessKey};
+use gate::{DocumentChecks, WitnessKey};
 use outbound::{AddressRule, Client, Proxy, Roots, SecretDeclaration, Secrets};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use types::SinkTarget;
 use witnesses::Witness;
@@ -26,6 +25,7 @@ use crate::config::secret_sources::Secret;
 use crate::config::sink_files::{SinkFiles, Sinks};
 use crate::config::witness_list;
 use crate::config::witness_list::NamedWitness;
+use crate::take_over::TakeOver;
 
 /// Bytes of a file of certificates.
 const ROOTS_BYTES_MAX: usize = 1024 * 1024;
@@ -207,12 +207,12 @@ impl Egress {
         Arc::new(notifier::Context::new(client, webhooks, secrets, self.page.clone()))
     }
 
-    /// Starts the executor, the notifier, the sinks and the witness client; they end when they are
-    /// told to stop, the executor's calls within their time to drain.
+    /// Starts the executor, the notifier, the sinks and the witness client once the cluster is in
+    /// production; they end when they are told to stop, the executor's calls within their time to
+    /// drain.
     pub(crate) fn start(
         &self,
-        gate: &Arc<Gate>,
-        stopping: &watch::Sender<bool>,
+        take_over: &TakeOver,
         calls: Arc<executor::Context>,
     ) -> Vec<JoinHandle<()>> {
         let (client, drain) = (|| self.client().0, calls.drain);
@@ -223,13 +223,15 @@ impl Egress {
         };
         let (client, witnesses) = (client(), self.witnesses.clone());
         let asks = Arc::new(witnesses::Context { client, witnesses });
-        let tokens = executor::keep_tokens(gate, self.secrets.clone(), stopping.subscribe(), drain);
+        let (gate, stopping) = (|| take_over.gate.clone(), || take_over.stopping.clone());
+        let later = || take_over.clone();
         vec![
-            tokio::spawn(tokens),
-            tokio::spawn(executor::run(gate.clone(), calls, stopping.subscribe())),
-            tokio::spawn(notifier::run(gate.clone(), self.channels(), stopping.subscribe())),
-            tokio::spawn(notifier::run_sinks(gate.clone(), Arc::new(sinks), stopping.subscribe())),
-            tokio::spawn(witnesses::run(gate.clone(), asks, stopping.subscribe())),
+            tokio::spawn(executor::keep_tokens(&gate(), self.secrets.clone(), stopping(), drain)),
+            tokio::spawn(later().announce()),
+            tokio::spawn(later().then(executor::run(gate(), calls, stopping()))),
+            tokio::spawn(later().then(notifier::run(gate(), self.channels(), stopping()))),
+            tokio::spawn(later().then(notifier::run_sinks(gate(), Arc::new(sinks), stopping()))),
+            tokio::spawn(later().then(witnesses::run(gate(), asks, stopping()))),
         ]
     }
 }

@@ -5,7 +5,9 @@ use std::ffi::OsString;
 use clap::Args;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::output::Output;
-use qgate_terminal::recovery::{CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, RestoreArgs};
+use qgate_terminal::recovery::{
+    CheckBackupArgs, ForceNewArgs, RecoverAdminArgs, RehearseArgs, RestoreArgs,
+};
 
 const NEXT: &str = "use a release package, or build qgate again without --no-default-features";
 
@@ -41,6 +43,10 @@ pub(crate) fn inspect(_: Output, _: &InspectArgs) -> Outcome {
 
 pub(crate) fn restore(_: Output, _: RestoreArgs) -> Outcome {
     unavailable("cluster restore")
+}
+
+pub(crate) fn rehearse(_: Output, _: RehearseArgs) -> Outcome {
+    unavailable("cluster rehearse")
 }
 
 pub(crate) fn check_backup(_: Output, _: CheckBackupArgs) -> Outcome {

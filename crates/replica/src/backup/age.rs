@@ -8,6 +8,7 @@ use std::time::Duration;
 use cluster_log::{BackupStatus, Warning};
 use tokio::time::{Instant, sleep};
 
+use crate::backup::settings::BackupSettings;
 use crate::shared::Core;
 
 /// The status warns of an older backup.
@@ -22,9 +23,13 @@ const INTERVALS_AWAITED: u32 = 3;
 const POLL_EVERY: Duration = Duration::from_millis(20);
 
 impl Core {
+    fn backup_settings(&self) -> Option<&BackupSettings> {
+        self.config.backup.as_ref().filter(|_| !self.backup.is_rehearsal.load(Ordering::Relaxed))
+    }
+
     /// `None` if continuous backup is off.
     pub(crate) fn backup_status(&self) -> Option<BackupStatus> {
-        self.config.backup.as_ref()?;
+        self.backup_settings()?;
         let age_ms = self.backup.complete_at().map(|time| self.now().since_ms(time));
         Some(BackupStatus { age: age_ms.map(Duration::from_millis) })
     }
@@ -54,12 +59,20 @@ impl Core {
                            leader's log";
             warnings.push(warning("backup_maintenance_failing", message.to_owned()));
         }
+        let folders = self.backup.unexpiring_folders.lock().join(", ");
+        if !folders.is_empty() {
+            let message = format!(
+                "the backup's URL has folders of restored copies, which never expire and keep \
+                 erased data: {folders}; delete those whose clusters are gone"
+            );
+            warnings.push(Warning { is_only_advice: true, ..warning("backup_copies", message) });
+        }
         warnings
     }
 
     /// The last entry that the backup lets the log drop, given the index of the newest snapshot.
     pub(crate) fn purge_limit(&self, snapshot: u64) -> u64 {
-        if self.config.backup.is_none() || !self.disk.has_room() {
+        if self.backup_settings().is_none() || !self.disk.has_room() {
             return u64::MAX;
         }
         let kept = self.config.log_kept_entries.saturating_mul(KEPT_ENTRIES_FACTOR);
@@ -68,7 +81,7 @@ impl Core {
 
     /// Gives the leader a few seconds to upload the log up to an index.
     pub(crate) async fn wait_for_upload(&self, index: u64) {
-        let Some(settings) = &self.config.backup else { return };
+        let Some(settings) = self.backup_settings() else { return };
         let ends = Instant::now() + settings.upload_every * INTERVALS_AWAITED;
         while self.backup.uploaded() < index && Instant::now() < ends {
             sleep(POLL_EVERY).await;

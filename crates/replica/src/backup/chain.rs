@@ -8,28 +8,30 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use failpoints::Bug;
+use ledger::query::ClusterMode;
 use ledger::{Fault, Read, query};
 use parking_lot::Mutex;
 use store::log::LogStore;
-use types::Digest;
+use types::{Digest, LogTime};
 
 use crate::backup::error::BackupError;
-use crate::backup::folder::{Folder, HEAD, LOG, OBJECT_BYTES, blocking};
-use crate::backup::segment::{Base, Catalog, Segment};
+use crate::backup::folder::{Folder, LOG, OBJECT_BYTES, blocking};
+use crate::backup::histories;
+use crate::backup::segment::{Base, Catalog, Segment, Status};
 use crate::backup::settings::BackupSettings;
 use crate::raft::codec;
 use crate::raft::types::Payload;
 use crate::shared::Core;
 
 /// An idle cluster writes an empty segment this often, which shows that it and the bucket work.
-const HEARTBEAT_MS: u64 = 60_000;
+pub(super) const HEARTBEAT_MS: u64 = 60_000;
 
 /// The backup as one leader sees it during one term.
 pub(super) struct Chain {
     pub(super) core: Arc<Core>,
     pub(super) settings: BackupSettings,
     pub(super) folder: Folder,
-    ancestors: Vec<String>,
+    pub(super) ancestors: Vec<String>,
     /// The catalog after the last successful round.
     pub(super) confirmed: Mutex<Option<Catalog>>,
     pub(super) wanted: Mutex<Wanted>,
@@ -60,14 +62,10 @@ impl Chain {
     /// `None` until the ledger has a cluster.
     pub(super) fn new(core: &Arc<Core>, settings: &BackupSettings) -> Option<Self> {
         let read = |view: &dyn Read, _| -> Result<_, Fault> {
-            Ok((query::cluster(view)?, query::audit_keys(view)?))
+            Ok((query::cluster(view)?, query::ancestors(view)?))
         };
-        let (cluster, keys) = core.state.with_view(read).ok()?.ok()?;
+        let (cluster, ancestors) = core.state.with_view(read).ok()?.ok()?;
         let cluster = cluster?;
-        // A restore marks the keys that signed the audit log with the cluster that used them.
-        let mut ancestors: Vec<String> =
-            keys.into_iter().filter_map(|key| key.cluster_id).collect();
-        ancestors.dedup();
         let folder = Folder {
             bucket: settings.bucket.clone(),
             key: core.config.master_key(),
@@ -89,13 +87,9 @@ impl Chain {
         catalog.current_base().filter(|base| Some(base.segment) != self.wanted.lock().damaged)
     }
 
-    /// Finds the end by the heads, which are far fewer than the segments. If it is too early, the
-    /// next upload finds its number taken.
+    /// If the end that this finds is too early, the next upload finds its number taken.
     pub(super) async fn find_end(&self) -> Result<End, BackupError> {
-        let number = match self.folder.last_number(HEAD).await? {
-            0 => self.folder.last_number(LOG).await?,
-            number => number,
-        };
+        let number = self.folder.last_segment().await?;
         Ok(End { number, catalog: self.folder.catalog(number).await?, head: 0 })
     }
 
@@ -153,8 +147,11 @@ impl Chain {
         let previous = end.catalog.clone().unwrap_or_default();
         let is_intact = end.catalog.is_some() && previous.number == end.number;
         let (log, applied) = (self.core.log.clone(), self.applied());
+        // It is read after `applied`, so that no segment has the take-over but lacks its record.
+        let status = self.status(previous.status.clone()).await?;
         let next = Catalog {
             number: end.number + 1,
+            status,
             time: self.core.now(),
             ancestors: self.ancestors.clone(),
             retention_seconds: Some(self.settings.retention.as_secs()),
@@ -183,8 +180,31 @@ impl Chain {
         let is_needed = !segment.entries.is_empty()
             || catalog.unbroken_since != previous.unbroken_since
             || catalog.bases != previous.bases
+            || catalog.status != previous.status
             || catalog.time.since_ms(previous.time) >= HEARTBEAT_MS;
         Ok(is_needed.then_some(segment))
+    }
+
+    async fn status(&self, previous: Option<Status>) -> Result<Option<Status>, BackupError> {
+        if matches!(previous, Some(Status::Production { .. })) {
+            return Ok(previous);
+        }
+        let read = |view: &dyn Read, _| -> Result<_, Fault> {
+            let is_restored = query::cluster(view)?.is_some_and(|row| row.unknown_until.is_some());
+            Ok((query::cluster_mode(view)?, is_restored, query::last_restore(view)?))
+        };
+        let (mode, is_restored, restore) =
+            self.core.state.with_view(read)?.map_err(BackupError::other)?;
+        Ok(if mode != Some(ClusterMode::Production) {
+            Some(Status::Copy)
+        } else if !is_restored {
+            Some(Status::Production { since: LogTime(0), replaced: Vec::new() })
+        } else if restore.is_some() || previous.is_some() {
+            Some(histories::take_over(&self.folder, &self.ancestors, self.core.now()).await?)
+        } else {
+            // In `ed34ae8`, rehearsals ended their freezes too.
+            None
+        })
     }
 }
 

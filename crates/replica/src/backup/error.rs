@@ -49,7 +49,7 @@ pub enum BackupError {
     #[error("no complete backup was found")]
     NotFound,
     /// A person must choose one of these.
-    #[error("the bucket has backups of several clusters, and none of them replaces all others")]
+    #[error("the bucket has backups of several clusters, and does not say which one is production")]
     SeveralClusters(Vec<ListedBackup>),
     /// The requested cluster is none of these.
     #[error("the bucket has no backup of that cluster")]
@@ -64,12 +64,27 @@ pub enum BackupError {
 pub struct ListedBackup {
     /// Its folder.
     pub folder: String,
+    /// What its cluster is.
+    pub kind: BackupKind,
     /// When its cluster was created or restored.
     pub created_at: LogTime,
     /// The id of the cluster from which that one was restored.
     pub restored_from: Option<String>,
     /// `None` if its log cannot be read.
     pub last_upload: Option<LogTime>,
+}
+
+/// What the bucket says about the cluster of a backup.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BackupKind {
+    /// It was never restored, or has taken over, and no other cluster has replaced it.
+    Production,
+    /// Another cluster has taken over from it.
+    Replaced,
+    /// It was restored, and has not taken over.
+    Copy,
+    /// Its log cannot be read, or `ed34ae8` restored it.
+    Unknown,
 }
 
 impl BackupError {

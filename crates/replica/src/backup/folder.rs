@@ -156,6 +156,14 @@ impl Folder {
         Ok(last)
     }
 
+    /// The newest segment according to the heads, which are far fewer than the segments.
+    pub(super) async fn last_segment(&self) -> Result<u64, BackupError> {
+        match self.last_number(HEAD).await? {
+            0 => self.last_number(LOG).await,
+            number => Ok(number),
+        }
+    }
+
     /// The newest catalog that can be read, from segment `last` backwards.
     pub(super) async fn catalog(&self, last: u64) -> Result<Option<Catalog>, BackupError> {
         for number in (1..=last).rev().take(SKIPPED_SEGMENTS_MAX) {

@@ -13,9 +13,11 @@ use crate::backup::base;
 use crate::backup::chain::Chain;
 use crate::backup::error::BackupError;
 use crate::backup::folder::{BASE, Folder, HEAD, LOG};
-use crate::backup::segment::{Base, Catalog};
+use crate::backup::histories::{self, History};
+use crate::backup::segment::{Base, Catalog, Status};
 
-/// The longest time between two sweeps. One also follows each base backup and each election.
+/// The longest time between two sweeps. One also follows each base backup, each election, and a
+/// take-over.
 const SWEEP_EVERY: Duration = Duration::from_secs(60 * 60);
 
 /// The number of intervals between uploads from one spot check to the next.
@@ -26,12 +28,18 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(5 * 60);
 
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
+/// When a sweep ended, and the cluster's status in it.
+struct Sweep {
+    at: Instant,
+    status: Option<Status>,
+}
+
 /// Runs until it is dropped.
 pub(super) async fn run(chain: &Chain) {
-    let (mut next_sweep, mut delay) = (Instant::now(), Duration::ZERO);
+    let (mut last_sweep, mut delay) = (None, Duration::ZERO);
     let mut spot_check = SpotCheck { at: Instant::now(), segment: 0 };
     loop {
-        let result = step(chain, &mut next_sweep, &mut spot_check).await;
+        let result = step(chain, &mut last_sweep, &mut spot_check).await;
         chain.core.backup.is_maintenance_failing.store(result.is_err(), Ordering::Relaxed);
         delay = match result {
             Ok(()) => chain.settings.upload_every,
@@ -47,7 +55,7 @@ pub(super) async fn run(chain: &Chain) {
 
 async fn step(
     chain: &Chain,
-    next_sweep: &mut Instant,
+    last_sweep: &mut Option<Sweep>,
     spot_check: &mut SpotCheck,
 ) -> Result<(), BackupError> {
     let mut catalog = wait_for(chain, |catalog| catalog.last_index <= chain.applied()).await;
@@ -64,11 +72,12 @@ async fn step(
         if catalog.bases.contains(&base) {
             tracing::info!(index = base.index, parts = base.parts, "base backup complete");
         }
-        *next_sweep = Instant::now();
+        *last_sweep = None;
     }
-    if Instant::now() >= *next_sweep {
+    let is_recent = |last: &Sweep| last.at.elapsed() < SWEEP_EVERY && last.status == catalog.status;
+    if !last_sweep.as_ref().is_some_and(is_recent) {
         sweep(chain, &catalog).await?;
-        *next_sweep = Instant::now() + SWEEP_EVERY;
+        *last_sweep = Some(Sweep { at: Instant::now(), status: catalog.status });
     }
     Ok(())
 }
@@ -131,8 +140,8 @@ async fn sweep(chain: &Chain, catalog: &Catalog) -> Result<(), BackupError> {
     let cutoff = if is_paused { LogTime(0) } else { ago(chain, chain.settings.retention) };
     let keep_from = catalog.base_at(cutoff).map_or(0, |base| base.segment);
     let is_trimmed = |catalog: &Catalog| catalog.bases.iter().all(|base| base.segment >= keep_from);
-    let ancestors = expired_ancestors(chain, catalog, cutoff).await?;
-    let expires = !is_trimmed(catalog) || !ancestors.is_empty();
+    let replaced = sort_out_relatives(chain, catalog, cutoff).await?;
+    let expires = !is_trimmed(catalog) || !replaced.is_empty();
     if expires || !is_listed(folder, newest, catalog.number).await? {
         let verified = folder.verify(newest, catalog.number).await;
         if verified.as_ref().is_err_and(BackupError::is_damage) {
@@ -142,13 +151,13 @@ async fn sweep(chain: &Chain, catalog: &Catalog) -> Result<(), BackupError> {
     }
     chain.wanted.lock().keep_from = keep_from;
     delete_unused(folder, &wait_for(chain, is_trimmed).await).await?;
-    for (ancestor, last) in ancestors {
-        ancestor.delete_if(BASE, |_, _| true).await?;
-        ancestor.delete_if(HEAD, |_, _| true).await?;
+    for History { folder, last, .. } in replaced {
+        folder.delete_if(BASE, |_, _| true).await?;
+        folder.delete_if(HEAD, |_, _| true).await?;
         // The last segment stays to the end, so that an interrupted deletion is taken up again.
-        ancestor.delete_if(LOG, |number, _| number != last).await?;
-        ancestor.delete_if(LOG, |_, _| true).await?;
-        tracing::info!(folder = ancestor.name(), "deleted the expired backup of a former cluster");
+        folder.delete_if(LOG, |number, _| number != last).await?;
+        folder.delete_if(LOG, |_, _| true).await?;
+        tracing::info!(folder = folder.name(), "deleted the expired backup of a former cluster");
     }
     Ok(())
 }
@@ -174,34 +183,26 @@ async fn delete_unused(folder: &Folder, catalog: &Catalog) -> Result<(), BackupE
     folder.delete_if(HEAD, |number, _| number < catalog.number).await
 }
 
-/// The backups that this cluster replaced before `cutoff`, and whose own retention has passed too,
-/// each with its last readable segment. There are none if an older cluster of the same descent has
-/// written since the restore, because the restore was then a rehearsal.
-async fn expired_ancestors(
+/// Notes the backups of the same descent that nobody will delete, and returns those that have
+/// expired: this cluster has replaced them, and the retention of both has passed since then and
+/// since their last upload.
+async fn sort_out_relatives(
     chain: &Chain,
     catalog: &Catalog,
     cutoff: LogTime,
-) -> Result<Vec<(Folder, u64)>, BackupError> {
-    let (own, mut expired) = (&chain.folder, Vec::new());
-    if catalog.ancestors.is_empty() || own.created_at > cutoff {
-        return Ok(expired);
-    }
-    let mut older = Folder::all(&own.bucket, &own.key).await?;
-    older.retain(|folder| folder.created_at < own.created_at);
-    if !older.iter().any(|folder| catalog.ancestors.contains(&folder.cluster_id)) {
-        return Ok(expired);
-    }
-    for folder in older {
-        let Some(last) = folder.catalog(folder.last_number(LOG).await?).await? else { continue };
-        let is_ancestor = catalog.ancestors.contains(&folder.cluster_id);
-        let shares_ancestor = last.ancestors.iter().any(|id| catalog.ancestors.contains(id));
-        if (is_ancestor || shares_ancestor) && last.time > own.created_at {
-            return Ok(Vec::new());
-        }
-        let retention = Duration::from_secs(last.retention_seconds.unwrap_or(0));
-        if is_ancestor && own.created_at <= ago(chain, retention) {
-            expired.push((folder, last.number));
-        }
-    }
-    Ok(expired)
+) -> Result<Vec<History>, BackupError> {
+    let Some(Status::Production { since, replaced }) = &catalog.status else {
+        return Ok(Vec::new());
+    };
+    let all = histories::relatives(&chain.folder, &chain.ancestors).await?;
+    let (unexpiring, mut others): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|other| other.is_copy_at(None) || other.is_ambiguous());
+    *chain.core.backup.unexpiring_folders.lock() =
+        unexpiring.iter().map(|other| other.folder.name()).collect();
+    others.retain(|other| {
+        let retention = Duration::from_secs(other.catalog.retention_seconds.unwrap_or(0));
+        let has_expired = other.catalog.time.max(*since) <= cutoff.min(ago(chain, retention));
+        has_expired && replaced.contains(&other.folder.name())
+    });
+    Ok(others)
 }

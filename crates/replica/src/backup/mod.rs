@@ -6,6 +6,7 @@ mod base;
 mod chain;
 pub(crate) mod error;
 mod folder;
+pub(crate) mod histories;
 mod maintain;
 pub(crate) mod read;
 mod segment;

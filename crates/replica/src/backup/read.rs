@@ -16,7 +16,8 @@ use types::{Digest, LogIndex, LogTime};
 
 use crate::backup::base;
 use crate::backup::error::{BackupError, ListedBackup};
-use crate::backup::folder::{BASE, Folder, HEAD, LOG};
+use crate::backup::folder::{Folder, LOG};
+use crate::backup::histories::{self, History};
 use crate::backup::segment::{Base, Catalog, Segment};
 use crate::config::master_key;
 use crate::raft::apply::{self, Applied, Chunk};
@@ -46,6 +47,13 @@ pub enum ReadProgress<'a> {
         done: u64,
         /// All its steps.
         total: u64,
+    },
+    /// The backup to read has been found.
+    Chosen {
+        /// That backup.
+        chosen: &'a ListedBackup,
+        /// The others that could have been meant.
+        passed_over: &'a [ListedBackup],
     },
     /// A base backup is damaged, so an older one is used with more of the log.
     SkippedBase(&'a BackupError),
@@ -116,58 +124,19 @@ pub async fn check_backup(
     })
 }
 
-/// The backup of one cluster.
-struct Found {
-    folder: Folder,
-    /// The last segment that is known to have been stored.
-    last: u64,
-    /// The newest catalog that can be read, or an empty one.
-    catalog: Catalog,
-}
-
-impl Found {
-    /// `None` if the folder has no objects.
-    async fn read(folder: Folder) -> Result<Option<Self>, BackupError> {
-        let mut last = 0;
-        for kind in [BASE, HEAD, LOG] {
-            last = last.max(folder.last_number(kind).await?);
-        }
-        let catalog = folder.catalog(last).await?.unwrap_or_default();
-        Ok((last > 0).then_some(Self { folder, last, catalog }))
-    }
-
-    fn listed(&self) -> ListedBackup {
-        ListedBackup {
-            folder: self.folder.name(),
-            created_at: self.folder.created_at,
-            restored_from: self.catalog.ancestors.last().cloned(),
-            last_upload: self.last_upload(),
-        }
-    }
-
-    fn last_upload(&self) -> Option<LogTime> {
-        (self.catalog.number > 0).then_some(self.catalog.time)
-    }
-
-    /// Whether this cluster was restored from the other one, which has written nothing since.
-    fn replaces(&self, other: &Self) -> bool {
-        self.catalog.ancestors.contains(&other.folder.cluster_id)
-            && other.last_upload().is_some_and(|time| time <= self.folder.created_at)
-    }
-}
-
 impl BucketSource<'_> {
-    /// Builds the wanted state in an empty data directory.
+    /// Builds the wanted state in an empty data directory. Also returns the time of the last upload.
     pub(crate) async fn state(
         &self,
         dir: &Path,
         key: &MasterKey,
-    ) -> Result<StateStore, BackupError> {
-        self.build(&self.select(key).await?, dir).await
+    ) -> Result<(StateStore, LogTime), BackupError> {
+        let backup = self.select(key).await?;
+        Ok((self.build(&backup, dir).await?, backup.catalog.time))
     }
 
-    async fn select(&self, key: &MasterKey) -> Result<Found, BackupError> {
-        let mut all: Vec<Found> = Vec::new();
+    async fn select(&self, key: &MasterKey) -> Result<History, BackupError> {
+        let mut all: Vec<History> = Vec::new();
         let mut others = Vec::new();
         for folder in Folder::all(&self.bucket, key).await? {
             let is_named = self.cluster.as_ref().is_none_or(|name| folder.name().starts_with(name));
@@ -175,31 +144,35 @@ impl BucketSource<'_> {
             if !is_named || is_too_new {
                 others.push(folder);
             } else {
-                all.extend(Found::read(folder).await?);
+                all.extend(History::read(folder).await?);
             }
         }
-        let Some(newest) = all.pop() else {
+        let listed = |all: &[History]| all.iter().map(|one| one.listed(all)).collect::<Vec<_>>();
+        if all.is_empty() {
             for folder in others {
-                all.extend(Found::read(folder).await?);
+                all.extend(History::read(folder).await?);
             }
             if all.is_empty() {
                 return Err(BackupError::NotFound);
             }
-            return Err(BackupError::UnknownCluster(all.iter().map(Found::listed).collect()));
-        };
-        if !all.iter().all(|older| newest.replaces(older) && !newest.catalog.bases.is_empty()) {
-            all.push(newest);
-            return Err(BackupError::SeveralClusters(all.iter().map(Found::listed).collect()));
+            return Err(BackupError::UnknownCluster(listed(&all)));
         }
-        if newest.catalog.bases.is_empty() {
+        let mut passed_over = listed(&all);
+        let is_usable = |place: &usize| all.len() == 1 || !all[*place].catalog.bases.is_empty();
+        let Some(place) = histories::production(&all, self.at).filter(is_usable) else {
+            return Err(BackupError::SeveralClusters(passed_over));
+        };
+        let (found, chosen) = (all.remove(place), passed_over.remove(place));
+        (self.report)(ReadProgress::Chosen { chosen: &chosen, passed_over: &passed_over });
+        if found.catalog.bases.is_empty() {
             // Damage or a wrong key is the better explanation.
-            newest.folder.segment(newest.last).await?;
+            found.folder.segment(found.last).await?;
             return Err(BackupError::NotFound);
         }
-        Ok(newest)
+        Ok(found)
     }
 
-    async fn verify(&self, backup: &Found) -> Result<(), BackupError> {
+    async fn verify(&self, backup: &History) -> Result<(), BackupError> {
         // With an outdated key, the catalog is an old one, whose bases may have expired.
         backup.folder.segment(backup.last).await?;
         let bases = &backup.catalog.bases;
@@ -211,7 +184,7 @@ impl BucketSource<'_> {
         Ok(())
     }
 
-    async fn build(&self, backup: &Found, dir: &Path) -> Result<StateStore, BackupError> {
+    async fn build(&self, backup: &History, dir: &Path) -> Result<StateStore, BackupError> {
         let state = StateStore::open(dir, &backup.folder.key)?;
         let base = self.install_base(backup, &state).await?;
         let applied = Applied::of(&state).map_err(BackupError::other)?;
@@ -228,7 +201,11 @@ impl BucketSource<'_> {
     }
 
     /// Installs the newest intact base from before the wanted time.
-    async fn install_base(&self, backup: &Found, state: &StateStore) -> Result<Base, BackupError> {
+    async fn install_base(
+        &self,
+        backup: &History,
+        state: &StateStore,
+    ) -> Result<Base, BackupError> {
         let mut bases = backup.catalog.bases.clone();
         let oldest = bases.first().ok_or(BackupError::NotFound)?.time;
         bases.retain(|base| self.at.is_none_or(|at| base.time <= at));
@@ -246,7 +223,7 @@ impl BucketSource<'_> {
 
     async fn replay(
         &self,
-        backup: &Found,
+        backup: &History,
         base: Base,
         replay: &mut Replay<'_>,
     ) -> Result<(), BackupError> {

@@ -52,6 +52,26 @@ pub(super) struct Catalog {
     /// The writer's retention, which a cluster that is restored from this one respects.
     #[n(7)]
     pub(super) retention_seconds: Option<u64>,
+    /// `None` if `ed34ae8` wrote it, or restored its cluster.
+    #[n(8)]
+    pub(super) status: Option<Status>,
+}
+
+/// Whether a cluster was in production when it wrote a segment.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub(super) enum Status {
+    /// It was restored, and has not taken over.
+    #[n(0)]
+    Copy,
+    #[n(1)]
+    Production {
+        /// When it took over, or 0 if it was never restored.
+        #[n(0)]
+        since: LogTime,
+        /// The folders of the clusters that it replaced then.
+        #[n(1)]
+        replaced: Vec<String>,
+    },
 }
 
 /// A snapshot in the bucket. Part 0 is its manifest, and the other parts are pieces of its files.
@@ -84,6 +104,14 @@ impl Catalog {
         segment >= self.unbroken_since && self.bases.iter().all(|base| base.segment < segment)
     }
 
+    /// The folders of the clusters that this one has replaced.
+    pub(super) fn replaced(&self) -> &[String] {
+        match &self.status {
+            Some(Status::Production { replaced, .. }) => replaced,
+            _ => &[],
+        }
+    }
+
     /// The base from which a restore to this time starts.
     pub(super) fn base_at(&self, time: LogTime) -> Option<Base> {
         self.bases.iter().rfind(|base| base.time <= time).copied()
@@ -107,8 +135,13 @@ mod tests {
             bases: vec![Base { segment: 5, id: 6, index: 7, time: LogTime(8), parts: 9 }],
             ancestors: vec!["a".into()],
             retention_seconds: Some(10),
+            status: None,
         };
-        let segment = Segment { catalog, entries: vec![vec![0xff_u8].into()] };
+        let mut segment = Segment { catalog, entries: vec![vec![0xff_u8].into()] };
         assert_eq!(types::hex(&encode(&segment)), "8288010203f604818505060708098161610a8141ff");
+        let replaced = vec!["b".into()];
+        segment.catalog.status = Some(Status::Production { since: LogTime(11), replaced });
+        let expected = "8289010203f604818505060708098161610a8201820b8161628141ff";
+        assert_eq!(types::hex(&encode(&segment)), expected);
     }
 }

@@ -12,6 +12,10 @@ pub(crate) struct BackupState {
     pub(crate) oldest_base: AtomicU64,
     /// This node leads, and its last base backup or expiry has failed.
     pub(crate) is_maintenance_failing: AtomicBool,
+    /// The cluster is a rehearsal, which uploads nothing.
+    pub(crate) is_rehearsal: AtomicBool,
+    /// While this node leads: the folders of copies at the backup's URL, which nobody deletes.
+    pub(crate) unexpiring_folders: parking_lot::Mutex<Vec<String>>,
     /// Held while a base backup keeps the files of a snapshot.
     pub(crate) uploading_base: tokio::sync::Mutex<()>,
 }

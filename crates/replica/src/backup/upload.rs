@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use ledger::query::{self, ClusterMode};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::backup::chain::{Chain, End};
@@ -22,6 +23,9 @@ const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Runs until it is aborted.
 pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
+    if cluster_mode(&core).await == ClusterMode::Rehearsal {
+        return core.backup.is_rehearsal.store(true, Ordering::Relaxed);
+    }
     loop {
         sleep(POLL_EVERY).await;
         let Some(term) = uploading_term(&core) else { continue };
@@ -38,6 +42,17 @@ pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
             () = maintain::run(&chain) => {}
         }
         core.backup.is_maintenance_failing.store(false, Ordering::Relaxed);
+        core.backup.unexpiring_folders.lock().clear();
+    }
+}
+
+/// Waits until this node's state has a cluster.
+async fn cluster_mode(core: &Core) -> ClusterMode {
+    loop {
+        if let Ok(Ok(Some(mode))) = core.state.with_view(|view, _| query::cluster_mode(view)) {
+            return mode;
+        }
+        sleep(POLL_EVERY).await;
     }
 }
 

@@ -13,7 +13,7 @@ use std::{fs, io};
 use cluster_keys::seal::UnsealError;
 use ledger::{
     BatchHeader, Command, CopyOf, Effect, Envelope, Fault, NewNode, Read, Reply, RestoreCluster,
-    query,
+    RestoreOptions, TreeFault, query,
 };
 use openraft::impls::leader_id_adv::LeaderId;
 use store::StoreError;
@@ -57,13 +57,15 @@ pub enum Source {
     Node(PathBuf),
 }
 
-/// Who restores the cluster, and why, for the audit tree.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Who restores the cluster, why, and how.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct RestoreReason {
     /// Who.
     pub by: String,
     /// Why.
     pub reason: String,
+    /// How.
+    pub options: RestoreOptions,
 }
 
 /// A restored cluster. Its node has not started yet.
@@ -150,6 +152,9 @@ pub enum RestoreError {
     /// The node was taken out of service.
     #[error("that node was out of service ({0}); restore from another one, or from a backup")]
     Untrusted(String),
+    /// The audit log does not match its signed head.
+    #[error(transparent)]
+    Audit(#[from] TreeFault),
     /// The state refused a command.
     #[error("cannot apply the restore to the state: {0}")]
     Apply(String),
@@ -193,7 +198,7 @@ pub async fn restore_from_bucket(
     words: &RestoreReason,
 ) -> Result<Restored, RestoreError> {
     let attempt = Attempt::begin(&config.data_dir)?;
-    let state = from.state(&config.data_dir, &config.master_key()).await?;
+    let (state, _) = from.state(&config.data_dir, &config.master_key()).await?;
     let restored = begun(config, state, CopyOf::Backup, words)?;
     attempt.finish().map(|()| restored)
 }
@@ -240,7 +245,7 @@ impl Drop for Attempt<'_> {
     }
 }
 
-fn begun(
+pub(super) fn begun(
     config: &Config,
     state: StateStore,
     copy_of: CopyOf,
@@ -273,6 +278,7 @@ fn begun(
         by: words.by.clone(),
         reason: words.reason.clone(),
         salt: Salt(salt),
+        options: Some(words.options.clone()),
     })))?;
     while writer.command(Command::DoubtAll)? == (Reply::Ticked { more: true }) {}
     let (last, in_doubt) = (writer.applied.log_id.ok_or(RestoreError::NoCluster)?, writer.in_doubt);

@@ -17,7 +17,7 @@ use replica::raft::NodeAddress;
 use replica::{Config, Replica};
 use store::state::StateStore;
 use types::codec::encode;
-use types::{AgentId, Digest, KeyId, NamespaceId, NodeId};
+use types::{AgentId, Digest, KeyId, LogTime, NamespaceId, NodeId, Salt};
 
 pub fn config(dir: &Path) -> Config {
     let address = NodeAddress {
@@ -66,6 +66,15 @@ pub fn bootstrap() -> Vec<u8> {
 pub fn change_cluster(number: u64, change: ChangeCluster) -> Vec<u8> {
     let key = (!matches!(change, ChangeCluster::Admit(_))).then_some(KeyId(1));
     envelope(number, key, Command::ChangeCluster(change))
+}
+
+/// Ends the freeze of a restored cluster.
+pub async fn take_over(replica: &Replica) {
+    let read = |view: &dyn ledger::Read, _| query::freezes(view, NamespaceId::DEFAULT, LogTime(0));
+    let freeze = replica.state().with_view(read).expect("view").expect("read")[0].id;
+    let command = ledger::Unfreeze { freeze, reason: None, salt: Salt([1; 32]), who: None };
+    let ended = propose(replica, envelope(freeze.0, Some(KeyId(1)), Command::Unfreeze(command)));
+    assert!(matches!(ended.await.reply, Reply::Unfreeze { ended: true, .. }));
 }
 
 /// A command whose reply is its own number, in the order of the log.

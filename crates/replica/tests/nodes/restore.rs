@@ -33,7 +33,11 @@ fn node(id: u64, dir: &Path) -> Config {
 }
 
 fn words() -> RestoreReason {
-    RestoreReason { by: "Ada".into(), reason: "the site burnt down".into() }
+    RestoreReason {
+        by: "Ada".into(),
+        reason: "the site burnt down".into(),
+        ..RestoreReason::default()
+    }
 }
 
 async fn started(config: Config) -> Arc<Replica> {

@@ -3,7 +3,7 @@
 //! Promise: `PUT` answers only once nothing that the freeze covers can start any more, and lists
 //! what is still running.
 
-use api::{OptionalReason, field};
+use api::field;
 use gate::{FreezeRequest, Freshness};
 use http::StatusCode;
 use ledger::{FreezeRow, Read, Refusal, Reply, Running, Vote, query};
@@ -14,6 +14,7 @@ use types::limits::{
 use types::{AgentId, FREEZE_SCOPES, FreezeId, FreezeScope, LogTime, NamespaceId, Role};
 
 use crate::access::permission::Permission;
+use crate::admin::take_over;
 use crate::operation::{Operation, READ, get, post, put};
 use crate::request::body::Json;
 use crate::request::call::Authed;
@@ -180,10 +181,13 @@ async fn one(call: Authed) -> Answered<api::Freeze> {
     .await
 }
 
-async fn unfreeze(call: Authed, body: Json<OptionalReason>) -> Answered<api::Freeze> {
+async fn unfreeze(call: Authed, body: Json<api::UnfreezeRequest>) -> Answered<api::Freeze> {
     let id = freeze_id(&call)?;
     let request_key = request_key(&call, &body.0)?;
-    let answer = call.app.gate.unfreeze(&call.caller, id, body.reason()?, request_key).await?;
+    let api::UnfreezeRequest { reason, even_if_old_cluster_runs } = body.read(&[])?;
+    take_over::check(&call, id, even_if_old_cluster_runs == Some(true)).await?;
+    let reason = reason.filter(|reason| !reason.is_empty());
+    let answer = call.app.gate.unfreeze(&call.caller, id, reason, request_key).await?;
     let Reply::Unfreeze { row, needed, ended } = answer.unwrapped().0 else {
         return Err(not_accepted(&answer));
     };

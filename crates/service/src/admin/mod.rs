@@ -15,3 +15,4 @@ pub(crate) mod setting_changes;
 pub(crate) mod setting_view;
 pub(crate) mod settings;
 pub(crate) mod sinks;
+pub(crate) mod take_over;

@@ -79,7 +79,11 @@ fn lose_all_nodes(sim: &mut Sim<'_>, clients: &Rc<Clients>) -> Result<(), String
 
 async fn restore_and_serve(clients: Rc<Clients>) -> turmoil::Result {
     let config = clients.cluster.config(RESTORED_NODE).await;
-    let reason = RestoreReason { by: "operator".into(), reason: "all nodes were lost".into() };
+    let reason = RestoreReason {
+        by: "operator".into(),
+        reason: "all nodes were lost".into(),
+        ..RestoreReason::default()
+    };
     restore_from_bucket(&config, &clients.backup().source(None), &reason).await?;
     // A simulated log stays locked until its task has ended.
     tokio::time::sleep(Duration::from_millis(100)).await;

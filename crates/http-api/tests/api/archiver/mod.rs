@@ -25,6 +25,7 @@ pub(crate) async fn restore_cluster(api: &TestApi, cluster_id: &str) {
         by: "Ada".into(),
         reason: "a drill".into(),
         salt: Salt([0; 32]),
+        options: None,
     };
     command(api, Command::RestoreCluster(Box::new(restore))).await;
 }

@@ -1,5 +1,6 @@
 //! Continuous backup to a directory: uploads under faults, expiry, damage, and restores.
 
+mod histories;
 mod site;
 
 use std::fs;
@@ -7,16 +8,14 @@ use std::path::Path;
 
 use cluster_keys::seal::DataKey;
 use cluster_log::{Log as _, Status};
-use replica::{BackupError, BucketSource, CheckedBackup, Config, Replica, check_backup};
+use replica::{BackupError, Config, Replica};
 use types::{LogIndex, LogTime};
 
 use self::site::{
     AT_ONCE, NEVER, Site, Uploads, backed_up, files, is_complete_after, start, stop, until,
 };
 use crate::common::cluster::{Cluster, is_voter};
-use crate::common::{
-    bootstrap, create_large_namespace, create_namespace, propose, sign_head, tick,
-};
+use crate::common::{bootstrap, create_large_namespace, create_namespace, propose, tick};
 
 fn flip_a_bit(path: &Path) {
     let mut bytes = fs::read(path).unwrap();
@@ -38,31 +37,6 @@ async fn add_base(site: &mut Site) {
     until("another base is complete", || manifests() >= bases + 2).await;
     stop(replica).await;
     site.settings.base_every = NEVER;
-}
-
-/// Runs a restored node with the shortest retention, checks the bucket, and removes the node's
-/// backup.
-async fn rehearse(site: &Site, node: u64, cluster_id: &str) -> Result<CheckedBackup, BackupError> {
-    let mut config = site.config(node);
-    let settings = config.backup.as_mut().unwrap();
-    (settings.retention, settings.base_every) = (AT_ONCE, AT_ONCE);
-    let rehearsal = start(config).await;
-    backed_up(&rehearsal).await;
-    let first = site.objects(cluster_id);
-    until("it has swept twice", || first.iter().all(|path| !path.exists())).await;
-    stop(rehearsal).await;
-    let checked = site.check().await;
-    let remove = |kind: &str| {
-        let mut objects = site.objects(&format!("/{kind}/"));
-        objects.retain(|path| path.to_string_lossy().contains(cluster_id));
-        objects.iter().for_each(|path| fs::remove_file(path).unwrap());
-    };
-    remove("log");
-    remove("head");
-    // Even the remains of a newer backup keep an older one from being chosen silently.
-    assert!(matches!(site.check().await, Err(BackupError::SeveralClusters(_))));
-    remove("base");
-    checked
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -98,21 +72,6 @@ async fn archive_learns_the_oldest_base_and_nothing_before_there_is_one() {
     backed_up(&replica).await;
     assert!((first.index..later.index).contains(&replica.oldest_backup().unwrap()));
     stop(replica).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn backup_of_a_silent_cluster_keeps_its_own_retention() {
-    let site = Site::new();
-    let old = site.create(1).await;
-    sign_head(&old).await;
-    let folder = site.assert_has(&old).await.folder;
-    stop(old).await;
-    rehearse(&site, 4, &site.restore(4, None).await.unwrap().cluster_id).await.unwrap();
-    assert_eq!(site.check().await.unwrap().folder, folder);
-
-    let source = BucketSource { cluster: Some("unknown".into()), ..site.source() };
-    let found = check_backup(&source, &site.key, tempfile::tempdir().unwrap().path()).await;
-    assert!(matches!(found, Err(BackupError::UnknownCluster(all)) if all[0].folder == folder));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -272,45 +231,6 @@ async fn base_expires_only_when_a_newer_one_is_intact() {
     until("the old objects are deleted", || old.iter().all(|path| !path.exists())).await;
     assert_eq!(site.assert_has(&replica).await.bases, 1);
     stop(replica).await;
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn restored_cluster_replaces_its_ancestor_but_no_other_cluster() {
-    let mut site = Site::new();
-    site.settings.retention = AT_ONCE;
-    let old = site.create(1).await;
-    sign_head(&old).await;
-    let old_folder = site.assert_has(&old).await.folder;
-
-    // A rehearsal: the old cluster writes again after the restore.
-    let rehearsal_id = site.restore(4, None).await.unwrap().cluster_id;
-    propose(&old, create_namespace(2)).await;
-    backed_up(&old).await;
-    let checked = rehearse(&site, 4, &rehearsal_id).await;
-    assert!(matches!(checked, Err(BackupError::SeveralClusters(_))));
-    let source = BucketSource { cluster: Some(old_folder.clone()), ..site.source() };
-    check_backup(&source, &site.key, tempfile::tempdir().unwrap().path()).await.unwrap();
-
-    let before_loss = old.leader_time();
-    stop(old).await;
-    site.settings.retention = NEVER;
-    let restored = site.restore(5, None).await.unwrap();
-    let new = start(site.config(5)).await;
-    propose(&new, create_namespace(3)).await;
-    site.assert_has(&new).await;
-    let sibling = site.restore(6, before_loss).await.unwrap();
-    assert_eq!(sibling.old_cluster_id, restored.old_cluster_id);
-    propose(&new, create_namespace(4)).await;
-    backed_up(&new).await;
-    rehearse(&site, 6, &sibling.cluster_id).await.unwrap_err();
-    assert!(!site.objects(&old_folder).is_empty());
-    stop(new).await;
-
-    site.settings.retention = AT_ONCE;
-    let new = start(site.config(5)).await;
-    until("the ancestor's backup expires", || site.objects(&old_folder).is_empty()).await;
-    site.assert_has(&new).await;
-    stop(new).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use futures::stream::BoxStream;
+use ledger::RestoreOptions;
 use replica::{
     BackupError, BackupSettings, Begin, BucketSource, CheckedBackup, Config, Replica, RestoreError,
     RestoreReason, Restored, check_backup, restore_from_bucket,
@@ -96,9 +97,20 @@ impl Site {
         node: u64,
         at: Option<LogTime>,
     ) -> Result<Restored, BackupError> {
+        self.restore_as(node, BucketSource { at, ..self.source() }, false).await
+    }
+
+    pub(super) async fn restore_as(
+        &self,
+        node: u64,
+        source: BucketSource<'_>,
+        is_rehearsal: bool,
+    ) -> Result<Restored, BackupError> {
         let config = Config { begin: Begin::Resume, ..self.config(node) };
-        let words = RestoreReason { by: "Ada".into(), reason: "the site burnt down".into() };
-        match restore_from_bucket(&config, &BucketSource { at, ..self.source() }, &words).await {
+        let options = RestoreOptions { is_rehearsal, backup_url: None };
+        let words =
+            RestoreReason { by: "Ada".into(), reason: "the site burnt down".into(), options };
+        match restore_from_bucket(&config, &source, &words).await {
             Err(RestoreError::Bucket(error)) => Err(error),
             other => Ok(other.unwrap()),
         }

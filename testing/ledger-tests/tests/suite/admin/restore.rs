@@ -28,6 +28,7 @@ pub(crate) fn command(node: u64) -> RestoreCluster {
         by: "Ada".into(),
         reason: "the site burnt down".into(),
         salt: Salt([5; 32]),
+        options: None,
     }
 }
 

@@ -175,6 +175,7 @@ const NAMES: [(&str, Named); 17] = [
             by: "Ada".into(),
             reason: "the site burnt down".into(),
             salt: Salt([5; 32]),
+options: None,
         }))
     }),
     ("namespace", |_, name| {

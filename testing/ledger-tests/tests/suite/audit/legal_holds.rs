@@ -218,6 +218,7 @@ fn a_restored_cluster_erases_nothing_until_holds_can_be_placed_again() {
         by: "Ada".into(),
         reason: "the site burnt down".into(),
         salt: Salt([5; 32]),
+        options: None,
     };
     assert_eq!(scene.node.send(None, Command::RestoreCluster(Box::new(begin))), Reply::Done);
     scene.node.pass(PRUNING_REST_MS - 1);

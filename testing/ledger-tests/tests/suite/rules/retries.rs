@@ -100,6 +100,7 @@ fn restore(scene: &mut Scene) {
         by: "Ada".into(),
         reason: "the site burnt down".into(),
         salt: Salt([5; 32]),
+        options: None,
     };
     scene.node.proposer = NodeId(4);
     assert_eq!(scene.node.send(None, Command::RestoreCluster(command.into())), Reply::Done);
