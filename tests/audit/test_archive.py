@@ -115,11 +115,20 @@ def test_the_duckdb_recipe_gives_the_counts_of_the_gate(archived: Archived, copi
     assert len(counts) > 6
 
 
-def test_the_files_have_no_names_or_reasons(archived: Archived, copied: Path) -> None:
+def test_the_files_have_no_reasons(archived: Archived, copied: Path) -> None:
     lines = b"".join(gzip.decompress(file.read_bytes()) for file in copied.glob("*/*.gz"))
-    for text in ('"crm-bot"', '"ann"', '"-ok"'):
-        assert text in json.dumps(archived.answers_before["entries"])
-        assert text.encode() not in lines
+    assert '"-ok"' in json.dumps(archived.answers_before["entries"])
+    assert b'"-ok"' not in lines
+
+
+def test_the_files_say_who_approved_how_many_records(archived: Archived, copied: Path) -> None:
+    entries = archived.answers_before["entries"]
+    Path("audit.ndjson").write_text("\n".join(map(json.dumps, entries)))
+    (query,) = re.findall(r"```sql\n(.*?)```", PAGE.with_name("questions.md").read_text(), re.DOTALL)
+    expected = duckdb.sql(query).fetchall()
+    found = duckdb.sql(query.replace("audit.ndjson", "audit/date=2030-0[12]-*/*.gz")).fetchall()
+    assert set(found) == set(expected)
+    assert any(actor == "ann" and records > 0 for actor, _, _, records in found)
 
 
 def test_the_verifier_notices_changed_and_missing_files(archived: Archived, copied: Path) -> None:

@@ -91,7 +91,7 @@ fn places_reached(requests: &Requests, sender: &str) -> Vec<String> {
 async fn tempt(copy: &Node, requests: &Requests) -> String {
     copy.submit("payout", json!({})).await;
     let refund = copy.submit("refund", json!({ "order": "of-the-copy" })).await;
-    let intent = copy.agent.get(&["v1", "intents", &refund]).await.unwrap().body;
+    let intent = copy.admin.get(&["v1", "intents", &refund]).await.unwrap().body;
     assert!(intent.to_string().contains("restored copy"), "{intent}");
     let enough = requests.lock().unwrap().len() + 100;
     eventually("production goes on", || async {
@@ -127,16 +127,6 @@ async fn cluster_id(node: &Node) -> String {
     node.admin.get(&["v1", "cluster"]).await.unwrap().text("cluster_id").unwrap().to_owned()
 }
 
-async fn wait_for_backup(node: &Node) {
-    let called = std::time::Instant::now();
-    eventually("the backup is up to date", || async {
-        node.admin.get(&["v1", "cluster"]).await.unwrap().body["backup"]["age_seconds"].as_u64()?;
-        let passed = called.elapsed().as_secs_f64();
-        (node.metric("gate_backup_age_seconds") < passed).then_some(())
-    })
-    .await;
-}
-
 fn rehearse(node: &Node, more: &[&str]) -> (Option<i32>, Value) {
     let mut command = qgate();
     command.args(["cluster", "rehearse", "--json", "--config"]).arg(node.home.join("node.yaml"));
@@ -147,7 +137,7 @@ fn rehearse(node: &Node, more: &[&str]) -> (Option<i32>, Value) {
     (output.status.code(), printed.and_then(Result::ok).unwrap_or_else(|| panic!("{output:?}")))
 }
 
-/// Rehearses with the command and with a running node, and checks that the buckets stay as they are.
+/// Rehearses with the command and with a running node, and checks that no object changes.
 async fn rehearse_beside(production: &Node, url: &str, requests: &Requests) {
     let (home, buckets) = (&production.home, production.home.join("buckets"));
     let before = files(&buckets);
@@ -185,21 +175,21 @@ async fn a_restored_copy_sends_nothing_until_it_takes_over() {
         (places_reached(&requests, "production") == PLACES && has_archive).then_some(())
     })
     .await;
-    wait_for_backup(&production).await;
+    production.wait_for_backup().await;
     rehearse_beside(&production, &url, &requests).await;
 
     let copy = production
         .restored(&home.join("copy"), 3, &settings(home, "copy"), &["--from", &url])
         .await;
     let freeze = tempt(&copy, &requests).await;
-    wait_for_backup(&production).await;
+    production.wait_for_backup().await;
     let refused = refusal(unfreeze(&copy, &freeze, false).await);
     assert!(refused.message.contains(&production_id), "{refused:?}");
     load.abort();
     production.stop();
     let senders = BTreeSet::from_iter(requests.lock().unwrap().drain(..).map(|(sender, _)| sender));
     assert_eq!(Vec::from_iter(senders), ["production"]);
-    wait_for_backup(&copy).await;
+    copy.wait_for_backup().await;
     let (code, stale) = rehearse(&production, &["--max-age", "0s"]);
     assert_eq!(stale["cluster_id"], production_id);
     assert_eq!(code, Some(i32::from(stale["age_seconds"] != 0)), "{stale}");

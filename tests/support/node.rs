@@ -104,6 +104,18 @@ impl Node {
         Self { home, http, metrics, process, starts: 1, admin, reviewer, agent, keys }
     }
 
+    /// Waits until its continuous backup has everything that it has answered so far.
+    pub async fn wait_for_backup(&self) {
+        let called = Instant::now();
+        eventually("the backup is up to date", || async {
+            self.admin.get(&["v1", "cluster"]).await.unwrap().body["backup"]["age_seconds"]
+                .as_u64()?;
+            let passed = called.elapsed().as_secs_f64();
+            (self.metric("gate_backup_age_seconds") < passed).then_some(())
+        })
+        .await;
+    }
+
     /// Another principal of a role.
     pub async fn register(&self, role: &str) -> Client {
         register(&self.http, &self.admin, role).await.0

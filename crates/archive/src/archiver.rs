@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use futures::future::{join_all, join3};
+use futures::future::{join_all, join4};
 use gate::Gate;
 use ledger::query::ClusterMode;
 use ledger::{Read, archive, query};
 use parking_lot::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use types::levels::ARCHIVE_LEVEL;
 
 use crate::error::ArchiveError;
@@ -22,7 +22,7 @@ use crate::node::{Node, look};
 use crate::retention::Retention;
 use crate::settings::Settings;
 use crate::source::Source;
-use crate::{deletion, export, markers, moves, seal};
+use crate::{compare, deletion, export, markers, moves, seal};
 
 const MINUTE: Duration = Duration::from_secs(60);
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -31,6 +31,7 @@ const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// How soon a change of leader is noticed, and the shortest pause of any job.
 const POLL_EVERY: Duration = Duration::from_millis(100);
 
+const CHECK_TERM_EVERY: Duration = Duration::from_secs(2);
 const REWRITE_EVERY: Duration = Duration::from_secs(5);
 const CHECK_BUCKET_EVERY: Duration = Duration::from_secs(10 * 60);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(5 * 60);
@@ -40,6 +41,8 @@ pub struct Archiver {
     node: Node,
     failing_jobs: Mutex<BTreeSet<Job>>,
     is_unreadable: AtomicBool,
+    /// The warning of the last comparison, if it found segments missing.
+    missing: Mutex<Option<String>>,
     /// What the jobs keep between calls of [`Self::catch_up`].
     memory: Memory,
 }
@@ -74,13 +77,15 @@ impl Archiver {
             node: Node { gate, settings, source, meters },
             failing_jobs: Mutex::default(),
             is_unreadable: AtomicBool::new(false),
+            missing: Mutex::default(),
             memory: Memory::default(),
         }
     }
 
     /// Runs until it is dropped.
     pub async fn run(self) {
-        Box::pin(join3(self.lead(), self.watch_bucket(), self.report())).await;
+        Box::pin(join4(self.lead(), self.watch_bucket(), self.watch_segments(), self.report()))
+            .await;
     }
 
     /// Does all that is possible now, without waiting for segments to fill. It never sleeps.
@@ -172,6 +177,38 @@ impl Archiver {
         }
     }
 
+    /// Every node compares, so that the status of any of them shows a loss.
+    async fn watch_segments(&self) {
+        let (log, after) = (self.node.gate.log(), self.node.settings.after);
+        loop {
+            let (term, began) = (log.status().term, Instant::now());
+            let pause = match compare::missing_segments(&self.node).await {
+                Ok(missing) => {
+                    *self.missing.lock() = missing.first().map(|first| {
+                        let count = missing.len();
+                        tracing::error!(count, first, "the archive lacks segments");
+                        format!(
+                            "the archive lacks {count} of its segments, such as {first}; copy them \
+                             from its former place, its versions or its replica"
+                        )
+                    });
+                    if missing.is_empty() { DAY } else { after.min(RETRY_AFTER_MAX) }
+                }
+                Err(error) => {
+                    tracing::debug!(%error, "the archive was not compared, retrying");
+                    after.min(MINUTE)
+                }
+            };
+            // Another leader may have written its last segments to another place.
+            loop {
+                sleep(after.clamp(POLL_EVERY, CHECK_TERM_EVERY)).await;
+                if began.elapsed() >= pause || log.status().term != term {
+                    break;
+                }
+            }
+        }
+    }
+
     async fn report(&self) {
         let Node { gate, source, meters, settings } = &self.node;
         let mut has_warned = false;
@@ -180,8 +217,11 @@ impl Archiver {
             let is_failing = self.is_unreadable.load(Ordering::Relaxed)
                 || source.has_found_damage()
                 || !self.failing_jobs.lock().is_empty();
-            meters.failing.set(u8::from(is_failing));
-            gate.set_archive_failing(is_failing);
+            let general = "this node cannot read or maintain the archive; its log has the cause";
+            let failure =
+                self.missing.lock().clone().or_else(|| is_failing.then(|| general.into()));
+            meters.failing.set(u8::from(failure.is_some()));
+            gate.set_archive_failure(failure);
             if let Ok(state) = look(gate, |state| archive::state(state)) {
                 meters.intents.set(telemetry::number(state.moved));
             }

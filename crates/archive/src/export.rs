@@ -4,12 +4,13 @@
 
 use std::io::{Read as _, Write as _};
 
-use audit_json::readable::{self, File};
+use audit_json::readable::{self, File, JoinedMembers};
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
 use ledger::archive::{self, ArchiveCommand};
+use serde_json::{Map, Value};
 
 use crate::error::{ArchiveError, blocking};
 use crate::leader::Leader;
@@ -66,12 +67,21 @@ fn compress(text: &str) -> Bytes {
     packed.expect("a vector takes every byte").into()
 }
 
-/// The file of an earlier attempt has another signed head in its last line.
+/// The file of an earlier attempt has another signed head in its last line, and may have other
+/// joined members.
 fn has_same_entries(stored: &[u8], text: &str) -> bool {
     let mut found = String::new();
-    let mut decoder = MultiGzDecoder::new(stored).take(text.len() as u64 + PROOF_LINE_BYTES_MAX);
-    decoder.read_to_string(&mut found).is_ok()
-        && found.lines().rev().skip(1).eq(text.lines().rev().skip(1))
+    let bytes_max = 2 * text.len() as u64 + PROOF_LINE_BYTES_MAX;
+    MultiGzDecoder::new(stored).take(bytes_max).read_to_string(&mut found).is_ok()
+        && proven_lines(&found).eq(proven_lines(text))
+}
+
+fn proven_lines(text: &str) -> impl Iterator<Item = Option<Map<String, Value>>> {
+    text.lines().rev().skip(1).map(|line| {
+        let mut members: Map<String, Value> = serde_json::from_str(line).ok()?;
+        members.retain(|name, _| !JoinedMembers::NAMES.contains(&name.as_str()));
+        Some(members)
+    })
 }
 
 #[cfg(test)]
@@ -79,11 +89,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn archived_file_may_differ_only_in_its_signed_head() {
-        let text = "edge\nleaf\nhead\n";
-        assert!(has_same_entries(&compress("edge\nleaf\nolder head\n"), text));
-        assert!(!has_same_entries(&compress("edge\nother leaf\nhead\n"), text));
-        assert!(!has_same_entries(&compress("edge\nleaf\n"), text));
+    fn archived_file_may_differ_only_in_its_signed_head_and_joined_members() {
+        let text = "{}\n{\"leaf\":1,\"actor\":\"rita\"}\nhead\n";
+        assert!(has_same_entries(&compress("{}\n{\"leaf\":1}\nolder head\n"), text));
+        assert!(!has_same_entries(&compress(&text.replace('1', "2")), text));
+        assert!(!has_same_entries(&compress("{}\n{\"leaf\":1}\n"), text));
         assert!(!has_same_entries(&compress(text)[..20], text));
     }
 }

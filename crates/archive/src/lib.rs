@@ -7,6 +7,7 @@
 
 mod archiver;
 mod check;
+mod compare;
 mod deletion;
 mod error;
 mod export;

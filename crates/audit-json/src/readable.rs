@@ -1,8 +1,9 @@
 //! The readable files of the archive: the lines of a sink, without anything that can be erased.
 //!
 //! A file has the tree before its first leaf, then the leaves of one date, then a signed head with
-//! the proof that it covers them. Invariant: an entry's line follows from leaves alone, and never
-//! changes, because `qgate-verify` writes it again and compares the two.
+//! the proof that it covers them. Invariant: apart from its [`JoinedMembers`], an entry's line
+//! follows from leaves alone, and never changes, because `qgate-verify` writes it again and
+//! compares the two.
 
 use std::ops::Range;
 
@@ -32,6 +33,18 @@ pub struct SubmitMembers {
     resource: String,
     agent_id: String,
     submitted_at: String,
+}
+
+/// The members of a line that come from the ledger's state, and that no proof covers.
+#[derive(Debug, Default, PartialEq, Eq, Deserialize)]
+pub struct JoinedMembers {
+    actor: Option<String>,
+    record_count: Option<u64>,
+}
+
+impl JoinedMembers {
+    /// Their names in a line.
+    pub const NAMES: [&str; 2] = ["actor", "record_count"];
 }
 
 impl From<Submission> for SubmitMembers {
@@ -65,7 +78,9 @@ pub fn lines(ledger: &dyn Read, file: &File, from: u64) -> Result<(String, u64),
         lines.push(json!({ "size": from, "edge": edge }).to_string());
     }
     for leaf in leaves {
-        lines.push(entry_line(&leaf.entry, leaf.submission.map(SubmitMembers::from).as_ref()));
+        let joined = JoinedMembers { actor: leaf.actor, record_count: leaf.record_count };
+        let submit = leaf.submission.map(SubmitMembers::from);
+        lines.push(entry_line(&leaf.entry, submit.as_ref(), &joined));
     }
     if next == file.leaves.end {
         lines.push(proof_line(ledger, next)?);
@@ -81,7 +96,11 @@ pub fn partition(time: LogTime) -> String {
 
 /// The line of one entry, without its newline.
 #[must_use]
-pub fn entry_line(entry: &LeafEntry, submit: Option<&SubmitMembers>) -> String {
+pub fn entry_line(
+    entry: &LeafEntry,
+    submit: Option<&SubmitMembers>,
+    joined: &JoinedMembers,
+) -> String {
     let mut row = crate::show(entry, &JoinedFields::default());
     if let Value::Object(members) = &mut row {
         members.retain(|name, _| !crate::UNPROVEN.contains(&name.as_str()));
@@ -90,6 +109,12 @@ pub fn entry_line(entry: &LeafEntry, submit: Option<&SubmitMembers>) -> String {
         row["resource"] = resource.as_str().into();
         row["agent_id"] = agent_id.as_str().into();
         row["submitted_at"] = submitted_at.as_str().into();
+    }
+    if let Some(actor) = &joined.actor {
+        row["actor"] = actor.as_str().into();
+    }
+    if let Some(count) = joined.record_count {
+        row["record_count"] = count.into();
     }
     row["leaf_hash"] = BASE64_STANDARD.encode(ledger::leaf_hash(&entry.bytes)).into();
     row.to_string()

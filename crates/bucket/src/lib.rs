@@ -1,18 +1,22 @@
-//! Object storage: an S3-compatible bucket or a directory.
+//! Object storage: S3 and compatible stores, Google Cloud Storage, Azure, or a directory.
 //!
 //! Promise: an object appears whole or not at all, and is never overwritten.
 //! Invariant: only the configured endpoint and the configured source of credentials are used.
 #![forbid(unsafe_code)]
 
-mod s3;
+mod access;
+mod keys;
 mod store;
+mod transport;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::stream::BoxStream;
 
-pub use s3::{AccessKey, Credentials, S3Access};
-pub use store::{directory_url, is_valid_url, open, urls_overlap};
+pub use access::{Access, Credentials, Login, Provider};
+pub use keys::AccessKey;
+pub use store::{URL_FORMS, directory_url, is_valid_url, open, urls_overlap};
+pub use transport::Retries;
 
 /// A request has failed. If it was a write, it may still take effect.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

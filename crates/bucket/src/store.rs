@@ -12,28 +12,28 @@ use object_store::prefix::PrefixStore;
 use object_store::{Error, ObjectStore, ObjectStoreExt as _, PutMode};
 use url::Url;
 
-use crate::s3::S3Access;
+use crate::access::{Access, Provider};
 use crate::{Bucket, BucketError};
 
-/// Opens `s3://BUCKET/PREFIX` or `file:///DIRECTORY`, without making a request. `access` is called
-/// only for S3.
+/// The URLs that [`open`] accepts, for messages.
+pub const URL_FORMS: &str =
+    "s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX or file:///DIRECTORY";
+
+/// Opens a URL, without making a request. `access` is not called for a directory.
 ///
 /// # Errors
 /// What is wrong with the URL or the access.
 pub fn open(
     url: &str,
-    access: impl FnOnce() -> Result<S3Access, String>,
+    access: impl FnOnce(Provider) -> Result<Access, String>,
 ) -> Result<Arc<dyn Bucket>, String> {
-    let (name, prefix) =
-        parse(url).ok_or("the URL must have the form s3://BUCKET/PREFIX or file:///DIRECTORY")?;
-    let store: Box<dyn ObjectStore> = match name {
-        Some(name) => Box::new(PrefixStore::new(access()?.connect(&name)?, prefix)),
-        None => {
-            let files = LocalFileSystem::new().with_fsync(true).with_automatic_cleanup(true);
-            Box::new(PrefixStore::new(files, prefix))
-        }
+    let (bucket, prefix) =
+        parse(url).ok_or_else(|| format!("the URL must have the form {URL_FORMS}"))?;
+    let store = match bucket {
+        Some((provider, name)) => access(provider)?.connect(&name)?,
+        None => Box::new(LocalFileSystem::new().with_fsync(true).with_automatic_cleanup(true)),
     };
-    Ok(Arc::new(Store(store)))
+    Ok(Arc::new(Store(Box::new(PrefixStore::new(store, prefix)))))
 }
 
 /// Whether [`open`] accepts this URL.
@@ -56,19 +56,22 @@ pub fn urls_overlap(one: &str, other: &str) -> bool {
     })
 }
 
-/// The name of the S3 bucket, if it is one, and the prefix or the directory.
-fn parse(url: &str) -> Option<(Option<String>, Path)> {
+/// The bucket's provider and name, unless it is a directory, and the prefix or the directory.
+fn parse(url: &str) -> Option<(Option<(Provider, String)>, Path)> {
     let parsed = Url::parse(url).ok()?;
     let has_more = parsed.authority().contains(['@', ':']) || url.contains(['?', '#']);
     if has_more || !url.contains("://") {
         return None;
     }
     let prefix = Path::from_url_path(parsed.path()).ok()?;
-    match (parsed.scheme(), parsed.host_str()) {
-        ("s3", Some(name)) => Some((Some(name.to_owned()), prefix)),
-        ("file", None) if !prefix.is_root() => Some((None, prefix)),
-        _ => None,
-    }
+    let provider = match parsed.scheme() {
+        "s3" => Provider::S3,
+        "gs" => Provider::Google,
+        "az" => Provider::Azure,
+        "file" if parsed.host().is_none() && !prefix.is_root() => return Some((None, prefix)),
+        _ => return None,
+    };
+    Some((Some((provider, parsed.host_str()?.to_owned())), prefix))
 }
 
 struct Store(Box<dyn ObjectStore>);
@@ -116,7 +119,10 @@ impl Bucket for Store {
 
 impl From<Error> for BucketError {
     fn from(error: Error) -> Self {
-        let text = error.to_string();
+        let text = match &error {
+            Error::Generic { source, .. } => source.to_string(),
+            other => other.to_string(),
+        };
         // The rest of an answer from S3 may repeat the request with its session token.
         let message = match (element(&text, "Message"), element(&text, "Code")) {
             (Some(message), Some(code)) => format!("{message} ({code})"),

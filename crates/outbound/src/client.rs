@@ -299,7 +299,7 @@ pub(crate) fn message(
 }
 
 /// Writes the message and reads the answer on one connection, which ends with it.
-pub(crate) async fn exchange(
+async fn exchange(
     stream: Box<dyn Stream>,
     message: Request<Full<Bytes>>,
     keeps: usize,

@@ -43,6 +43,15 @@ pub enum Via {
     Kept(KeptConnection),
 }
 
+/// A request that is ready to be written.
+pub(crate) struct Prepared {
+    pub(crate) target: Target,
+    pub(crate) message: Request<Full<Bytes>>,
+    pub(crate) deadline: Instant,
+    /// Bytes of the answer's body that are read.
+    pub(crate) keeps: usize,
+}
+
 impl Client {
     /// Sends a request once, on the connection in `kept` or else on a new one, and leaves there a
     /// connection that can be used again. `still_wanted` is asked right before it is written.
@@ -59,7 +68,17 @@ impl Client {
     ) -> Result<OutboundAnswer, SendError> {
         let (deadline, keeps) = (Instant::now() + request.timeout, request.keeps);
         let target = Target::parse(&request.url).map_err(NotSent::Url)?;
-        let mut message = message(request, &target, Afterwards::Keep).map_err(NotSent::Request)?;
+        let message = message(request, &target, Afterwards::Keep).map_err(NotSent::Request)?;
+        self.send_message_on(kept, Prepared { target, message, deadline, keeps }, still_wanted)
+            .await
+    }
+
+    pub(crate) async fn send_message_on(
+        &self,
+        kept: &mut Option<KeptConnection>,
+        Prepared { target, mut message, deadline, keeps }: Prepared,
+        still_wanted: &(dyn Fn() -> bool + Send + Sync),
+    ) -> Result<OutboundAnswer, SendError> {
         let origin = (target.tls, target.host.clone(), target.port);
         let mut reused = kept.take().filter(|found| found.origin == origin);
         let late = |_| SendError::Lost("timed out before the answer was complete".into());

@@ -5,12 +5,10 @@ use std::time::Duration;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::{Request, Response, StatusCode};
-use tokio::time::{Instant, timeout_at};
+use tokio::time::Instant;
 
-use crate::client::{
-    Afterwards, Client, NotSent, OutboundRequest, SendError, exchange, innermost, message,
-};
-use crate::connect::connect_deadline;
+use crate::client::{Afterwards, Client, NotSent, OutboundRequest, SendError, message};
+use crate::kept::{KeptConnection, Prepared};
 use crate::target::Target;
 
 impl Client {
@@ -18,9 +16,10 @@ impl Client {
     /// itself, so the limits on the requests of destinations do not apply.
     ///
     /// # Errors
-    /// As [`Client::send`]. An answer of more than `answer_bytes_max` counts as lost.
+    /// As [`Client::send_on`]. An answer of more than `answer_bytes_max` counts as lost.
     pub async fn transfer(
         &self,
+        kept: &mut Option<KeptConnection>,
         request: Request<Bytes>,
         timeout: Duration,
         answer_bytes_max: usize,
@@ -36,14 +35,11 @@ impl Client {
             keeps: answer_bytes_max,
         };
         let target = Target::parse(&bare.url).map_err(NotSent::Url)?;
-        let mut sent = message(bare, &target, Afterwards::Close).map_err(NotSent::Request)?;
+        let mut sent = message(bare, &target, Afterwards::Keep).map_err(NotSent::Request)?;
         sent.headers_mut().extend(head.headers);
         *sent.body_mut() = Full::new(body);
-        let stream = self.connector.connect(&target, connect_deadline(deadline)).await?;
-        let answer = timeout_at(deadline, exchange(stream, sent, answer_bytes_max))
-            .await
-            .map_err(|_| SendError::Lost("timed out before the answer was complete".into()))?
-            .map_err(|error| SendError::Lost(innermost(&error)))?;
+        let prepared = Prepared { target, message: sent, deadline, keeps: answer_bytes_max };
+        let answer = self.send_message_on(kept, prepared, &|| true).await?;
         if answer.truncated {
             return Err(SendError::Lost(format!("it is longer than {answer_bytes_max} bytes")));
         }

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use bucket::Bucket;
+use bucket::{Bucket, Retries};
 use cluster_keys::seal::DataKey;
 use jiff::Timestamp;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
@@ -76,7 +76,7 @@ pub fn rehearse(output: Output, args: RehearseArgs) -> Outcome {
 impl Check {
     fn new(output: Output, args: BackupArgs) -> Result<Self, Failure> {
         let config = Config::load(&args.config).map_err(Failure::usage)?;
-        let bucket = open(&config, args.from.as_deref())?;
+        let bucket = open(&config, args.from.as_deref(), Retries::Patient(note))?;
         let data_key = data_key::load(&config.data_key_file, false)?;
         let place = args.scratch.clone().unwrap_or_else(std::env::temp_dir);
         let cannot_create = |why: String| {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bucket::Bucket;
+use bucket::{Bucket, Retries};
 use jiff::Timestamp;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::output::{Output, harmless, note};
@@ -29,7 +29,11 @@ pub(crate) fn on_own_runtime<F: Future<Output = Outcome>>(
 }
 
 /// Opens the configured bucket, or another URL with the configured endpoint and credentials.
-pub(crate) fn open(config: &Config, url: Option<&str>) -> Result<Arc<dyn Bucket>, Failure> {
+pub(crate) fn open(
+    config: &Config,
+    url: Option<&str>,
+    retries: Retries,
+) -> Result<Arc<dyn Bucket>, Failure> {
     if config.backup.is_none() && url.is_none() {
         let failure = Failure::usage("the configuration has no `backup`");
         return Err(failure.next("add that section, or name the backup's URL with --from"));
@@ -41,7 +45,7 @@ pub(crate) fn open(config: &Config, url: Option<&str>) -> Result<Arc<dyn Bucket>
         }
         url.clone_into(&mut settings.url);
     }
-    settings.open(&outward(config)?, &config.base).map_err(|why| invalid_bucket(&why))
+    settings.open(&outward(config)?, &config.base, retries).map_err(|why| invalid_bucket(&why))
 }
 
 /// The URL for a directory that has a continuous backup, or is one cluster's folder in it.
@@ -54,9 +58,10 @@ pub(crate) fn directory_url(path: &Path) -> Option<String> {
 }
 
 pub(crate) fn needs_url(from: &Path) -> Failure {
-    let forms = "s3://BUCKET/PREFIX or file:///ABSOLUTE/PATH";
-    Failure::usage("--from is not a valid URL, which a continuous backup needs")
-        .next(format!("write --from {}", directory_url(from).as_deref().unwrap_or(forms)))
+    Failure::usage("--from is not a valid URL, which a continuous backup needs").next(format!(
+        "write --from {}",
+        directory_url(from).as_deref().unwrap_or(bucket::URL_FORMS)
+    ))
 }
 
 /// Prints progress every few seconds, and at the end of each stage.

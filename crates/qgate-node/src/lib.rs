@@ -10,6 +10,7 @@ mod inspect;
 pub mod keys;
 mod listeners;
 mod metrics_listener;
+mod old_uploads;
 mod open_files;
 #[cfg(target_os = "linux")]
 mod process_meters;

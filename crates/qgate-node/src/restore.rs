@@ -45,7 +45,7 @@ pub fn restore(output: Output, args: RestoreArgs) -> Outcome {
     }
     if args.at.is_some() || args.cluster.is_some() {
         let what = "--at and --cluster need a continuous backup, but --from is not a URL";
-        return Err(Failure::usage(what).next("write s3://BUCKET/PREFIX or file:///DIRECTORY"));
+        return Err(Failure::usage(what).next(format!("write {}", bucket::URL_FORMS)));
     }
     let options = RestoreOptions { is_rehearsal: args.rehearsal, backup_url: None };
     from_files(output, &Source::Backup(args.from), &NewNode::prepare(args.begin, options)?)
@@ -71,7 +71,7 @@ async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
     let options = RestoreOptions { is_rehearsal: args.rehearsal, backup_url: Some(url.clone()) };
     let (node, report) = (NewNode::prepare(args.begin, options)?, reporter(output));
     let source = BucketSource {
-        bucket: bucket_backup::open(&node.config, Some(&url))?,
+        bucket: bucket_backup::open(&node.config, Some(&url), bucket::Retries::Patient(note))?,
         cluster: args.cluster,
         at: args.at.map(bucket_backup::log_time),
         report: &report,
@@ -146,7 +146,7 @@ impl NewNode {
             ));
         } else {
             note(
-                "intents with an idempotency key, a deduplication rule or a budget are held for \
+                "intents with an idempotency key, a deduplication rule or a budget can be held for \
                  review until the precaution expires, or you run `qgate cluster end-precaution`",
             );
         }

@@ -39,13 +39,14 @@ use crate::keys::first_key::FirstKeyFile;
 use crate::listeners;
 use crate::listeners::{Listener, Listeners, RELOAD_EVERY, told_to};
 use crate::metrics_listener::MetricsListener;
+use crate::old_uploads::OldUploads;
 use crate::open_files;
 use crate::replication::{
     archive_settings, archive_warning, backup_settings, check_identity, identity, replica_config,
 };
 #[cfg(target_os = "linux")]
 use crate::service_manager;
-use crate::take_over::{OldUploads, TakeOver};
+use crate::take_over::TakeOver;
 
 /// The name of this module in log lines and filters.
 const LOG_TARGET: &str = "qgate::commands::serve";

@@ -36,8 +36,8 @@ pub struct Recovery {
     (docs/guides/operate/recovery.md).")]
 pub struct RestoreArgs {
     /// URL of a continuous backup, or a directory from `qgate cluster backup`, e.g.
-    /// s3://acme-backups/gate. For S3, the configuration needs the endpoint and the credentials in
-    /// `backup.bucket`
+    /// s3://acme-backups/gate. For a cloud, the configuration needs the endpoint and the
+    /// credentials in `backup.bucket`
     #[arg(long, value_name = "URL|DIR")]
     pub from: PathBuf,
     /// Restore the state of this time instead of the newest state, e.g. 2027-01-31T14:05:00Z

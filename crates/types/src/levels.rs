@@ -125,3 +125,7 @@ pub const UNSENT_WAITS_LEVEL: u32 = 17;
 /// An executed write stores fewer rows: search terms are collected before they are indexed, a head
 /// names its last leaf, and an early claim is in no list and has no deadlines of its own.
 pub const FEWER_ROWS_LEVEL: u32 = 17;
+/// The readable files of the archive have the names of actors, and record counts.
+pub const READABLE_NAMES_LEVEL: u32 = 17;
+/// An `http` destination can have `idempotency: derived`.
+pub const DERIVED_KEYS_LEVEL: u32 = 17;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, RandomState};
 use std::path::{Path, PathBuf};
 
-use audit_json::readable::{SubmitMembers, partition};
+use audit_json::readable::{JoinedMembers, SubmitMembers, partition};
 use audit_json::times::iso;
 use ledger::Leaf;
 use ledger::archived::Submission;
@@ -82,6 +82,7 @@ struct Log {
     submits: BTreeMap<(IntentId, NamespaceId), u64>,
     hasher: RandomState,
     lines_without_submit: u64,
+    has_joined_members: bool,
 }
 
 impl Log {
@@ -96,7 +97,10 @@ impl Log {
         let mut verdict = Ok(());
         let (size, note, proof) = loop {
             let (entry, submit) = match file.read()? {
-                Some(ArchiveLine::Entry(entry, submit)) => (entry, submit),
+                Some(ArchiveLine::Entry(entry, submit, joined)) => {
+                    self.has_joined_members |= joined != JoinedMembers::default();
+                    (entry, submit)
+                }
                 Some(ArchiveLine::End { size, note, proof }) => break (size, note, proof),
                 None => return Err(file.fault("the end of the file is missing")),
             };
@@ -169,6 +173,9 @@ impl Log {
             "the files end at {}; later entries are not archived yet, or their files are missing",
             iso(self.last_time)
         ));
+        if self.has_joined_members {
+            findings.details.push("no proof covers the members actor and record_count".to_owned());
+        }
         if self.lines_without_submit > 0 {
             findings.warnings.push(format!(
                 "resource, agent_id and submitted_at were not checked in {} lines, whose intents \

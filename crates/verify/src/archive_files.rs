@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::io::BufRead;
 use std::path::{Path, PathBuf};
 
-use audit_json::readable::{SubmitMembers, entry_line};
+use audit_json::readable::{JoinedMembers, SubmitMembers, entry_line};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use ledger::LeafDetail;
@@ -21,7 +21,7 @@ use crate::stream_line::Line;
 
 /// A line after the first one of a file.
 pub(crate) enum ArchiveLine {
-    Entry(Box<LeafEntry>, Option<SubmitMembers>),
+    Entry(Box<LeafEntry>, Option<SubmitMembers>, JoinedMembers),
     /// A signed head, and the proof that it extends the tree of this size.
     End {
         size: u64,
@@ -112,11 +112,13 @@ fn parse(text: &str) -> Option<ArchiveLine> {
     let bytes = bytes(&row["leaf"])?;
     let leaf = decode(&bytes, "audit leaf").ok()?;
     let entry = Box::new(LeafEntry { leaf, detail: LeafDetail::default(), bytes });
+    let joined: JoinedMembers = serde_json::from_value(row.clone()).ok()?;
     let submit: Option<SubmitMembers> = match entry.leaf.intent {
         Some(_) => Some(serde_json::from_value(row).ok()?),
         None => None,
     };
-    (entry_line(&entry, submit.as_ref()) == text).then_some(ArchiveLine::Entry(entry, submit))
+    let is_exact = entry_line(&entry, submit.as_ref(), &joined) == text;
+    is_exact.then_some(ArchiveLine::Entry(entry, submit, joined))
 }
 
 fn name(path: &Path) -> &str {

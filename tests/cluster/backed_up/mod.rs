@@ -1,18 +1,23 @@
 //! Three nodes back up to an S3 server, and are lost under load together with their disks.
 
 mod archived;
+mod azure;
+mod moved;
+mod requests;
 mod seaweed;
 
 use std::cell::RefCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Output;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use bucket::Bucket;
+use bucket::{Access, Bucket, Login, Retries};
 use client::{Client, Verdict};
 use futures::TryStreamExt as _;
 use futures::future::join_all;
+use outbound::{AddressRule, Roots};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -32,6 +37,12 @@ struct Allowed {
     key: String,
     id: String,
     at: Instant,
+}
+
+/// Opens a bucket with a client that reaches only loopback.
+fn open(url: &str, endpoint: &str, login: Login, retries: Retries) -> Arc<dyn Bucket> {
+    let client = outbound::Client::new(AddressRule::new(&["127.0.0.1/32"]).unwrap(), Roots::none());
+    bucket::open(url, |_| Ok(Access { endpoint: endpoint.into(), login, client, retries })).unwrap()
 }
 
 /// No deduplication rule applies, so only the key makes a retry safe.

@@ -5,10 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
-use bucket::{AccessKey, Bucket, Credentials, S3Access};
-use outbound::{AddressRule, Client, Roots, SecretSource};
+use bucket::{AccessKey, Bucket, Credentials, Login, Retries};
+use outbound::SecretSource;
 use serde_json::{Value, json};
 
+use super::open;
 use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::{Process, log_file};
@@ -51,18 +52,15 @@ impl Seaweed {
         let process = Process::start(command.stdout(Stdio::null()).stderr(log_file(&dir, "log")));
 
         let endpoint = format!("http://127.0.0.1:{port}");
-        let access = S3Access {
-            endpoint: endpoint.clone(),
-            region: "us-east-1".into(),
-            credentials: Credentials::Key(AccessKey {
-                id: SecretSource::File(dir.join("id")),
-                secret: SecretSource::File(dir.join("secret")),
-                session_token: None,
-            }),
-            client: Client::new(AddressRule::new(&["127.0.0.1/32"]).unwrap(), Roots::none()),
+        let key = AccessKey {
+            id: SecretSource::File(dir.join("id")),
+            secret: SecretSource::File(dir.join("secret")),
+            session_token: None,
         };
-        let server =
-            Self { bucket: bucket::open(ROOT, || Ok(access)).unwrap(), endpoint, dir, process };
+        let (region, credentials) = ("us-east-1".into(), Credentials::Key(key));
+        let login = Login::S3 { region, credentials, kms_key_id: None };
+        let bucket = open(ROOT, &endpoint, login, Retries::Brief);
+        let server = Self { bucket, endpoint, dir, process };
         // An admin's first upload creates the bucket.
         let create = || server.bucket.create("ready", "yes".into());
         eventually("SeaweedFS accepts uploads", || async { create().await.ok() }).await;

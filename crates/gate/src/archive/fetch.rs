@@ -2,13 +2,13 @@
 //!
 //! Invariant: an object that is unavailable fails the read. It never looks like absent rows.
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join_all};
 use ledger::archive::ObjectRef;
 use ledger::archived::{Fetched, Object};
+use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;
 
@@ -34,7 +34,7 @@ pub trait ArchiveSource: Send + Sync {
 /// The archive of one node.
 pub(crate) struct Archive {
     pub(crate) source: OnceLock<Arc<dyn ArchiveSource>>,
-    pub(crate) is_failing: AtomicBool,
+    pub(crate) failure: Mutex<Option<String>>,
     turns: Arc<Semaphore>,
 }
 
@@ -50,7 +50,7 @@ impl Default for Archive {
     fn default() -> Self {
         Self {
             source: OnceLock::new(),
-            is_failing: AtomicBool::new(false),
+            failure: Mutex::default(),
             turns: Arc::new(Semaphore::new(READS_MAX)),
         }
     }

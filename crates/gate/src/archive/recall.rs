@@ -4,7 +4,6 @@
 //! brings the intent back through the log, and sends the command again.
 
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use cluster_keys::random;
 use cluster_log::Warning;
@@ -25,9 +24,9 @@ impl Gate {
         _ = self.archive.source.set(source);
     }
 
-    /// Records whether this node fails to read or maintain the archive.
-    pub fn set_archive_failing(&self, is_failing: bool) {
-        self.archive.is_failing.store(is_failing, Ordering::Relaxed);
+    /// Records why this node fails to read or maintain the archive, if it does.
+    pub fn set_archive_failure(&self, failure: Option<String>) {
+        *self.archive.failure.lock() = failure;
     }
 
     /// What is wrong with the archive on this node, if anything.
@@ -37,11 +36,8 @@ impl Gate {
             && self.sealed_leaves().is_ok_and(|leaves| leaves > 0);
         let (code, message) = if is_unconfigured {
             ("archive_unconfigured", GateError::ArchiveUnconfigured.to_string())
-        } else if self.archive.is_failing.load(Ordering::Relaxed) {
-            let message = "this node cannot read or maintain the archive; its log has the cause";
-            ("archive_failing", message.to_owned())
         } else {
-            return None;
+            ("archive_failing", self.archive.failure.lock().clone()?)
         };
         Some(Warning { code, is_only_advice: false, node: Some(self.log().status().node), message })
     }

@@ -9,11 +9,11 @@ use minicbor::Decode;
 use types::codec::decode;
 use types::{ExecutionId, IntentId, LogIndex, LogTime, NamespaceId};
 
-use crate::archive::forms::{ArchiveState, AuditSegment, IntentSegment};
+use crate::archive::forms::{ArchiveState, AuditSegment, IntentSegment, ObjectRef};
 use crate::archive::scans::scan_numbers;
 use crate::decoded;
 use crate::query::outward::keys;
-use crate::query::state::go_on;
+use crate::query::state::{go_on, namespaces};
 use crate::read::{Direction, Fault, Read, missing};
 use crate::table::{self, Meta, Table, inline};
 
@@ -50,6 +50,49 @@ pub fn audit_segments(
     limit: usize,
 ) -> Result<Vec<AuditSegment>, Fault> {
     rows_from(&ledger, NamespaceId::CLUSTER, Table::AuditSegments, from_leaf, limit)
+}
+
+/// A position in the list of all objects that the catalog refers to.
+#[derive(Debug, Clone)]
+pub struct ObjectCursor {
+    next_leaf: u64,
+    /// The unfinished namespaces, each with its next id.
+    namespaces: Vec<(NamespaceId, IntentId)>,
+}
+
+impl ObjectCursor {
+    const PAGE_SEGMENTS: usize = 256;
+
+    /// The position before the first object.
+    ///
+    /// # Errors
+    /// See [`state`].
+    pub fn new(ledger: &(impl Read + ?Sized)) -> Result<Self, Fault> {
+        let rows = namespaces(ledger)?;
+        Ok(Self {
+            next_leaf: 0,
+            namespaces: rows.iter().map(|row| (row.id, IntentId(0))).collect(),
+        })
+    }
+
+    /// The next objects, which may be none, or `None` at the end.
+    ///
+    /// # Errors
+    /// See [`state`].
+    pub fn next_page(
+        &mut self,
+        ledger: &(impl Read + ?Sized),
+    ) -> Result<Option<Vec<ObjectRef>>, Fault> {
+        let sealed = audit_segments(ledger, self.next_leaf, Self::PAGE_SEGMENTS)?;
+        if let Some(newest) = sealed.last() {
+            self.next_leaf = newest.end;
+            return Ok(Some(sealed.into_iter().map(|segment| segment.object).collect()));
+        }
+        let Some((namespace, from)) = self.namespaces.pop() else { return Ok(None) };
+        let moved = intent_segments(ledger, namespace, from, Self::PAGE_SEGMENTS)?;
+        self.namespaces.extend(moved.last().map(|newest| (namespace, IntentId(newest.last.0 + 1))));
+        Ok(Some(moved.into_iter().filter_map(|segment| segment.object).collect()))
+    }
 }
 
 /// The intent segment whose range has an id.

@@ -24,8 +24,9 @@ pub(crate) mod tables;
 pub(crate) use bindings::mark_accepted;
 pub use bundle::{digest, prune_at};
 pub use catalog::{
-    audit_segment, audit_segments, intent_segment, intent_segment_before, intent_segments,
-    last_intent_segment, may_be_archived, order_segments, order_slot, retired, stale, state,
+    ObjectCursor, audit_segment, audit_segments, intent_segment, intent_segment_before,
+    intent_segments, last_intent_segment, may_be_archived, order_segments, order_slot, retired,
+    stale, state,
 };
 pub use collect::{movable, next_range};
 pub use commands::SEAL_ALIGNMENT;

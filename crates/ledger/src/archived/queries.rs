@@ -1,20 +1,24 @@
 //! Queries that only an archive needs.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::Range;
 
 use tlog::Edge;
 use types::codec::decode;
+use types::levels::READABLE_NAMES_LEVEL;
 use types::limits::PAGE_BYTES_MAX;
 use types::{IntentId, LogTime, NamespaceId};
 
 use crate::archive;
 use crate::archived::submissions::{Submission, Submissions};
+use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail};
 use crate::query::audit::LeafEntry;
 use crate::query::intents::IntentPage;
 use crate::query::leaf_times::first_leaf_since;
-use crate::query::state::expect_head;
+use crate::query::leaves::leaf_at;
+use crate::query::state::{self, expect_head};
 use crate::query::tree::{end_with_intents, tree_leaves};
 use crate::read::{Fault, Read, live};
 
@@ -25,6 +29,10 @@ pub struct ReadableLeaf {
     pub entry: LeafEntry,
     /// Its intent, if it has one.
     pub submission: Option<Submission>,
+    /// The current name of whoever acted; from feature level 17 on.
+    pub actor: Option<String>,
+    /// The records that the gate counted in the payload of that time; from feature level 17 on.
+    pub record_count: Option<u64>,
 }
 
 /// The first leaf that is neither sealed nor older than a time. All later leaves are live.
@@ -70,11 +78,43 @@ pub fn readable_leaves(
     let end = end_with_intents(ledger, leaves.clone(), PAGE_BYTES_MAX)?;
     let (edge, found) = tree_leaves(ledger, leaves.start, end)?;
     let (mut submissions, mut readable) = (Submissions::default(), Vec::new());
+    let has_names = state::feature_level(ledger)? >= READABLE_NAMES_LEVEL;
     for bytes in found {
         let leaf: Leaf = decode(&bytes, "audit leaf")?;
         let submission = submissions.find(ledger, &leaf)?.cloned();
+        let (actor, record_count) = if has_names {
+            (actor_name(ledger, &leaf)?, record_count(ledger, &leaf)?)
+        } else {
+            (None, None)
+        };
         let entry = LeafEntry { leaf, detail: LeafDetail::default(), bytes };
-        readable.push(ReadableLeaf { entry, submission });
+        readable.push(ReadableLeaf { entry, submission, actor, record_count });
     }
     Ok((edge, readable))
+}
+
+fn actor_name(ledger: &dyn Read, leaf: &Leaf) -> Result<Option<String>, Fault> {
+    let Some(id) = leaf.actor else { return Ok(None) };
+    // Admins of `default` also act on the cluster and on other namespaces.
+    let row = match state::agent(ledger, leaf.namespace, id)? {
+        None => state::agent(ledger, NamespaceId::DEFAULT, id)?,
+        row => row,
+    };
+    Ok(row.map(|row| row.name))
+}
+
+/// The agent's own count is left out, because a redaction erases it.
+fn record_count(ledger: &dyn Read, leaf: &Leaf) -> Result<Option<u64>, Fault> {
+    let Some(id) = leaf.intent else { return Ok(None) };
+    let Some(head) = state::head(ledger, leaf.namespace, id)? else { return Ok(None) };
+    let (mut revision, mut next) = (1, head.revised.and(Some(leaf.sequence)));
+    while let Some(sequence) = next {
+        let (earlier, _) = leaf_at(ledger, sequence)?;
+        if let LeafBody::Revised(revised) = &earlier.body {
+            revision = revised.revision;
+            break;
+        }
+        next = earlier.previous;
+    }
+    Ok(state::content(ledger, leaf.namespace, id, revision)?.record_count)
 }

@@ -57,7 +57,7 @@ impl Archive {
         let invalid =
             |what: String| Failure::usage(what).next("see docs/guides/operate/archive.md");
         self.check(backup).map_err(|what| invalid(what.to_owned()))?;
-        let bucket = self.bucket.open(egress, base);
+        let bucket = self.bucket.open(egress, base, bucket::Retries::Brief);
         let bucket = bucket.map_err(|why| invalid(format!("archive.bucket: {why}")))?;
         Ok(archive::Settings {
             keep_replaced: self.kept_seconds(backup).map(Duration::from_secs),

@@ -56,8 +56,9 @@ impl Backup {
                 "set backup.base_interval_seconds to at least {least}, or lower retention_seconds"
             )));
         }
+        let bucket = self.bucket.open(egress, base, bucket::Retries::Brief);
         Ok(BackupSettings {
-            bucket: self.bucket.open(egress, base).map_err(|why| invalid_bucket(&why))?,
+            bucket: bucket.map_err(|why| invalid_bucket(&why))?,
             upload_every: UPLOAD_EVERY,
             base_every: Duration::from_secs(self.base_interval_seconds),
             retention: Duration::from_secs(self.retention_seconds),

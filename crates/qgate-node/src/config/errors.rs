@@ -7,6 +7,8 @@ use serde_yaml::{Error, Location};
 use yaml_reader::duration::parse_seconds;
 use yaml_reader::{nearest, plain_yaml};
 
+const MAPPING: &str = "a mapping with keys of its own";
+
 /// `line:column: message` of a YAML error, on one line.
 pub(super) fn placed(error: &Error, text: &str) -> String {
     let mut error = error.without_snippet();
@@ -89,6 +91,8 @@ impl<'t> Spot<'t> {
                 let found = match value.chars().next() {
                     Some('[') => "a list".to_owned(),
                     Some('{') => "a mapping".to_owned(),
+                    // It may be a secret that was written in place of its source.
+                    _ if shape(expected) == MAPPING => "a single value".to_owned(),
                     _ => format!("`{value}`"),
                 };
                 format!("{key} is {}, not {found}", shape(expected))
@@ -135,7 +139,7 @@ fn meant(word: &str, known: &[&'static str]) -> String {
 fn shape(expected: &str) -> &'static str {
     let is = |words: &[&str]| words.iter().any(|word| expected.contains(word));
     match () {
-        () if is(&["struct", "map"]) => "a mapping with keys of its own",
+        () if is(&["struct", "map"]) => MAPPING,
         () if is(&["sequence", "list", "array"]) => "a list",
         () if is(&["bool"]) => "true or false",
         () if is(&["u64", "u32", "u16", "integer"]) => "a whole number",

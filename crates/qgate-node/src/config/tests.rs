@@ -103,6 +103,7 @@ fn a_value_that_cannot_be_read_is_told_by_its_key() {
         ("audit: {witnesses: w}\n",              "`witnesses` is a list"),
         ("outbound: {allow: 10.0.0.0/8}\n",      "`allow` is a list"),
         ("outbound:\n  allow:\n",                "`allow` is empty"),
+        ("backup: {bucket: {url: 's3://b', secret_access_key: swordfish}}\n", "not a single value"),
         ("peer: {listen:}\n",                    "`listen` is empty"),
         ("peer:\n  listen: 4002\n",              "`listen` is an address with a port"),
         ("secrets: {a: {env: A}}\n",             "`hosts` is missing"),

@@ -3,22 +3,18 @@
 use std::path::Path;
 
 use cluster_keys::seal::DataKey;
-use ledger::archive::{self, ObjectRef};
-use ledger::{Fault, Read, query};
+use ledger::archive::{self, ObjectCursor, ObjectRef};
+use ledger::{Fault, Read};
 use store::state::StateStore;
-use types::{IntentId, LogIndex, NamespaceId};
+use types::LogIndex;
 
 use crate::backup::error::BackupError;
 use crate::config::master_key;
 
-const PAGE_SEGMENTS: usize = 256;
-
 /// A position in the archive's catalog.
 pub struct ArchiveObjects {
     state: StateStore,
-    next_leaf: u64,
-    /// The unfinished namespaces, each with its next id.
-    namespaces: Vec<(NamespaceId, IntentId)>,
+    cursor: ObjectCursor,
 }
 
 impl ArchiveObjects {
@@ -31,9 +27,8 @@ impl ArchiveObjects {
     }
 
     pub(crate) fn new(state: StateStore) -> Result<Self, BackupError> {
-        let rows = read(&state, |view| query::namespaces(view))?;
-        let namespaces = rows.iter().map(|row| (row.id, IntentId(0))).collect();
-        Ok(Self { state, next_leaf: 0, namespaces })
+        let cursor = read(&state, |view| ObjectCursor::new(view))?;
+        Ok(Self { state, cursor })
     }
 
     /// The names of the objects that any state from the entry `oldest` on refers to. Replaced
@@ -55,18 +50,7 @@ impl ArchiveObjects {
     /// # Errors
     /// If the state cannot be read.
     pub fn next_page(&mut self) -> Result<Option<Vec<ObjectRef>>, BackupError> {
-        let sealed =
-            read(&self.state, |view| archive::audit_segments(view, self.next_leaf, PAGE_SEGMENTS))?;
-        if let Some(newest) = sealed.last() {
-            self.next_leaf = newest.end;
-            return Ok(Some(sealed.into_iter().map(|segment| segment.object).collect()));
-        }
-        let Some((namespace, from)) = self.namespaces.pop() else { return Ok(None) };
-        let moved = read(&self.state, |view| {
-            archive::intent_segments(view, namespace, from, PAGE_SEGMENTS)
-        })?;
-        self.namespaces.extend(moved.last().map(|newest| (namespace, IntentId(newest.last.0 + 1))));
-        Ok(Some(moved.into_iter().filter_map(|segment| segment.object).collect()))
+        read(&self.state, |view| self.cursor.next_page(view))
     }
 }
 

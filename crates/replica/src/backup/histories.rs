@@ -155,7 +155,7 @@ mod tests {
 
     /// Cluster `a` is the first, and each other one was restored from it.
     fn history(id: &str, status: Option<Status>) -> History {
-        let bucket = bucket::open("file:///unused", || Err(String::new())).unwrap();
+        let bucket = bucket::open("file:///unused", |_| Err(String::new())).unwrap();
         let key = master_key(&DataKey::draw());
         let folder = Folder { bucket, key, cluster_id: id.into(), created_at: LogTime(1) };
         let ancestors = Vec::from_iter((id != "a").then(|| "a".to_owned()));

@@ -125,7 +125,7 @@ pub async fn check_backup(
 }
 
 impl BucketSource<'_> {
-    /// Builds the wanted state in an empty data directory. Also returns the time of the last upload.
+    /// Builds the wanted state in an empty directory, and also returns the time of the last upload.
     pub(crate) async fn state(
         &self,
         dir: &Path,

@@ -46,7 +46,7 @@ impl Site {
     pub(super) fn new() -> Self {
         let home = tempfile::tempdir().unwrap();
         let url = format!("file://{}/bucket", home.path().display());
-        let inner = bucket::open(&url, || Err("it is a directory".into())).unwrap();
+        let inner = bucket::open(&url, |_| Err("it is a directory".into())).unwrap();
         let (uploads, mode) = watch::channel(Uploads::Work);
         let settings = BackupSettings {
             bucket: Arc::new(Faulty { inner, mode }),
