@@ -19,6 +19,7 @@ mod operated;
 mod outsider;
 mod rehearsed;
 mod restored;
+mod retried;
 mod searched;
 mod services;
 #[path = "../support/mod.rs"]

@@ -49,7 +49,7 @@ pub struct ListedDestination {
     /// The environment that policies see, such as `prod`.
     #[schema(required)]
     pub environment: Option<String>,
-    /// `header` if the target honours `Idempotency-Key`, and otherwise `none`.
+    /// `header` or `derived` if the target honours `Idempotency-Key`, and otherwise `none`.
     #[schema(required)]
     pub idempotency: Option<String>,
     /// The destination's delivery guarantee, in words.
@@ -161,7 +161,7 @@ pub struct CompiledDestination {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub request: Option<HttpRequest>,
-    /// `header` if the target honours `Idempotency-Key`, and otherwise `none`.
+    /// `header` or `derived` if the target honours `Idempotency-Key`, and otherwise `none`.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub idempotency: Option<String>,

@@ -192,7 +192,7 @@ fn read_concurrency(node: &Node, report: &mut Report<'_>) -> Option<u16> {
 /// All of the target's keys are checked, so that every problem is reported at once.
 fn read_target(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Option<HttpTarget> {
     let idempotency = fields.get("idempotency");
-    let words = ["header", "none"];
+    let words = ["header", "derived", "none"];
     let repeats = idempotency.and_then(|node| report.word(node, "idempotency", &words));
     let mut answers = |key: &str, paths| {
         fields.get(key).and_then(|node| read_answers(node, paths, report)).unwrap_or_default()
@@ -218,9 +218,11 @@ fn read_target(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Opt
         listed.into_iter().map(|(range, _)| range).collect()
     };
     let success = plain(success);
+    let honours_key = matches!(repeats, Some("header" | "derived"));
     Some(HttpTarget {
-        honours_idempotency_key: repeats == Some("header"),
-        key_lives_ms: read_key_lifetime(fields, repeats == Some("header"), report),
+        honours_idempotency_key: honours_key,
+        derives_key: repeats == Some("derived"),
+        key_lives_ms: read_key_lifetime(fields, honours_key, report),
         success: if success.is_empty() { vec![SUCCESS_DEFAULT] } else { success },
         failed_without_effect: plain(failed),
         retry: plain(retry),

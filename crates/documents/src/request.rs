@@ -59,6 +59,7 @@ pub(super) fn read(
         failed_when: Vec::new(),
         key_lives_ms: None,
         over_quota: None,
+        derives_key: false,
     })
 }
 

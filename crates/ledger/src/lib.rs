@@ -50,6 +50,7 @@ pub use access::forms::{
     AccessEvent, ChangeAccess, LeafAccess, Logout, RefusalCause, RefusedSignIn,
 };
 pub use admin::settings::Serving;
+pub use admin::unknown_time::is_precaution;
 pub use audit::LeafBody;
 pub use audit::leaf::{
     Leaf, LeafBreaker, LeafDetail, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRetention,
@@ -153,6 +154,7 @@ pub use rows::outward::{
 pub use rows::preview::{
     AffectedTable, DiffCounts, PreviewRow, RowsRead, RowsWanted, TargetRow, TargetRows,
 };
+pub use rows::restore::{LostPeriod, RestoreRow, TargetKey};
 pub use rows::retention::{Ends, LegalHold, LegalScope, Redaction};
 pub use rows::{
     AgentRow, ApprovalState, ApprovalWaits, ClusterRow, Content, ContentRow, Decided, Decision,

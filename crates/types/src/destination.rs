@@ -154,6 +154,9 @@ pub struct HttpTarget {
     /// can wait.
     #[cbor(n(12), skip_if = "Option::is_none")]
     pub over_quota: Option<AnswerSign>,
+    /// The `Idempotency-Key` follows from the caller's key, and so is the same after a restore.
+    #[cbor(n(13), skip_if = "crate::codec::is_false")]
+    pub derives_key: bool,
 }
 
 /// Responses by their status code and body.

@@ -82,7 +82,8 @@ async fn send(target: &HttpTarget, order: &Order<'_>, way: &Transport<'_>) -> Ou
         Ok(batch) => batch,
         Err(why) => return failed(why),
     };
-    let key = target.honours_idempotency_key.then(|| intent.to_string());
+    let key = order.derived_key.map_or_else(|| intent.to_string(), str::to_owned);
+    let key = target.honours_idempotency_key.then_some(key);
     let mut redactor = Redactor::new();
     let own = own_headers(intent, fence, key);
     let (begun, mut tries) = (Instant::now(), 0);

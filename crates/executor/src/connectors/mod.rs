@@ -250,6 +250,8 @@ pub struct Order<'a> {
     pub namespace: &'a str,
     /// The intent that is carried out.
     pub intent: IntentId,
+    /// The idempotency key that the target gets instead of the intent's id.
+    pub derived_key: Option<&'a str>,
     /// The log index of the claim: the fencing token.
     pub fence: LogIndex,
     /// Which claim of the intent this is, from 1: one after the first follows a doubt.

@@ -45,9 +45,11 @@ impl LeaderTerm {
         let guard = OfOrder { leader_term: self, namespace, order: claimed };
         let slots = &*self.slots.get(&work.namespace_name, destination, u16::MAX);
         let _slot = slots.take().await;
+        let derived_key = work.content.target_key.map(|key| key.header());
         let order = Order {
             namespace: &work.namespace_name,
             intent: claimed.intent,
+            derived_key: derived_key.as_deref(),
             fence: claimed.fence,
             attempt: claimed.attempt,
             material: &material(&work),
@@ -72,6 +74,7 @@ impl LeaderTerm {
         let order = Order {
             namespace: &work.namespace_name,
             intent,
+            derived_key: None,
             fence: self.epoch,
             attempt: 1,
             material: &material(&work),

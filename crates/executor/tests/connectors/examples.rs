@@ -82,6 +82,7 @@ async fn attempt(
     let order = Order {
         namespace: "default",
         intent: IntentId(7),
+        derived_key: None,
         fence: LogIndex(42),
         attempt: 1 + u32::from(account.is_some()),
         material: &material,

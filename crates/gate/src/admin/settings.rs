@@ -311,6 +311,9 @@ impl Setting for Destination {
         {
             return Some(("also_changes", SQL_EFFECTS_LEVEL));
         }
+        if matches!(&self.connector, types::Connector::Http(target) if target.derives_key) {
+            return Some(("idempotency: derived", types::levels::DERIVED_KEYS_LEVEL));
+        }
         if matches!(&self.connector, types::Connector::Rest(target) if target.writes_in_parallel) {
             return Some(("parallel_writes", PARALLEL_WRITES_LEVEL));
         }

@@ -33,7 +33,8 @@ use crate::identities::Vote;
 use crate::intents::approve::is_same_person;
 use crate::intents::judge::policy_in_force;
 use crate::people::viewer::check_may_resume;
-use crate::query::{outward, state};
+use crate::query::claims::executor_claims;
+use crate::query::state;
 use crate::read::{Direction, Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::freeze::FreezeRow;
@@ -433,7 +434,7 @@ impl Subject {
 /// Whether the executor holds a claim that the freeze covers: only then there is anything to
 /// settle.
 fn covers_an_open_claim(ledger: &impl Read, row: &FreezeRow) -> Result<bool, Fault> {
-    for id in outward::executor_claims(ledger, usize::MAX)? {
+    for id in executor_claims(ledger, usize::MAX)? {
         let Some((namespace, order)) = state::find_order(ledger, id)? else { continue };
         let head = state::expect_head(ledger, namespace, order.intent)?;
         if covers(ledger, row, namespace, &head)? {

@@ -3,6 +3,7 @@
 pub(crate) mod agents;
 pub(crate) mod bootstrap;
 pub(crate) mod cluster;
+pub(crate) mod derived_keys;
 pub(crate) mod freeze;
 pub(crate) mod namespaces;
 pub(crate) mod policies;

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use policy::budgets::shown_time;
 use policy::{PolicySet, RuleKind};
-use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
+use types::levels::{DERIVED_KEYS_LEVEL, PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
 use types::limits::PRUNING_REST_MS;
 use types::{LogTime, Outcome, Reason};
 
@@ -23,6 +23,16 @@ use crate::table::{Meta, inline};
 
 /// Why an intent is held that may repeat an action from the lost time.
 pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
+
+/// The messages of the precaution end with this.
+pub(crate) const END_COMMAND: &str = "`qgate cluster end-precaution`";
+
+/// Whether a reason is one of the precaution that an operator can end. Intents from before the
+/// restore have the same rule with another message.
+#[must_use]
+pub fn is_precaution(rule: &str, message: &str) -> bool {
+    rule == UNKNOWN_WINDOWS && message.ends_with(END_COMMAND)
+}
 
 /// The decision of a held intent after a restore. Its warning becomes part of the approval digest.
 pub(crate) fn with_warning(mut decision: Decision, restored_at: LogTime) -> Decision {
@@ -122,8 +132,7 @@ pub(crate) fn take_precaution(
                 format!(
                     "The cluster was restored from a copy that lacks the latest writes, so this \
                      may repeat one or exceed a limit. Check its target before you decide. Such \
-                     intents are held until {}, or until an operator runs `qgate cluster \
-                     end-precaution`",
+                     intents are held until {}, or until an operator runs {END_COMMAND}",
                     shown_time(end)
                 )
             })
@@ -131,7 +140,13 @@ pub(crate) fn take_precaution(
     };
     if let Some(message) = message {
         judged.outcome = judged.outcome.max(Outcome::Hold);
-        judged.reasons.push(preview::reason(UNKNOWN_WINDOWS, message));
+        let reason = preview::reason(UNKNOWN_WINDOWS, message);
+        // Level 17 also moved it to where short views show it.
+        if level < DERIVED_KEYS_LEVEL {
+            judged.reasons.push(reason);
+        } else {
+            put_first(reason, &mut judged.reasons);
+        }
     }
     Ok(())
 }

@@ -196,8 +196,7 @@ pub enum Event {
         /// The order.
         order: Box<OrderRow>,
     },
-    /// An order is put on the schedule: heartbeats have extended its lease, or it is an early claim
-    /// that is still open. No leaf.
+    /// An order is scheduled: its lease was extended, or its early claim is still open. No leaf.
     LeaseContinued {
         /// Which order.
         execution: ExecutionId,

@@ -20,12 +20,12 @@ use crate::command::Envelope;
 use crate::command::breaker::SwitchBreaker;
 use crate::credential::current;
 use crate::event::Event;
-use crate::execution::claim;
 use crate::query::state::{go_on, settings_head};
 use crate::read::{Direction, Fault, Read};
 use crate::record::Recorder;
 use crate::reply::{Effect, Reply};
 use crate::rows::breaker::BreakerRow;
+use crate::rows::order::EXECUTOR;
 use crate::table;
 use crate::table::Table;
 use crate::transition::{Stop, Transition};
@@ -140,7 +140,7 @@ impl<R: Read> Recorder<R> {
                 times: row.map_or(0, |row| row.times),
             }));
         let detail = LeafDetail {
-            actor_name: Some(claim::EXECUTOR.into()),
+            actor_name: Some(EXECUTOR.into()),
             reason: row.map(|row| row.why.clone()),
             ..LeafDetail::default()
         };

@@ -26,22 +26,20 @@ use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, rep
 use crate::execution::start::{Start, may_start};
 use crate::intents::expired::{expired, too_late};
 use crate::intents::{guarded_rollback, preview, turn};
+use crate::query::claims::executor_claims;
 use crate::query::{state, windows};
-use crate::read::{Direction, Read};
+use crate::read::Read;
 use crate::release::{self, Claimant, Context, Request, Stored, Verdict};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::Head;
-use crate::rows::order::{ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus};
+use crate::rows::order::{
+    EXECUTOR, ExecutorClaim, Interruption, OrderReport, OrderRow, OrderStatus,
+};
 use crate::rows::outward::ExecutorRow;
-use crate::table;
-use crate::table::Table;
 use crate::transition::{Stop, Transition};
 
 /// The mode of the executor's orders.
 pub(crate) const MODE: &str = "gate_exec";
-
-/// The executor's name in trails.
-pub(crate) const EXECUTOR: &str = "executor";
 
 /// Begins an epoch, or continues one whose predecessor left more claims than one command handles.
 /// Nothing is claimed in an epoch before its last take-over.
@@ -60,12 +58,7 @@ pub(crate) fn take_over(
             epoch
         }
     };
-    let prefix = table::prefix(NamespaceId::CLUSTER, Table::ExecutorClaims);
-    let mut open: Vec<ExecutionId> = Vec::new();
-    ledger.scan(&prefix, &table::end_of(&prefix), Direction::Ascending, &mut |key, _| {
-        open.push(ExecutionId(table::last_u64(key).unwrap_or_default()));
-        state::go_on(open.len() <= TAKE_OVER_ROWS_MAX)
-    })?;
+    let mut open = executor_claims(ledger, TAKE_OVER_ROWS_MAX + 1)?;
     let many = open.len() > TAKE_OVER_ROWS_MAX;
     open.truncate(TAKE_OVER_ROWS_MAX);
     let mut older = false;

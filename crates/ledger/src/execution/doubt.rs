@@ -103,7 +103,10 @@ pub(crate) fn is_forgotten(
         return Ok(false);
     };
     let last = state::order(ledger, namespace, last)?;
-    let first = last.map(|last| last.first_at.unwrap_or(last.issued_at));
+    // After a restore, the first call may have been one that was lost.
+    let key = state::shared_content(ledger, namespace, head)?.target_key;
+    let first = key.and_then(|key| key.in_use_since);
+    let first = first.or(last.map(|last| last.first_at.unwrap_or(last.issued_at)));
     let over = now.plus_ms(u64::from(CONNECTOR_TIMEOUT_MS_MAX));
     Ok(first.is_none_or(|first| over >= first.plus_ms(lives_ms)))
 }

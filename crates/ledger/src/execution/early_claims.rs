@@ -14,7 +14,7 @@ use types::{LogTime, NamespaceId, Phase};
 use crate::event::Event;
 use crate::event::parts::elsewhere;
 use crate::overlay::Overlay;
-use crate::query::outward::executor_claims;
+use crate::query::claims::executor_claims;
 use crate::query::state::{self, phase_byte};
 use crate::read::{Fault, Read};
 use crate::record::Recorder;

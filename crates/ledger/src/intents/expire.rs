@@ -29,7 +29,7 @@ use crate::retention::redact;
 use crate::rows::link::LinkRow;
 use crate::rows::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, WindowRow};
 use crate::rules::events::RulesEvent;
-use crate::sameness::windows::is_open;
+use crate::sameness::windows::{is_open, window};
 use crate::sameness::{keys, rejections, repeats};
 use crate::table;
 use crate::table::DueKind;
@@ -151,7 +151,7 @@ fn is_still_due(
     subject: &[u8],
 ) -> Result<bool, Fault> {
     let removed_at = if kind == DueKind::WindowRemoval {
-        windows::window(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
+        window(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
     } else {
         keys::stored_row(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
     };

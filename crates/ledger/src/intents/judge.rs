@@ -13,7 +13,6 @@ use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::admin::settings;
 use crate::decoded;
-use crate::query::windows::window;
 use crate::query::{intents, state};
 use crate::quota::rates::Counted;
 use crate::read::{Fault, Read};
@@ -243,7 +242,7 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
     }
 
     fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        let row = window(self.ledger, self.namespace, fingerprint)?;
+        let row = windows::window(self.ledger, self.namespace, fingerprint)?;
         let open = row.filter(|row| windows::is_open(row, self.now));
         Ok(open.map(|row| OpenWindow { first: row.first, ends_at: row.ends_at }))
     }

@@ -14,6 +14,7 @@ use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS};
 use types::{Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp, StandingId};
 
+use crate::admin::derived_keys;
 use crate::admin::settings;
 use crate::admin::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
 use crate::archive::catalog::may_be_archived;
@@ -38,6 +39,7 @@ use crate::release::{self, Context, Request};
 use crate::reply::{Effect, Refusal, Reply};
 use crate::retries::begin::NewDecision;
 use crate::rows::preview::RowsWanted;
+use crate::rows::restore::TargetKey;
 use crate::rows::{AgentRow, Content, Decision, HELD_BEFORE_RESTORE, Head};
 use crate::rules::events::RulesEvent;
 use crate::sameness::duplicates::{bound_key_digest, window_open};
@@ -137,13 +139,15 @@ fn judge_new(
     let (undoes, bound_key) = (proposal.undoes, bound_key_digest(agent.id, proposal));
     let facts = &command.facts;
     let scope = ScopeCheck::new(ledger, agent, command)?;
-    let mut judged = judgement(ledger, stamp, envelope, (command, agent), &scope, policy)?;
+    let serving = settings::serving_in(ledger, namespace, destinations, &proposal.destination)?;
+    let target_key = derived_keys::for_submit(context, envelope, submission, serving.as_deref())?;
+    let mut judged =
+        judgement(ledger, stamp, envelope, (command, agent), &scope, policy, target_key)?;
     if judged.outcome == Outcome::Duplicate
         && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
     {
         return Ok(done);
     }
-    let serving = settings::serving_in(ledger, namespace, destinations, &proposal.destination)?;
     if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < QUOTAS_LEVEL {
         judged.rate_limit_ends_at = None;
     }
@@ -151,6 +155,7 @@ fn judge_new(
     let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
     let (mut content, reads_rows) = content(stamp, command, &mut judged, serving.as_deref());
     content.place = identity.and_then(|identity| identity.place);
+    content.target_key = target_key;
     if content.decision.outcome == Outcome::Hold {
         content.by_value = rejections::by_value(ledger, facts)?;
     }
@@ -216,6 +221,7 @@ pub(crate) fn judgement(
     (command, agent): (&Submit, &AgentRow),
     scope: &ScopeCheck,
     policy: &PolicyInForce,
+    target_key: Option<TargetKey>,
 ) -> Result<Judged, Stop> {
     let (namespace, facts) = (envelope.namespace, &command.facts);
     let mut judged = match command.proposal.undoes {
@@ -242,7 +248,7 @@ pub(crate) fn judgement(
         judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
     }
     if !scope.skips_rules {
-        let key_lifetime_ms = longest_key_ms(ledger, envelope, command)?;
+        let key_lifetime_ms = longest_key_ms(ledger, envelope, command, target_key)?;
         let occasion = Occasion::Submit { key_lifetime_ms };
         take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
         judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
@@ -254,14 +260,19 @@ pub(crate) fn judgement(
     Ok(judged)
 }
 
-/// How long a key or the repeat window of a submit lasts at most, if it has one.
+/// How long a key or the repeat window of a submit lasts at most, if it has one. Keys do not count
+/// if the target recognises a retry itself.
 fn longest_key_ms(
     ledger: &impl Read,
     envelope: &Envelope,
     command: &Submit,
+    target_key: Option<TargetKey>,
 ) -> Result<Option<u64>, Fault> {
-    let header = Keys::from_envelope(ledger, envelope)?.map(Keys::lifetime_ms);
     let repeats = command.repeats.map(|repeats| repeats.window_ms.max(REQUEST_KEY_KEPT_MS));
+    if target_key.is_some_and(|key| key.in_use_since.is_some()) {
+        return Ok(repeats);
+    }
+    let header = Keys::from_envelope(ledger, envelope)?.map(Keys::lifetime_ms);
     let body = command.proposal.idempotency_key.as_ref().map(|_| IDEMPOTENCY_KEY_KEPT_MS);
     Ok(header.max(repeats).max(body))
 }
@@ -336,6 +347,7 @@ pub(crate) fn content(
         labels: command.labels.clone(),
         place: None,
         resembles: command.facts.resembles.clone(),
+        target_key: None,
     };
     (content, reads_rows)
 }

@@ -8,10 +8,10 @@ use types::{IntentId, NamespaceId};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{Leaf, LeafDetail};
-use crate::execution::claim::EXECUTOR;
 use crate::query::state::{agent, go_on, head, row};
 use crate::read::{Direction, Fault, Read, missing};
 use crate::rows::Head;
+use crate::rows::order::EXECUTOR;
 use crate::table;
 
 /// One page of an intent's trail: leaves with their readable side, oldest first.

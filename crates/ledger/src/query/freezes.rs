@@ -7,10 +7,10 @@ use types::{FreezeId, IntentId, LogIndex, LogTime, NamespaceId, Phase};
 
 use crate::admin::freeze;
 use crate::command::freeze::Settled;
+use crate::query::claims::executor_claims;
 use crate::query::holdups::has_freezes;
 use crate::query::intents;
 use crate::query::intents::IntentFilter;
-use crate::query::outward;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read, live};
 use crate::rows::Head;
@@ -104,7 +104,7 @@ pub fn unsettled_freezes(
     if unsettled.is_empty() {
         return Ok(Vec::new());
     }
-    for execution in outward::executor_claims(ledger, usize::MAX)? {
+    for execution in executor_claims(ledger, usize::MAX)? {
         let Some((namespace, order)) = state::find_order(ledger, execution)? else {
             continue;
         };

@@ -3,6 +3,7 @@
 mod archived_terms;
 pub(crate) mod audit;
 mod bisect;
+pub(crate) mod claims;
 mod earlier;
 pub(crate) mod effects;
 pub(crate) mod feed;
@@ -16,6 +17,7 @@ pub(crate) mod links;
 pub(crate) mod outward;
 mod pending;
 pub(crate) mod previews;
+pub(crate) mod restores;
 mod scan;
 pub(crate) mod sealed;
 pub(crate) mod state;
@@ -43,6 +45,7 @@ pub use crate::people::queries::{
     delegations, group, groups, principal_of, standing_approval, standing_approvals,
 };
 pub use crate::query::audit::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_of};
+pub use crate::query::claims::executor_claims;
 pub use crate::query::effects::{effect_chunk, effect_chunks};
 pub use crate::query::feed::{FeedPage, PhaseChange, feed};
 pub use crate::query::freezes::{
@@ -57,14 +60,15 @@ pub use crate::query::leaves::{
 };
 pub use crate::query::links::{link, link_objection, link_of};
 pub use crate::query::outward::{
-    channel_deliveries, delivery, executor, executor_claims, node, pending_deliveries, runnable,
-    serving, waiting_orders, webhook,
+    channel_deliveries, delivery, executor, node, pending_deliveries, runnable, serving,
+    waiting_orders, webhook,
 };
 pub use crate::query::pending::{PendingCursor, PendingPage, Step, next_step, pending_page};
 pub use crate::query::previews::{
     all_preview_rows, next_preview_number, preview, preview_chunk, preview_reading, preview_rows,
     previews, rolled_back_by, rows_wanted,
 };
+pub use crate::query::restores::last_restore;
 pub use crate::query::scan::{LeafScan, Scanned, scan_leaves};
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{
@@ -74,7 +78,7 @@ pub use crate::query::state::{
     policy_source, settings_head, submitted, tree, tree_size,
 };
 pub use crate::query::submits::{SubmitPage, label_index, submits_with};
-pub use crate::query::take_over::{ClusterMode, RestoreRow, ancestors, cluster_mode, last_restore};
+pub use crate::query::take_over::{ClusterMode, ancestors, cluster_mode};
 pub use crate::query::texts::{TextReach, has_text};
 pub use crate::query::tree::{
     consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,

@@ -68,19 +68,6 @@ pub fn runnable(
     Ok(parts.map(|(namespace, id)| (namespace, IntentId(id))).collect())
 }
 
-/// Orders that the executor began, without an outcome, at most `limit`.
-///
-/// # Errors
-/// See [`executor`].
-pub fn executor_claims(
-    ledger: &(impl Read + ?Sized),
-    limit: usize,
-) -> Result<Vec<ExecutionId>, Fault> {
-    let prefix = table::prefix(NamespaceId::CLUSTER, Table::ExecutorClaims);
-    let keys = keys(ledger, &prefix, &table::end_of(&prefix), limit)?;
-    Ok(keys.iter().filter_map(|key| table::last_u64(key)).map(ExecutionId).collect())
-}
-
 /// Requested orders that the executor has not begun, after `after` if that is given, at most
 /// `limit`.
 ///

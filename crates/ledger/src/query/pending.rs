@@ -5,6 +5,7 @@ use alloc::vec::Vec;
 
 use types::{ExecutionId, IntentId, LogIndex, NamespaceId, Phase};
 
+use crate::query::claims::executor_claims;
 use crate::query::{outward, previews, state};
 use crate::read::{Fault, Read};
 use crate::rows::Head;
@@ -87,7 +88,7 @@ pub fn pending_page(
 ) -> Result<PendingPage, Fault> {
     let (mut intents, last) = (Vec::new(), limit.saturating_sub(1));
     if cursor == PendingCursor::Claims {
-        for id in outward::executor_claims(ledger, usize::MAX)? {
+        for id in executor_claims(ledger, usize::MAX)? {
             let found = state::find_order(ledger, id)?;
             intents.extend(found.map(|(namespace, order)| (namespace, order.intent)));
         }

@@ -6,16 +6,13 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use minicbor::{Decode, Encode};
 use types::NamespaceId;
-use types::codec::decode;
 
 use crate::admin::freeze::in_force;
 use crate::audit::checkpoint::audit_keys;
-use crate::command::restore::RestoreOptions;
+use crate::query::restores::last_restore;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::table::{Meta, inline};
 
 /// Whether a cluster may act on other systems.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -26,17 +23,6 @@ pub enum ClusterMode {
     Standby,
     /// It is a restored copy that never takes over.
     Rehearsal,
-}
-
-/// The restore that created a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
-pub struct RestoreRow {
-    /// The id of the cluster that was restored.
-    #[n(0)]
-    pub source_id: String,
-    /// How it was requested.
-    #[n(1)]
-    pub options: RestoreOptions,
 }
 
 /// The mode of the cluster, or `None` if the state has no cluster yet.
@@ -54,14 +40,6 @@ pub fn cluster_mode(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterMode>
     } else {
         ClusterMode::Production
     }))
-}
-
-/// `None` if the cluster was never restored, or only by a release up to `ed34ae8`.
-///
-/// # Errors
-/// See [`cluster_mode`].
-pub fn last_restore(ledger: &(impl Read + ?Sized)) -> Result<Option<RestoreRow>, Fault> {
-    state::row(ledger, &inline::meta(Meta::Restore), |bytes| decode(bytes, "restore"))
 }
 
 /// The ids of the clusters from which this one was restored, directly or not, oldest first.

@@ -7,19 +7,10 @@ use types::{Digest, IntentId, LogTime, NamespaceId};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::rows::{Head, WindowRow};
-use crate::sameness::windows::is_open;
-use crate::table::{self, inline};
+use crate::rows::Head;
+use crate::sameness::windows::{is_open, window};
+use crate::table;
 use crate::trial::shadow;
-
-/// A dedup window, whether it is open or not.
-pub(crate) fn window(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    fingerprint: &Digest,
-) -> Result<Option<WindowRow>, Fault> {
-    state::row(ledger, &inline::window(namespace, fingerprint), |bytes| decode(bytes, "window"))
-}
 
 /// Another intent that holds one of the windows which this one had.
 pub(crate) fn window_holder(

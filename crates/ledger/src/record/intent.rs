@@ -281,7 +281,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         for (fingerprint, window_ms) in held.iter().copied() {
             let key = inline::window(namespace, &fingerprint);
-            let row = open_windows::window(&self.ledger, namespace, &fingerprint)?;
+            let row = windows::window(&self.ledger, namespace, &fingerprint)?;
             let standing = row.filter(|row| row.first == head.id || windows::is_open(row, now));
             match standing {
                 // The window ended and belongs to a later intent by now.

@@ -11,11 +11,11 @@ use types::levels::REMOVALS_LEVEL;
 use types::{Digest, LogTime, NamespaceId};
 
 use crate::query::state;
-use crate::query::windows::window;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::rows::{RequestKeyRow, StoredAnswer, WindowRow};
 use crate::sameness::keys;
+use crate::sameness::windows::window;
 use crate::table::due::{Removal, changed_mark};
 use crate::table::{DueKind, inline};
 

@@ -17,12 +17,12 @@ use crate::command::restore::RestoreCluster;
 use crate::event::Event;
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
-use crate::query::take_over::RestoreRow;
 use crate::read::{Direction, Fault, Read, missing};
 use crate::record::Recorder;
 use crate::rows::ClusterRow;
 use crate::rows::audit::AuditKeyRow;
 use crate::rows::cluster::NodeRow;
+use crate::rows::restore::{LostPeriod, RestoreRow};
 use crate::table;
 use crate::table::{Meta, Table};
 
@@ -50,6 +50,11 @@ impl<R: Read> Recorder<R> {
             command;
         let old = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
         let (size, root) = (self.next_leaf(), self.root());
+        if let Some(options) = options.clone() {
+            let lost = LostPeriod::at_restore(&self.ledger, stamp.time, size)?;
+            let row = RestoreRow { source_id: old.id.clone(), options, lost };
+            self.ledger.put(table::meta(Meta::Restore), encode(&row));
+        }
         for row in audit_keys(&self.ledger)? {
             let row = AuditKeyRow {
                 until: row.until.or(Some(size)),
@@ -72,10 +77,6 @@ impl<R: Read> Recorder<R> {
             has_ended_precaution: false,
         };
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
-        if let Some(options) = options.clone() {
-            let row = RestoreRow { source_id: old.id.clone(), options };
-            self.ledger.put(table::meta(Meta::Restore), encode(&row));
-        }
         let lineage = Lineage {
             cluster_id: old.id,
             size,

@@ -24,6 +24,7 @@ use types::{Outcome, Reason};
 pub(crate) use context::{Context, Stored};
 pub(crate) use review::Claimant;
 
+use crate::admin::derived_keys;
 use crate::event::Event;
 use crate::identities::Vote;
 use crate::people::roster::{Ballot, Roster};
@@ -119,6 +120,10 @@ fn before_claim(
     }
     let mut verdict = judge_stored(context, intent, Some(by))?;
     if let Verdict::Released(events) = &mut verdict {
+        let is_by_executor = by == Claimant::Executor;
+        if let Some(held) = derived_keys::before_claim(context, intent.head, is_by_executor)? {
+            return Ok(Verdict::Instead(held));
+        }
         events.extend(verdict::evidence(intent.head.id, intent.facts));
     }
     Ok(verdict)

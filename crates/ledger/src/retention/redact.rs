@@ -193,6 +193,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         labels: None,
         place: None,
         resembles: Vec::new(),
+        target_key: None,
     }
 }
 

@@ -16,6 +16,7 @@ pub(crate) mod order;
 pub(crate) mod outward;
 pub(crate) mod preview;
 mod requests;
+pub(crate) mod restore;
 pub(crate) mod retention;
 
 use alloc::boxed::Box;
@@ -39,6 +40,7 @@ use crate::rows::labels::Labels;
 use crate::rows::link::{Factor, LinkMark};
 pub use crate::rows::namespace::NamespaceRow;
 pub(crate) use crate::rows::requests::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, StoredAnswer};
+use crate::rows::restore::TargetKey;
 use crate::rows::retention::Redaction;
 use crate::undo::marks::{Revoked, UndoPart};
 
@@ -341,6 +343,9 @@ pub struct Content {
     /// See [`policy::Facts::resembles`].
     #[cbor(n(13), skip_if = "Vec::is_empty")]
     pub resembles: Vec<String>,
+    /// Present if its destination derives keys; from feature level 17 on.
+    #[n(14)]
+    pub target_key: Option<TargetKey>,
 }
 
 impl Content {

@@ -11,6 +11,7 @@ use minicbor::{Encode, Encoder};
 use types::{Digest, Risk, Salt, TraceContext};
 
 use crate::rows::labels::Labels;
+use crate::rows::restore::TargetKey;
 use crate::rows::retention::Redaction;
 use crate::rows::{Content, Decision};
 
@@ -53,8 +54,10 @@ pub(crate) struct NewContent<'c> {
     labels: Option<&'c Labels>,
     #[n(12)]
     place: Option<&'c Digest>,
-    #[n(13)]
-    resembles: Option<&'c [String]>,
+    #[cbor(n(13), skip_if = "<[String]>::is_empty")]
+    resembles: &'c [String],
+    #[n(14)]
+    target_key: Option<&'c TargetKey>,
 }
 
 /// Bytes that are copied to the output as they are.
@@ -79,6 +82,7 @@ impl<'c> NewContent<'c> {
             labels,
             place,
             resembles,
+            target_key,
         } = content;
         Self {
             proposal: Encoded(proposal),
@@ -94,7 +98,8 @@ impl<'c> NewContent<'c> {
             trace: trace.as_ref(),
             labels: labels.as_deref(),
             place: place.as_ref(),
-            resembles: (!resembles.is_empty()).then_some(resembles),
+            resembles,
+            target_key: target_key.as_ref(),
         }
     }
 }
@@ -127,7 +132,7 @@ mod tests {
         let decision = (Outcome::Allow, [0_u8; 0], 1, none, digest, at);
         let decision: Decision = decode(&encode(&decision), "decision").unwrap();
         let trace = TraceContext { trace_id: [3; 16], span_id: [4; 8], is_sampled: true };
-        for present in 0..1_u16 << 10 {
+        for present in 0..1_u16 << 11 {
             let has = |field: u8| present & (1_u16 << field) != 0;
             let content = Content {
                 proposal: proposal.clone(),
@@ -144,8 +149,11 @@ mod tests {
                 labels: has(7).then(Default::default),
                 place: has(8).then_some(digest),
                 resembles: Vec::from_iter(has(9).then(|| String::from("CRM"))),
+                target_key: has(10).then_some(TargetKey { digest, in_use_since: None }),
             };
-            assert_eq!(encode(&NewContent::new(&content, &encode(&proposal))), encode(&content));
+            let encoded = encode(&NewContent::new(&content, &encode(&proposal)));
+            assert_eq!(encoded, encode(&content));
+            assert_eq!(decode::<Content>(&encoded, "content").unwrap(), content);
         }
     }
 }

@@ -237,3 +237,6 @@ pub struct KeptStates {
     #[n(2)]
     pub after: String,
 }
+
+/// The executor's name in trails.
+pub(crate) const EXECUTOR: &str = "executor";

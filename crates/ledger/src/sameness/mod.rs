@@ -30,7 +30,7 @@ pub(crate) mod repeats;
 pub(crate) mod submission;
 pub(crate) mod twins;
 pub(crate) mod windows;
-mod write;
+pub(crate) mod write;
 
 pub use self::answer::{Answer, answer};
 pub use self::write::{Comparison, Sameness, Write};

@@ -6,9 +6,13 @@
 //! the intent never was allowed, since an agent that was told "approved" may have acted.
 
 use failpoints::Bug;
-use types::{IntentId, LogTime, Phase};
+use types::codec::decode;
+use types::{Digest, IntentId, LogTime, NamespaceId, Phase};
 
+use crate::query::state;
+use crate::read::{Fault, Read};
 use crate::rows::{Head, WindowRow};
+use crate::table::inline;
 
 /// What a change of phase does to the windows of an intent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,6 +82,15 @@ pub(crate) fn reopened(
 /// Whether a window refuses repeats now.
 pub(crate) fn is_open(row: &WindowRow, now: LogTime) -> bool {
     row.ends_at.is_none_or(|ends_at| now < ends_at)
+}
+
+/// A dedup window, whether it is open or not.
+pub(crate) fn window(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    fingerprint: &Digest,
+) -> Result<Option<WindowRow>, Fault> {
+    state::row(ledger, &inline::window(namespace, fingerprint), |bytes| decode(bytes, "window"))
 }
 
 #[cfg(test)]

@@ -134,7 +134,7 @@ fn submit_step(
     command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
     let scope = ScopeCheck::new(ledger, &starter, &command)?;
     let mut judged =
-        submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy)?;
+        submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy, None)?;
     judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
     let resource = &command.proposal.destination;
     let request = Request::Step { undo, resource, reasons: &mut judged.reasons };

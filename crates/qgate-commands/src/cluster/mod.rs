@@ -17,6 +17,7 @@ use types::limits::CLUSTER_CHANGE_MS_MAX;
 
 use crate::agent::seconds;
 use crate::cluster::certificates::CertificatesArgs;
+use crate::intent::precaution::Release;
 
 mod backup;
 mod certificates;
@@ -116,8 +117,8 @@ pub(crate) enum ClusterCommand {
     ConfirmTime(ConfirmTimeArgs),
     /// Stop holding intents as a precaution after a restore. From then on, a retry can repeat a
     /// lost write, and budgets do not count the lost writes.
-    #[command(after_help = "Example: qgate cluster end-precaution")]
-    EndPrecaution,
+    #[command(after_help = "Example: qgate cluster end-precaution --release")]
+    EndPrecaution(EndPrecautionArgs),
     /// Enable new features by raising the cluster's feature level. Every node must support the new
     /// level, and you cannot undo the change.
     #[command(after_help = "Example: qgate cluster status && qgate cluster raise-level")]
@@ -136,6 +137,17 @@ pub(crate) enum ClusterCommand {
     ForceNew(ForceNewArgs),
     RecoverAdmin(RecoverAdminArgs),
     Certificates(CertificatesArgs),
+}
+
+/// The options of `qgate cluster end-precaution`.
+#[derive(Debug, Args)]
+pub(crate) struct EndPrecautionArgs {
+    /// List the intents that only the precaution holds, and approve them after you confirm
+    #[arg(long)]
+    release: bool,
+    /// Do not ask for confirmation
+    #[arg(long, requires = "release")]
+    yes: bool,
 }
 
 /// A node of the cluster.
@@ -207,11 +219,7 @@ pub(crate) async fn run(global: &Global, command: ClusterCommand, recovery: Reco
         ClusterCommand::Remove(args) => {
             change(global, "remove", &api::NodeRequest { node: args.node }).await
         }
-        ClusterCommand::EndPrecaution => {
-            let exit = change(global, "end-precaution", &api::Empty {}).await?;
-            note("intents that are held already still need a decision");
-            Ok(exit)
-        }
+        ClusterCommand::EndPrecaution(args) => end_precaution(global, args).await,
         ClusterCommand::ConfirmTime(args) => {
             change(global, "confirm-time", &api::ConfirmTimeRequest { time: args.time }).await
         }
@@ -277,6 +285,19 @@ async fn change(global: &Global, verb: &str, body: &impl serde::Serialize) -> Ou
     let answer = global.client()?.fetch(request).await?;
     global.output().answer(&answer, CHANGED);
     Ok(Exit::Done)
+}
+
+async fn end_precaution(global: &Global, args: EndPrecautionArgs) -> Outcome {
+    if !args.release {
+        let exit = change(global, "end-precaution", &api::Empty {}).await?;
+        note("intents that are already held still need a decision; --release approves them");
+        return Ok(exit);
+    }
+    let release = Release::confirm(global, args.yes).await?;
+    let request = Request::post(&["v1", "cluster", "end-precaution"], &api::Empty {});
+    global.client()?.fetch::<api::ClusterChanged>(request).await?;
+    global.output().say("the precaution has ended");
+    release.run().await
 }
 
 async fn token(global: &Global, valid: u64) -> Outcome {

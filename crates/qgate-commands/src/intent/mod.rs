@@ -32,6 +32,8 @@ mod list;
 
 mod many;
 
+pub(crate) mod precaution;
+
 pub(crate) mod redact;
 
 pub(crate) mod resolve;

@@ -21,6 +21,9 @@ pub(crate) fn promise(destination: &Destination) -> &'static str {
         Connector::Worker => {
             "worker orders: single use, 15 minutes; an order that nobody reports is in doubt"
         }
+        Connector::Http(target) if target.derives_key => {
+            "at least once, with an `Idempotency-Key` that is derived from the caller's key"
+        }
         Connector::Http(target) if target.honours_idempotency_key => {
             "at least once, with `Idempotency-Key: <intent id>`, the same on every attempt"
         }
@@ -53,13 +56,17 @@ fn partial_failure(destination: &Destination) -> Option<&'static str> {
 fn idempotency(destination: &Destination) -> Option<&'static str> {
     match destination.writer() {
         Connector::Worker | Connector::Postgres(_) | Connector::Smtp(_) => None,
-        Connector::Http(target) => Some(header_or_none(target)),
-        Connector::Rest(target) => Some(header_or_none(&target.write)),
+        Connector::Http(target) => Some(idempotency_word(target)),
+        Connector::Rest(target) => Some(idempotency_word(&target.write)),
     }
 }
 
-fn header_or_none(target: &HttpTarget) -> &'static str {
-    if target.honours_idempotency_key { "header" } else { "none" }
+fn idempotency_word(target: &HttpTarget) -> &'static str {
+    match (target.honours_idempotency_key, target.derives_key) {
+        (_, true) => "derived",
+        (true, false) => "header",
+        (false, false) => "none",
+    }
 }
 
 /// A destination in a list.

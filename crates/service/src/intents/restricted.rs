@@ -78,5 +78,6 @@ fn empty_content(head: &Head, resource: String) -> Content {
         labels: None,
         place: None,
         resembles: Vec::new(),
+        target_key: None,
     }
 }

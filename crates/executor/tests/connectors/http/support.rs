@@ -61,6 +61,7 @@ impl Bench {
                 failed_when: Vec::new(),
                 key_lives_ms: None,
                 over_quota: None,
+                derives_key: false,
             },
             material: TemplateData {
                 payload: Payload::Json(r#"{"lead_id":7,"price":0.10}"#.into()),
@@ -89,6 +90,7 @@ impl Bench {
         Order {
             namespace: "default",
             intent: IntentId(0x2c28_46ca_c307_1a90),
+            derived_key: None,
             fence: LogIndex(42),
             attempt: 1,
             material: &self.material,

@@ -162,6 +162,7 @@ impl Scene {
         let order = Order {
             namespace: "default",
             intent: INTENT,
+            derived_key: None,
             fence: LogIndex(fence),
             attempt,
             material: &TemplateData { payload, metadata: Value::Null, intent: Value::Null },
@@ -195,6 +196,7 @@ impl Scene {
         let order = Order {
             namespace,
             intent,
+            derived_key: None,
             fence,
             attempt,
             material,

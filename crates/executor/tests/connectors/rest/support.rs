@@ -42,6 +42,7 @@ fn request(method: &str, url: String, body: Option<&str>) -> HttpTarget {
         failed_when: Vec::new(),
         key_lives_ms: None,
         over_quota: None,
+        derives_key: false,
     }
 }
 
@@ -139,6 +140,7 @@ impl Scene {
         let order = Order {
             namespace: "default",
             intent: IntentId(number),
+            derived_key: None,
             fence: LogIndex(number),
             attempt: 1,
             material: &material(&Value::Null),
@@ -225,6 +227,7 @@ impl Scene {
         let order = Order {
             namespace: "default",
             intent: INTENT,
+            derived_key: None,
             fence: LogIndex(40 + u64::from(attempt)),
             attempt,
             material: &material,

@@ -132,6 +132,7 @@ impl Bench {
         let order = Order {
             namespace: "default",
             intent: IntentId(0x2c28_46ca_c307_1a90),
+            derived_key: None,
             fence: LogIndex(42),
             attempt: 1,
             material: &self.material,

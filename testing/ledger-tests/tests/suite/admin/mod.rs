@@ -1,5 +1,6 @@
 //! Principals, settings, freezes and the cluster.
 
+mod derived_keys;
 pub(crate) mod freezes;
 pub(crate) mod namespaces;
 pub(crate) mod nodes;

@@ -50,7 +50,7 @@ fn only_freeze(scene: &Scene) -> FreezeRow {
     rows.remove(0)
 }
 
-fn unfreeze(scene: &mut Scene, key: KeyId) -> String {
+pub(crate) fn unfreeze(scene: &mut Scene, key: KeyId) -> String {
     let freeze = only_freeze(scene).id;
     let command = Unfreeze { freeze, reason: None, salt: Salt([4; 32]), who: None };
     match scene.node.send(Some(key), Command::Unfreeze(command)) {
