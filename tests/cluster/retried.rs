@@ -57,7 +57,7 @@ async fn retries_after_a_restore_pay_once() {
     let admin_key = fs::read_to_string(home.join("admin.key")).unwrap();
     let backup = old.qgate(admin_key.trim(), &["cluster", "backup", "--json"]);
     let backup: Value = serde_json::from_slice(&backup.stdout).unwrap();
-    for (resource, amount) in [("refund", 1), ("payout", 2)] {
+    for (resource, amount) in [("refund", 1), ("payout", 2), ("refund", 6)] {
         old.in_phase(&submit(&old, resource, amount).await.0, "succeeded").await;
     }
     old.kill_9();
@@ -75,6 +75,8 @@ async fn retries_after_a_restore_pay_once() {
         assert_eq!(phase, expected, "{resource} of {amount}");
         ids.push(id);
     }
+    let respelled = json!({ "resource": "refund", "payload": { "amount": 6.0 } });
+    ids.push(new.agent.submit(&respelled, Some("key-6")).await.unwrap().id);
     let (large, _) = submit(&new, "payout", 500).await;
     let reasons = &new.admin.get(&["v1", "intents", &large]).await.unwrap().body["reasons"];
     assert_eq!(reasons[0]["rule"], "unknown_windows");
@@ -100,5 +102,5 @@ async fn retries_after_a_restore_pay_once() {
     let paid = |body: &Value| body["amount"].as_u64().unwrap();
     let mut amounts: Vec<_> = payments.lock().unwrap().values().map(paid).collect();
     amounts.sort_unstable();
-    assert_eq!(amounts, [1, 2, 3, 4, 5]);
+    assert_eq!(amounts, [1, 2, 3, 4, 5, 6]);
 }

@@ -8,7 +8,7 @@ use alloc::collections::BTreeMap;
 use alloc::format;
 
 use types::limits::{CONNECTOR_TIMEOUT_MS_MAX, IDEMPOTENCY_KEY_KEPT_MS};
-use types::{Connector, Destination, Digest, HttpTarget, LogTime, Outcome};
+use types::{Connector, Destination, Digest, HttpTarget, LogTime, NamespaceId, Outcome};
 
 use crate::admin::settings;
 use crate::admin::unknown_time::{END_COMMAND, UNKNOWN_WINDOWS};
@@ -26,6 +26,9 @@ use crate::sameness::duplicates::bound_key_digest;
 use crate::sameness::submission::Submission;
 use crate::sameness::write::{Comparison, Write};
 use crate::transition::Transition;
+
+const UNPROTECTED: &str = "This may repeat a write that a restore has lost, and its target may no \
+                           longer recognise its key. Check the target before you decide.";
 
 impl LostPeriod {
     /// The period that a restore loses, given the state before it and its number of leaves.
@@ -86,8 +89,8 @@ pub(crate) fn for_submit(
     }) else {
         return Ok(None);
     };
-    let write = Write { agent: agent.id, proposal, by_value: None, place: None };
-    let content = write.sameness(Comparison::Rejection).as_sent;
+    let write = Write { agent: agent.id, proposal, by_value: command.facts.by_value, place: None };
+    let content = write.sameness(Comparison::Rejection).by_value;
     let parts: [&[u8]; 4] = [b"target key", &namespace.0.to_be_bytes(), &callers.0, &content.0];
     let mut key = TargetKey { digest: Digest::of_parts(&parts), in_use_since: None };
     if is_cautious(ledger, stamp.time)?
@@ -111,7 +114,7 @@ pub(crate) fn before_claim(
     let content = state::shared_content(ledger, namespace, head)?;
     let (resource, earlier) = (&content.proposal.destination, &content.decision);
     if content.target_key.is_none_or(|key| key.in_use_since.is_none())
-        || earlier.reasons.iter().any(|reason| reason.rule == UNKNOWN_WINDOWS)
+        || earlier.reasons.iter().any(|reason| reason.message.starts_with(UNPROTECTED))
         || state::cluster(ledger)?.is_some_and(|row| row.has_ended_precaution)
     {
         return Ok(None);
@@ -123,17 +126,25 @@ pub(crate) fn before_claim(
     {
         return Ok(None);
     }
-    let message = format!(
-        "This may repeat a write that a restore has lost, and its target may no longer recognise \
-         its key. Check the target before you decide. Such intents are held until an operator runs \
-         {END_COMMAND}"
-    );
+    let message =
+        format!("{UNPROTECTED} Such intents are held until an operator runs {END_COMMAND}");
     let destination = serving.map(|found| found.digest);
     let mut decision =
         Decision { outcome: Outcome::Hold, at: stamp.time, destination, ..earlier.clone() };
     decision.reasons.insert(0, preview::reason(UNKNOWN_WINDOWS, message));
     let rule = (head.approval.rule.clone(), head.approval.involved.clone());
     Ok(Some(verdict::ask_again(namespace, (head, &content), decision, rule)))
+}
+
+/// Whether a lost write may have used an intent's key. A target refuses that key with another body,
+/// so its refusal does not show that it lacks the write.
+pub(crate) fn may_be_used(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<bool, Fault> {
+    let key = state::shared_content(ledger, namespace, head)?.target_key;
+    Ok(key.is_some_and(|key| key.in_use_since.is_some()))
 }
 
 /// Whether the cluster was restored so recently that the precaution for keys may still apply.

@@ -8,6 +8,7 @@
 //! or a target that has ruled out all attempts does.
 
 use alloc::boxed::Box;
+use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
@@ -16,6 +17,7 @@ use types::levels::UNSENT_WAITS_LEVEL;
 use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
 use types::{Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp};
 
+use crate::admin::derived_keys;
 use crate::admin::settings::{Serving, serving};
 use crate::command::Envelope;
 use crate::command::outward::{AttemptEnd, Claim, ReportAttempt, TakeOver};
@@ -329,6 +331,18 @@ pub(crate) fn report_attempt(
     let (status, phase, effect) = match ended {
         AttemptEnd::Succeeded => (OrderStatus::Succeeded, Phase::Succeeded, None),
         AttemptEnd::RuledOut => (OrderStatus::Failed, Phase::Failed, Some(Done::None)),
+        AttemptEnd::Failed(Done::None)
+            if head.phase == Phase::Claimed
+                && derived_keys::may_be_used(ledger, namespace, &head)? =>
+        {
+            let why = format!(
+                "a write that a restore has lost may have used this key, although {}",
+                command.why.as_deref().unwrap_or("this attempt failed")
+            );
+            let event = doubt(ledger, namespace, &order, (Some(why), command.result.clone()))?;
+            let reply = Reply::Order(Box::new(order));
+            return Ok(Transition { reply, events: alloc::vec![event], effects });
+        }
         // Whoever reports an effect has checked what earlier attempts did.
         AttemptEnd::Failed(effect) if effect != Done::None || !order.follows_a_doubt() => {
             (OrderStatus::Failed, Phase::Failed, Some(effect))

@@ -49,7 +49,7 @@ impl Release {
         }
         output.say(&format!("only the precaution holds {} of {count} intents", intents.len()));
         if !intents.is_empty() {
-            note("warning: any of these may repeat a lost write, unless its key is derived");
+            note("warning: any of these may repeat a lost write");
         }
         if !is_confirmed && !intents.is_empty() {
             let question = "End the precaution, and approve these intents?";
@@ -82,7 +82,7 @@ impl Release {
         if still_held.is_empty() {
             return Ok(Exit::Done);
         }
-        let what = format!("the precaution has ended, but {} were not released", still_held.len());
+        let what = "the precaution has ended, but not all intents were released";
         Err(Failure::refused(what).next("review them: qgate intent list --status held"))
     }
 

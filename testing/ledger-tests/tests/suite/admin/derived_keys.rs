@@ -142,3 +142,18 @@ fn doubt_is_not_retried_after_the_target_has_forgotten_the_lost_write() {
         assert_eq!(scene.claim(intent).is_ok(), is_retried);
     }
 }
+
+#[test]
+fn refusal_of_a_key_that_a_lost_write_may_have_used_leaves_a_doubt() {
+    for (is_restored, phase) in [(false, "failed"), (true, "in_doubt")] {
+        let mut scene = scene(destination(|_| {}));
+        if is_restored {
+            restore(&mut scene, 4);
+        }
+        let intent = accepted(&submit(&mut scene, "a"));
+        while let Ok(order) = scene.claim(intent) {
+            scene.node.report_attempt(order.id, AttemptEnd::Failed(types::Effect::None));
+        }
+        assert_eq!(scene.phase(intent), phase);
+    }
+}
