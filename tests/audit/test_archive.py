@@ -122,13 +122,20 @@ def test_the_files_have_no_reasons(archived: Archived, copied: Path) -> None:
 
 
 def test_the_files_say_who_approved_how_many_records(archived: Archived, copied: Path) -> None:
-    entries = archived.answers_before["entries"]
+    # The agents of this history only declare their counts. Revisions and refunds have a payload.
+    entries = [
+        entry
+        if entry.get("revision") == 2 or entry.get("resource") == "billing.refund"
+        else entry | {"record_count": None}
+        for entry in archived.answers_before["entries"]
+    ]
     Path("audit.ndjson").write_text("\n".join(map(json.dumps, entries)))
-    (query,) = re.findall(r"```sql\n(.*?)```", PAGE.with_name("questions.md").read_text(), re.DOTALL)
+    manual = PAGE.with_name("questions.md").read_text()
+    (query,) = re.findall(r"```sql\n(.*?)```", manual, re.DOTALL)
     expected = duckdb.sql(query).fetchall()
     found = duckdb.sql(query.replace("audit.ndjson", "audit/date=2030-0[12]-*/*.gz")).fetchall()
     assert set(found) == set(expected)
-    assert any(actor == "ann" and records > 0 for actor, _, _, records in found)
+    assert any(actor and (records or 0) > votes for actor, _, votes, records in found)
 
 
 def test_the_verifier_notices_changed_and_missing_files(archived: Archived, copied: Path) -> None:

@@ -112,4 +112,6 @@ def write_referenced_files(directory: Path) -> None:
     (directory / "policy").mkdir()
     (directory / "policy-test").mkdir()
     lookups = "lookups: {order: {destination: shop, id: payload.order}}"
+    account = dict.fromkeys(("client_email", "private_key", "private_key_id"), "")
+    (directory / "account.json").write_text(json.dumps(account | {"disable_oauth": True}))
     (directory / "policy-test/lookups.yaml").write_text(lookups)

@@ -12,6 +12,7 @@ backup:
     access_key_id: {env: BACKUP_KEY_ID}
     secret_access_key: {file: backup.secret}
     session_token: {command: [cat, backup.token]}
+    kms_key_id: alias/gate
     instance_credentials: false
   retention_seconds: 600
   base_interval_seconds: 86400
@@ -111,3 +112,11 @@ secrets:
       token_url: https://localhost/token
       client_id: gate
       jwt_bearer: {key: {file: node.key}, subject: gate, audience: api}
+---
+node: {id: 1}
+data_dir: data
+http: {listen: 127.0.0.1:4000}
+backup:
+  bucket: {url: gs://backups/gate, endpoint: "http://127.0.0.1:8333", service_account_file: account.json}
+archive:
+  bucket: {url: az://archive/gate, endpoint: "http://127.0.0.1:8333", account: acme, account_key: {env: ACCOUNT_KEY}}

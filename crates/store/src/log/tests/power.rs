@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use proptest::prelude::*;
@@ -53,15 +54,27 @@ fn image(store: &LogStore, dir: &Path) -> Image {
     while busy.iter().any(runs) {
         std::thread::yield_now();
     }
+    // RocksDB deletes obsolete files after it has counted a flush or a compaction as finished.
+    loop {
+        if let Some(image) = files(dir) {
+            return image;
+        }
+    }
+}
+
+/// `None` if a file was deleted between the listing and its read.
+fn files(dir: &Path) -> Option<Image> {
     let raft = fs::read_dir(dir.join("raft")).expect("list");
-    raft.map(|file| file.expect("file").path())
-        .filter(|path| path.file_name().is_some_and(|name| name != "LOCK"))
-        .chain([dir.join("hwm")])
-        .map(|path| {
-            let bytes = fs::read(&path).expect("read");
-            (path.strip_prefix(dir).expect("below it").to_owned(), bytes)
-        })
-        .collect()
+    let paths = raft.map(|file| file.expect("file").path());
+    let mut image = Image::from([("hwm".into(), fs::read(dir.join("hwm")).expect("read"))]);
+    for path in paths.filter(|path| path.file_name().is_some_and(|name| name != "LOCK")) {
+        let bytes = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return None,
+            result => result.expect("read"),
+        };
+        image.insert(path.strip_prefix(dir).expect("below it").to_owned(), bytes);
+    }
+    Some(image)
 }
 
 fn is_wal(path: &Path) -> bool {
