@@ -25,6 +25,7 @@ export class Windowed {
         this.node = el("div", {
             id: "records", class: blocks > 1 ? "window scrolls" : "window", role: "region", "aria-label": label,
             tabindex: blocks > 1 ? "0" : "-1", onscroll: () => this.update(),
+            onkeydown: (event) => this.jump(event),
         }, header, this.body);
         this.place(Math.floor(start / BLOCK));
         // Also runs once the list is in the document.
@@ -35,6 +36,14 @@ export class Windowed {
     goTo(item) {
         this.target = Math.max(0, Math.min(item, this.total - 1));
         this.update();
+    }
+
+    /** The browser's own Home and End aim at a height that changes while blocks are measured. */
+    jump(event) {
+        const item = { Home: 0, End: this.total - 1 }[event.key];
+        if (item === undefined || event.target !== this.node || this.blocks === 1) return;
+        event.preventDefault();
+        this.goTo(item);
     }
 
     update() {
