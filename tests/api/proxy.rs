@@ -363,6 +363,9 @@ async fn credentials_stay_in_the_proxy_and_only_reads_pass_without_the_gate() {
     assert_no_secret(&stored);
     assert_eq!(proxy.get("zipped", TOKEN).await.code, "upstream_failed");
     assert_eq!(proxy.get("200", "wrong").await.code, "unauthenticated");
+    for _ in 0..2 {
+        send(proxy.http.get(&proxy.base_url).bearer_auth(TOKEN).header("shop-account", "7")).await;
+    }
     let large = proxy.http.post(&proxy.base_url).bearer_auth(TOKEN).body(vec![b'a'; 9 << 20]);
     assert_eq!(send(large).await.code, "too_large");
 
@@ -382,6 +385,7 @@ async fn credentials_stay_in_the_proxy_and_only_reads_pass_without_the_gate() {
     assert_eq!(proxy.post("200", 2, "").await.code, "gate_unavailable");
     assert!(proxy.get("200", TOKEN).await.body.contains("Bearer [secret]"));
     assert!(proxy.process.stop(Signal::TERM).success());
-    assert_eq!(setup.bodies(), ["amount=1", "", ""]);
+    assert_eq!(setup.bodies(), ["amount=1", "", "", "", ""]);
+    assert_eq!(log().matches("shop-account").count(), 1, "a dropped header is logged once");
     assert_no_secret(&log());
 }

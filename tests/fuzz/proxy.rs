@@ -4,6 +4,10 @@
 //! have seen.
 #![cfg(test)]
 
+#[path = "proxy/bodies.rs"]
+mod bodies;
+#[path = "proxy/openapi.rs"]
+mod openapi;
 mod support;
 
 use bytes::Bytes;
@@ -120,7 +124,7 @@ fn a_request_has_a_route_only_if_it_is_unambiguous() {
         ("x-http-method-override", "DELETE", "unsupported"),
         ("upgrade", "websocket", "unsupported"),
         ("authorization", "AWS4-HMAC-SHA256 Signature=1", "unsupported"),
-        ("content-encoding", "gzip", "unsupported"),
+        ("content-encoding", "br", "unsupported"),
         ("if-match", "7", "http.s.patch"),
         ("x-request-id", "7", "contacts"),
     ] {
@@ -210,7 +214,7 @@ fn uploads_that_differ_only_in_their_boundary_are_equal() {
 
 #[test]
 fn shipped_services_load_and_mistakes_are_named() {
-    for name in ["github", "hubspot", "salesforce", "slack", "stripe"] {
+    for name in ["git", "github", "hubspot", "salesforce", "slack", "stripe"] {
         assert_eq!(service(&format!("use: {name}")).err(), None, "{name}");
     }
     for (yaml, expected) in [
@@ -220,6 +224,10 @@ fn shipped_services_load_and_mistakes_are_named() {
         ("forward_headers: [Authorization]", "cannot be forwarded"),
         ("routes: [{match: get /a, read: true}]", "is not a pattern"),
         ("routes: [{match: GET /a}]", "exactly one of"),
+        ("routes: [{match: 'PUT /{a}{b}', resource: a}]", "is not a pattern"),
+        ("routes: [{match: PUT /a, resource: a, twins: {b: [c]}}]", "needs `graphql: true`"),
+        ("routes: [{match: PUT /a, resource: a, ignore: [a..b]}]", "ignore: expected"),
+        ("use: ./missing.yaml", "missing.yaml"),
         ("routes: [{match: PUT /a, resource: a, record: id}]", "`id` is neither"),
     ] {
         let error = service(yaml).err().unwrap();
@@ -261,7 +269,7 @@ fn forms_are_refused_or_lose_nothing() {
             for text in [bytes, form::encode(&pairs).as_bytes()] {
                 assert_eq!(Vec::from_iter(form_urlencoded::parse(text).into_owned()), pairs);
             }
-            assert_eq!(form::flatten(form::nest(&pairs)?).unwrap().len(), pairs.len());
+            assert_eq!(form::flatten(form::nest(&pairs)?, &[]).unwrap().len(), pairs.len());
             Ok(format!("{} fields", pairs.len().min(8)))
         });
         checked.unwrap_or_else(|why| shape(&why))

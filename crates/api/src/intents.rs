@@ -248,6 +248,9 @@ pub struct Intent {
     #[serde(default)]
     #[schema(required)]
     pub is_coverable: bool,
+    /// Present and true if the rest of the intent's run can be approved in advance.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_run_coverable: Option<bool>,
     /// Why the caller cannot approve.
     #[schema(required)]
     pub why_not: Option<String>,

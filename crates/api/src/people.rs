@@ -166,6 +166,10 @@ pub struct StandingApprovalRequest {
     /// A limit on the total amount across all intents that the standing approval allows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub total: Option<TotalLimit>,
+    /// Set this to true to cover only the run of the intent given in `like`, and to let that run
+    /// exceed the budgets that hold that intent. It requires `max_records`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub rest_of_run: Option<bool>,
     /// The reason, which is recorded in the audit log.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
@@ -203,6 +207,9 @@ pub struct StandingApproval {
     /// It is absent once the payload of the model intent is erased.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub currency: Option<String>,
+    /// The only run that the standing approval covers, if it was created with `rest_of_run`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run: Option<String>,
     /// The policy rules whose approval requirement the standing approval satisfies.
     pub rules: Vec<String>,
     /// The maximum number of intents that the standing approval may allow.

@@ -27,6 +27,8 @@ pub(crate) enum PeopleMetadata<'a> {
         max_records: Option<u64>,
         until: String,
         required: u32,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        rest_of_run: Option<bool>,
     },
     StandingBounded {
         standing_approval_id: String,
@@ -124,7 +126,7 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
                 claims_max_age_seconds: row.claims_max_age_seconds,
             },
             LeafPeople::GroupRemoved(group) => Self::GroupRemoved { group },
-            LeafPeople::StandingCreated { id, like, limits, required, .. } => {
+            LeafPeople::StandingCreated { id, like, limits, required, is_for_run, .. } => {
                 Self::StandingCreated {
                     standing_approval_id: id.to_string(),
                     like: like.to_string(),
@@ -132,6 +134,7 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
                     max_records: limits.records,
                     until: iso(limits.until),
                     required: *required,
+                    rest_of_run: *is_for_run,
                 }
             }
             LeafPeople::StandingBounded(id, _, max) => Self::StandingBounded {

@@ -374,7 +374,7 @@ fn seconds(time: Duration) -> String {
     format!("{}s", time.as_millis().div_ceil(1_000))
 }
 
-fn phase(found: &api::Phase) -> Result<Phase, Error> {
+pub(crate) fn phase(found: &api::Phase) -> Result<Phase, Error> {
     Phase::from_api(found).ok_or_else(|| not_a_gate("an intent without a known `phase`"))
 }
 

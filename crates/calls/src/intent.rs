@@ -138,7 +138,8 @@ pub struct Intent {
     changes_requested: bool,
     /// What a reviewer said of an equal call. A model that was not waiting learns it only so.
     pub(crate) rejected_before: Option<api::RejectedBefore>,
-    changed_nothing: bool,
+    /// Whether it has failed without any effect.
+    pub changed_nothing: bool,
 }
 
 impl Intent {

@@ -10,6 +10,7 @@ pub mod names;
 mod nonces;
 mod open;
 mod order;
+mod run;
 mod user;
 
 pub use gate::{Change, Claim, Cursor, Gate, Repeats, Submission, Submitted};
@@ -17,4 +18,5 @@ pub use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revis
 pub use nonces::Nonces;
 pub use open::Fingerprint;
 pub use order::{Effect, Keep, Order, Outcome};
+pub use run::{Listed, Sent};
 pub use user::UserId;

@@ -131,6 +131,12 @@ impl Client {
         Ok(Self { authorization: Some(bearer(key)?), ..self.clone() })
     }
 
+    /// The endpoint that it tries first.
+    #[must_use]
+    pub fn first_endpoint(&self) -> &Endpoint {
+        &self.endpoints[0]
+    }
+
     /// Whether it has credentials.
     #[must_use]
     pub fn has_key(&self) -> bool {

@@ -86,7 +86,7 @@ pub use people::approver::{Approver, Part};
 pub use people::caller::{Acting, Caller, CommandReply};
 pub use people::count::may_approve;
 pub use people::directory::{Directory, Membership};
-pub use people::grants::GrantRequest;
+pub use people::grants::{GrantRequest, StandingTerms};
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
 pub use people::nonces::Nonce;
 pub use people::queue::{Held, Queue, Queues, Similar};

@@ -123,8 +123,8 @@ pub use people::many::NO_KEY;
 pub use people::refusals::{HiddenBy, PeopleRefusal};
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
-    DelegationRow, FormerNames, GroupRow, Identity, StandingBounds, StandingLimits, StandingRow,
-    StandingTotal, SuspendedBy,
+    ApprovedRun, DelegationRow, FormerNames, GroupRow, Identity, StandingBounds, StandingLimits,
+    StandingRow, StandingTotal, SuspendedBy,
 };
 pub use people::standing_use::STANDING_RULE;
 pub use people::viewer::{Sight, Viewer};

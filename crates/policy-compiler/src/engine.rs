@@ -202,7 +202,7 @@ impl Engine {
         watchers: &Watchers,
         bounds: &[&CompiledBounds],
     ) -> Facts {
-        let Selection { coverage, unevaluated: near, resembles, .. } = &selection;
+        let Selection { coverage, unevaluated: near, resembles, twin_scopes, .. } = &selection;
         let target = subject.inputs.target.filter(|_| !self.declarations.is_frozen);
         let subject = &Subject { inputs: Inputs { target, ..subject.inputs }, ..*subject };
         let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
@@ -233,7 +233,8 @@ impl Engine {
             let history_name = self.set.history_name(*scope).unwrap_or_default();
             let resembled = resembles.first().map(String::as_str);
             let place = RuleScope { scope: *scope, history_name, resembled };
-            findings.push(self.scope_facts(place, &in_force, own, written.as_ref(), &evaluator));
+            let found = self.scope_facts(place, &in_force, own, written.as_ref(), &evaluator);
+            findings.push(ScopeFacts { is_twin: twin_scopes.contains(scope), ..found });
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
@@ -241,7 +242,8 @@ impl Engine {
         evaluator.use_view(counting);
         let bounds: Vec<_> = bounds.iter().map(|bounds| bounds.check(&evaluator)).collect();
         evaluator.use_view(&view);
-        let marks = watchers.marks(&proposal.destination, resembles, &evaluator);
+        let resembles = [&resembles[..], &selection.twins].concat();
+        let marks = watchers.marks(&proposal.destination, &resembles, &evaluator);
         uses_before &= evaluator.needs_preview();
         let evidence = evidence(evaluator, marks, needs_evidence).filter(|_| fits);
         let required = self.required_profiles(&findings);
@@ -257,7 +259,7 @@ impl Engine {
             Digest::of_parts(&[&rules_digest.0, &declaration.0])
         });
         let policy_missing = proposal.policy.clone().filter(|_| coverage.policy_missing);
-        let is_covered = coverage.is_covered() || !near.is_empty();
+        let is_covered = selection.is_covered();
         Facts {
             policy_version: self.version,
             set_digest: self.set.digest,
@@ -285,8 +287,9 @@ impl Engine {
             declaration_fault: inspection.fault.clone().map(Box::new),
             has_other_meanings: false,
             has_level_17: !self.declarations.is_frozen,
-            resembles: selection.resembles,
+            resembles,
             misspellings: selection.misspellings,
+            why_unmapped: selection.why_unmapped,
         }
     }
 

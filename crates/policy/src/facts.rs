@@ -98,13 +98,17 @@ pub struct Facts {
     /// a near miss has the findings of what it resembles.
     #[cbor(n(24), skip_if = "types::codec::is_false")]
     pub has_level_17: bool,
-    /// The resources that it nearly names, and whose rules judge it too; from feature level 17 on.
+    /// The resources that it nearly names or that are its twins, and whose rules judge it too; from
+    /// feature level 17 on.
     #[cbor(n(25), skip_if = "Vec::is_empty")]
     pub resembles: Vec<String>,
     /// The scopes that hold it because its resource has another spelling than theirs; from feature
     /// level 17 on.
     #[cbor(n(26), skip_if = "Vec::is_empty")]
     pub misspellings: Vec<Misspelling>,
+    /// Why the HTTP proxy leaves it to people, in the proxy's words; from feature level 17 on.
+    #[n(27)]
+    pub why_unmapped: Option<String>,
 }
 
 /// A gate or an entry whose resource the intent spells differently.
@@ -306,6 +310,10 @@ pub struct ScopeFacts {
     /// time before it, so they only hold it; from feature level 17 on.
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub new_order_rules: Vec<u32>,
+    /// The scope applies only to a twin of the intent, such as the REST route of a GraphQL mutation.
+    /// Its rules expect another payload, so people may decide where one cannot be evaluated.
+    #[cbor(n(7), skip_if = "types::codec::is_false")]
+    pub is_twin: bool,
 }
 
 impl ScopeFacts {
@@ -320,6 +328,7 @@ impl ScopeFacts {
             is_near_match: false,
             may_lack_values: false,
             new_order_rules: Vec::new(),
+            is_twin: false,
         }
     }
 }

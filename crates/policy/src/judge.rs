@@ -324,6 +324,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         if let Some(mut saying) = saying {
             let own = self.set.message(rule_place.scope, rule);
             let is_unchecked = match &rule.kind {
+                _ if rule_place.facts.is_twin => false,
                 _ if saying.outcome == Outcome::Block => !rule_place.may_block,
                 // They found nothing in what the gate can read, and ask a person to read the rest.
                 RuleKind::BlockIfPii(_) | RuleKind::BlockIfTerms(_) => false,

@@ -7,6 +7,8 @@ forward_headers: [GraphQL-Features, X-GitHub-Api-Version]
 formats: [json]
 # Clients add these for any host other than github.com.
 strip_prefixes: [/api/v3, /api]
+# GitHub refuses these before it runs a mutation.
+graphql_failed_when: { type: [INSUFFICIENT_SCOPES, RATE_LIMITED] }
 routes:
   - match:
       - "* /applications/**"
@@ -17,7 +19,35 @@ routes:
       - "* /{scope}/{name}/actions/runners/*-token"
       - "* /{scope}/{name}/actions/runners/generate-jitconfig"
     refuse: It hands out credentials.
-  - { match: "* /graphql", graphql: true, resource: github.graphql }
+  - match: "* /graphql"
+    graphql: true
+    resource: github.graphql
+    twins:
+      addComment: [github.comments.create]
+      addLabelsToLabelable: [github.labels.add]
+      addPullRequestReview: [github.reviews.create]
+      archiveRepository: [github.repos.update]
+      closeIssue: [github.issues.update]
+      closePullRequest: [github.pulls.update]
+      createCommitOnBranch: [github.contents.write, github.contents.delete]
+      createIssue: [github.issues.create]
+      createLinkedBranch: [github.refs.create]
+      createPullRequest: [github.pulls.create]
+      createRef: [github.refs.create]
+      deleteRef: [github.refs.delete]
+      enablePullRequestAutoMerge: [github.pulls.merge]
+      enqueuePullRequest: [github.pulls.merge]
+      mergeBranch: [github.refs.update]
+      mergePullRequest: [github.pulls.merge]
+      reopenIssue: [github.issues.update]
+      reopenPullRequest: [github.pulls.update]
+      submitPullRequestReview: [github.reviews.create]
+      unarchiveRepository: [github.repos.update]
+      updateIssue: [github.issues.update]
+      updatePullRequest: [github.pulls.update]
+      updateRef: [github.refs.update]
+      updateRefs: [github.refs.create, github.refs.update, github.refs.delete]
+      updateRepository: [github.repos.update]
   - { match: ["GET /**", POST /markdown], read: true }
   - { match: "POST /repos/{owner}/{repo}/issues", resource: github.issues.create }
   - { match: "PATCH /repos/{owner}/{repo}/issues/{number}", resource: github.issues.update }

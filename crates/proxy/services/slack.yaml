@@ -21,13 +21,46 @@ routes:
       - GET|POST /api/*.history
       - GET|POST /api/*.info
       - GET|POST /api/*.list
+      - GET|POST /api/*.lookup
       - GET|POST /api/*.replies
+      - GET|POST /api/admin.analytics.getFile
+      - GET|POST /api/admin.analytics.messages.activity
+      - GET|POST /api/admin.analytics.messages.metadata
+      - GET|POST /api/admin.audit.anomaly.allow.getItem
+      - GET|POST /api/admin.auth.policy.getEntities
+      - GET|POST /api/admin.conversations.ekm.listOriginalConnectedChannelInfo
+      - GET|POST /api/admin.conversations.getConversationPrefs
+      - GET|POST /api/admin.conversations.getCustomRetention
+      - GET|POST /api/admin.conversations.getTeams
+      - GET|POST /api/admin.conversations.restrictAccess.listGroups
+      - GET|POST /api/admin.conversations.search
+      - GET|POST /api/admin.roles.listAssignments
+      - GET|POST /api/admin.usergroups.fetch
+      - GET|POST /api/admin.usergroups.listChannels
+      - GET|POST /api/admin.users.getExpiration
+      - GET|POST /api/admin.users.session.getSettings
+      - GET|POST /api/admin.workflows.search
+      - GET|POST /api/agents.conversations.getCanvas
+      - GET|POST /api/agents.conversations.listViews
       - GET|POST /api/api.test
+      - GET|POST /api/apps.manifest.export
+      - GET|POST /api/apps.manifest.validate
+      - GET|POST /api/assistant.search.context
       - GET|POST /api/auth.test
+      - GET|POST /api/blocks.validate
+      - GET|POST /api/canvases.getContent
       - GET|POST /api/chat.getPermalink
+      - GET|POST /api/conversations.listConnectInvites
       - GET|POST /api/conversations.members
+      - GET|POST /api/dnd.teamInfo
+      - GET|POST /api/migration.exchange
+      - GET|POST /api/openid.connect.userInfo
       - GET|POST /api/reactions.get
       - GET|POST /api/search.*
+      - GET|POST /api/slackLists.download.get
+      - GET|POST /api/team.accessLogs
+      - GET|POST /api/team.billableInfo
+      - GET|POST /api/team.integrationLogs
       - GET|POST /api/team.profile.get
       - GET|POST /api/users.conversations
       - GET|POST /api/users.getPresence

@@ -14,6 +14,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::limits::GATE_REQUESTS_MAX;
+use crate::notices::Notices;
+use crate::resume::Attempts;
 
 /// The pause after the feed could not be read.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -24,6 +26,8 @@ pub(crate) struct Agent {
     pub(crate) turns: Semaphore,
     /// Whether its last submit came with an order. Only then does the next write connect early.
     pub(crate) was_granted: AtomicBool,
+    pub(crate) notices: Notices,
+    pub(crate) attempts: Attempts,
     /// By intent. The task that reads the feed runs exactly while this is not empty.
     watched: Mutex<HashMap<String, watch::Sender<()>>>,
 }
@@ -34,6 +38,8 @@ impl Agent {
             gate,
             turns: Semaphore::new(GATE_REQUESTS_MAX),
             was_granted: AtomicBool::new(false),
+            notices: Notices::default(),
+            attempts: Attempts::default(),
             watched: Mutex::default(),
         }
     }

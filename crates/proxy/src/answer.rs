@@ -13,6 +13,8 @@ use hyper::header::{CONTENT_TYPE, HeaderName, HeaderValue, PROXY_AUTHENTICATE};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::limits::BODY_BYTES_MAX;
+
 pub(crate) type Response = hyper::Response<UnsyncBoxBody<Bytes, String>>;
 
 /// Why a request was not sent, or why its answer is unknown.
@@ -23,7 +25,7 @@ pub struct Refusal {
     /// What happened, and what to do next.
     pub message: String,
     status: StatusCode,
-    intent: Option<String>,
+    pub(crate) intent: Option<String>,
 }
 
 /// The beginning of a service's answer, without credentials.
@@ -33,9 +35,10 @@ pub(crate) struct Head {
     pub(crate) headers: Vec<(String, String)>,
 }
 
-/// An answer that the gate keeps for the retries of a request with an idempotency key.
+/// An answer that the gate keeps for retries with an idempotency key, and for a resumed run.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct StoredAnswer {
+    /// Empty if only a resumed run may get the answer.
     key_digest: String,
     head: Head,
     /// It stays text where it can, so that searches for data to erase find it.
@@ -60,6 +63,14 @@ impl Refusal {
 
     pub(crate) fn unsupported(what: &str) -> Self {
         Self::new("unsupported", format!("The proxy does not support {what}. Nothing was sent."))
+    }
+
+    pub(crate) fn too_large() -> Self {
+        Self::new(
+            "too_large",
+            format!("The body exceeds {BODY_BYTES_MAX} bytes, and was not sent."),
+        )
+        .with_status(StatusCode::PAYLOAD_TOO_LARGE)
     }
 
     pub(crate) fn busy() -> Self {
@@ -123,9 +134,13 @@ impl StoredAnswer {
 
     /// Returns `None` for another key: that request must not take this write for its own.
     pub(crate) fn replay(self, key_digest: &str) -> Option<Response> {
+        let (head, body) = (self.key_digest == key_digest).then(|| self.into_parts())??;
+        Some(replayed(head.apply_to(whole(body))))
+    }
+
+    pub(crate) fn into_parts(self) -> Option<(Head, Bytes)> {
         let body = if self.is_base64 { STANDARD.decode(self.body).ok()? } else { self.body.into() };
-        let response = replayed(self.head.apply_to(whole(body.into())));
-        (self.key_digest == key_digest).then_some(response)
+        Some((self.head, body.into()))
     }
 }
 

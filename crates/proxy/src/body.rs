@@ -1,25 +1,41 @@
 //! The body of a request, as rules see it and as the service receives it.
 
+use std::collections::BTreeSet;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use memchr::memmem;
+use payloads::http::multipart::{self, BOUNDARY};
 use payloads::http::{Format, form};
 use serde_json::{Value, json};
 
-/// Replaces the random boundary of a multipart body, so that a repeat is equal to the first.
-const BOUNDARY: &str = "quorum-gate-5f0c7d1e9b3a4862";
+use crate::git::{self, Push};
+use crate::route::Route;
 
 pub(crate) struct Body {
     pub(crate) format: Format,
     pub(crate) value: Value,
     pub(crate) bytes: Bytes,
+    /// The names of its form that have become lists.
+    pub(crate) lists: Vec<String>,
+    pub(crate) push: Option<Push>,
 }
 
 impl Body {
-    /// Decodes a body. The content type is changed if the body gets another boundary.
-    pub(crate) fn decode(content_type: &mut String, bytes: Bytes) -> Result<Self, String> {
+    /// Decodes the body of a request that matches this route exactly, or none. The content type is
+    /// changed if the body gets another boundary.
+    pub(crate) fn decode(
+        content_type: &mut String,
+        bytes: Bytes,
+        route: Option<&Route>,
+    ) -> Result<Self, String> {
         if bytes.is_empty() {
-            return Ok(Self { format: Format::None, value: json!({}), bytes });
+            return Ok(Self::new(Format::None, json!({}), bytes));
+        }
+        if route.is_some_and(|route| route.git) {
+            let (value, push) = git::decode(&bytes)?;
+            return Ok(Self { push: Some(push), ..Self::new(Format::Git, value, bytes) });
         }
         let lower = content_type.to_ascii_lowercase();
         let mut parts = lower.split(';').map(|part| part.replace([' ', '\t', '"'], ""));
@@ -32,39 +48,86 @@ impl Body {
             let value = payloads::json::parse(&bytes);
             let value = value.map_err(|error| format!("its JSON is invalid: {error}"))?;
             if value.is_object() || value.is_array() {
-                return Ok(Self { format: Format::Json, value, bytes });
+                return Ok(Self::new(Format::Json, value, bytes));
             }
         }
         if is_clear && media == "application/x-www-form-urlencoded" {
-            if matches!(bytes.trim_ascii_start().first(), Some(b'{' | b'[')) {
-                return Err("the form looks like JSON; set Content-Type: application/json".into());
-            }
-            let pairs = form::decode(&bytes)?;
-            let (value, bytes) = (form::nest(&pairs)?, form::encode(&pairs).into());
-            return Ok(Self { format: Format::Form, value, bytes });
+            return Self::form(&bytes, route);
         }
-        let bytes = with_fixed_boundary(content_type, &bytes).unwrap_or(bytes);
+        let is_read = route.is_some_and(|route| route.read);
+        let fixed = if is_read { None } else { with_fixed_boundary(content_type, &bytes) };
+        if media == "multipart/form-data" && route.is_some_and(|route| route.multipart) {
+            let bytes = fixed.filter(|_| is_clear).ok_or("its multipart boundary is ambiguous")?;
+            return Self::from_fields(Format::Multipart, multipart::decode(&bytes)?, bytes, route);
+        }
+        let bytes = fixed.unwrap_or(bytes);
         let (format, value) = match str::from_utf8(&bytes) {
             Ok(text) if is_clear && !text.contains('\0') => (Format::Text, json!(text)),
             _ => (Format::Binary, json!({ "base64": STANDARD.encode(&bytes) })),
         };
-        Ok(Self { format, value, bytes })
+        Ok(Self::new(format, value, bytes))
+    }
+
+    fn new(format: Format, value: Value, bytes: Bytes) -> Self {
+        Self { format, value, bytes, lists: Vec::new(), push: None }
+    }
+
+    fn form(bytes: &Bytes, route: Option<&Route>) -> Result<Self, String> {
+        if matches!(bytes.trim_ascii_start().first(), Some(b'{' | b'[')) {
+            return Err("the form looks like JSON; set Content-Type: application/json".into());
+        }
+        let pairs = form::decode(bytes)?;
+        let bytes = if route.is_some_and(|route| route.read) {
+            // Some servers take `;` for `&`.
+            bytes.split(|byte| *byte == b';').collect::<Vec<_>>().join(&b"%3B"[..])
+        } else {
+            form::encode(&pairs).into()
+        };
+        let fields = pairs.into_iter().map(|(name, value)| (name, value.into())).collect();
+        Self::from_fields(Format::Form, fields, bytes.into(), route)
+    }
+
+    /// A write must declare its lists, because a server may read only one of the values.
+    fn from_fields(
+        format: Format,
+        fields: Vec<(String, Value)>,
+        bytes: Bytes,
+        route: Option<&Route>,
+    ) -> Result<Self, String> {
+        let (names, values): (Vec<String>, Vec<Value>) = fields.into_iter().unzip();
+        let (mut seen, mut lists) = (BTreeSet::new(), BTreeSet::new());
+        for name in &names {
+            let is_repeated = !seen.insert(name);
+            if route.is_some_and(|it| it.lists.contains(name) || (it.read && is_repeated)) {
+                lists.insert(name.clone());
+            }
+        }
+        let lists = Vec::from_iter(lists);
+        let value = form::nest_values(names.iter().map(String::as_str).zip(values), &lists)?;
+        Ok(Self { lists, ..Self::new(format, value, bytes) })
     }
 }
 
+/// Returns `None`, and so leaves the body as it is, unless all parsers find the same delimiters.
 fn with_fixed_boundary(content_type: &mut String, bytes: &[u8]) -> Option<Bytes> {
     let (media, boundary) = content_type.split_once("boundary=")?;
-    let is_taken = memchr::memmem::find(bytes, BOUNDARY.as_bytes()).is_some();
+    let is_taken = memmem::find(bytes, BOUNDARY.as_bytes()).is_some();
     if is_taken || !media.starts_with("multipart/") || boundary.contains(';') {
         return None;
     }
-    let delimiter = format!("\r\n--{}", boundary.trim_matches('"'));
-    let rest = bytes.strip_prefix(&delimiter.as_bytes()[2..])?;
+    let dashed = format!("--{}", boundary.trim_matches('"'));
+    let rest = bytes.strip_prefix(dashed.as_bytes())?;
+    // Google's Python client ends its lines without a carriage return.
+    let newline: &[u8] = if rest.starts_with(b"\n") { b"\n" } else { b"\r\n" };
     let (mut fixed, mut from) = (format!("--{BOUNDARY}").into_bytes(), 0);
-    for at in memchr::memmem::find_iter(rest, &delimiter) {
-        fixed.extend_from_slice(&rest[from..at]);
-        fixed.extend_from_slice(format!("\r\n--{BOUNDARY}").as_bytes());
-        from = at + delimiter.len();
+    for at in memmem::find_iter(rest, &format!("\n{dashed}")) {
+        let (before, after) = (&rest[from..=at], &rest[at + 1 + dashed.len()..]);
+        if !before.ends_with(newline) || !(after.starts_with(newline) || after.starts_with(b"--")) {
+            return None;
+        }
+        fixed.extend_from_slice(before);
+        fixed.extend_from_slice(format!("--{BOUNDARY}").as_bytes());
+        from = at + 1 + dashed.len();
     }
     fixed.extend_from_slice(&rest[from..]);
     *content_type = format!("{media}boundary={BOUNDARY}");

@@ -26,6 +26,8 @@ pub(crate) const CA_FILE: &str = "ca.pem";
 pub(crate) const BUNDLE_FILE: &str = "bundle.pem";
 /// The key and then the certificate. As one file, they are created atomically.
 const PRIVATE_FILE: &str = "private.pem";
+/// Wget has no variable for its authorities, but one for a file of settings.
+const WGET_FILE: &str = "wgetrc";
 const BEGIN: &str = "-----BEGIN CERTIFICATE-----";
 const PEM_LINE_BYTES: usize = 48;
 
@@ -50,9 +52,18 @@ pub(crate) fn authority(directory: &Path) -> Result<Authority, String> {
     load().map_err(|error| format!("cannot use the CA in {}: {error}", directory.display()))
 }
 
+/// The file that makes wget trust the authority, unless it cannot be written or names another path.
+pub(crate) fn wget_settings(directory: &Path) -> Option<&'static str> {
+    let text = format!("ca_certificate = {}\n", directory.join(BUNDLE_FILE).display());
+    create(directory, WGET_FILE, &text, 0o644).ok()?;
+    (fs::read_to_string(directory.join(WGET_FILE)).ok()? == text).then_some(WGET_FILE)
+}
+
 /// Issues one certificate for the proxy's own names and those of its services.
 pub(crate) fn acceptor(config: &Config) -> Result<TlsAcceptor, String> {
     let authority = authority(&config.ca_dir)?;
+    // The user who runs `qgate proxy env` may not be able to write here.
+    wget_settings(&config.ca_dir);
     let mut names = config.names.clone();
     names.extend(["localhost", "127.0.0.1", "::1"].map(str::to_owned));
     for service in &config.services {

@@ -14,9 +14,12 @@ use types::Digest;
 
 use crate::agent::Agent;
 use crate::config::{Config, is_plain};
+use crate::notices::Notice;
 
 /// Separates a token from the name of a run. It needs no escaping in a URL.
-pub(crate) const RUN_SEPARATOR: char = '~';
+pub(crate) const RUN_SEPARATOR: &str = "~";
+/// Separates the name of a resumed run from the id of its attempt.
+pub(crate) const ATTEMPT_SEPARATOR: &str = "~resume-";
 const TOKEN_CHARS_MIN: usize = 16;
 
 /// By the digests of their tokens, so that the time of a comparison says nothing about a token.
@@ -26,7 +29,21 @@ pub(crate) struct Clients(BTreeMap<Digest, Arc<Agent>>);
 #[derive(Clone)]
 pub(crate) struct Caller {
     pub(crate) agent: Arc<Agent>,
+    pub(crate) token: String,
     pub(crate) run: Option<String>,
+    /// Set if the run is resumed.
+    pub(crate) attempt: Option<String>,
+}
+
+impl Caller {
+    /// Tells `qgate proxy run` of a hold or a refusal.
+    pub(crate) fn notify(&self, code: &str, message: &str, intent: Option<&str>) {
+        let Some(run) = &self.run else { return };
+        let gate = self.agent.gate.client.first_endpoint().to_string();
+        let link = intent.map(|id| format!("{}/#/intent/{id}", gate.trim_end_matches('/')));
+        let notice = Notice { code: code.to_owned(), message: message.to_owned(), link };
+        self.agent.notices.add(run, notice);
+    }
 }
 
 impl Clients {
@@ -66,9 +83,10 @@ impl Clients {
     }
 
     fn find(&self, credential: &str) -> Option<Caller> {
-        let mut parts = credential.splitn(2, RUN_SEPARATOR);
-        let agent = self.0.get(&Digest::of(parts.next()?.as_bytes()))?.clone();
-        Some(Caller { agent, run: parts.next().map(str::to_owned) })
+        let (named, attempt) = split(credential, ATTEMPT_SEPARATOR);
+        let (token, run) = split(named, RUN_SEPARATOR);
+        let agent = self.0.get(&Digest::of(token.as_bytes()))?.clone();
+        Some(Caller { agent, token: token.to_owned(), run, attempt })
     }
 }
 
@@ -84,4 +102,8 @@ pub(crate) async fn token(config: &Config, name: &str) -> Result<String, String>
         )),
         Err(why) => Err(format!("clients.{name}.token: {why}")),
     }
+}
+
+fn split<'t>(text: &'t str, separator: &str) -> (&'t str, Option<String>) {
+    text.split_once(separator).map_or((text, None), |(head, tail)| (head, Some(tail.to_owned())))
 }

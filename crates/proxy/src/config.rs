@@ -15,6 +15,7 @@ use outbound::{AddressRule, Roots, Secret, SecretDeclaration, Secrets, ValueSour
 use serde::Deserialize;
 
 use crate::service::{Service, ServiceEntry};
+use crate::token_files::TokenFiles;
 
 const DEFAULT_PORT: u16 = 4012;
 
@@ -86,6 +87,12 @@ impl Config {
         read().map_err(|why| format!("{}: {why}", path.display()))
     }
 
+    /// The name of its client, if it has only one.
+    #[must_use]
+    pub fn only_client(&self) -> Option<&str> {
+        self.clients.keys().next().filter(|_| self.clients.len() == 1).map(String::as_str)
+    }
+
     /// The client that calls services, and the secrets for their credentials.
     pub(crate) fn egress(&self) -> Result<(Arc<outbound::Client>, Secrets), String> {
         let addresses = AddressRule::new(&self.outbound.allow)
@@ -128,7 +135,9 @@ impl Config {
             }
         }
         let client = Arc::new(outbound::Client::new(addresses, roots));
-        Ok((client.clone(), secrets.asked_with(client)))
+        let secrets = secrets.asked_with(client.clone());
+        secrets.store_tokens_in(Arc::new(TokenFiles::new(self.ca_dir.join("tokens"))));
+        Ok((client, secrets))
     }
 
     fn new(file: File, base: PathBuf) -> Result<Self, String> {
@@ -140,8 +149,8 @@ impl Config {
         }
         let (mut services, mut hosts) = (Vec::new(), Vec::new());
         for (name, entry) in file.services {
-            let service =
-                Service::new(&name, entry).map_err(|why| format!("services.{name}: {why}"))?;
+            let service = Service::new(&name, entry, &base)
+                .map_err(|why| format!("services.{name}: {why}"))?;
             if let Some(alias) = service.aliases.iter().find(|alias| hosts.contains(*alias)) {
                 return Err(format!(
                     "services.{name}: another service has the host {}",

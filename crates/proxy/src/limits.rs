@@ -50,3 +50,15 @@ pub(crate) const REPEAT_WINDOW_MAX: Duration = Duration::from_secs(24 * 60 * 60)
 pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest lifetime that a service can give its keys.
 pub(crate) const KEY_LIFETIME_MAX: Duration = Duration::from_secs(90 * 24 * 60 * 60);
+/// How long after its first write a run can be resumed.
+pub(crate) const RESUME_DAYS: u64 = 7;
+/// Intents of a run that is resumed or listed.
+pub(crate) const RUN_INTENTS_MAX: usize = 100_000;
+/// Intents that are read at a time when a run is resumed.
+pub(crate) const JOURNAL_READS_MAX: usize = 16;
+/// Resumed runs of one client that are remembered. The one that was idle longest makes room.
+pub(crate) const RESUMED_RUNS_MAX: usize = 256;
+/// Refusals of one client that are kept for `qgate proxy run`.
+pub(crate) const NOTICES_MAX: usize = 1_024;
+/// Names of dropped headers that are logged for one service.
+pub(crate) const DROPPED_NAMES_MAX: usize = 256;

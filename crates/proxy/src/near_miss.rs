@@ -7,8 +7,9 @@ use serde_json::Value;
 
 use crate::answer::Refusal;
 use crate::config::is_plain;
+use crate::pattern::Params;
 use crate::plan::{Parsed, agrees};
-use crate::route::{self, Matched, Params, Route};
+use crate::route::{self, Matched, Route};
 
 /// How the gate is told about a near miss.
 pub(crate) struct NearMiss {

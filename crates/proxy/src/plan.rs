@@ -8,11 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use calls::Repeats;
+use calls::{Effect, Repeats};
 use hyper::{HeaderMap, Request};
 use payloads::http::form::{self, Pairs};
-use payloads::http::{Encoding, Format, FromUrl};
-use payloads::reading::statements::graphql;
+use payloads::http::{Encoding, Format, FromUrl, RESEMBLED_ROUTES_MAX};
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
@@ -20,9 +19,12 @@ use types::Digest;
 
 use crate::answer::Refusal;
 use crate::body::Body;
+use crate::git::{self, Push};
+use crate::graphql;
 use crate::near_miss::NearMiss;
 use crate::path::Path;
-use crate::route::{self, Matched, Params};
+use crate::pattern::{Params, is_method};
+use crate::route::{self, Matched, Route};
 use crate::service::Service;
 
 /// The headers that say only how a body is written.
@@ -67,7 +69,8 @@ pub struct Write {
     pub outgoing: Outgoing,
     pub(crate) action: String,
     pub(crate) key_digest: Option<String>,
-    repeat_window: Duration,
+    pub(crate) push: Option<Push>,
+    pub(crate) repeat_window: Duration,
     encoding: Encoding,
     /// The fields of the body that repeat a value from the URL, as they were sent.
     restated: Map<String, Value>,
@@ -90,12 +93,15 @@ impl Service {
     /// A request that is ambiguous or unsupported, or that a route refuses.
     pub fn plan(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Plan, Refusal> {
         refuse_unsupported(request)?;
-        let parsed = self.parse(request, is_rebased)?;
-        let found =
-            route::find(&self.routes, &parsed.method, &parsed.path).map_err(Refusal::by_route)?;
+        let path = self.path(request, is_rebased)?;
+        let found = route::find(&self.routes, request.method().as_str(), &path);
+        let found = found.map_err(Refusal::by_route)?;
+        let parsed = self.parse(request, path, found.as_ref().map(|found| found.route))?;
         let format = parsed.body.format;
-        let is_body_expected = format == Format::None
-            || (self.formats.contains(&format) && !matches!(&*parsed.method, "GET" | "HEAD"));
+        let is_accepted =
+            self.formats.contains(&format) || matches!(format, Format::Multipart | Format::Git);
+        let is_body_expected =
+            format == Format::None || (is_accepted && !matches!(&*parsed.method, "GET" | "HEAD"));
         let mut found = match found {
             None => Err("none matches its method and path exactly"),
             Some(_) if !is_body_expected => Err("its method or `formats` allows no such body"),
@@ -106,17 +112,20 @@ impl Service {
         };
         let mut mutations = None;
         if found.as_ref().is_ok_and(|found| found.route.graphql) {
-            mutations = parsed.mutations();
+            mutations = graphql::mutations(&parsed.query, &parsed.body);
             if mutations.is_none() {
                 found = Err("it is not a single GraphQL document that the proxy can read");
             }
         }
         let is_query = mutations.as_ref().is_some_and(Vec::is_empty);
-        if is_query || found.as_ref().is_ok_and(|found| found.route.read) {
+        let is_probe = found.is_ok() && format == Format::Git && parsed.body.bytes == git::FLUSH;
+        if is_query || is_probe || found.as_ref().is_ok_and(|found| found.route.read) {
             let query = utf8_percent_encode(request.uri().query().unwrap_or_default(), ESCAPED);
             return Ok(Plan::Read(parsed.into_outgoing(&query.to_string())));
         }
+        let route = found.as_ref().ok().map(|found| found.route);
         let mut write = self.write(parsed, found)?;
+        self.add_twins(&mut write, route, mutations.as_deref())?;
         if let Some(mutations) = mutations {
             write.metadata["http"]["mutations"] = mutations.into();
         }
@@ -128,22 +137,41 @@ impl Service {
         Ok(Plan::Write(Box::new(write)))
     }
 
-    fn parse(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Parsed, Refusal> {
-        let (sent, query) = (request.uri().path(), request.uri().query().unwrap_or_default());
+    /// Whether a header of a client's request is sent to the service.
+    pub(crate) fn forwards(&self, name: &str) -> bool {
+        name == self.idempotency_header || self.relayed_headers().any(|relayed| relayed == name)
+    }
+
+    fn relayed_headers(&self) -> impl Iterator<Item = &str> {
+        let declared = self.forward_headers.iter().map(String::as_str);
+        declared.chain(FORMAT_HEADERS).chain(CONDITION_HEADERS)
+    }
+
+    fn path(&self, request: &Request<Bytes>, is_rebased: bool) -> Result<Path, Refusal> {
+        let sent = request.uri().path();
         let prefixes = self.strip_prefixes.iter().filter(|_| is_rebased);
         let mut rests = prefixes.filter_map(|prefix| sent.strip_prefix(prefix.as_str()));
-        let path = Path::parse(rests.find(|rest| rest.starts_with('/')).unwrap_or(sent));
+        Path::parse(rests.find(|rest| rest.starts_with('/')).unwrap_or(sent))
+            .map_err(Refusal::bad_request)
+    }
+
+    fn parse(
+        &self,
+        request: &Request<Bytes>,
+        path: Path,
+        route: Option<&Route>,
+    ) -> Result<Parsed, Refusal> {
+        let query = request.uri().query().unwrap_or_default();
         let mut headers = BTreeMap::new();
-        let declared = self.forward_headers.iter().map(String::as_str);
-        for name in declared.chain(FORMAT_HEADERS).chain(CONDITION_HEADERS) {
+        for name in self.relayed_headers() {
             headers.extend(header(request.headers(), name)?.map(|value| (name.to_owned(), value)));
         }
         let mut no_type = String::new();
         let content_type = headers.get_mut("content-type").unwrap_or(&mut no_type);
-        let body = Body::decode(content_type, request.body().clone());
+        let body = Body::decode(content_type, request.body().clone(), route);
         Ok(Parsed {
             method: request.method().to_string(),
-            path: path.map_err(Refusal::bad_request)?,
+            path,
             query: form::decode(query.as_bytes()).map_err(Refusal::bad_request)?,
             headers,
             body: body.map_err(Refusal::bad_request)?,
@@ -168,7 +196,9 @@ impl Service {
             Ok((resource, from_url, found))
         });
         let why_unmapped = mapped.as_ref().err().cloned();
-        let repeats = mapped.as_ref().is_ok_and(|(_, _, found)| found.route.repeats);
+        let route = mapped.as_ref().ok().map(|(_, _, found)| found.route);
+        // A push names the old id of each ref, so the server itself refuses a repeat.
+        let repeats = route.is_some_and(|route| route.repeats || route.git);
         let mut resembles = Vec::new();
         let (resource, from_url, action, params) = if let Ok((resource, from_url, found)) = mapped {
             // A standing approval is for one action, so it never covers another route.
@@ -196,23 +226,75 @@ impl Service {
             } }),
             key_digest: None,
             repeat_window: if repeats { Duration::ZERO } else { self.repeat_window },
-            encoding: Encoding { format: parsed.body.format, from_url },
+            push: parsed.body.push.take(),
+            encoding: Encoding {
+                format: parsed.body.format,
+                from_url,
+                lists: parsed.body.lists.clone(),
+            },
             outgoing: parsed.into_outgoing(&encoded_query),
         };
         if let Some(why) = why_unmapped {
-            write.metadata["http"]["why_unmapped"] = why.into();
-            write.metadata["http"]["unmapped"] = true.into();
+            write.leave_to_people(&why);
         }
-        if !resembles.is_empty() {
-            write.metadata["http"]["resembles"] = resembles.into();
-        }
+        write.describe("resembles", resembles);
+        write.describe("lists", write.encoding.lists.clone());
+        write.describe("ignored", route.map(Route::ignored_pointers).unwrap_or_default());
         Ok(write)
+    }
+
+    /// A request that could not be read may call any mutation whose name it contains.
+    fn add_twins(
+        &self,
+        write: &mut Write,
+        route: Option<&Route>,
+        mutations: Option<&[String]>,
+    ) -> Result<(), Refusal> {
+        let http = &write.metadata["http"];
+        let twins = if let Some(called) = mutations {
+            graphql::twins(route.into_iter(), |name| called.iter().any(|one| one == name))
+        } else {
+            let resembled = http["resembles"].as_array().map_or(&[][..], Vec::as_slice);
+            let is_resembled = |route: &&Route| resembled.contains(&json!(route.resource));
+            let (body, query) = (write.payload.get(), http["query"].to_string());
+            let routes = self.routes.iter().filter(is_resembled);
+            graphql::twins(routes, |name| body.contains(name) || query.contains(name))
+        };
+        if twins.len() > RESEMBLED_ROUTES_MAX {
+            return Err(Refusal::bad_request("it has too many kinds of mutations; divide it"));
+        }
+        write.describe("twins", twins.into_iter().map(str::to_owned).collect());
+        Ok(())
     }
 }
 
 impl Write {
     pub(crate) fn repeats(&self) -> Repeats<'_> {
         Repeats { window: self.repeat_window, key: self.key_digest.as_deref() }
+    }
+
+    /// Makes the gate hold it whatever the policy allows, with this reason.
+    pub(crate) fn leave_to_people(&mut self, why: &str) {
+        self.metadata["http"]["why_unmapped"] = why.into();
+        self.metadata["http"]["unmapped"] = true.into();
+    }
+
+    /// What it has changed, by the service's answer.
+    pub(crate) fn effect(&self, service: &Service, status: u16, answer: &[u8]) -> Effect {
+        match (service.effect(status, answer), &self.push) {
+            (Effect::Done, Some(push)) => push.effect(answer),
+            (Effect::Done, None) if self.metadata["http"]["mutations"].is_array() => {
+                graphql::effect(answer, &service.graphql_failed_when)
+            }
+            (effect, _) => effect,
+        }
+    }
+
+    /// Adds a list to its metadata, unless that is empty.
+    fn describe(&mut self, name: &str, list: Vec<String>) {
+        if !list.is_empty() {
+            self.metadata["http"][name] = list.into();
+        }
     }
 
     /// The request for a payload that a reviewer has revised.
@@ -247,26 +329,6 @@ impl Parsed {
     /// The methods that parameters name in place of the request's own.
     pub(crate) fn overriding_methods(&self) -> BTreeSet<String> {
         self.overrides().flatten().map(|method| method.trim().to_uppercase()).collect()
-    }
-
-    /// The mutations in a GraphQL request, whichever operation it selects. Returns `None` if the
-    /// server may run something else, such as a stored query or a second document in the URL.
-    fn mutations(&self) -> Option<Vec<String>> {
-        let in_url = form::nest(&self.query).ok()?;
-        let fields = match self.body.format {
-            Format::None => in_url.as_object()?,
-            _ => self.body.value.as_object().filter(|_| self.query.is_empty())?,
-        };
-        let are_known = fields
-            .keys()
-            .all(|name| matches!(name.as_str(), "query" | "variables" | "operationName"));
-        let document = fields.get("query")?.as_str()?;
-        // Parsers disagree on whether a lone carriage return ends a comment.
-        if document.lines().any(|line| line.contains('\r')) {
-            return None;
-        }
-        let operations = graphql::operations(document)?;
-        (are_known && !operations.has_unnamed_mutation).then_some(operations.mutations)
     }
 
     /// Fails if the route's payload would leave out or misstate a part of the request.
@@ -316,7 +378,7 @@ fn refuse_unsupported(request: &Request<Bytes>) -> Result<(), Refusal> {
         value.unwrap_or_default().to_ascii_lowercase()
     };
     let overrides = |name: &str| name.ends_with("method-override") || name == "x-http-method";
-    let what = if !route::is_method(request.method().as_str()) || request.method() == "CONNECT" {
+    let what = if !is_method(request.method().as_str()) || request.method() == "CONNECT" {
         "this method"
     } else if !matches!(&*text("upgrade"), "" | "h2c") {
         // A client that offers h2c goes on with HTTP/1.1.
@@ -324,7 +386,7 @@ fn refuse_unsupported(request: &Request<Bytes>) -> Result<(), Refusal> {
     } else if headers.contains_key("signature") || text("authorization").contains("signature=") {
         "signed requests"
     } else if !matches!(&*text("content-encoding"), "" | "identity") {
-        "compressed request bodies"
+        "any compression of a body but gzip"
     } else if headers.keys().any(|name| overrides(name.as_str())) {
         "headers that override the method"
     } else {

@@ -5,37 +5,35 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Deserializer};
+use calls::names::is_tool_name;
+use payloads::http::IGNORED_FIELDS_MAX;
+use serde::Deserialize;
 use types::glob;
 
 use crate::config::is_plain;
 use crate::path::Path;
-
-/// The values of a pattern's `{name}` segments.
-pub(crate) type Params = BTreeMap<String, String>;
+use crate::pattern::{Params, Pattern, patterns};
 
 #[derive(Debug, Default, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "they are the keys of the file")]
 #[serde(deny_unknown_fields, default)]
 pub(crate) struct Route {
     #[serde(rename = "match", deserialize_with = "patterns")]
     patterns: Vec<Pattern>,
     refuse: Option<String>,
     pub(crate) read: bool,
-    resource: Option<String>,
+    pub(crate) resource: Option<String>,
     pub(crate) graphql: bool,
     pub(crate) query: Vec<String>,
     pub(crate) to_payload: Vec<String>,
     pub(crate) record: Option<String>,
     pub(crate) repeats: bool,
-}
-
-#[derive(Debug)]
-struct Pattern {
-    methods: Vec<String>,
-    path: String,
-    segments: Vec<String>,
-    /// Whether it ends with `**`, which is not among its segments.
-    is_prefix: bool,
+    pub(crate) ignore: Vec<String>,
+    pub(crate) lists: Vec<String>,
+    pub(crate) multipart: bool,
+    pub(crate) git: bool,
+    /// By the name of a mutation.
+    pub(crate) twins: BTreeMap<String, Vec<String>>,
 }
 
 pub(crate) struct Matched<'r> {
@@ -136,8 +134,27 @@ impl Route {
             return Err("set `match`, and exactly one of `refuse`, `read` and `resource`".into());
         }
         let adds = !self.query.is_empty() || !self.to_payload.is_empty() || self.graphql;
-        if self.resource.is_none() && (adds || self.record.is_some() || self.repeats) {
+        let reads_body = self.multipart
+            || self.record.is_some()
+            || !self.lists.is_empty()
+            || !self.ignore.is_empty();
+        if self.resource.is_none() && (adds || reads_body || self.repeats || self.git) {
             return Err("only a route with `resource` can have further keys".into());
+        }
+        if (self.git && (reads_body || self.graphql)) || (self.graphql && self.multipart) {
+            return Err("`git`, `graphql` and the other keys for a body exclude each other".into());
+        }
+        if !self.twins.is_empty() && !self.graphql {
+            return Err("`twins` needs `graphql: true`".into());
+        }
+        if let Some(name) = self.twins.values().flatten().find(|name| !is_tool_name(name)) {
+            return Err(format!("twins: `{name}` is not the name of a resource"));
+        }
+        let is_path = |path: &String| path.split('.').all(|name| !name.is_empty());
+        if self.ignore.len() > IGNORED_FIELDS_MAX || !self.ignore.iter().all(is_path) {
+            return Err(format!(
+                "ignore: expected up to {IGNORED_FIELDS_MAX} fields such as `meta.sent_at`"
+            ));
         }
         if self.record.is_some() && adds {
             return Err(
@@ -145,7 +162,7 @@ impl Route {
             );
         }
         for pattern in &self.patterns {
-            let params = pattern.params(&vec!["x".to_owned(); pattern.segments.len()]);
+            let params = pattern.sample_params();
             let is_unknown =
                 |name: &&String| !params.contains_key(*name) && !self.query.contains(name);
             if let Some(name) = self.to_payload.iter().chain(&self.record).find(is_unknown) {
@@ -172,71 +189,17 @@ impl Route {
         // The last part may have dots, as Slack's methods do.
         let (last, others) = parts.split_last()?;
         let are_plain = others.iter().all(|part| is_plain(part)) && last.split('.').all(is_plain);
-        (are_plain && calls::names::is_tool_name(&resource)).then_some(resource)
+        (are_plain && is_tool_name(&resource)).then_some(resource)
+    }
+
+    /// The JSON pointers of the fields of its payload that do not count in a repeat.
+    pub(crate) fn ignored_pointers(&self) -> Vec<String> {
+        let body = if self.record.is_some() { "/records/0/set" } else { "" };
+        let escaped = |path: &String| path.replace('~', "~0").replace('/', "~1").replace('.', "/");
+        self.ignore.iter().map(|path| format!("{body}/{}", escaped(path))).collect()
     }
 }
 
-impl Pattern {
-    fn parse(text: &str) -> Option<Self> {
-        let (methods, path) = text.split_once(' ')?;
-        let methods: Vec<String> = methods.split('|').map(str::to_owned).collect();
-        let mut segments: Vec<String> =
-            path.strip_prefix('/')?.split_terminator('/').map(str::to_owned).collect();
-        let is_prefix = segments.pop_if(|last| last == "**").is_some();
-        let is_valid = |(at, segment): (usize, &String)| match parameter(segment) {
-            Some(name) => is_plain(name) && !segments[..at].contains(segment),
-            None => {
-                !(segment.is_empty()
-                    || segment.contains("**")
-                    || segment.contains(['{', '}', '?', '%']))
-            }
-        };
-        let is_valid = segments.iter().enumerate().all(is_valid)
-            && methods.iter().all(|method| method == "*" || is_method(method));
-        is_valid.then(|| Self { methods, path: path.to_owned(), segments, is_prefix })
-    }
-
-    fn has_method(&self, method: &str) -> bool {
-        self.methods
-            .iter()
-            .any(|own| own == "*" || own == method || (own == "GET" && method == "HEAD"))
-    }
-
-    fn fits(&self, segments: &[String], matches: fn(&str, &str) -> bool) -> bool {
-        let length = self.segments.len();
-        let mut pairs = self.segments.iter().zip(segments);
-        (segments.len() == length || (self.is_prefix && segments.len() > length))
-            && pairs.all(|(own, sent)| parameter(own).is_some() || matches(own, sent))
-    }
-
-    fn params(&self, segments: &[String]) -> Params {
-        let pairs = self.segments.iter().zip(segments);
-        pairs.filter_map(|(own, sent)| Some((parameter(own)?.to_owned(), sent.clone()))).collect()
-    }
-}
-
-pub(crate) fn is_method(text: &str) -> bool {
-    (1..=32).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_uppercase())
-}
-
-fn parameter(segment: &str) -> Option<&str> {
-    segment.strip_prefix('{')?.strip_suffix('}')
-}
-
-fn patterns<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Pattern>, D::Error> {
-    #[derive(Deserialize)]
-    #[serde(untagged, expecting = "expected a pattern or a list of patterns")]
-    enum Written {
-        One(String),
-        Many(Vec<String>),
-    }
-    let texts = match Written::deserialize(deserializer)? {
-        Written::One(text) => vec![text],
-        Written::Many(texts) => texts,
-    };
-    let parse = |text: &String| {
-        let why = format!("`{text}` is not a pattern such as `POST /v1/charges/{{id}}/**`");
-        Pattern::parse(text).ok_or_else(|| <D::Error as serde::de::Error>::custom(why))
-    };
-    texts.iter().map(parse).collect()
+fn parameter(part: &str) -> Option<&str> {
+    part.strip_prefix('{')?.strip_suffix('}')
 }

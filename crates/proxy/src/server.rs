@@ -12,7 +12,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, LocalBoxFuture, select_all};
 use http_body_util::BodyExt as _;
 use hyper::body::Incoming;
-use hyper::header::{HOST, HeaderValue, LINK, LOCATION, PROXY_AUTHORIZATION};
+use hyper::header::{AUTHORIZATION, HOST, HeaderValue, LINK, LOCATION, PROXY_AUTHORIZATION};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::upgrade::OnUpgrade;
@@ -28,7 +28,6 @@ use tokio_rustls::TlsAcceptor;
 use types::glob;
 
 use crate::answer::{Refusal, Response, whole};
-use crate::certificates;
 use crate::clients::{Caller, Clients};
 use crate::config::{Config, Host};
 use crate::limits::{
@@ -38,6 +37,7 @@ use crate::limits::{
 use crate::plan::Plan;
 use crate::upstream::Upstream;
 use crate::write::Call;
+use crate::{certificates, control, prepare};
 
 /// The first byte of a TLS handshake.
 const TLS_HANDSHAKE: u8 = 0x16;
@@ -233,23 +233,36 @@ impl Connection {
         let access = match &self.entrance {
             Entrance::Tunnel(access) => access.clone(),
             Entrance::BaseUrl(upstream) => self.proxy.at_base_url(upstream, request.headers())?,
+            Entrance::Proxy if control::is_control(request.uri()) => {
+                let token = request.headers().get(AUTHORIZATION);
+                let caller = token.and_then(|token| self.proxy.clients.authenticate(token));
+                let caller = caller.ok_or_else(|| {
+                    Refusal::new("unauthenticated", "The proxy does not know this client's token.")
+                        .with_status(StatusCode::UNAUTHORIZED)
+                })?;
+                return Box::pin(control::answer(&caller, request.method(), request.uri())).await;
+            }
             Entrance::Proxy => {
-                let (host, access) = self.proxy.target(&request)?;
+                let (caller, host, access) = self.proxy.target(&request)?;
+                let notify = |refusal: &Refusal| notify(&caller, refusal);
                 if request.method() == Method::CONNECT {
                     let tunnel = match access {
                         Some(access) => Tunnel::Decrypted(access),
-                        None => Box::pin(self.proxy.pass_through(&host)).await?,
+                        None => {
+                            Box::pin(self.proxy.pass_through(&host)).await.inspect_err(notify)?
+                        }
                     };
                     *self.tunnel.lock() = Some((hyper::upgrade::on(&mut request), tunnel));
                     return Ok(whole(Bytes::new()));
                 }
-                access.ok_or_else(|| unlisted(&host))?
+                access.ok_or_else(|| unlisted(&host)).inspect_err(notify)?
             }
         };
         let host = request.headers().get(HOST).and_then(|host| host.to_str().ok());
         let base =
             host.filter(|_| access.is_rebased).map(|host| format!("{}://{host}", self.scheme));
-        let mut response = self.proxy.relay(&access, request).await?;
+        let relayed = self.proxy.relay(&access, request).await;
+        let mut response = relayed.inspect_err(|refusal| notify(&access.caller, refusal))?;
         if let Some(base) = base {
             rebase_links(response.headers_mut(), &access.upstream.service.origin, &base);
         }
@@ -286,7 +299,10 @@ impl Proxy {
     }
 
     /// Authenticates a proxy request, and returns its host with the service there, if any.
-    fn target(&self, request: &Request<Incoming>) -> Result<(Host, Option<Access>), Refusal> {
+    fn target(
+        &self,
+        request: &Request<Incoming>,
+    ) -> Result<(Caller, Host, Option<Access>), Refusal> {
         let authority = request.uri().authority().ok_or_else(|| {
             Refusal::bad_request("this port is for HTTPS_PROXY; a base URL is a service's `listen`")
         })?;
@@ -303,7 +319,7 @@ impl Proxy {
             .iter()
             .filter(|one| one.service.host == host || one.service.aliases.contains(&host));
         let access = found.next().map(|upstream| Access {
-            caller,
+            caller: caller.clone(),
             upstream: upstream.clone(),
             is_rebased: upstream.service.host != host,
         });
@@ -312,7 +328,7 @@ impl Proxy {
             tracing::warn!(host = host.name, "{why}");
             return Err(Refusal::bad_request(why));
         }
-        Ok((host, access))
+        Ok((caller, host, access))
     }
 
     async fn pass_through(&self, host: &Host) -> Result<Tunnel, Refusal> {
@@ -339,22 +355,40 @@ impl Proxy {
         let Access { caller, upstream, is_rebased } = access.clone();
         let (head, body) = request.into_parts();
         let read = timeout(BODY_WAIT, self.read_body(body)).await;
-        let (body, memory) =
+        let (body, mut memory) =
             read.map_err(|_| Refusal::bad_request("its body came too slowly"))??;
-        let plan = upstream.service.plan(&Request::from_parts(head, body), is_rebased)?;
+        let mut request = Request::from_parts(head, body);
+        prepare::decompress(&mut request)?;
+        let growth = request.body().len().saturating_sub(memory.num_permits());
+        memory.merge(self.reserve(growth).ok_or_else(Refusal::busy)?);
+        prepare::remove_token(&mut request, &caller.token)?;
+        upstream.log_dropped(request.headers());
+        let plan = upstream.service.plan(&request, is_rebased)?;
+        drop(request);
         let write = match plan {
             Plan::Read(request) => return Box::pin(upstream.read(&request)).await,
             Plan::Write(write) => write,
         };
         let permit = self.writes.clone().try_acquire_owned().map_err(|_| Refusal::busy())?;
-        let (reply, answer) = oneshot::channel();
+        let ((reply, answer), push) = (oneshot::channel(), write.push.clone());
         let call = Call { write, caller, upstream, stopping: self.stopping.subscribe(), reply };
         // This future is dropped if the client disconnects, which must not interrupt a write.
         tokio::spawn(async move {
             call.run().await;
             drop((permit, memory));
         });
-        answer.await.map_err(|_| Refusal::new("in_doubt", "The proxy failed during this write."))?
+        let lost = |_| Err(Refusal::new("in_doubt", "The proxy failed during this write."));
+        match (answer.await.unwrap_or_else(lost), push) {
+            (Err(refusal), Some(push)) => {
+                notify(&access.caller, &refusal);
+                Ok(push.refuse(refusal))
+            }
+            (answer, _) => answer,
+        }
+    }
+
+    fn reserve(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        self.body_bytes.clone().try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
     }
 
     /// The body's bytes count against the limit until the permit is dropped.
@@ -362,19 +396,14 @@ impl Proxy {
         &self,
         mut body: Incoming,
     ) -> Result<(Bytes, OwnedSemaphorePermit), Refusal> {
-        let reserve = |bytes: usize| {
-            self.body_bytes.clone().try_acquire_many_owned(u32::try_from(bytes).ok()?).ok()
-        };
-        let (mut bytes, mut permit) = (Vec::new(), reserve(0).ok_or_else(Refusal::busy)?);
+        let (mut bytes, mut permit) = (Vec::new(), self.reserve(0).ok_or_else(Refusal::busy)?);
         let refusal = loop {
             let Some(frame) = body.frame().await else { return Ok((bytes.into(), permit)) };
             let chunk = frame.map_err(Refusal::bad_request)?.into_data().unwrap_or_default();
             if bytes.len() + chunk.len() > BODY_BYTES_MAX {
-                let message = format!("The body exceeds {BODY_BYTES_MAX} bytes, and was not sent.");
-                break Refusal::new("too_large", message)
-                    .with_status(StatusCode::PAYLOAD_TOO_LARGE);
+                break Refusal::too_large();
             }
-            let Some(more) = reserve(chunk.len()) else { break Refusal::busy() };
+            let Some(more) = self.reserve(chunk.len()) else { break Refusal::busy() };
             permit.merge(more);
             bytes.extend_from_slice(&chunk);
         };
@@ -383,6 +412,10 @@ impl Proxy {
         while let Some(Ok(_)) = body.frame().await {}
         Err(refusal)
     }
+}
+
+fn notify(caller: &Caller, refusal: &Refusal) {
+    caller.notify(refusal.code, &refusal.message, refusal.intent.as_deref());
 }
 
 /// It is also logged, because clients do not show the body of a refused `CONNECT`.

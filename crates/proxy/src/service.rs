@@ -1,7 +1,9 @@
-//! A service behind the proxy, from the user's entry and the shipped file that it uses.
+//! A service behind the proxy, from the user's entry and the service file that it uses.
 
 use std::collections::BTreeMap;
+use std::fs;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::Duration;
 
 use calls::Effect;
@@ -15,7 +17,8 @@ use crate::config::{Host, duration, is_plain};
 use crate::limits::{KEY_LIFETIME, KEY_LIFETIME_MAX, REPEAT_WINDOW_MAX};
 use crate::route::Route;
 
-const SHIPPED: [(&str, &str); 5] = [
+const SHIPPED: [(&str, &str); 6] = [
+    ("git", include_str!("../services/git.yaml")),
     ("github", include_str!("../services/github.yaml")),
     ("hubspot", include_str!("../services/hubspot.yaml")),
     ("salesforce", include_str!("../services/salesforce.yaml")),
@@ -23,7 +26,7 @@ const SHIPPED: [(&str, &str); 5] = [
     ("stripe", include_str!("../services/stripe.yaml")),
 ];
 /// Headers that carry a client's token, or that only the proxy may set.
-const OWN_HEADERS: [&str; 8] = [
+pub(crate) const OWN_HEADERS: [&str; 8] = [
     "accept-encoding",
     "authorization",
     "connection",
@@ -57,6 +60,7 @@ pub(crate) struct ServiceEntry {
     failed_without_effect: Option<Vec<u16>>,
     failed_when: Option<AnswerFields>,
     unknown_when: Option<AnswerFields>,
+    graphql_failed_when: Option<AnswerFields>,
     routes: Vec<Route>,
 }
 
@@ -77,6 +81,7 @@ pub struct Service {
     pub(crate) key_lifetime: Duration,
     pub(crate) timeout: Duration,
     pub(crate) routes: Vec<Route>,
+    pub(crate) graphql_failed_when: AnswerFields,
     failed_without_effect: Option<Vec<u16>>,
     failed_when: AnswerFields,
     unknown_when: AnswerFields,
@@ -99,16 +104,14 @@ impl Service {
     /// # Errors
     /// The invalid key, and why.
     pub fn from_yaml(name: &str, yaml: &str) -> Result<Self, String> {
-        Self::new(name, serde_yaml::from_str(yaml).map_err(|error| error.to_string())?)
+        let entry = serde_yaml::from_str(yaml).map_err(|error| error.to_string())?;
+        Self::new(name, entry, Path::new(""))
     }
 
-    pub(crate) fn new(name: &str, own: ServiceEntry) -> Result<Self, String> {
-        let base: ServiceEntry = match &own.r#use {
-            Some(file) => {
-                serde_yaml::from_str(shipped_service(file)?).map_err(|error| error.to_string())?
-            }
-            None => ServiceEntry::default(),
-        };
+    /// A file in `use` is relative to `directory`.
+    pub(crate) fn new(name: &str, own: ServiceEntry, directory: &Path) -> Result<Self, String> {
+        let base = own.r#use.as_ref().map(|file| used(file, directory)).transpose()?;
+        let base = base.unwrap_or_default();
         let (origin, host) = own
             .origin
             .or(base.origin)
@@ -146,6 +149,10 @@ impl Service {
             failed_without_effect: own.failed_without_effect.or(base.failed_without_effect),
             failed_when: own.failed_when.or(base.failed_when).unwrap_or_default(),
             unknown_when: own.unknown_when.or(base.unknown_when).unwrap_or_default(),
+            graphql_failed_when: own
+                .graphql_failed_when
+                .or(base.graphql_failed_when)
+                .unwrap_or_default(),
         };
         service.check().map(|()| service)
     }
@@ -200,10 +207,28 @@ impl Service {
         if self.failed_without_effect.iter().flatten().any(|status| !(300..600).contains(status)) {
             return Err("failed_without_effect: expected statuses from 300 to 599".into());
         }
+        if self.formats.iter().any(|format| matches!(format, Format::Multipart | Format::Git)) {
+            return Err("formats: set `multipart: true` or `git: true` in a route instead".into());
+        }
         let mut routes = self.routes.iter().enumerate();
         routes
             .try_for_each(|(at, route)| route.check().map_err(|why| format!("routes[{at}]: {why}")))
     }
+}
+
+/// Reads a shipped service file by its name, or the user's by its path.
+fn used(file: &str, directory: &Path) -> Result<ServiceEntry, String> {
+    let text = if is_plain(file) {
+        shipped_service(file)?.to_owned()
+    } else {
+        fs::read_to_string(directory.join(file)).map_err(|error| format!("{file}: {error}"))?
+    };
+    let entry: ServiceEntry =
+        serde_yaml::from_str(&text).map_err(|error| format!("{file}: {error}"))?;
+    if entry.r#use.is_some() || entry.listen.is_some() || !entry.aliases.is_empty() {
+        return Err(format!("{file}: move `use`, `listen` and `aliases` to the proxy's own file"));
+    }
+    Ok(entry)
 }
 
 fn origin(text: &str) -> Option<(String, Host)> {

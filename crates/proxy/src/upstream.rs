@@ -3,14 +3,15 @@
 //! Invariant: no credential leaves this module, except to the service's origin. A write has a new
 //! connection, so a failure shows whether anything was sent.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use calls::Effect;
 use futures::stream;
 use http_body_util::{BodyExt as _, StreamBody};
-use hyper::StatusCode;
 use hyper::body::{Frame, Incoming};
+use hyper::{HeaderMap, StatusCode};
 use outbound::{KeptConnection, OutboundRequest, Redactor, Secrets, SendError, Via};
 use parking_lot::Mutex;
 use tokio::task::JoinSet;
@@ -19,10 +20,11 @@ use types::Digest;
 
 use crate::answer::{Head, Refusal, Response};
 use crate::limits::{
-    ANSWER_BYTES_MAX, CONNECTION_LIFE, IDLE_CONNECTIONS_MAX, PENDING_BYTES_MAX, UNUSED_LIFE,
+    ANSWER_BYTES_MAX, CONNECTION_LIFE, DROPPED_NAMES_MAX, IDLE_CONNECTIONS_MAX, PENDING_BYTES_MAX,
+    UNUSED_LIFE,
 };
 use crate::plan::Outgoing;
-use crate::service::Service;
+use crate::service::{OWN_HEADERS, Service};
 
 /// Headers of an answer that concern only its connection, or that may give the client a session.
 const DROPPED_HEADERS: [&str; 8] = [
@@ -44,6 +46,8 @@ pub(crate) struct Upstream {
     idle: Mutex<Vec<KeptConnection>>,
     /// With the digest of the credentials that it knows. Building one costs more than a read.
     redactor: Mutex<Option<(Digest, Arc<Redactor>)>>,
+    /// The names of the clients' headers that were dropped.
+    dropped: Mutex<HashSet<String>>,
 }
 
 /// The task, if any, that opens the connection of a write. Dropping this ends it.
@@ -68,7 +72,27 @@ struct Download {
 
 impl Upstream {
     pub(crate) fn new(service: Service, client: Arc<outbound::Client>, secrets: Secrets) -> Self {
-        Self { service, client, secrets, idle: Mutex::default(), redactor: Mutex::default() }
+        let (idle, redactor, dropped) = Default::default();
+        Self { service, client, secrets, idle, redactor, dropped }
+    }
+
+    /// Logs each header that is not forwarded, once, because it may change what a request does.
+    pub(crate) fn log_dropped(&self, headers: &HeaderMap) {
+        let service = &self.service;
+        let is_replaced = |name: &str| {
+            (OWN_HEADERS.contains(&name) && name != "cookie")
+                || matches!(name, "expect" | "proxy-connection")
+                || service.credentials.contains_key(name)
+        };
+        let mut dropped = self.dropped.lock();
+        for header in headers.keys().map(hyper::header::HeaderName::as_str) {
+            let is_known = dropped.len() >= DROPPED_NAMES_MAX || dropped.contains(header);
+            if !is_known && !service.forwards(header) && !is_replaced(header) {
+                let service = &service.name;
+                tracing::info!(service, header, "header dropped; `forward_headers` would keep it");
+                dropped.insert(header.to_owned());
+            }
+        }
     }
 
     /// Sends a read, and streams its answer.

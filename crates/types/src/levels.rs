@@ -129,3 +129,5 @@ pub const FEWER_ROWS_LEVEL: u32 = 17;
 pub const READABLE_NAMES_LEVEL: u32 = 17;
 /// An `http` destination can have `idempotency: derived`.
 pub const DERIVED_KEYS_LEVEL: u32 = 17;
+/// A standing approval can be bound to a run, and then exceed budgets.
+pub const RUN_APPROVALS_LEVEL: u32 = 17;

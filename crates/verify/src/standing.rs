@@ -91,6 +91,7 @@ mod tests {
             limits,
             required: 1,
             reason: None,
+            is_for_run: None,
         };
         let vote = |votes| LeafPeople::StandingApproved(id, votes, KeyId(1), None);
         let used = |records| LeafPeople::StandingApplied(id, 0, records, None);

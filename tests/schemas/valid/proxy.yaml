@@ -27,9 +27,12 @@ services:
     failed_without_effect: [400]
     failed_when: {ok: [false]}
     unknown_when: {error: [internal_error]}
+    graphql_failed_when: {extensions.code: [THROTTLED]}
     routes:
       - {match: "* /oauth/**", refuse: It hands out credentials.}
       - {match: "POST /orders/{id}/tips", resource: tips, query: [note], to_payload: [id], repeats: true}
       - {match: "PUT|PATCH /contacts/{id}", resource: contacts, record: id}
-      - {match: POST /graphql, resource: graphql, graphql: true}
+      - {match: POST /graphql, resource: graphql, graphql: true, twins: {addTip: [tips]}}
+      - {match: POST /messages, resource: messages, multipart: true, lists: [to], ignore: [meta.sent_at]}
+      - {match: "POST /{repo}.git/git-receive-pack", resource: git.push, git: true}
       - {match: [GET /**, POST /search], read: true}

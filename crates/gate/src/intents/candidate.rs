@@ -23,7 +23,7 @@ use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::labels::labels;
 use crate::intents::lookup_reader::Asker;
-use crate::intents::sameness::{by_value, place};
+use crate::intents::sameness::{by_value, identity};
 use crate::people::caller::Caller;
 
 /// An agent as expressions see it.
@@ -102,8 +102,7 @@ impl Candidate {
         let labels = in_force
             .keeps_labels
             .then(|| labels(in_force.engine.set(), &proposal, &payload, size, run));
-        let identity =
-            SubmitIdentity { place: metadata.as_ref().and_then(place), ..request.identity };
+        let identity = identity(request.identity, &payload, metadata.as_ref());
         let submit = Submit {
             intent,
             request_digest,

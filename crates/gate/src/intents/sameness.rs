@@ -4,8 +4,10 @@
 
 use std::borrow::Cow;
 
-use ledger::Content;
 use ledger::sameness::{Comparison, Sameness, Write};
+use ledger::{Content, SubmitIdentity};
+use payloads::Payload;
+use payloads::http::lasting_digest;
 use payloads::json::{canonical, digest_with_plain_numbers, text_with_plain_numbers};
 use serde_json::Value;
 use types::{AgentId, Digest, PayloadKind, Proposal};
@@ -35,8 +37,21 @@ pub(crate) fn by_value(proposal: &Proposal, payload: Option<&[u8]>) -> Option<Di
     payload.filter(|bytes| is_json(proposal, bytes)).and_then(digest_with_plain_numbers)
 }
 
-/// The value of [`ledger::SubmitIdentity::place`] for the metadata of a submit.
-pub(crate) fn place(metadata: &Value) -> Option<Digest> {
+/// Adds what the payload and the metadata of a submit say to the identity from its headers.
+pub(crate) fn identity(
+    stated: SubmitIdentity,
+    payload: &Payload,
+    metadata: Option<&Value>,
+) -> SubmitIdentity {
+    let lasting_payload = match (payload, metadata) {
+        (Payload::Json(payload), Some(metadata)) => lasting_digest(payload, metadata),
+        _ => None,
+    };
+    SubmitIdentity { place: metadata.and_then(place), lasting_payload, ..stated }
+}
+
+/// The value of [`SubmitIdentity::place`] for the metadata of a submit.
+fn place(metadata: &Value) -> Option<Digest> {
     let members = PLACE_MEMBERS.map(|member| metadata.pointer(member));
     let texts = || members.map(|member| member.map(canonical).unwrap_or_default());
     let texts = members.iter().any(Option::is_some).then(texts)?;

@@ -4,7 +4,7 @@ use ledger::{
     ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding,
     REVIEW_LEVEL, Reply, RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
 };
-use types::levels::PEOPLE_LEVEL;
+use types::levels::{PEOPLE_LEVEL, RUN_APPROVALS_LEVEL};
 use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
 
 use crate::errors::GateError;
@@ -23,6 +23,17 @@ pub struct GrantRequest {
     pub request_key: Option<RequestKey>,
     /// The channel that the client stated.
     pub channel: ledger::VoteChannel,
+}
+
+/// What a new standing approval covers.
+#[derive(Debug, Clone)]
+pub struct StandingTerms {
+    /// How much.
+    pub limits: StandingLimits,
+    /// Which values.
+    pub bounds: Option<StandingBounds>,
+    /// Whether it is bound to the run of its sample.
+    pub is_for_run: bool,
 }
 
 impl GrantRequest {
@@ -56,12 +67,15 @@ impl Gate {
         &self,
         caller: &Caller,
         like: (IntentId, Digest),
-        (limits, bounds): (StandingLimits, Option<StandingBounds>),
+        StandingTerms { limits, bounds, is_for_run }: StandingTerms,
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
         self.need_level(PEOPLE_LEVEL, "a standing approval").await?;
         if bounds.is_some() {
             self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`").await?;
+        }
+        if is_for_run {
+            self.need_level(RUN_APPROVALS_LEVEL, "an approval for the rest of a run").await?;
         }
         let channel = self.stated_channel(request.channel).await?;
         for _ in 0..TRIES_MAX {
@@ -71,8 +85,8 @@ impl Gate {
                 .await?
                 .map(Box::new);
             let id = StandingId(self.ids.next());
-            let reason = request.salted();
-            let new = NewStanding { id, like, limits, reason, bounds: bounds.clone(), channel };
+            let (reason, bounds) = (request.salted(), bounds.clone());
+            let new = NewStanding { id, like, limits, reason, bounds, channel, is_for_run };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;
             if !matches!(answer.reply, Reply::FactsNeeded { .. } | Reply::IdTaken) {

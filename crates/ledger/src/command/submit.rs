@@ -44,6 +44,10 @@ pub struct SubmitIdentity {
     /// The keys that an earlier release may have given this line of a batch.
     #[n(5)]
     pub numbered_keys: Vec<Digest>,
+    /// Digest of the payload without the fields that a repeat may change, if the metadata names
+    /// any. Joins and repeat windows compare it in place of the payload.
+    #[n(6)]
+    pub lasting_payload: Option<Digest>,
 }
 
 /// See [`crate::Command::Submit`].

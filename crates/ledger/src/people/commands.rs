@@ -132,6 +132,9 @@ pub struct NewStanding {
     /// The channel that the client stated; from feature level 11 on.
     #[n(5)]
     pub channel: Option<VoteChannel>,
+    /// Whether it is bound to the run of `like`; from feature level 17 on.
+    #[cbor(n(6), skip_if = "types::codec::is_false")]
+    pub is_for_run: bool,
 }
 
 /// See [`crate::Command::ChangeDelegation`].

@@ -91,6 +91,9 @@ pub enum LeafPeople {
         /// Commitment to the reason.
         #[n(4)]
         reason: Option<Digest>,
+        /// Whether it is bound to the run of `like`; from feature level 17 on.
+        #[n(5)]
+        is_for_run: Option<bool>,
     },
     /// It has bounds: a commitment to their text, and the limit of its total.
     #[n(20)]

@@ -7,6 +7,7 @@
 use alloc::vec::Vec;
 
 use policy::Shape;
+use policy::budgets::{HOLD_AFTER, REQUIRE_EARLIER};
 use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
 use types::levels::REVIEW_LEVEL;
@@ -33,6 +34,8 @@ pub struct KindOf<'k> {
     pub decision: &'k Decision,
     /// What it would change, if its target was read.
     pub counts: Option<DiffCounts>,
+    /// The run that its agent has named. It is no part of the kind.
+    pub run: Option<&'k str>,
 }
 
 impl<'k> KindOf<'k> {
@@ -47,6 +50,7 @@ impl<'k> KindOf<'k> {
             records: content.record_count,
             decision,
             counts,
+            run: content.labels.as_ref().and_then(|labels| labels.run.as_deref()),
         }
     }
 
@@ -57,13 +61,7 @@ impl<'k> KindOf<'k> {
     }
 
     fn digest_with(&self, shape: Shape, name_condition: fn(&Reason) -> Vec<u8>) -> Digest {
-        let Proposal { destination, action, trigger, policy, profile, undoes, .. } = self.proposal;
-        let asked =
-            (destination, action, trigger, policy, profile, undoes.is_some(), self.environment);
-        let rules: Vec<_> = self.holding().map(|reason| (&reason.source, &reason.rule)).collect();
-        let judged = (self.decision.rules_digest, self.decision.destination, rules);
-        let loses = self.counts.map(|counts| (counts.cleared_fields > 0, counts.unknown > 0));
-        let mut all = encode(&(self.agent, asked, judged, shape, self.records.is_some(), loses));
+        let mut all = self.encode_with(shape, self.holding());
         // A gate may have many conditions under one key. Each is a kind of its own.
         for condition in self.holding().filter(|reason| reason.rule == REQUIRE_APPROVAL_WHEN) {
             all.extend(name_condition(condition));
@@ -73,6 +71,16 @@ impl<'k> KindOf<'k> {
             all.push(1);
         }
         Digest::of(&all)
+    }
+
+    fn encode_with(&self, shape: Shape, reasons: impl Iterator<Item = &'k Reason>) -> Vec<u8> {
+        let Proposal { destination, action, trigger, policy, profile, undoes, .. } = self.proposal;
+        let asked =
+            (destination, action, trigger, policy, profile, undoes.is_some(), self.environment);
+        let rules: Vec<_> = reasons.map(|reason| (&reason.source, &reason.rule)).collect();
+        let judged = (self.decision.rules_digest, self.decision.destination, rules);
+        let loses = self.counts.map(|counts| (counts.cleared_fields > 0, counts.unknown > 0));
+        encode(&(self.agent, asked, judged, shape, self.records.is_some(), loses))
     }
 
     /// The reasons that hold it.
@@ -108,17 +116,58 @@ impl<'k> KindOf<'k> {
         Digest::of(&scope)
     }
 
+    /// The scope of a standing approval that is bound to a run. It leaves out the reasons, because
+    /// such an approval also covers an intent that only some of its [objections](Self::objections)
+    /// hold.
+    pub(crate) fn scope_in_run(&self, shape: Shape) -> Digest {
+        let Proposal { on_behalf_of, on_behalf_of_verified, .. } = self.proposal;
+        let user = encode(&(on_behalf_of, on_behalf_of_verified));
+        Digest::of_parts(&[b"run", &self.encode_with(shape, [].into_iter()), &user])
+    }
+
+    /// Identifies each rule that holds it, and each total of a budget that it exceeds. Sorted.
+    pub(crate) fn objections(&self) -> Vec<Digest> {
+        let rule = |reason: &Reason| {
+            let condition = (reason.rule == REQUIRE_APPROVAL_WHEN).then(|| by_identity(reason));
+            Digest::of(&encode(&(&reason.source, &reason.rule, condition)))
+        };
+        let totals = self.decision.grounds.iter().flat_map(|grounds| &grounds.objections);
+        let mut all: Vec<_> = self.holding().map(rule).chain(totals.copied()).collect();
+        all.sort_unstable();
+        all.dedup();
+        all
+    }
+
     /// Why people must see each intent of this kind, whatever its payload.
     #[must_use]
     pub fn needs_people(&self) -> Option<&'static str> {
+        let is_unfit = self.decision.grounds.as_ref().is_some_and(|grounds| grounds.needs_people());
+        let why = "it exceeds a budget, breaks an order rule, or a rule could not be evaluated";
+        self.why_uncovered(is_unfit.then_some(why))
+    }
+
+    /// The same for a standing approval that is bound to its run, which may exceed a budget.
+    #[must_use]
+    pub fn needs_people_in_run(&self) -> Option<&'static str> {
+        if self.run.is_none() {
+            return Some("it belongs to no run");
+        }
+        let is_order = |reason: &Reason| [REQUIRE_EARLIER, HOLD_AFTER].contains(&&*reason.rule);
+        let is_unfit = self.decision.grounds.as_ref().is_some_and(|grounds| grounds.has_failed)
+            || self.holding().any(is_order);
+        let why = "it breaks an order rule, or a rule could not be evaluated";
+        self.why_uncovered(is_unfit.then_some(why))
+    }
+
+    fn why_uncovered(&self, by_grounds: Option<&'static str>) -> Option<&'static str> {
         if self.proposal.undoes.is_some() {
             Some("it is a rollback")
         } else if self.decision.outcome != Outcome::Hold {
             Some("policy does not hold it")
         } else if self.records.is_none() {
             Some(UNCOUNTED)
-        } else if self.decision.grounds.as_ref().is_some_and(|grounds| grounds.needs_people()) {
-            Some("it exceeds a budget, breaks an order rule, or a rule could not be evaluated")
+        } else if by_grounds.is_some() {
+            by_grounds
         } else if self.holding().any(|reason| reason.source == RuleSource::System) {
             Some("the gate holds it for a reason of its own, not only by a rule of policy")
         } else {

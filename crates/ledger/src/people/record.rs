@@ -72,6 +72,7 @@ impl<R: Read> Recorder<R> {
                         limits,
                         required,
                         reason: committed(by),
+                        is_for_run: row.run.as_ref().map(|_| true),
                     },
                     by,
                 )

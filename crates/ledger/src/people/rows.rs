@@ -206,6 +206,20 @@ pub struct StandingRow {
     /// The pinned values of the records that `like` looked up; from feature level 17 on.
     #[cbor(n(18), skip_if = "Vec::is_empty")]
     pub pins: Vec<PinnedRecord>,
+    /// The run that it is bound to, if any; from feature level 17 on.
+    #[n(19)]
+    pub run: Option<ApprovedRun>,
+}
+
+/// The run whose rest a standing approval covers.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct ApprovedRun {
+    /// As the agent has named it.
+    #[n(0)]
+    pub name: String,
+    /// The rules and the exceeded totals that held the sample, sorted. It overrules no others.
+    #[n(1)]
+    pub objections: Vec<Digest>,
 }
 
 /// One reviewer may approve in the place of another.

@@ -7,8 +7,8 @@ use alloc::boxed::Box;
 use alloc::format;
 use alloc::vec::Vec;
 
-use policy::budgets::Quantity;
-use policy::{Facts, Shape};
+use policy::budgets::{Budget, Measure, Quantity};
+use policy::{Facts, RuleKind, Shape};
 use types::levels::REVIEW_LEVEL;
 use types::{AgentId, KeyId, LogTime, NamespaceId, Phase, Role, Stamp, StandingId};
 
@@ -28,12 +28,13 @@ use crate::people::kind::{KindOf, UNCOUNTED};
 use crate::people::queries::standing_approvals;
 use crate::people::refusals::PeopleRefusal;
 use crate::people::roster::{Ballot, Roster};
-use crate::people::rows::StandingRow;
+use crate::people::rows::{ApprovedRun, StandingRow};
 use crate::people::viewer::head_for;
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, Refusal, Reply};
-use crate::rows::{AgentRow, Content};
+use crate::rows::AgentRow;
+use crate::rules::grounds::Grounds;
 use crate::transition::{Stop, Transition};
 
 /// A person who may decide, with the key that they use.
@@ -106,8 +107,12 @@ fn create(
         preview::row(ledger, namespace, id)?.and_then(|row| row.rows).map(|rows| rows.counts);
     let kind = KindOf::stored(head.agent, &content, counts);
     let serving = settings::serving(ledger, namespace, &content.proposal.destination)?;
-    let shape = coverable(&kind, &content, facts, serving.map(|found| found.digest))
+    let shape = coverable(&kind, new, facts, serving.map(|found| found.digest))
         .map_err(|why| PeopleRefusal::NotCoverable(id, why.into()))?;
+    let run = kind.run.filter(|_| new.is_for_run);
+    if let Some(grounds) = content.decision.grounds.as_deref().filter(|_| run.is_some()) {
+        check_excess_is_limited(ledger, namespace, grounds, new)?;
+    }
     let mut rules: Vec<_> = kind.holding().map(|reason| reason.rule.clone()).collect();
     rules.sort();
     rules.dedup();
@@ -118,7 +123,7 @@ fn create(
         agent: head.agent,
         resource: content.proposal.destination.clone(),
         rules,
-        scope: kind.scope(shape, level),
+        scope: if new.is_for_run { kind.scope_in_run(shape) } else { kind.scope(shape, level) },
         limits,
         used_intents: 0,
         used_records: 0,
@@ -131,6 +136,7 @@ fn create(
         bounds: new.bounds.clone(),
         used_total: None,
         pins: facts.pins().to_vec(),
+        run: run.map(|name| ApprovedRun { name: name.into(), objections: kind.objections() }),
     };
     let room = room_for(head.agent, stored, namespace, now)?;
     let created = PeopleEvent::StandingCreated(row.clone(), Actor::of(&by.0, new.reason.as_ref()));
@@ -148,11 +154,37 @@ fn create(
 
 fn check_limits(now: LogTime, new: &NewStanding) -> Result<(), PeopleRefusal> {
     check_end(now, new.limits.until)?;
+    let has_records = !new.is_for_run || new.limits.records.is_some();
+    PeopleRefusal::unless(has_records, "max_records", "required for the rest of a run")?;
     PeopleRefusal::unless(new.limits.intents > 0, "max_intents", "expected at least 1")?;
     PeopleRefusal::unless(new.limits.records != Some(0), "max_records", "expected at least 1")?;
     let total = new.bounds.as_ref().and_then(|bounds| bounds.total.as_ref());
     let has_room = total.is_none_or(|total| total.max > Quantity::ZERO);
     PeopleRefusal::unless(has_room, "total", "expected a `max` above 0")
+}
+
+/// A limit on records does not say by how much a budget of money may be exceeded.
+fn check_excess_is_limited(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    grounds: &Grounds,
+    new: &NewStanding,
+) -> Result<(), Stop> {
+    if new.bounds.as_ref().is_some_and(|bounds| bounds.total.is_some()) {
+        return Ok(());
+    }
+    let set = ledger.compiled(namespace, grounds.policy_version)?;
+    for stake in &grounds.stakes {
+        if let Some(RuleKind::Budget(budget)) = stake.rule(&set).map(|rule| &rule.kind)
+            && let Budget { name, measure: Measure::Sum(sum), .. } = &**budget
+            && sum != "count"
+            && stake.charges.iter().any(|charge| grounds.objections.contains(&charge.account))
+        {
+            let why = format!("the run exceeds the budget `{name}`, so limit the total of `{sum}`");
+            return Err(PeopleRefusal::Invalid("total".into(), why).into());
+        }
+    }
+    Ok(())
 }
 
 fn room_for(
@@ -172,14 +204,15 @@ fn room_for(
 /// The shape of the intents that can be covered, or why there are none.
 fn coverable(
     kind: &KindOf<'_>,
-    content: &Content,
+    new: &NewStanding,
     facts: &Facts,
     destination: Option<types::Digest>,
 ) -> Result<Shape, &'static str> {
-    if let Some(why) = kind.needs_people() {
+    let why = if new.is_for_run { kind.needs_people_in_run() } else { kind.needs_people() };
+    if let Some(why) = why {
         return Err(why);
     }
-    let decision = &content.decision;
+    let decision = kind.decision;
     if facts.rules_digest != decision.rules_digest || destination != decision.destination {
         return Err(
             "its rules or its destination have changed since it was held; name a newer one",

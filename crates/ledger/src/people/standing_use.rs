@@ -16,7 +16,7 @@ use crate::intents::preview;
 use crate::people::events::PeopleEvent;
 use crate::people::kind::KindOf;
 use crate::people::queries::standing_approvals;
-use crate::people::rows::StandingRow;
+use crate::people::rows::{ApprovedRun, StandingRow};
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::release::{self, Context, Request};
@@ -55,18 +55,25 @@ pub(crate) fn cover(
     rule: &ApprovalRule,
 ) -> Result<Cover, Stop> {
     let (ledger, namespace, now) = (context.ledger, context.namespace, context.stamp.time);
-    if kind.needs_people().is_some() {
+    let (is_coverable, is_coverable_in_run) =
+        (kind.needs_people().is_none(), kind.needs_people_in_run().is_none());
+    if !is_coverable && !is_coverable_in_run {
         return Ok(Cover::None);
     }
     let mut open = standing_approvals(ledger, namespace, Some(kind.agent))?;
     open.retain(|row| row.is_open(now) && row.resource == kind.proposal.destination);
+    open.retain(|row| match &row.run {
+        Some(run) => is_coverable_in_run && run.covers(&kind),
+        None => is_coverable,
+    });
     let shape = match facts.shape {
         _ if open.is_empty() => return Ok(Cover::None),
         None => return Ok(Cover::FactsNeeded),
         Some(shape) => shape,
     };
     let level = state::feature_level(ledger)?;
-    let scopes = [kind.scope(shape, level), kind.scope_by_messages(shape, level)];
+    let scopes =
+        [kind.scope(shape, level), kind.scope_by_messages(shape, level), kind.scope_in_run(shape)];
     open.retain(|row| scopes.contains(&row.scope) && !have_changed(&row.pins, facts.pins()));
     // Whoever sees a standing approval also sees the total of what it has covered.
     open.retain(|row| !rule.restricts_more_than(&row.rule));
@@ -111,6 +118,14 @@ fn was_rejected(
         }
     }
     Ok(rejected_before(ledger, namespace, &request, now)?.is_some())
+}
+
+impl ApprovedRun {
+    /// Whether an intent belongs to this run, and has no objection that people were not shown.
+    fn covers(&self, kind: &KindOf<'_>) -> bool {
+        kind.run == Some(&self.name)
+            && kind.objections().iter().all(|one| self.objections.binary_search(one).is_ok())
+    }
 }
 
 impl Use {

@@ -119,7 +119,7 @@ impl<R: Read> Recorder<R> {
         content: &Content,
     ) -> Result<(), Fault> {
         if state::feature_level(&self.ledger)? >= GUARDED_CALLS_LEVEL {
-            let key = join_key(head.agent, &content.proposal);
+            let key = head.join_key.unwrap_or_else(|| join_key(head.agent, &content.proposal));
             self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
             head.join_key = Some(key);
         }

@@ -53,7 +53,7 @@ impl<R: Read> Recorder<R> {
         if head.phase == Phase::Held || (*is_joinable && head.phase == Phase::Allowed) {
             self.list_joinable(namespace, &mut head, content)?;
         } else {
-            head.stated_join_key = None;
+            (head.join_key, head.stated_join_key) = (None, None);
         }
         if head.phase == Phase::Allowed {
             self.book(stamp.time, namespace, &mut head, content.decision.grounds.as_deref())?;

@@ -75,7 +75,7 @@ pub struct Stake {
     /// False if an amount, a key or a limit could not be evaluated.
     #[n(5)]
     pub is_complete: bool,
-    /// See [`policy::ScopeFacts::new_order_rules`].
+    /// See [`policy::ScopeFacts::new_order_rules`] and [`policy::ScopeFacts::is_twin`].
     #[cbor(n(6), skip_if = "types::codec::is_false")]
     pub only_holds: bool,
 }
@@ -96,7 +96,8 @@ impl Grounds {
                     may_block: scope.applies.is_none(),
                     charges: charges.clone(),
                     is_complete: error.is_none(),
-                    only_holds: scope.new_order_rules.contains(&rule),
+                    only_holds: scope.new_order_rules.contains(&rule)
+                        || (scope.is_twin && (error.is_some() || scope.applies.is_some())),
                 });
             }
         }
@@ -130,7 +131,7 @@ impl Grounds {
     }
 
     /// Whether people must see this very intent. A standing approval ignores values, so it never
-    /// covers an error, an exceeded budget or a broken order.
+    /// covers an error or a broken order, and an exceeded budget only if it is bound to a run.
     pub(crate) fn needs_people(&self) -> bool {
         self.has_failed || !self.objections.is_empty()
     }

@@ -31,6 +31,19 @@ pub(crate) fn join_key(agent: AgentId, proposal: &Proposal) -> Digest {
     Write { agent, proposal, by_value: None, place: None }.stored_digest(Comparison::Request)
 }
 
+/// The [`join_key`] of a submit, whose payload may have fields that do not count.
+pub(super) fn call_key(submission: &Submission<'_>) -> Digest {
+    lasting_key(submission)
+        .unwrap_or_else(|| join_key(submission.agent.id, &submission.command.proposal))
+}
+
+/// The same, if it has such fields.
+pub(super) fn lasting_key(submission: &Submission<'_>) -> Option<Digest> {
+    let payload_digest = Some(submission.identity?.lasting_payload?);
+    let lasting = Proposal { payload_digest, ..submission.command.proposal.clone() };
+    Some(join_key(submission.agent.id, &lasting))
+}
+
 /// The second key of a submit that states what stands for its metadata.
 pub(super) fn stated_key(submission: &Submission<'_>) -> Option<Digest> {
     let stated = submission.identity?.stated_metadata?;
@@ -57,11 +70,10 @@ pub(super) fn joinable(
     context: &Context<'_, impl Read>,
     submission: &Submission<'_>,
 ) -> Result<Option<Head>, Fault> {
-    let Submission { command, agent, .. } = submission;
-    if command.joins != Some(true) {
+    if submission.command.joins != Some(true) {
         return Ok(None);
     }
-    if let Some(head) = oldest_open(context, &join_key(agent.id, &command.proposal))? {
+    if let Some(head) = oldest_open(context, &call_key(submission))? {
         return Ok(Some(head));
     }
     stated_key(submission).map_or(Ok(None), |key| oldest_open(context, &key))

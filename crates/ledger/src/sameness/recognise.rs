@@ -47,6 +47,7 @@ pub(crate) fn recognise(
 pub(crate) fn bind(submission: &Submission<'_>, done: &mut Transition) {
     for event in &mut done.events {
         if let Event::Submitted { head, .. } = event {
+            head.join_key = join::lasting_key(submission);
             head.stated_join_key = join::stated_key(submission).map(Into::into);
             head.key_lifetime_ms = submission.identity.and_then(|it| it.key_lifetime_ms);
         }

@@ -11,7 +11,7 @@ use types::codec::decode;
 use types::{Digest, Effect, LogTime, Phase};
 
 use super::duplicates::refused;
-use super::join::join_key;
+use super::join::call_key;
 use super::submission::Submission;
 use crate::command::Repeats;
 use crate::command::worker::Starter;
@@ -72,9 +72,9 @@ pub(super) fn bind(submission: &Submission<'_>, done: &mut Transition) {
 }
 
 /// The binding of a submit, and its window in milliseconds.
-fn wanted(Submission { command, agent, .. }: &Submission<'_>) -> Option<(Digest, u64)> {
-    let repeats = command.repeats.filter(|repeats| repeats.window_ms > 0)?;
-    Some((binding(&join_key(agent.id, &command.proposal), &repeats), repeats.window_ms))
+fn wanted(submission: &Submission<'_>) -> Option<(Digest, u64)> {
+    let repeats = submission.command.repeats.filter(|repeats| repeats.window_ms > 0)?;
+    Some((binding(&call_key(submission), &repeats), repeats.window_ms))
 }
 
 /// The events that give an intent the key and the run of the call that starts it.

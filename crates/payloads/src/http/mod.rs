@@ -3,6 +3,7 @@
 //! The proxy and the gate share this, so the gate accepts only revisions that the proxy can send.
 
 pub mod form;
+pub mod multipart;
 
 use std::collections::BTreeMap;
 
@@ -10,11 +11,18 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+use types::Digest;
 
-/// The entries of `metadata.http.resembles` that count. Any agent can send that list.
+use crate::json::canonical;
+
+/// The entries of `metadata.http.resembles` and of `twins` that count. Any agent can send them.
 pub const RESEMBLED_ROUTES_MAX: usize = 16;
 /// No resource is longer than this.
 const RESEMBLED_BYTES_MAX: usize = 1_024;
+/// The entries of `metadata.http.ignored` that count.
+pub const IGNORED_FIELDS_MAX: usize = 16;
+/// Characters of `metadata.http.why_unmapped` that become a reason.
+const WHY_CHARS_MAX: usize = 300;
 
 /// The members of `metadata.http` that say how a payload becomes a body.
 #[derive(Debug, Deserialize)]
@@ -23,6 +31,9 @@ pub struct Encoding {
     pub format: Format,
     /// What the payload has besides the body.
     pub from_url: FromUrl,
+    /// The names that a form repeats for the items of a list.
+    #[serde(default)]
+    pub lists: Vec<String>,
 }
 
 /// The format of a body.
@@ -39,6 +50,10 @@ pub enum Format {
     Text,
     /// Anything else.
     Binary,
+    /// A multipart form. Only a route can ask for this format.
+    Multipart,
+    /// A push of git. Only a route can ask for this format.
+    Git,
 }
 
 /// The values that a payload takes from the URL.
@@ -57,10 +72,43 @@ pub fn is_unmapped(metadata: Option<&Value>) -> bool {
     metadata.is_some_and(|metadata| metadata["http"]["unmapped"] == true)
 }
 
+/// Why the proxy has marked a request as one without a route.
+#[must_use]
+pub fn why_unmapped(metadata: Option<&Value>) -> Option<String> {
+    let why = metadata.filter(|_| is_unmapped(metadata))?["http"]["why_unmapped"].as_str()?;
+    Some(why.chars().take(WHY_CHARS_MAX).collect())
+}
+
 /// The resources of the routes that a request without a route nearly matches.
 pub fn resembled_routes(metadata: Option<&Value>) -> impl Iterator<Item = &str> {
-    let listed = metadata.filter(|_| is_unmapped(metadata)).map(|all| &all["http"]["resembles"]);
-    let names = listed.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+    resources(metadata.filter(|_| is_unmapped(metadata)), "resembles")
+}
+
+/// The resources of the REST routes that do the same as the mutations of a GraphQL request.
+pub fn twins(metadata: Option<&Value>) -> impl Iterator<Item = &str> {
+    resources(metadata, "twins")
+}
+
+/// The digest of a payload without the fields that do not count when a repeat is compared. Returns
+/// `None` unless `metadata.http.ignored` has their JSON pointers.
+#[must_use]
+pub fn lasting_digest(payload: &Value, metadata: &Value) -> Option<Digest> {
+    let ignored = metadata["http"]["ignored"].as_array()?;
+    let mut rest = payload.clone();
+    for pointer in ignored.iter().take(IGNORED_FIELDS_MAX).filter_map(Value::as_str) {
+        if let Some(field) = rest.pointer_mut(pointer) {
+            field.take();
+        }
+    }
+    Some(Digest::of(canonical(&rest).as_bytes()))
+}
+
+fn resources<'m>(
+    metadata: Option<&'m Value>,
+    list: &str,
+) -> impl Iterator<Item = &'m str> + use<'m> {
+    let listed = metadata.and_then(|all| all["http"][list].as_array());
+    let names = listed.into_iter().flatten().filter_map(Value::as_str);
     names.filter(|name| name.len() <= RESEMBLED_BYTES_MAX).take(RESEMBLED_ROUTES_MAX)
 }
 
@@ -81,7 +129,7 @@ impl Encoding {
         if let Some(members) = body.as_object_mut() {
             members.extend(restated);
         }
-        self.format.encode(body).ok_or_else(|| self.format.requirement().to_owned())
+        self.format.encode(body, &self.lists).ok_or_else(|| self.format.requirement().to_owned())
     }
 }
 
@@ -126,11 +174,13 @@ impl FromUrl {
 }
 
 impl Format {
-    fn encode(self, value: Value) -> Option<Vec<u8>> {
+    fn encode(self, value: Value, lists: &[String]) -> Option<Vec<u8>> {
         match self {
             Self::None => value.as_object()?.is_empty().then(Vec::new),
             Self::Json => (value.is_object() || value.is_array()).then(|| value.to_string().into()),
-            Self::Form => Some(form::encode(&form::flatten(value)?).into()),
+            Self::Form => Some(form::encode(&form::flatten(value, lists)?).into()),
+            Self::Multipart => multipart::encode(value, lists),
+            Self::Git => None,
             Self::Text => Some(value.as_str()?.into()),
             Self::Binary => {
                 let members = value.as_object().filter(|members| members.len() == 1)?;
@@ -146,6 +196,10 @@ impl Format {
             Self::Form => {
                 "a form needs plain field names, and has no null, empty list or empty object"
             }
+            Self::Multipart => {
+                "a form needs plain field names, and a file `text` or valid `base64`"
+            }
+            Self::Git => "the refs of a push belong to the objects that it sends",
             Self::Text => "the body is text, so the payload must be a string",
             Self::Binary => "the body is binary, so the payload must have only valid `base64`",
         }

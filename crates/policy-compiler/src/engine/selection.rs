@@ -1,11 +1,13 @@
 //! Which gates, entries and policies of a set judge an intent.
 //!
 //! A *near miss* has a trigger that the gates of its resource do not list, spells the resource
-//! differently, or nearly matches a route of the HTTP proxy.
+//! differently, or nearly matches a route of the HTTP proxy. A *twin* is another resource for the
+//! same write, such as the REST route of a GraphQL mutation.
 //! Invariant: from feature level 17 on, a near miss is judged by all that judges what it resembles.
+//! Any agent can name twins, so they only add rules, and never cover an intent.
 
 use payloads::Subject;
-use payloads::http::resembled_routes;
+use payloads::http::{resembled_routes, twins, why_unmapped};
 use policy::coverage::{Coverage, resembled_coverage};
 use policy::facts::{Misspelling, ScopeRef};
 use serde_json::Value;
@@ -21,8 +23,21 @@ pub(super) struct Selection {
     pub(super) unevaluated: Vec<NearMatch>,
     /// See [`policy::Facts::misspellings`].
     pub(super) misspellings: Vec<Misspelling>,
-    /// See [`policy::Facts::resembles`].
+    /// The resources that it nearly names.
     pub(super) resembles: Vec<String>,
+    pub(super) twins: Vec<String>,
+    /// The scopes of the coverage that apply only to a twin.
+    pub(super) twin_scopes: Vec<ScopeRef>,
+    /// See [`policy::Facts::why_unmapped`].
+    pub(super) why_unmapped: Option<String>,
+}
+
+impl Selection {
+    pub(super) fn is_covered(&self) -> bool {
+        self.coverage.scopes.len() > self.twin_scopes.len()
+            || self.coverage.policy_missing
+            || !self.unevaluated.is_empty()
+    }
 }
 
 impl Engine {
@@ -53,9 +68,23 @@ impl Engine {
             other.scopes.retain(|scope| !own.scopes.contains(scope));
             own.scopes.extend(other.scopes);
         }
+        let twins: Vec<String> = twins(subject.metadata).map(str::to_owned).collect();
+        let own_scopes = own.scopes.len();
+        for name in &twins {
+            let mut other = resembled_coverage(&self.set, name, trigger.as_deref());
+            other.scopes.retain(|scope| !own.scopes.contains(scope));
+            own.scopes.extend(other.scopes);
+        }
         let misspelling = |NearMatch { scope, message, .. }| Misspelling { scope, message };
-        let misspellings = near.into_iter().map(misspelling).collect();
-        Selection { coverage: own, unevaluated: Vec::new(), misspellings, resembles }
+        Selection {
+            twin_scopes: own.scopes[own_scopes..].to_vec(),
+            coverage: own,
+            unevaluated: Vec::new(),
+            misspellings: near.into_iter().map(misspelling).collect(),
+            resembles,
+            twins,
+            why_unmapped: why_unmapped(subject.metadata),
+        }
     }
 
     fn resembled_with(&self, near: &[NearMatch], metadata: Option<&Value>) -> Vec<String> {

@@ -32,7 +32,11 @@ impl<W: LedgerView> Evaluation<'_, W> {
             let message = "gates name this resource, but none of them this trigger";
             self.say_own(Outcome::Hold, "trigger_unmatched", message.into());
         } else if !facts.covered || (facts.findings.is_empty() && facts.policy_missing.is_none()) {
-            self.say_own(Outcome::Hold, "no_policy", "no policy covers this resource".into());
+            let message = match &facts.why_unmapped {
+                Some(why) => format!("the HTTP proxy asks for a review: {why}"),
+                None => "no policy covers this resource".into(),
+            };
+            self.say_own(Outcome::Hold, "no_policy", message);
         }
         if let Some(fault) = &facts.payload_fault {
             let message = format!("the payload cannot be judged safely: {fault}");

@@ -2,9 +2,9 @@
 
 use audit_json::times::iso;
 use clap::{Args, Subcommand};
-use client::{ReleasedForm, Request};
+use client::{Client, Decision, ReleasedForm, Request};
 use gate::ids::unix_ms;
-use qgate_terminal::failure::{Exit, Outcome};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::names;
 use qgate_terminal::output::{Column, cell, harmless, note};
@@ -19,6 +19,7 @@ const STANDING: &[Column<api::StandingApproval>] = &[
     ("state", |row| cell(&row.state)),
     ("agent", |row| cell(&row.agent_name)),
     ("resource", |row| cell(&row.resource)),
+    ("run", |row| cell(&row.run)),
     ("like", |row| cell(&row.like)),
     ("intents", |row| cell(&row.used_intents)),
     ("max intents", |row| cell(&row.max_intents)),
@@ -44,7 +45,7 @@ const DELEGATION: &[Column<api::Delegation>] = &[
 /// See `qgate standing --help`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StandingCommand {
-    /// Approve future intents that are similar to a held intent. That intent itself stays held.
+    /// Approve future intents that are similar to a held intent, or the rest of its run.
     #[command(
         after_help = "Example: qgate standing create int_2c2846cac3071a90 --digest 5041bf1f… \
         --max-intents 20 --where 'record.amount <= 600' --sum record.amount --max-total 5000 \
@@ -58,9 +59,14 @@ pub(crate) enum StandingCommand {
         /// Digest of the example intent, as `qgate intent show` prints it, e.g. 5041bf1f…
         #[arg(long, value_name = "DIGEST")]
         digest: String,
-        /// Maximum number of intents to approve, e.g. 20
-        #[arg(long, value_name = "NUMBER")]
-        max_intents: u64,
+        /// Approve the example intent too, and cover only its run, which may then exceed the
+        /// budgets that hold that intent. Without this, the example intent stays held
+        #[arg(long, requires = "max_records")]
+        rest_of_run: bool,
+        /// Maximum number of intents to approve, e.g. 20. The default for the rest of a run is
+        /// --max-records
+        #[arg(long, value_name = "NUMBER", required_unless_present = "rest_of_run")]
+        max_intents: Option<u64>,
         /// Maximum total number of records in the approved intents, e.g. 5000
         #[arg(long, value_name = "NUMBER")]
         max_records: Option<u64>,
@@ -166,11 +172,14 @@ fn number(text: &str) -> Result<Number, &'static str> {
 /// Runs `qgate standing …`.
 pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outcome {
     const ROUTE: &str = "standing-approvals";
+    let mut seen_digest = None;
+    let is_vote = !matches!(command, StandingCommand::Revoke { .. });
     let request = match command {
         StandingCommand::List => return list_standing(global, ROUTE).await,
         StandingCommand::Create {
             like,
             digest,
+            rest_of_run,
             max_intents,
             max_records,
             condition,
@@ -180,10 +189,12 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
             why,
         } => {
             let total = sum.zip(max_total).map(|(sum, max)| api::TotalLimit { sum, max });
+            seen_digest = Some(digest.clone());
             let body = api::StandingApprovalRequest {
                 like,
                 digest,
-                max_intents,
+                rest_of_run: rest_of_run.then_some(true),
+                max_intents: max_intents.or(max_records).unwrap_or_default(),
                 max_records,
                 until: end.until(),
                 r#where: condition,
@@ -197,16 +208,32 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
         }
         StandingCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
     };
-    let answer = global.client()?.fetch(request).await?;
+    let client = global.client()?;
+    let answer = client.fetch(request).await?;
     global.output().answer(&answer, STANDING);
     let grant = answer.data;
     note_coverage(&grant);
+    if is_vote && grant.run.is_some() {
+        approve_sample(&client, &grant.like, seen_digest).await?;
+    }
     if grant.state == api::GrantState::Pending {
         let (id, given, needed) = (grant.id, grant.approved_by.len(), grant.required_approvals);
         let next = format!("qgate standing approve {id}");
         note(&format!("with {given} of {needed} approvals it covers nothing yet: {next}"));
     }
     Ok(Exit::Done)
+}
+
+/// The rest of a run begins with the intent at which it has stopped.
+async fn approve_sample(client: &Client, id: &str, digest: Option<String>) -> Result<(), Failure> {
+    if client.intent(id).await?.text("phase") != Some("held") {
+        return Ok(());
+    }
+    client.approve(id, &Decision { digest, ..Decision::default() }).await.map_err(|error| {
+        Failure::refused(format!("the rest of the run is approved, but {id} is not: {error}"))
+            .next(format!("qgate intent show {id}"))
+    })?;
+    Ok(())
 }
 
 /// Runs `qgate delegation …`.

@@ -65,6 +65,8 @@ pub(crate) struct Rows {
     pub(crate) may_request_changes: bool,
     /// Whether only its payload can still rule out a standing approval like it.
     pub(crate) may_be_coverable: bool,
+    /// The same for a standing approval that is bound to its run.
+    pub(crate) may_be_run_coverable: bool,
     /// The name of who decided, if that may have been through a link.
     pub(crate) decider: Option<String>,
     /// What prevents its execution.
@@ -92,6 +94,8 @@ impl Rows {
             &self.judged_by,
             Audience::Detail,
         );
+        let is_counted = (self.may_be_coverable || self.may_be_run_coverable)
+            && outline(proposal, payload.as_deref().unwrap_or_default()).shape.is_counted;
         let view = api::Intent {
             summary: summary(head, content, reference, |at| api::LinkTime::Text(iso(at))),
             description: description_view(&description),
@@ -114,8 +118,8 @@ impl Rows {
             approval: self.approval.clone(),
             you_may_approve: self.why_not.is_none(),
             may_request_changes: self.may_request_changes,
-            is_coverable: self.may_be_coverable
-                && outline(proposal, payload.as_deref().unwrap_or_default()).shape.is_counted,
+            is_coverable: self.may_be_coverable && is_counted,
+            is_run_coverable: (self.may_be_run_coverable && is_counted).then_some(true),
             why_not: self.why_not.clone(),
             decided: head.decided.as_ref().map(|decided| self.decided(decided)),
             held_back: self.holdup.reason.map(Into::into),

@@ -159,6 +159,9 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let (now, reads_all) = (now.max(progress.time), reader.role.may_read_all());
         let grounds =
             reads_all.then(|| GroundsRows::read(state, namespace, now, &head, &content, &trail));
+        let kind = ledger::KindOf::stored(head.agent, &content, None);
+        let is_sample = head.phase == Phase::Held
+            && call.app.gate.has_current_rules(state, namespace, &content)?;
         Ok(Box::new(Rows {
             shows_context: reads_all || reader.id == head.agent,
             grounds: grounds.transpose()?,
@@ -167,9 +170,8 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             may_request_changes: head.phase == Phase::Held
                 && reader.role.may_decide()
                 && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
-            may_be_coverable: head.phase == Phase::Held
-                && ledger::KindOf::stored(head.agent, &content, None).needs_people().is_none()
-                && call.app.gate.has_current_rules(state, namespace, &content)?,
+            may_be_coverable: is_sample && kind.needs_people().is_none(),
+            may_be_run_coverable: is_sample && kind.needs_people_in_run().is_none(),
             decider,
             rejected_before: rejected_before(
                 state,

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use api::{Field, OptionalReason, StandingApprovalRequest, TotalLimit, field};
-use gate::{Approver, CommandReply, Freshness};
+use gate::{Approver, CommandReply, Freshness, StandingTerms};
 use http::StatusCode;
 use ledger::{
     Ballot, Fault, Read, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query,
@@ -84,6 +84,7 @@ async fn create(
     let records = fields.whole(field!(StandingApprovalRequest, max_records), LIMIT_MAX)?;
     let until = read_until(&mut fields, field!(StandingApprovalRequest, until))?;
     let bounds = read_bounds(&call, &mut fields)?;
+    let is_for_run = fields.flag(field!(StandingApprovalRequest, rest_of_run))?;
     fields.nothing_else(&[])?;
     let intents = intents.ok_or_else(|| {
         Problem::invalid(field!(StandingApprovalRequest, max_intents), "required")
@@ -99,10 +100,10 @@ async fn create(
     {
         return Err(Problem::invalid(field!(StandingApprovalRequest, total), fault));
     }
-    let (like, limits) =
-        ((like, parse_digest(&digest)), StandingLimits { intents, records, until });
-    let answer =
-        call.app.gate.create_standing(&call.caller, like, (limits, bounds), request).await?;
+    let limits = StandingLimits { intents, records, until };
+    let (like, terms) =
+        ((like, parse_digest(&digest)), StandingTerms { limits, bounds, is_for_run });
+    let answer = call.app.gate.create_standing(&call.caller, like, terms, request).await?;
     answered(&call, &answer, StatusCode::CREATED).await
 }
 
@@ -228,6 +229,7 @@ fn view(
         agent_name: name_of(&mut approver.roster, row.agent)?,
         resource: row.resource.clone(),
         currency: currency(ledger, reader.namespace, row)?,
+        run: row.run.as_ref().map(|run| run.name.clone()),
         rules: row.rules.clone(),
         max_intents: row.limits.intents,
         used_intents: row.used_intents,

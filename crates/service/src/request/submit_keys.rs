@@ -127,6 +127,7 @@ impl KeySettings {
             key_lifetime_ms: self.lifetime_ms.filter(|ms| *ms > REQUEST_KEY_KEPT_MS),
             stated_metadata,
             place: None,
+            lasting_payload: None,
         };
         let digest = digest(self.scope, self.route, sent);
         let with_context = CONTEXT.value_in(&body.value).map(|_| plain_digest(body).0);

@@ -15,7 +15,14 @@ fn export(needed: u32, recorded: Option<u32>) -> String {
         actor: Some(AgentId(2)),
         body: LeafBody::People(leaf.into()),
     };
-    let created = LeafPeople::StandingCreated { id, like: HELD, limits, required: 1, reason: None };
+    let created = LeafPeople::StandingCreated {
+        id,
+        like: HELD,
+        limits,
+        required: 1,
+        reason: None,
+        is_for_run: None,
+    };
     told(&leaves(&[
         made(),
         step(None, created),

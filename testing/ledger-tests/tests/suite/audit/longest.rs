@@ -297,6 +297,7 @@ fn of_people() -> Vec<LeafBody> {
             limits,
             required: u32::MAX,
             reason: SOME,
+            is_for_run: Some(true),
         },
         LeafPeople::StandingApproved(standing, u32::MAX, KEY, Some(ORIGIN)),
         LeafPeople::StandingBounded(

@@ -46,6 +46,7 @@ pub(crate) fn golden_log() -> Node {
         stated_metadata: Some(Digest([3; 32])),
         place: Some(Digest([4; 32])),
         numbered_keys: vec![Digest([7; 32])],
+        lasting_payload: None,
     };
     let submit = Submit { identity: Some(Box::new(identity)), ..node.submission(&call(2, true)) };
     let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(submit)));

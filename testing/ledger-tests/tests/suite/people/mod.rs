@@ -145,6 +145,7 @@ impl Scene {
             reason,
             bounds: None,
             channel: None,
+            is_for_run: false,
         };
         (id, Command::ChangeStanding(ChangeStanding::Create(new.into()).into()))
     }

@@ -171,6 +171,7 @@ fn a_standing_approval_never_covers_an_exceeded_budget() {
             reason: None,
             bounds: None,
             channel: None,
+            is_for_run: false,
         };
         let command = Command::ChangeStanding(ChangeStanding::Create(new.into()).into());
         matches!(scene.node.send(Some(scene.person), command), Reply::Standing(_))

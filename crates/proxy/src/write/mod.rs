@@ -5,6 +5,8 @@
 //! Invariant: an approved write starts only for a client that is still waiting. Once it has
 //! started, it is finished and reported whatever the client does.
 
+mod resumed;
+
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
@@ -13,6 +15,7 @@ use std::time::Duration;
 use calls::json::raw;
 use calls::{Claim, Intent, Order, Outcome, Phase, Submission};
 use serde::Deserialize as _;
+use serde_json::Value;
 use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -44,7 +47,12 @@ enum Next {
 
 impl Call {
     pub(crate) async fn run(mut self) {
-        let answer = match self.ask().await {
+        let held_until = Instant::now() + self.upstream.service.wait;
+        let next = match self.caller.attempt {
+            Some(_) => Box::pin(self.resume(held_until)).await,
+            None => self.ask(held_until).await,
+        };
+        let answer = match next {
             // Boxed, so that a waiting call does not take up the memory for sending.
             Ok(Next::Send(order, connecting)) => {
                 return Box::pin(self.carry_out(order, connecting)).await;
@@ -55,8 +63,7 @@ impl Call {
         let _ = self.reply.send(answer);
     }
 
-    async fn ask(&mut self) -> Result<Next, Refusal> {
-        let held_until = Instant::now() + self.upstream.service.wait;
+    async fn ask(&mut self, held_until: Instant) -> Result<Next, Refusal> {
         for _ in 0..SUBMITS_MAX {
             let turn = tokio::select! {
                 turn = self.caller.agent.turns.acquire() => turn,
@@ -104,13 +111,18 @@ impl Call {
         let is_own = joined_in.is_none_or(Phase::is_waiting);
         let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
         let (submitted_at, mut running_since) = (Instant::now(), None);
-        let mut has_started = false;
+        let (mut has_started, mut is_announced) = (false, false);
         while !self.reply.is_closed() && !*self.stopping.borrow() {
             let left = held_until.saturating_duration_since(Instant::now());
             let wait = match intent.phase {
-                Phase::Held if !left.is_zero() => left.min(LONG_POLL),
                 Phase::Held if intent.awaits_preview && submitted_at.elapsed() < RUNNING_WAIT => {
                     SHORT_POLL
+                }
+                Phase::Held if !left.is_zero() => {
+                    if !std::mem::replace(&mut is_announced, true) {
+                        self.caller.notify("held", &intent.described(), Some(&intent.id));
+                    }
+                    left.min(LONG_POLL)
                 }
                 Phase::Allowed | Phase::Claimed => {
                     if running_since.get_or_insert_with(Instant::now).elapsed() > patience {
@@ -131,7 +143,8 @@ impl Call {
                     // to the one that submitted it or waited for its approval.
                     let has_asked = joined_in.is_none() || (is_own && intent.is_reviewed);
                     return if has_started || (has_asked && !intent.was_requested) {
-                        Box::pin(self.run_by_gate(&intent)).await.map(Some)
+                        let response = Box::pin(self.run_by_gate(&intent)).await?;
+                        Ok(Some(Next::Answer(Box::new(response))))
                     } else {
                         Ok(None)
                     };
@@ -165,14 +178,14 @@ impl Call {
     }
 
     /// The answer for a write that a destination has made. The gate keeps the service's own answer.
-    async fn run_by_gate(&self, intent: &Intent) -> Result<Next, Refusal> {
+    async fn run_by_gate(&self, intent: &Intent) -> Result<Response, Refusal> {
         if intent.phase != Phase::Succeeded {
             let result = self.caller.agent.gate.result(intent).await.unwrap_or_default();
             let cause = result["error"].as_str().map(|why| format!(" Cause: {why}."));
             let message = intent.described() + &cause.unwrap_or_default();
             return Err(Refusal::new("failed", message).about(&intent.id));
         }
-        Ok(Next::Answer(Box::new(with_intent(no_content(), &intent.id))))
+        Ok(with_intent(no_content(), &intent.id))
     }
 
     fn stopped(&self, intent: &Intent) -> Refusal {
@@ -190,7 +203,14 @@ impl Call {
                 intent.id, intent.rules, self.upstream.service.idempotency_header
             );
         } else if let Some(why) = self.write.metadata["http"]["why_unmapped"].as_str() {
-            message = format!("{message} The request has no route: {why}.");
+            let is_told = message.contains(why);
+            message.extend((!is_told).then(|| format!(" The request has no route: {why}.")));
+        }
+        if let Some(run) = self.caller.run.as_ref().filter(|_| intent.phase == Phase::Held) {
+            message = format!(
+                "{message} To start a whole script again without repeating its earlier writes, \
+                 use `qgate proxy run --resume {run}`."
+            );
         }
         Refusal::new(code, message).about(&intent.id)
     }
@@ -247,7 +267,11 @@ impl Call {
         connecting: Connecting,
     ) -> (Outcome, Result<Response, Refusal>) {
         let (write, id) = (&self.write, &order.intent);
-        let request = if order.is_revised {
+        // With ignored fields, this request may stand for an approved one that has other values.
+        let is_other = write.metadata["http"]["ignored"].is_array()
+            && serde_json::from_str::<Value>(write.payload.get()).ok().as_ref()
+                != Some(&order.arguments);
+        let request = if order.is_revised || is_other {
             write.revised(&order.arguments)
         } else {
             Ok(write.outgoing.clone())
@@ -258,10 +282,11 @@ impl Call {
         };
         match sent {
             Ok((head, body)) => {
-                let effect = self.upstream.service.effect(head.status, &body);
+                let effect = write.effect(&self.upstream.service, head.status, &body);
                 let mut outcome = Outcome::new(effect, "status", &raw(&head.status));
-                if let Some(key_digest) = write.key_digest.as_ref().filter(|_| head.status < 400) {
-                    let stored = StoredAnswer::new(key_digest, head.clone(), &body);
+                let key_digest = write.key_digest.as_deref().filter(|_| head.status < 400);
+                if key_digest.is_some() || self.caller.run.is_some() {
+                    let stored = StoredAnswer::new(key_digest.unwrap_or(""), head.clone(), &body);
                     outcome.result = outcome.result.with("answer", &stored);
                 }
                 (outcome, Ok(with_intent(head.apply_to(whole(body)), id)))

@@ -1,0 +1,80 @@
+//! The calls of one run, as the ledger has them.
+
+use std::time::Duration;
+
+use client::{Error, Request};
+use jiff::Timestamp;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::gate::{Gate, parse, phase};
+use crate::intent::Intent;
+
+/// An intent in the list of a run.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Listed {
+    /// Its id.
+    pub id: String,
+    /// Its phase in the HTTP interface.
+    pub phase: String,
+    /// Its resource.
+    pub resource: String,
+    /// A summary of its payload.
+    pub title: String,
+    /// The time since it was submitted.
+    #[serde(skip)]
+    pub age: Duration,
+}
+
+/// A call as its agent sent it.
+pub struct Sent {
+    /// Its present state.
+    pub intent: Intent,
+    /// Its label.
+    pub action: String,
+    /// Its payload before any revision.
+    pub arguments: Value,
+}
+
+impl Gate {
+    /// The intents of a run, oldest first. Returns `None` if there are more than `max`.
+    pub async fn run(&self, run: &str, max: usize) -> Result<Option<Vec<Listed>>, Error> {
+        let (mut all, mut before) = (Vec::new(), None);
+        loop {
+            let request = Request::get(&["v1", "intents"]).query("run", run).query("limit", "1000");
+            let page: api::IntentList =
+                self.client.fetch(request.query_if("before", before)).await?.data;
+            all.extend(page.intents.into_iter().map(listed));
+            before = page.next;
+            if all.len() > max {
+                return Ok(None);
+            }
+            if before.is_none() {
+                all.reverse();
+                return Ok(Some(all));
+            }
+        }
+    }
+
+    /// Reads a call. Returns `None` if the intent is not one of the caller's, or was erased.
+    pub async fn sent(&self, id: &str) -> Result<Option<Sent>, Error> {
+        let whole = self.client.whole(Request::get(&["v1", "intents", id])).await?.data;
+        let origin = parse(&whole.metadata)?;
+        let Some(tool) = self.tool_in(&whole.summary, &origin) else { return Ok(None) };
+        let is_revised = whole.summary.revision > 1;
+        let arguments = if is_revised { self.asked(id).await? } else { parse(&whole.payload)? };
+        let (action, phase) = (whole.summary.action.clone(), phase(&whole.summary.phase)?);
+        Ok(Some(Sent { intent: Intent::from_read(tool, phase, whole, origin), action, arguments }))
+    }
+}
+
+fn listed(api::ListedIntent { summary, description, .. }: api::ListedIntent) -> Listed {
+    let age = summary.created_at.parse().map(|at| Timestamp::now().duration_since(at));
+    Listed {
+        id: summary.id,
+        phase: summary.phase.as_str().to_owned(),
+        resource: summary.resource,
+        title: description.title,
+        age: age.ok().and_then(|age| age.try_into().ok()).unwrap_or_default(),
+    }
+}

@@ -1,0 +1,68 @@
+//! The earlier writes of a run, as the ledger has them.
+
+use calls::{Gate, Phase, Sent};
+use futures::{StreamExt as _, TryStreamExt as _, stream};
+use payloads::http::lasting_digest;
+use payloads::json::canonical;
+use serde_json::Value;
+use types::Digest;
+
+use super::attempt::{Entry, State};
+use super::cannot_resume;
+use crate::answer::Refusal;
+use crate::limits::{JOURNAL_READS_MAX, RESUME_DAYS, RUN_INTENTS_MAX};
+
+/// The member of `metadata.http` that marks a write which was held for taking another path.
+pub(crate) const DIVERGED: &str = "diverged";
+
+/// Equal for the writes that the ledger takes for one request when it joins them, apart from the
+/// marks by which the proxy has one held.
+pub(crate) fn identity(resource: &str, action: &str, metadata: &Value, payload: &Value) -> Digest {
+    let mut place = metadata["http"].clone();
+    if let Some(members) = place.as_object_mut() {
+        members.retain(|name, _| ![DIVERGED, "unmapped", "why_unmapped"].contains(&name.as_str()));
+    }
+    let content = lasting_digest(payload, metadata)
+        .unwrap_or_else(|| Digest::of(canonical(payload).as_bytes()));
+    let place = canonical(&place);
+    Digest::of_parts(&[resource.as_bytes(), action.as_bytes(), place.as_bytes(), &content.0])
+}
+
+/// The proxy's writes in a run, oldest first.
+pub(super) async fn read(gate: &Gate, run: &str) -> Result<Vec<Entry>, Refusal> {
+    let listed = gate.run(run, RUN_INTENTS_MAX).await?;
+    let listed = listed
+        .ok_or_else(|| cannot_resume(&format!("it has more than {RUN_INTENTS_MAX} writes")))?;
+    if listed.first().is_some_and(|first| first.age.as_secs() > RESUME_DAYS * 24 * 60 * 60) {
+        return Err(cannot_resume(&format!("its first write is over {RESUME_DAYS} days old")));
+    }
+    let reads = stream::iter(listed).map(|row| async move {
+        Ok::<_, client::Error>(gate.sent(&row.id).await?.and_then(entry))
+    });
+    let entries: Vec<_> = reads.buffered(JOURNAL_READS_MAX).try_collect().await?;
+    let entries = Vec::from_iter(entries.into_iter().flatten());
+    if entries.is_empty() {
+        let why = format!("this client has no writes in {run}; check the name, or start a new run");
+        return Err(cannot_resume(&why));
+    }
+    Ok(entries)
+}
+
+fn entry(Sent { intent, action, arguments }: Sent) -> Option<Entry> {
+    let http = intent.origin.get("http")?;
+    let state = match intent.phase {
+        Phase::Held | Phase::Allowed => State::Waiting,
+        Phase::Failed if intent.changed_nothing => State::Refused,
+        Phase::Blocked | Phase::Rejected | Phase::Cancelled => State::Stopped,
+        Phase::Expired => State::Expired,
+        _ => State::Started,
+    };
+    Some(Entry {
+        identity: identity(&intent.tool, &action, &intent.origin, &arguments),
+        state,
+        has_diverged: http[DIVERGED] == true,
+        // Git sends no push for refs that are up to date.
+        may_be_skipped: http["format"] == "git",
+        id: intent.id,
+    })
+}

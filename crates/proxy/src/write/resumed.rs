@@ -1,0 +1,129 @@
+//! A write of a resumed run, which may stand for an earlier one.
+
+use std::time::Duration;
+
+use calls::{Effect, Intent, Phase};
+use serde::Deserialize as _;
+use serde_json::Value;
+use tokio::time::Instant;
+
+use super::{Call, Next};
+use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
+use crate::limits::SUBMITS_MAX;
+use crate::resume::{DIVERGED, Step, cannot_resume, identity};
+
+const WHY_DIVERGED: &str = "the resumed script makes a new write before it has repeated all its \
+                            earlier ones, so this may be one of them with other values";
+
+/// What an earlier intent gives the write that stands for it.
+enum Earlier {
+    Next(Next),
+    /// It has ended without effect, and has no answer.
+    Nothing,
+    /// The run cannot go on, for this reason.
+    Stops(String),
+}
+
+impl Call {
+    pub(super) async fn resume(&mut self, held_until: Instant) -> Result<Next, Refusal> {
+        let (run, id) = (self.caller.run.as_deref(), self.caller.attempt.as_deref());
+        let attempt = self.caller.agent.attempts.find(run.unwrap_or(""), id.unwrap_or(""))?;
+        let write = &self.write;
+        let payload: Value = serde_json::from_str(write.payload.get()).unwrap_or_default();
+        let identity = identity(&write.resource, &write.action, &write.metadata, &payload);
+        drop(payload);
+        let key = write.key_digest.as_deref();
+        let step = attempt.lock().next(identity, key, write.repeat_window, Instant::now());
+        let id = match step {
+            Step::Earlier(id) => id,
+            Step::New => return self.ask(held_until).await,
+            Step::Diverged => {
+                self.write.leave_to_people(WHY_DIVERGED);
+                self.write.metadata["http"][DIVERGED] = true.into();
+                return self.ask(held_until).await;
+            }
+            Step::Repeat(id) if self.had_no_effect(&id).await? => {
+                attempt.lock().forget(identity, &id);
+                return self.ask(held_until).await;
+            }
+            Step::Repeat(id) => {
+                let message = format!("Refused as a repeat of {id}. This request did nothing.");
+                return Err(Refusal::new("duplicate", message).about(&id));
+            }
+            Step::Stopped(why) => return Err(cannot_resume(&why)),
+        };
+        match self.stand_for(&id, held_until).await {
+            Ok(Earlier::Next(next)) => Ok(next),
+            Ok(Earlier::Nothing) => self.ask(held_until).await,
+            Ok(Earlier::Stops(why)) => {
+                attempt.lock().stop(&why);
+                Err(cannot_resume(&why).about(&id))
+            }
+            Err(refusal) => {
+                if refusal.code != "failed" {
+                    attempt.lock().give_back(identity, &id);
+                }
+                Err(refusal)
+            }
+        }
+    }
+
+    async fn stand_for(&mut self, id: &str, held_until: Instant) -> Result<Earlier, Refusal> {
+        for _ in 0..SUBMITS_MAX {
+            let Some(mut intent) = self.read(id).await? else {
+                return Ok(Earlier::Stops(format!("its write {id} was erased")));
+            };
+            let why = match intent.phase {
+                Phase::Held | Phase::Allowed | Phase::Claimed => {
+                    intent.joined_in = Some(intent.phase);
+                    match self.follow(intent, held_until).await {
+                        Ok(Some(next)) => return Ok(Earlier::Next(next)),
+                        Ok(None) => continue,
+                        Err(refusal) if refusal.code == "in_doubt" => continue,
+                        Err(refusal) if refusal.code == "running" => "has not ended yet",
+                        Err(refusal) => return Err(refusal),
+                    }
+                }
+                Phase::Succeeded | Phase::Failed => return self.stored_answer(&intent).await,
+                Phase::InDoubt => "is in doubt, and a reviewer must resolve it",
+                Phase::Undone => "was undone",
+                _ => return Ok(Earlier::Nothing),
+            };
+            return Ok(Earlier::Stops(format!("its write {id} {why}")));
+        }
+        Ok(Earlier::Stops(format!("its write {id} has not ended yet")))
+    }
+
+    async fn stored_answer(&self, intent: &Intent) -> Result<Earlier, Refusal> {
+        let (gate, service) = (&self.caller.agent.gate, &self.upstream.service);
+        let expected = if intent.phase == Phase::Failed { Effect::Nothing } else { Effect::Done };
+        let stored = StoredAnswer::deserialize(&gate.result(intent).await?["answer"]).ok();
+        // An answer that left the write in doubt says nothing about what a reviewer found later.
+        let answer = stored.and_then(StoredAnswer::into_parts);
+        let response = match answer {
+            Some((head, body)) if self.write.effect(service, head.status, &body) == expected => {
+                with_intent(head.apply_to(whole(body)), &intent.id)
+            }
+            _ if intent.changed_nothing => return Ok(Earlier::Nothing),
+            _ if gate.is_run_by_gate(intent).await? => self.run_by_gate(intent).await?,
+            _ => {
+                let why = format!("the answer to its write {} was not stored", intent.id);
+                return Ok(Earlier::Stops(why));
+            }
+        };
+        Ok(Earlier::Next(Next::Answer(Box::new(replayed(response)))))
+    }
+
+    async fn had_no_effect(&self, id: &str) -> Result<bool, Refusal> {
+        Ok(self.read(id).await?.is_some_and(|intent| match intent.phase {
+            Phase::Failed => intent.changed_nothing,
+            Phase::Blocked | Phase::Rejected | Phase::Cancelled | Phase::Expired => true,
+            _ => false,
+        }))
+    }
+
+    async fn read(&self, id: &str) -> Result<Option<Intent>, Refusal> {
+        let _turn = self.caller.agent.turns.acquire().await;
+        Ok(self.caller.agent.gate.read(id, Duration::ZERO).await?)
+    }
+}
