@@ -1,4 +1,4 @@
-// The bounds that the dialog for a standing approval proposes, judged by a real gate.
+// The dialogs for a standing approval and for the rest of a run, judged by a real gate.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -100,5 +100,112 @@ test("the dialog for a standing approval", async (t) => {
         for (const amount of [900, 800, 800, 700.5]) found.push(await phase("payout", refund(amount)));
         assert.deepEqual(found, ["held", "allowed", "held", "allowed"]);
         await checkScreen(page, "standing-bounded");
+    });
+});
+
+const BUDGETS = `gates:
+  - name: refunds
+    resource: [shop.refund, billing.refund]
+    policies:
+      - budgets:
+          - { name: daily, sum: payload.amount, currency: EUR, max: 100, per: [payload.customer], within: 24h }
+  - name: billing
+    resource: billing.*
+    policies:
+      - require_approvals: 2
+`;
+
+test("the rest of a run", async (t) => {
+    const gate = await startGate(t, { policy: BUDGETS });
+    const page = await openPage(t, gate), dialog = page.getByRole("dialog");
+    const OFFER = "Approve the rest of this run …", CONFIRM = "Approve the rest of the run";
+    let order = 0;
+    const submit = (resource, run, amount) =>
+        gate.submit({ resource, run, payload: { order: order += 1, customer: resource, amount } });
+    const outcomes = async (resource, run, amounts) => {
+        const ids = [];
+        for (const amount of amounts) ids.push(await submit(resource, run, amount));
+        return phases(gate, ids);
+    };
+    const show = async (id) => {
+        await page.evaluate((hash) => (location.hash = hash), `#/intent/${id}`);
+        await sees(page.locator(".head"), id);
+    };
+    const enterLimits = async (id) => {
+        await show(id);
+        await press(page, OFFER);
+        await dialog.getByLabel("Maximum number of further records").fill("3");
+        await dialog.getByLabel("Maximum further amount").fill("900");
+    };
+
+    await t.test("is not offered for an intent without a run", async () => {
+        await show(await submit("shop.refund", undefined, 1_100));
+        await page.locator("#do-approve").waitFor();
+        assert.equal(await page.getByRole("button", { name: OFFER }).count(), 0);
+    });
+
+    await t.test("passes within its limits after one approval", async () => {
+        const sample = await submit("shop.refund", "nightly-7", 1_200);
+        await enterLimits(sample);
+        await sees(dialog.locator("#about-run"), /in the run nightly-7/);
+        await sees(dialog.locator("#about-run li"), /daily/);
+        await checkScreen(page, "run-dialog");
+        await press(dialog, CONFIRM);
+        await sees(page, "You approved this request and the rest of its run.");
+        assert.deepEqual(await phases(gate, [sample]), ["allowed"]);
+        assert.deepEqual(await outcomes("shop.refund", "nightly-8", [1]), ["held"]);
+        assert.deepEqual(await outcomes("shop.refund", "nightly-7", [800, 101, 50, 1, 1]),
+            ["allowed", "held", "allowed", "allowed", "held"]);
+        await page.getByRole("link", { name: "Standing", exact: true }).click();
+        await sees(page, "in run nightly-7");
+        await page.getByRole("link", { name: "Audit", exact: true }).click();
+        await sees(page, "It covers only the rest of that request’s run");
+    });
+
+    await t.test("needs a second approver, who also approves the sample", async (t) => {
+        const { key } = await gate.register("second", "reviewer");
+        const second = await openPage(t, gate, { key });
+        const ways = {
+            list: async () => {
+                await second.goto(`${gate.url}/#/standing`);
+                await sees(second, "Only in run");
+                await checkScreen(second, "run-pending");
+                await press(second, "Approve …");
+            },
+            intent: async (id) => {
+                await second.goto(`${gate.url}/#/intent/${id}`);
+                await sees(second, "approval for the rest of this run");
+                await press(second, OFFER);
+            },
+        };
+        for (const [run, openDialog] of Object.entries(ways)) {
+            const sample = await submit("billing.refund", run, 1_200);
+            await enterLimits(sample);
+            await press(dialog, CONFIRM);
+            await sees(page, "the rest of the run needs 1 more approval");
+            assert.deepEqual(await outcomes("billing.refund", run, [200]), ["held"]);
+            await openDialog(sample);
+            await sees(second.getByRole("dialog"), "0 of 900");
+            if (run === "list") await checkScreen(second, "run-second");
+            await press(second, CONFIRM);
+            await gate.reaches(sample, "allowed");
+            assert.deepEqual(await outcomes("billing.refund", run, [200]), ["allowed"]);
+        }
+    });
+
+    await t.test("does not approve a sample that has changed since it was shown", async () => {
+        const sample = await submit("shop.refund", "revised", 1_200);
+        await enterLimits(sample);
+        const { approval_digest: digest, payload } = await gate.intent(sample);
+        let named;
+        await page.route(`**/v1/intents/${sample}/approve`, async (route) => {
+            named = route.request().postDataJSON().digest;
+            await gate.ask("POST", `/v1/intents/${sample}/revise`, { digest, payload: { ...payload, amount: 4_000 } });
+            await route.continue();
+        });
+        await press(dialog, CONFIRM);
+        await sees(page, "but that of this request may not");
+        assert.equal(named, digest);
+        assert.deepEqual(await phases(gate, [sample]), ["held"]);
     });
 });

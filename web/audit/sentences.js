@@ -144,7 +144,8 @@ export const TOPICS = {
         slack_button_used: (_, { who, it }) => t`${who} decided on ${it} in Slack.`,
         standing_approval_created: (m, { who }) => t`${who} created ${standing(m)} for up to
             ${counted(m.max_intents, "request")} like ${link(m.like, "this one")}${m.max_records
-            && ` and ${counted(m.max_records, "record")}`}${until(m.until)}.`,
+            && ` and ${counted(m.max_records, "record")}`}${until(m.until)}.${m.rest_of_run
+            && " It covers only the rest of that request’s run, which may exceed the budgets that held it."}`,
         standing_approval_bounded: (m, { who }) => t`${who} set bounds for
             ${standing(m)}${m.max_total && `, with a total of at most ${decimal(m.max_total)}`}.`,
         standing_approval_approved: (m, { who }) => t`${who} approved ${standing(m)}${via(m)}. It

@@ -4,12 +4,13 @@
 // Invariant: an approval and a rejection name the digest of what was on the screen when the dialog
 // was opened.
 
-import { ask, sentence } from "../api.js";
+import { Problem, ask, drawOnce, sentence } from "../api.js";
 import { askPerson, showText } from "../dialog.js";
 import { el, facts, prose } from "../dom.js";
+import { runLimits, terms } from "../people/standing.js";
 import { PHASES, counted, decimal, exact, isPast, localTime, when } from "../words.js";
 import { concerns, confirmation, isApprovalInviting } from "./concerns.js";
-import { isBlockedNow } from "./question.js";
+import { agentOf, inLocalTime, isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
 import { runs } from "./running.js";
 import { ROOM, sent } from "../sent/sent.js";
@@ -32,7 +33,10 @@ export function decision(shown, me, act) {
     const mayApprove = counts || mayDecide && approval?.on_behalf_of.length > 0;
     const main = mayDecide ? answers(shown, mayApprove || diff.state === "pending")
         : me.decides && phase === "in_doubt" ? [resolve] : [];
+    const mayCover = mayDecide && !undo && diff.state !== "pending" && !intent.rejected_before
+        && (counts || approval?.you_approved);
     const others = [
+        [mayCover && intent.is_run_coverable && !missing(shown)?.fails, "Approve the rest of this run …", approveRun],
         [mayDecide && intent.undoes === null && !undo, "Revise the payload …", revise],
         [mayDecide && diff.state !== "claimed", "Refresh the preview …", refresh],
         [counts, "Decide on another device …", makeLink],
@@ -42,8 +46,7 @@ export function decision(shown, me, act) {
         [isMine && isRepeatable(intent) && !undoOf(shown), "Repeat for the rest …", putBackAgain],
     ].filter(([may]) => may).map(([, name, work]) => button(shown, name, work, act));
     if (!isHeld && main.length + others.length === 0) return null;
-    const standing = mayDecide && !undo && intent.is_coverable && diff.state !== "pending"
-        && !intent.rejected_before && (counts || approval?.you_approved)
+    const standing = mayCover && intent.is_coverable
         && el("a", { href: `#/standing?like=${encodeURIComponent(intent.id)}` }, "Give a standing approval …");
     const whyNot = mayDecide && !mayApprove && !approval?.you_approved && diff.state !== "pending"
         && !isBlockedNow(intent) && (intent.why_not ?? "Your approval would not count.");
@@ -91,7 +94,7 @@ function button({ diff }, name, work, act, more) {
 }
 
 /** Who has approved a held intent, and who is still needed. */
-function waiting({ intent, events }) {
+function waiting({ intent, events, pendingRuns }) {
     const { votes, approval, required_approvals: needed } = intent;
     const vote = (one) => el("li", null, "Approved by ", person(one), " ", when(one.at),
         reasonOf(one, events), unnamed(one));
@@ -108,6 +111,9 @@ function waiting({ intent, events }) {
             counted(Math.max(needed - votes.length, 1), votes.length > 0 ? "more approval" : "approval"), " required."),
         list("Groups", approval?.needs.map(need)),
         list("Approvals", votes.map(vote)),
+        pendingRuns?.length > 0 && el("p", null,
+            "An ", el("a", { href: "#/standing" }, "approval for the rest of this run"),
+            " is pending. Approving only this request does not count for it."),
         intent.void_votes.map(({ name, agent_name: real }) => el("p", { class: "quiet" },
             `The approval of ${real ?? name} is void: they may no longer give it.`)),
     ];
@@ -182,6 +188,52 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
     if (answer.phase !== "held") return "You approved it.";
     const left = answer.requiredApprovals - answer.votes;
     return `Your approval counts; ${counted(left, "more approval")} needed.`;
+}
+
+/**
+ * Approves the rest of the intent's run, and then the intent, which that approval does not cover. It adds to a
+ * `pending` approval that somebody else has created, if there is one.
+ */
+export async function approveRun(shown, pending = shown.pendingRuns.find((one) => one.may_approve)) {
+    const { intent } = shown, { id: like, approval_digest: digest } = intent;
+    const { fields, limits } = runLimits(intent), path = ["v1", "standing-approvals"];
+    const made = await askPerson({
+        title: "Approve the rest of this run?", action: "Approve the rest of the run", isWide: true, endsWith: isOver,
+        tone: isApprovalInviting(shown) ? "act" : "wary", about: [about(shown), aboutRun(shown)],
+        fields: [pending?.reason && el("p", null, pending.reason), pending ? terms(pending) : fields,
+            confirmation(shown)],
+        reason: !pending && `${ON_RECORD} (optional)`,
+        send: (values, once) => (pending ? ask("POST", [...path, pending.id, "approve"], { body: {}, once })
+            : ask("POST", path, {
+                body: { like, digest, rest_of_run: true, reason: values.reason, ...limits(values) }, once,
+            })),
+    });
+    if (made === undefined) return undefined;
+    try {
+        const repeat = approved(intent) !== undefined;
+        if (!intent.approval?.you_approved) await post(intent, "approve", { digest, repeat }, drawOnce());
+    } catch (error) {
+        throw new Problem({
+            message: "Your approval of the rest of the run counts, but that of this request may not.",
+            next: error.message, requestId: error.requestId,
+        });
+    }
+    if (made.state === "active") return "You approved this request and the rest of its run.";
+    const left = Math.max(1, made.required_approvals - made.approved_by.length);
+    return `Your approval counts; the rest of the run needs ${counted(left, "more approval")}.`;
+}
+
+/** What the approval of a run lets through, and which limits it overrules. */
+function aboutRun(shown) {
+    const { run, resource, reasons } = shown.intent;
+    const overruled = new Set(reasons.filter(({ outcome }) => outcome === "hold").map(({ message }) => message));
+    return el("div", { class: "notice warn", id: "about-run" },
+        el("p", null, "You approve this request. Later requests of the same kind from ",
+            el("strong", null, agentOf(shown)), " to ", el("strong", null, resource), " in the run ",
+            el("strong", { "data-sent": true }, run), " pass without a review, up to the limits below. ",
+            "These rules will not hold them, whatever their values:"),
+        el("ul", null, Array.from(overruled, (message) => el("li", null, prose(inLocalTime(message))))),
+        el("p", null, "Blocks and all other rules still apply. Other waiting requests still need a decision."));
 }
 
 /** The choice for those to whom others have delegated. */

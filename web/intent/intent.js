@@ -10,7 +10,7 @@ import { rollbackResult } from "../undo/rollback.js";
 import { StartedUndo } from "../undo/started.js";
 import { PHASES, UNDO_RESOURCE, counted, mark } from "../words.js";
 import { concerns } from "./concerns.js";
-import { decision, isFinal, putBack, putBackAgain } from "./decisions.js";
+import { approveRun, decision, isFinal, putBack, putBackAgain } from "./decisions.js";
 import { whatChanged } from "./differences.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
 import { batchOf } from "./payload.js";
@@ -19,7 +19,7 @@ import { readDiff, recordList, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
 import { statement } from "./statement.js";
-import { drifted, isOpen, judgedAgain, readRollbacks, readStanding, story } from "./story.js";
+import { drifted, isOpen, judgedAgain, readPendingRuns, readRollbacks, readStanding, story } from "./story.js";
 import { missing } from "./summary.js";
 import { readTrail, trail } from "./trail.js";
 
@@ -37,7 +37,9 @@ const REFUSALS = new Map([
 /** The payload of an undo is its plan, so the records that the gate derives from it mean nothing. */
 const NO_DIFF = { state: "claimed", counts: null, total: 0, next: null, summary: { records: 0, missing_records: 0 } };
 
-/** `#/intent/ID`; `?from=50` begins after that many records. */
+/**
+ * `#/intent/ID`; `?from=50` begins after that many records, and `?standing=ID` asks to approve the rest of its run.
+ */
 export async function intent({ root, rest, query, me, signal, say, tell, decided }) {
     const view = { from: Math.max(0, Math.trunc(Number(query.get("from"))) || 0) };
     const page = new Page({ root, id: rest[0] ?? "", me, signal, say, tell, decided, view });
@@ -46,6 +48,8 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
         if (signal.aborted) return;
         page.show(shown);
         page.watch();
+        const pending = shown.pendingRuns.find(({ id, may_approve: may }) => may && id === query.get("standing"));
+        if (pending) page.act((now) => approveRun(now, pending));
     } catch (error) {
         if (error.code !== "intent_restricted" || signal.aborted) throw error;
         fill(root, head("Restricted intent"), el("p", { class: "none" }, prose(error.message)),
@@ -85,10 +89,13 @@ class Page {
             const undo = found.resource === UNDO_RESOURCE && me.reads ? await this.readUndo() : undefined;
             if (!undo && found.approval_digest !== diff.approval_digest) continue;
             const events = found.auditTrail.concat(await readTrail(id, found.audit_next, signal));
-            const [order, rollbacks, standing] = await Promise.all([
+            const [order, rollbacks, standing, pendingRuns] = await Promise.all([
                 readOrder(found, signal), readRollbacks(events, signal), readStanding(found, me, signal),
+                readPendingRuns(found, me, signal),
             ]);
-            return { intent: found, diff: undo ? NO_DIFF : diff, events, order, rollbacks, standing, undo };
+            return {
+                intent: found, diff: undo ? NO_DIFF : diff, events, order, rollbacks, standing, pendingRuns, undo,
+            };
         }
         throw new Problem({ message: "It keeps changing.", next: "Try again in a moment." });
     }

@@ -44,7 +44,7 @@ export const isBlockedNow = ({ phase, reasons: all }) =>
     phase === "held" && all.some(({ outcome }) => outcome === "block");
 
 /** The agent's name, as the trail or the answer to a link has it. */
-function agentOf({ intent, events = [] }) {
+export function agentOf({ intent, events = [] }) {
     return events.find((event) => event.event_type === "proposed")?.actor ?? intent.agent_name ?? "An agent";
 }
 
@@ -113,7 +113,7 @@ function reasonItems(all, prefix, markOf, version) {
 }
 
 /** Messages say in UTC when a budget has room again, and when retries end. */
-const inLocalTime = (message) =>
+export const inLocalTime = (message) =>
     message.replace(/(?<=room again at |retries until )\d{4}-\d\d-\d\dT[\d:.]+Z$/, (time) =>
         (Number.isNaN(Date.parse(time)) ? time : localTime(time)));
 

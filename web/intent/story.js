@@ -69,6 +69,14 @@ export async function readStanding({ standing_approval_id: id }, me, signal) {
     return found?.standing_approvals.find((one) => one.id === id) ?? null;
 }
 
+/** The approvals for the rest of a held intent's run that still need approvers. */
+export async function readPendingRuns({ id, is_run_coverable: isCoverable }, me, signal) {
+    if (!isCoverable || !me.decides) return [];
+    const found = await ifAllowed(ask("GET", ["v1", "standing-approvals"], { signal }));
+    return found?.standing_approvals
+        .filter(({ like, run, state, outdated }) => like === id && run && state === "pending" && !outdated) ?? [];
+}
+
 const strong = (name) => el("strong", null, name);
 const quoted = (reason) => reason && el("span", { class: "said" }, `“${reason}”`);
 

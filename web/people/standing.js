@@ -1,6 +1,6 @@
 // Standing approvals: later intents of one kind are approved in advance, within limits.
 
-import { intentAddress } from "../address.js";
+import { address, intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { button, el, facts, fill, head, notice, table } from "../dom.js";
@@ -75,6 +75,31 @@ async function create({ like, digest, resource, agent }, sample) {
     return made && standsAs(made);
 }
 
+/** The controls for the limits on the rest of a sample's run, and `limits(values)` as the API takes them. */
+export function runLimits(sample) {
+    const isMoney = sample.budgets?.some(({ exceeded, unit }) => exceeded && unit && unit !== "records");
+    const unit = sample.view?.amount?.currency ?? "as sent";
+    const sum = el("input", {
+        id: "sum", name: "sum", type: "text", spellcheck: "false", placeholder: "record.amount",
+        value: proposeBounds(sample).find((one) => one.sum)?.sum,
+    });
+    const fields = el("div", { class: "entries" },
+        numberField("records", "Maximum number of further records", { required: true }),
+        numberField("total", ["Maximum further amount ", el("span", { class: "quiet" }, `(${unit})`)], {
+            required: isMoney, placeholder: !isMoney && "No limit", min: 0, step: "any", inputmode: "decimal",
+            oninput: ({ target }) => { sum.required = target.value !== ""; },
+        }),
+        el("div", { class: "entry" },
+            el("label", { for: "sum" }, "Amount of a request ", el("span", { class: "quiet" }, "(CEL)")), sum),
+        untilField(1));
+    // Each request counts as at least one record.
+    const limits = (values) => ({
+        max_intents: Number(values.records), max_records: Number(values.records), until: untilValue(values.until),
+        total: values.total && { sum: values.sum, max: values.total },
+    });
+    return { fields, limits };
+}
+
 function numberField(name, title, more) {
     return el("div", { class: "entry" }, el("label", { for: name }, title),
         el("input", { id: name, name, type: "number", min: 1, step: 1, inputmode: "numeric", ...more }));
@@ -110,7 +135,9 @@ function draw(rows, me, act) {
     const open = rows.filter(({ state }) => OPEN.includes(state));
     const ended = rows.filter(({ state }) => !OPEN.includes(state));
     const cells = (row) => ({ cells: [
-        el("strong", { class: "clamp" }, row.resource), stateMark(row.state),
+        [el("strong", { class: "clamp" }, row.resource),
+            row.run && el("span", { class: "clamp", "data-sent": true }, ` in run ${row.run}`)],
+        stateMark(row.state),
         el("span", { class: "clamp" }, row.agent_name), used(row), el("span", { class: "clamp" }, approvers(row)),
         when(row.created_at),
     ] });
@@ -134,10 +161,12 @@ function card(row, me, act) {
             action("revoke", "Revoke …", revoke, "bad")));
 }
 
-function terms(row) {
-    const { like, required_approvals: needed, approved_by: given } = row;
+export function terms(row) {
+    const { like, run, agent_id: agent, required_approvals: needed, approved_by: given } = row;
     return facts([
-        ["Agent", row.agent_name ?? row.agent_id],
+        ["Agent", row.agent_name ?? agent],
+        ["Only in run", run && el("a", { href: address("intents", { agent, run }), "data-sent": true }, run)],
+        ["Budgets", run && "This run may exceed those that held the original request"],
         ["Similar to", el("a", { href: intentAddress(like) }, "The original request")],
         ...(row.currency ? [["Currency", `Only ${row.currency}`]] : []),
         ["Only if", row.where ? el("code", { "data-sent": true }, row.where) : "No condition: any values are approved"],
@@ -161,6 +190,13 @@ function approvers({ approved_by: given }) {
 }
 
 async function approve(row) {
+    const sample = row.run && await ask("GET", ["v1", "intents", row.like]).catch((error) => void tellProblem(error));
+    if (row.run && !sample) return undefined;
+    // The request at which the run has stopped is approved with it, so the person has to see that request.
+    if (sample?.phase === "held" && sample.is_run_coverable) {
+        location.hash = `${intentAddress(row.like)}?standing=${encodeURIComponent(row.id)}`;
+        return undefined;
+    }
     const answer = await askPerson({
         title: "Approve this standing approval?", action: "Approve",
         about: [el("p", null, "Similar requests to ", el("strong", null, row.resource),

@@ -185,6 +185,7 @@ interface components {
             idempotency_key: string | null;
             is_coverable: boolean;
             is_destructive: boolean;
+            is_run_coverable?: boolean | null;
             judged_at?: string | null;
             key_fields: components["schemas"]["KeyField"][];
             lookups?: components["schemas"]["Lookups"] | null;
