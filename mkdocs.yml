@@ -75,6 +75,7 @@ nav:
           - guides/agents/mcp-oauth.md
           - guides/agents/hook.md
           - guides/agents/proxy.md
+          - guides/agents/proxy-sandbox.md
           - guides/agents/http.md
           - guides/agents/batch.md
           - guides/agents/grpc.md

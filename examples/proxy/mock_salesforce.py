@@ -14,6 +14,7 @@ class MockSalesforce(ThreadingHTTPServer):
         self.contacts: dict[str, dict[str, Any]] = {
             key: {"Id": key, "Lead_Score__c": 70} for key in ids
         }
+        self.updates = 0
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -42,6 +43,7 @@ class Handler(BaseHTTPRequestHandler):
                 return 200, {"totalSize": len(records), "done": True, "records": records}
             case "PATCH", ["sobjects", "Contact", key] if key in contacts:
                 contacts[key].update(body)
+                self.server.updates += 1
                 return 204, None
             case "POST", ["composite", "sobjects", "Contact"]:
                 return 200, [contacts.get(key) for key in body["ids"]]

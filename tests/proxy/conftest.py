@@ -7,6 +7,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
+from mock_salesforce import MockSalesforce
 from processes import QGATE, Gate, Processes
 from vendor import Vendor, serving
 
@@ -44,3 +45,9 @@ def vendor() -> Iterator[Vendor]:
     with serving(mock := Vendor()):
         yield mock
         mock.may_answer.set()
+
+
+@pytest.fixture
+def salesforce() -> Iterator[MockSalesforce]:
+    with serving(mock := MockSalesforce(0)):
+        yield mock

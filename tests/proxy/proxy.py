@@ -1,17 +1,35 @@
 """A real `qgate proxy`, and the programs that run behind it."""
 
+import functools
 import json
 import os
 import re
 import shlex
 import subprocess
+from collections.abc import Mapping
 from pathlib import Path
 
 import vendor
+from mock_salesforce import TOKEN, MockSalesforce
 from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, until
 
 ROOT = Path(__file__).parents[2]
+EXAMPLE = ROOT / "examples/proxy"
 SHIPPED = ["stripe", "salesforce", "hubspot", "github", "slack"]
+CLIENT_SECRET = {"SCORING_TOKEN": "example-scoring-token"}
+GH_SETTINGS = {
+    "DO_NOT_TRACK": "1",
+    "GH_ENTERPRISE_TOKEN": "unused",
+    "GH_HOST": "github.test",
+    "GH_NO_EXTENSION_UPDATE_NOTIFIER": "1",
+    "GH_NO_UPDATE_NOTIFIER": "1",
+    "GH_TELEMETRY": "false",
+}
+
+
+@functools.cache
+def tool(name: str) -> str:
+    return subprocess.check_output([ROOT / "scripts/find-tool", name], text=True).strip()
 
 
 class Program:
@@ -21,7 +39,8 @@ class Program:
         # Without the user's variables and home directory, it knows of no real account.
         env = {"PATH": os.environ["PATH"], "HOME": str(processes.directory), **env}
         assignments = [f"{name}={value}" for name, value in env.items()]
-        self.process = processes.start(["env", "-i", *assignments, *command])
+        command = ["env", "-i", *assignments, *command]
+        self.process = processes.start(command, cwd=processes.directory)
 
     def output(self) -> str:
         self.process.wait(DEADLINE)
@@ -36,6 +55,35 @@ class Program:
         assert self.process.returncode != 0 and intent, self.output()
         return intent[0]
 
+    def says(self, pattern: str) -> str:
+        """Waits until its output matches, and returns the first group, or else the whole match."""
+
+        def find() -> re.Match[str] | None:
+            has_ended = self.process.poll() is not None
+            found = re.search(pattern, output := self.process.log.read_text(), re.MULTILINE)
+            assert found or not has_ended, f"{pattern} is not in:\n{output}"
+            return found
+
+        found = until(find, pattern)
+        return str(found[1] if found.groups() else found[0])
+
+
+class Script(Program):
+    """A program under `qgate proxy run`."""
+
+    @property
+    def run(self) -> str:
+        return self.says(r"qgate: this is the run (\S+)\n")
+
+    def lines(self, prefix: str) -> list[str]:
+        lines = self.output().splitlines()
+        return [line.removeprefix(prefix) for line in lines if line.startswith(prefix)]
+
+    def expect_refusal(self) -> str:
+        """Returns the intent of the first link that `qgate` has printed."""
+        assert self.process.wait(DEADLINE) != 0, self.output()
+        return self.says(r"/#/intent/(\w+)$")
+
 
 class Proxy:
     """Its configuration must have the client `scoring`, as that of the example does."""
@@ -44,11 +92,14 @@ class Proxy:
         self.processes = processes
         self.config = processes.directory / "proxy.yaml"
         self.config.write_text(config)
-        self.env = gate.env() | env | {"SCORING_TOKEN": "example-scoring-token"}
+        self.env = gate.env() | env | CLIENT_SECRET
         self.start()
-        command = [QGATE, "proxy", "env", "--config", self.config, "--client", "scoring"]
-        words = shlex.split(subprocess.check_output(command, env=self.env, text=True))
-        self.client_env = dict(word.split("=", 1) for word in words if "=" in word)
+        self.client_env = self.variables()
+
+    def variables(self, *options: str) -> dict[str, str]:
+        command = [QGATE, "proxy", "env", "--config", str(self.config), "--client", "scoring"]
+        words = shlex.split(subprocess.check_output([*command, *options], env=self.env, text=True))
+        return dict(word.split("=", 1) for word in words if "=" in word)
 
     def start(self) -> None:
         self.process = self.processes.start([QGATE, "proxy", "--config", self.config], self.env)
@@ -65,6 +116,48 @@ class Proxy:
 
     def run(self, *command: str, **env: str) -> Program:
         return Program(self.processes, list(command), self.client_env | env)
+
+    def script(self, *command: str, resume: str | None = None) -> Script:
+        options = ["--resume", resume] if resume else []
+        words = [QGATE, "proxy", "run", *options, "--", *command]
+        return Script(self.processes, words, CLIENT_SECRET)
+
+    def shell(self, text: str, **env: str) -> Script:
+        """Runs commands as a user types them, with `qgate` on the path."""
+        if not (programs := self.processes.directory / "bin").exists():
+            programs.mkdir()
+            (programs / "qgate").symlink_to(QGATE)
+        env |= {"PATH": f"{programs}:{os.environ['PATH']}"}
+        return Script(self.processes, ["bash", "-ec", text], CLIENT_SECRET | env)
+
+
+def gate_with_policy(processes: Processes, policy: str) -> Gate:
+    policies = processes.directory / "policies"
+    policies.mkdir()
+    (policies / "gates.yaml").write_text(policy)
+    return Gate(processes, policies)
+
+
+def proxy_for_service(
+    processes: Processes,
+    gate: Gate,
+    name: str,
+    service: Mapping[str, object],
+    port: int,
+    **settings: object,
+) -> Proxy:
+    """The service has the alias NAME.test, and its mock is at `port`. The agent is a new one."""
+    place = {"origin": f"http://127.0.0.1:{port}", "aliases": [f"{name}.test"], "wait": "0s"}
+    client = {"token": {"env": "SCORING_TOKEN"}, "api_key": {"env": "QGATE_API_KEY"}}
+    config = {
+        "listen": f"127.0.0.1:{free_ports(1)}",
+        "outbound": {"allow": ["127.0.0.1/32"]},
+        "secrets": {name: {"env": "VENDOR_TOKEN", "hosts": ["127.0.0.1"]}},
+        "clients": {"scoring": client},
+        "services": {name: {**place, **service}},
+    }
+    env = {"VENDOR_TOKEN": vendor.TOKEN, **next(gate.rotating_keys())}
+    return Proxy(processes, gate, json.dumps(config | settings), env)
 
 
 def proxy_for_all_services(
@@ -93,3 +186,9 @@ def proxy_for_all_services(
     proxy = Proxy(processes, gate, json.dumps(config), {"VENDOR_TOKEN": vendor.TOKEN})
     proxy.client_env |= {f"{name.upper()}_PORT": str(port) for name, port in ports.items()}
     return proxy
+
+
+def example_proxy(processes: Processes, gate: Gate, mock: MockSalesforce, extra: str = "") -> Proxy:
+    config = (EXAMPLE / "proxy.yaml").read_text() + extra
+    config = config.replace(":4012", f":{free_ports(1)}").replace(":4020", f":{mock.server_port}")
+    return Proxy(processes, gate, config, {"SALESFORCE_TOKEN": TOKEN})

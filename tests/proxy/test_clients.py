@@ -3,17 +3,15 @@
 In each test all clients run side by side, so that they share one failure.
 """
 
-import functools
 import os
 import signal
-import subprocess
 import sys
 import uuid
 from pathlib import Path
 
 import pytest
 from processes import Gate, Processes, kill, node_file, until
-from proxy import ROOT, Program, Proxy, proxy_for_all_services
+from proxy import GH_SETTINGS, Program, Proxy, proxy_for_all_services, tool
 from vendor import Vendor
 
 RESOURCES = {
@@ -26,19 +24,6 @@ RESOURCES = {
     "gh": "github.issues.create",
     "kubectl": "http.kubernetes.post",
 }
-SETTINGS = {
-    "DO_NOT_TRACK": "1",
-    "GH_ENTERPRISE_TOKEN": "unused",
-    "GH_HOST": "github.test",
-    "GH_NO_EXTENSION_UPDATE_NOTIFIER": "1",
-    "GH_NO_UPDATE_NOTIFIER": "1",
-    "GH_TELEMETRY": "false",
-}
-
-
-@functools.cache
-def tool(name: str) -> str:
-    return subprocess.check_output([ROOT / "scripts/find-tool", name], text=True).strip()
 
 
 def command(client: str, marker: str) -> list[str]:
@@ -73,7 +58,7 @@ class ApprovedWrites:
         programs = []
         for client, marker in self.markers.items():
             key = {"IDEMPOTENCY_KEY": marker} if fixed_key else {}
-            programs.append(self.proxy.run(*command(client, marker), **SETTINGS, **key))
+            programs.append(self.proxy.run(*command(client, marker), **GH_SETTINGS, **key))
         return programs
 
     def start_without_answers(self) -> list[Program]:

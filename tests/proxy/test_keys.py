@@ -3,8 +3,8 @@
 import json
 from http.client import HTTPResponse
 
-from processes import Gate, Processes, free_ports, send, until
-from proxy import Proxy
+from processes import Processes, free_ports, send, until
+from proxy import Proxy, gate_with_policy
 from vendor import TOKEN, Vendor
 
 POLICY = """
@@ -18,10 +18,7 @@ class Shop:
     """A gate and a proxy with one service."""
 
     def __init__(self, processes: Processes, vendor: Vendor, key_lifetime: str = "90d") -> None:
-        policies = processes.directory / "policies"
-        policies.mkdir()
-        (policies / "gates.yaml").write_text(POLICY)
-        self.gate = Gate(processes, policies)
+        self.gate = gate_with_policy(processes, POLICY)
         self.keys = self.gate.rotating_keys()
         self.port = free_ports(2)
         service = {

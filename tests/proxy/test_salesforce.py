@@ -1,36 +1,23 @@
 """The example in examples/proxy, and updates that go through the Salesforce destination."""
 
+import json
+import os
+import re
 import subprocess
 import sys
 from collections import Counter
-from collections.abc import Iterator
 from pathlib import Path
 
-import pytest
 from mock_salesforce import TOKEN, MockSalesforce
-from processes import DEADLINE, QGATE, Gate, Processes, free_ports, until
-from proxy import ROOT, Program, Proxy
-from vendor import serving
+from processes import DEADLINE, QGATE, Gate, Processes, until
+from proxy import EXAMPLE, ROOT, Program, Proxy, Script, example_proxy
 
-EXAMPLE = ROOT / "examples/proxy"
 AWAITS_APPROVAL = 10
-
-
-@pytest.fixture
-def salesforce() -> Iterator[MockSalesforce]:
-    with serving(mock := MockSalesforce(0)):
-        yield mock
-
-
-def example_proxy(processes: Processes, gate: Gate, mock: MockSalesforce, extra: str = "") -> Proxy:
-    config = (EXAMPLE / "proxy.yaml").read_text() + extra
-    config = config.replace(":4012", f":{free_ports(1)}").replace(":4020", f":{mock.server_port}")
-    return Proxy(processes, gate, config, {"SALESFORCE_TOKEN": TOKEN})
+LOGIN = {"SALESFORCE_URL": "https://salesforce.test", "SALESFORCE_SESSION": "unused"}
 
 
 def run_script(proxy: Proxy) -> Program:
-    env = {"SALESFORCE_URL": "https://salesforce.test", "SALESFORCE_SESSION": "unused"}
-    return proxy.run(sys.executable, str(EXAMPLE / "update_scores.py"), **env)
+    return proxy.run(sys.executable, str(EXAMPLE / "update_scores.py"), **LOGIN)
 
 
 def update_with_key(proxy: Proxy) -> str:
@@ -57,6 +44,50 @@ def test_script_that_blanks_847_records_is_stopped(
     unchecked = '    routes: [{ match: "PATCH /**", read: true }]\n'
     run_script(example_proxy(processes, gate, salesforce, unchecked)).expect_success()
     assert scores(salesforce) == {None: 847}
+
+
+def test_one_decision_lets_the_good_updates_through_but_not_a_blank(
+    processes: Processes, packs: Path, salesforce: MockSalesforce, tmp_path: Path
+) -> None:
+    count = 847 if os.environ.get("QGATE_LONG") else 110
+    salesforce.contacts = dict(list(salesforce.contacts.items())[:count])
+    gate = Gate(processes, packs)
+    proxy = example_proxy(processes, gate, salesforce)
+
+    def start(new_scores: dict[str, int], run: str | None = None) -> Script:
+        (tmp_path / "scores.json").write_text(json.dumps(new_scores))
+        command = [sys.executable, str(EXAMPLE / "update_scores.py"), "scores.json"]
+        return proxy.script("env", *map("=".join, LOGIN.items()), *command, resume=run)
+
+    good = dict.fromkeys(salesforce.contacts, 80)
+    middle = (100 + count) // 2
+    with_gap = good.copy()
+    del with_gap[list(good)[middle]]
+
+    first = start(with_gap)
+    over_limit = first.expect_refusal()
+    assert scores(salesforce) == {80: 100, 70: count - 100}
+    decision = re.search(r"^qgate standing create .*", (EXAMPLE / "README.md").read_text(), re.M)
+    assert decision
+    digest = gate.intent(over_limit)["approval_digest"]
+    reviewer = gate.env() | {"QGATE_API_KEY": gate.reviewer_key}
+    proxy.shell(decision[0], INTENT=over_limit, DIGEST=digest, **reviewer).expect_success()
+
+    second = start(with_gap, first.run)
+    blank = second.expect_refusal()
+    assert gate.intent(blank)["phase"] == "held"
+    second.says("^qgate: .*This empties a field")
+    assert scores(salesforce) == {80: middle, 70: count - middle}
+
+    gate.ask(f"/v1/intents/{blank}/reject", {"reason": "The score is missing."})
+    third = start(good, first.run)
+    third.expect_success()
+    third.says(f"^qgate: written in this run: {count}$")
+    assert (scores(salesforce), salesforce.updates) == ({80: count}, count)
+
+    # The decision covers no other run.
+    assert gate.intent(start(dict.fromkeys(good, 90)).expect_refusal())["phase"] == "held"
+    assert salesforce.updates == count
 
 
 def test_update_has_a_preview_and_can_be_undone(

@@ -10,7 +10,6 @@ TOKEN = "token-that-only-the-proxy-has"
 # Every client accepts this as the result of its write.
 ANSWER = {
     "ok": True,
-    "id": "1",
     "object": "refund",
     "properties": {},
     "createdAt": "2026-01-01T00:00:00Z",
@@ -22,7 +21,10 @@ ANSWER = {
 
 
 class Vendor(ThreadingHTTPServer):
-    """It ignores idempotency keys, so that every repeated request shows as a second write."""
+    """It ignores idempotency keys, so that every repeated request shows as a second write.
+
+    The `id` in an answer is the number of its request. A body with "declined" gets status 402.
+    """
 
     request_queue_size = 64
 
@@ -46,19 +48,24 @@ class Handler(BaseHTTPRequestHandler):
             self.send_error(401)
             return
         self.server.bodies.append(body)
+        answer = ANSWER | {"id": str(len(self.server.bodies))}
         if body:
             self.server.may_answer.wait()
             if self.server.loses_answers:
                 return
-        content = json.dumps(ANSWER).encode()
-        with contextlib.suppress(ConnectionError):
-            self.send_response(200)
-            self.send_header("Content-Type", "application/json")
-            self.send_header("Content-Length", str(len(content)))
-            self.end_headers()
-            self.wfile.write(content)
+        send_json(self, answer, 402 if b"declined" in body else 200)
 
     do_GET = do_POST = do_PATCH = do_PUT = do_DELETE = respond
+
+
+def send_json(handler: BaseHTTPRequestHandler, answer: object, status: int = 200) -> None:
+    content = json.dumps(answer).encode()
+    with contextlib.suppress(ConnectionError):
+        handler.send_response(status)
+        handler.send_header("Content-Type", "application/json")
+        handler.send_header("Content-Length", str(len(content)))
+        handler.end_headers()
+        handler.wfile.write(content)
 
 
 @contextlib.contextmanager

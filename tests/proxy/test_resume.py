@@ -1,0 +1,261 @@
+"""`qgate proxy run`, and scripts that start again without repeating their writes."""
+
+import json
+import signal
+import sys
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+from processes import DEADLINE, Gate, Processes, kill, until
+from proxy import Proxy, Script, gate_with_policy, proxy_for_service
+from vendor import Vendor
+
+HERE = Path(__file__).parent
+ORDERS = [sys.executable, str(HERE / "orders.py")]
+POLICY = """
+gates:
+  - {name: orders, resource: orders, policies: [require_approval_when: payload.text == "large"]}
+"""
+SHOP = {
+    "credentials": {"Authorization": "Bearer ${secret:shop}"},
+    "routes": [{"match": "POST /orders", "resource": "orders", "ignore": ["meta.sent_at"]}],
+}
+
+
+@pytest.fixture(scope="module")
+def shop_gate(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Gate]:
+    with closing(Processes(tmp_path_factory.mktemp("gate"))) as processes:
+        yield gate_with_policy(processes, POLICY)
+
+
+@pytest.fixture
+def shop(processes: Processes, shop_gate: Gate, vendor: Vendor) -> Proxy:
+    return proxy_for_service(processes, shop_gate, "shop", SHOP, vendor.server_port)
+
+
+def told(script: Script) -> str:
+    """For each write, its number at the vendor or the code of its refusal."""
+    return " ".join(script.lines("told "))
+
+
+def received(vendor: Vendor) -> str:
+    return " ".join(json.loads(body)["text"] for body in vendor.bodies)
+
+
+def test_stripe_script_that_is_resumed_twice_makes_each_write_once(
+    processes: Processes, gate: Gate, vendor: Vendor
+) -> None:
+    proxy = proxy_for_service(processes, gate, "stripe", {"use": "stripe"}, vendor.server_port)
+    command = [sys.executable, str(HERE / "refunds.py")]
+    refunds = ["a as 1", "b as 2", "c as 3", "d as 4", "e as 5"]
+
+    first = proxy.script(*command)
+    gate.approve(first.expect_refusal())
+    assert first.lines("refunded ") == refunds[:2]
+
+    second = proxy.script(*command, resume=first.run)
+    gate.approve(second.expect_refusal())
+    assert second.lines("refunded ") == refunds[:3]
+
+    proxy.kill_and_restart()
+    third = proxy.script(*command, resume=first.run)
+    third.expect_success()
+    assert third.lines("refunded ") == refunds
+    assert [vendor.writes(f"ch_{charge}") for charge in "abcde"] == [1] * 5
+
+
+def test_run_prints_holds_writes_and_a_command_that_resumes_it(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    first = shop.script(*ORDERS, "it's small", "large", "last")
+    held = first.expect_refusal()
+    assert (first.process.returncode, told(first)) == (3, "1 held")
+    assert first.output().count(f"  {shop_gate.endpoints[0]}/#/intent/{held}\n") == 1
+    written = first.says(r"^qgate: written in this run: 1\n  (\w+)  succeeded  orders ")
+    assert shop_gate.intent(written)["payload"]["text"] == "it's small"
+    first.says(rf"^qgate: other writes of this run: 1\n  {held}  held  orders ")
+    first.says(rf"^qgate: to undo: +qgate undo --run {first.run}$")
+
+    shop_gate.approve(held)
+    second = shop.shell(first.says(r"^qgate: to resume: (.*)"))
+    second.expect_success()
+    assert (told(second), received(vendor)) == ("1 2 3", "it's small large last")
+    second.says(r"^qgate: written in this run: 3$")
+
+
+def test_hold_is_printed_while_the_script_waits(
+    processes: Processes, shop_gate: Gate, vendor: Vendor
+) -> None:
+    patient = {**SHOP, "wait": "10m"}
+    shop = proxy_for_service(processes, shop_gate, "shop", patient, vendor.server_port)
+    script = shop.script(*ORDERS, "large")
+    shop_gate.approve(script.says(r"/#/intent/(\w+)\n"))
+    script.expect_success()
+    assert received(vendor) == "large"
+
+
+def test_run_passes_on_signals_and_the_exit_code(shop: Proxy) -> None:
+    waits = "print('ready', flush=True); signal.sigwait([signal.SIGUSR1])"
+    traps = "signal.pthread_sigmask(signal.SIG_BLOCK, [15]); print('ready', flush=True)"
+    cases = {waits: 128 + signal.SIGTERM, f"{traps}; signal.sigwait([15]); exit(42)": 42}
+    for program, code in cases.items():
+        script = shop.script(sys.executable, "-c", f"import signal; {program}")
+        script.says("ready")
+        script.process.terminate()
+        assert script.process.wait(DEADLINE) == code
+        script.says(f"^qgate: {script.run} has no writes$")
+
+
+def test_program_does_not_start_without_its_run_or_its_proxy(shop: Proxy, tmp_path: Path) -> None:
+    unknown = shop.script("touch", "started", resume="mistyped")
+    unknown.says("no writes in mistyped")
+    kill(shop.process)
+    alone = shop.script("touch", "started")
+    alone.says("start it with `qgate proxy`")
+    assert unknown.process.wait(DEADLINE) != 0 and alone.process.wait(DEADLINE) != 0
+    assert not (tmp_path / "started").exists()
+
+
+def test_variables_resume_a_run_and_equal_writes_keep_their_answers(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    first = shop.script(*ORDERS, "same", "same", "large")
+    shop_gate.approve(first.expect_refusal())
+    variables = shop.variables("--resume", first.run)
+    second = Script(shop.processes, [*ORDERS, "same", "same", "large", "same"], variables)
+    assert (told(second), received(vendor)) == ("1 2 3 4", "same same large same")
+
+    # A new proxy does not know how far that start has come.
+    shop.kill_and_restart()
+    assert told(Script(shop.processes, [*ORDERS, "same"], variables)) == "cannot_resume"
+    assert len(vendor.bodies) == 4
+
+
+def test_write_on_another_path_is_held_with_the_reason(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    first = shop.script(*ORDERS, "one", "two", "large")
+    shop_gate.approve(first.expect_refusal())
+    other_path = [*ORDERS, "one", "other", "two", "large"]
+    second = shop.script(*other_path, resume=first.run)
+    diverged = second.expect_refusal()
+    assert (told(second), received(vendor)) == ("1 held", "one two")
+    second.says("^qgate: Held .*makes a new write before it has repeated all its earlier ones")
+
+    shop_gate.approve(diverged)
+    assert told(shop.script(*other_path, resume=first.run)) == "1 3 2 4"
+    assert received(vendor) == "one two other large"
+
+
+def test_script_that_goes_on_after_refusals_takes_the_same_path(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    command = [*ORDERS, "--go-on", "declined", "large", "small"]
+    first = shop.script(*command)
+    assert told(first) == told(shop.script(*command, resume=first.run)) == "402 held 2"
+    shop_gate.approve(first.says(r"/#/intent/(\w+)\n"))
+    for _ in range(2):
+        assert told(shop.script(*command, resume=first.run)) == "402 3 2"
+    assert received(vendor) == "declined small large"
+
+
+def test_hold_that_another_run_has_begun_is_written_once(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    earlier = shop.script(*ORDERS, "large")
+    held = earlier.expect_refusal()
+    first = shop.script(*ORDERS, "large", "last")
+    assert first.expect_refusal() == held
+    shop_gate.approve(held)
+    command = first.says(r"^qgate: to resume: (.*)")
+    assert [told(shop.shell(command)) for _ in range(2)] == ["1 2", "1 2"]
+    assert told(shop.script(*ORDERS, "large", resume=earlier.run)) == "held"
+    assert received(vendor) == "large last"
+
+
+def test_resume_stops_at_a_write_in_doubt(shop: Proxy, shop_gate: Gate, vendor: Vendor) -> None:
+    vendor.loses_answers = True
+    first = shop.script(*ORDERS, "lost", "next")
+    lost = first.expect_refusal()
+    vendor.loses_answers = False
+    shop_gate.reaches(lost, "in_doubt")
+
+    second = shop.script(*ORDERS, "--go-on", "lost", "lost", "next", resume=first.run)
+    assert told(second) == "cannot_resume cannot_resume cannot_resume"
+    second.says(f"{lost} is in doubt")
+
+    # A reviewer can say that it has happened, but not what the vendor answered.
+    shop_gate.ask(f"/v1/intents/{lost}/resolve", {"outcome": "succeeded", "reason": "It is there."})
+    third = shop.script(*ORDERS, "lost", "next", resume=first.run)
+    third.says(f"the answer to its write {lost} was not stored")
+    assert (told(third), received(vendor)) == ("cannot_resume", "lost")
+
+
+def test_resume_stops_at_the_write_of_a_killed_proxy(
+    processes: Processes, shop_gate: Gate, vendor: Vendor
+) -> None:
+    shop = proxy_for_service(processes, shop_gate, "shop", SHOP, vendor.server_port, lease="5s")
+    vendor.may_answer.clear()
+    first = shop.script(*ORDERS, "cut", "next")
+    until(lambda: vendor.bodies, "the write")
+    shop.kill_and_restart()
+    vendor.may_answer.set()
+    assert told(first) == ""
+    second = shop.script(*ORDERS, "--go-on", "cut", "next", resume=first.run)
+    assert (told(second), received(vendor)) == ("cannot_resume cannot_resume", "cut")
+
+
+def test_resume_stops_at_an_undone_write(processes: Processes, vendor: Vendor) -> None:
+    # On the shared gate, the worker could claim another test's write.
+    shop_gate = gate_with_policy(processes, POLICY)
+    shop = proxy_for_service(processes, shop_gate, "shop", SHOP, vendor.server_port)
+    first = shop.script(*ORDERS, "small", "large", "next")
+    undone = first.expect_refusal()
+    shop_gate.write_and_undo(undone, shop.env["QGATE_API_KEY"])
+    second = shop.script(*ORDERS, "--go-on", "small", "large", "next", resume=first.run)
+    assert (told(second), received(vendor)) == ("1 cannot_resume cannot_resume", "small")
+    second.says(f"{undone} was undone")
+
+
+def test_expired_hold_is_held_anew(processes: Processes, shop_gate: Gate, vendor: Vendor) -> None:
+    shop = proxy_for_service(processes, shop_gate, "shop", SHOP, vendor.server_port)
+    config = shop.config.read_text()
+    command = [*ORDERS, "small", "large"]
+    first = shop.script(*command[:-1])
+    first.expect_success()
+
+    shop.config.write_text(json.dumps(json.loads(config) | {"expires_in": "1s"}))
+    shop.kill_and_restart()
+    expired = shop.script(*command, resume=first.run).expect_refusal()
+    shop_gate.reaches(expired, "expired")
+
+    shop.config.write_text(config)
+    shop.kill_and_restart()
+    again = shop.script(*command, resume=first.run)
+    held = again.expect_refusal()
+    assert held != expired and told(again) == "1 held"
+    assert "makes a new write" not in again.output()
+    shop_gate.approve(held)
+    assert told(shop.script(*command, resume=first.run)) == "1 2"
+    assert received(vendor) == "small large"
+
+
+def test_ignored_field_does_not_count_and_the_approved_value_is_sent(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    first = shop.script("env", "NOW=monday", *ORDERS, "small", "large")
+    shop_gate.approve(first.expect_refusal())
+    second = shop.script("env", "NOW=tuesday", *ORDERS, "small", "large", "new", resume=first.run)
+    assert told(second) == "1 2 3"
+    times = [json.loads(body)["meta"]["sent_at"] for body in vendor.bodies]
+    assert times == ["monday", "monday", "tuesday"]
+
+
+def test_ignored_field_does_not_count_in_a_single_repeat(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    shop_gate.approve(shop.script("env", "NOW=monday", *ORDERS, "large").expect_refusal())
+    assert told(shop.script("env", "NOW=tuesday", *ORDERS, "large")) == "1"
+    assert [json.loads(body)["meta"] for body in vendor.bodies] == [{"sent_at": "monday"}]
