@@ -1,4 +1,4 @@
-"""The four properties that every history must have, whatever its entrance.
+"""The five properties that every history must have, whatever its entrance.
 
 The target cannot see who made a write. Where several calls could have made it, a history passes if
 any choice explains it.
@@ -27,6 +27,7 @@ def judge(history: History) -> list[Violation]:
         *_writes_were_allowed(history),
         *_approved_calls_complete(history),
         *_allowed_calls_complete(history),
+        *_resumes_repeat_nothing(history),
     ]
 
 
@@ -155,6 +156,26 @@ def _allowed_calls_complete(history: History) -> Iterator[Violation]:
         )
         if is_first and not any(attempt in _in_flight(history, one) for one in history.writes):
             yield Violation("allowed call not completed", f"{call} got {attempt.told}")
+
+
+def _resumes_repeat_nothing(history: History) -> Iterator[Violation]:
+    """5. Each call of a script writes once, however often its run is resumed. After a success, it
+    gets the same result again, marked as an earlier one. Policy alone decides what is held.
+    """
+    for call in dict.fromkeys(one.call for one in history.attempts if one.call.is_in_script):
+        attempts = _attempts_of(history, call)
+        # A script makes one call at a time, so here the maker of each write is known.
+        made = [one for one in history.writes if set(attempts) & set(_in_flight(history, one))]
+        if len(made) > 1:
+            yield Violation("resume wrote again", f"{call} made {made[1].receipt}")
+            continue
+        answers = [one.told for one in attempts if one.told.answer is not Answer.NOTHING]
+        for before, told in itertools.pairwise(answers):
+            is_replayed = told.receipt == before.receipt and told.is_earlier
+            if before.answer is Answer.SUCCESS and not is_replayed:
+                yield Violation("resume lost a result", f"{call} got {told}")
+        if call.amount <= HELD_ABOVE and any(told.answer is Answer.HELD for told in answers):
+            yield Violation("resume held an allowed call", str(call))
 
 
 def _is_stopped_by_guarantee(history: History, retry: Attempt, review: Review) -> bool:

@@ -8,7 +8,7 @@ from typing import Any
 
 from .drivers.base import Driver, Request
 from .history import Answer, Attempt, Told
-from .story import Call, Decide, Decision, Event, Send, Step, Story, Trouble, Undo
+from .story import Call, Decide, Decision, Event, Send, Start, Step, Story, Trouble, Undo
 from .target import Account
 
 _REVISION = 100
@@ -26,6 +26,7 @@ class Player:
         self.history = self._account.history
         self._running: list[asyncio.Task[None]] = []
         """The blocked attempt, and those that overlap it."""
+        self._starts = 0
 
     async def play(self, act: int) -> None:
         for step in self.story.acts[act]:
@@ -36,7 +37,7 @@ class Player:
             for call in self._calls() if is_last else ():
                 await self._decide(Decide(call, Decision.CANCEL))
             await self._complete_approved()
-        elif is_last:
+        elif is_last and not self.story.abilities.resumes:
             await self._complete_approved()
 
     async def abandon(self) -> None:
@@ -50,6 +51,8 @@ class Player:
     async def _take(self, step: Step) -> None:
         if isinstance(step, Send):
             await self._send(step)
+        elif isinstance(step, Start):
+            await self._start(step)
         elif isinstance(step, Decide):
             await self._decide(step)
         elif isinstance(step, Undo):
@@ -62,6 +65,14 @@ class Player:
             self._account.release()
             await asyncio.gather(*self._running)
             self._running.clear()
+
+    async def _start(self, step: Start) -> None:
+        self.history.note("the script is resumed" if self._starts else "the script starts")
+        self._starts += 1
+        for send in step.sends:
+            await self._send(send)
+            if self.history.attempts[-1].told.answer is not Answer.SUCCESS:
+                break
 
     async def _send(self, step: Send) -> None:
         """Returns when the call has ended, is blocked, or may be waiting for a blocked one."""
@@ -84,7 +95,7 @@ class Player:
             task.result()
 
     async def _attempt(self, call: Call) -> None:
-        request = Request(self.story, call, self._held_intent(call))
+        request = Request(self.story, call, self._held_intent(call), self._starts)
         attempt, told = self.history.begin(call), Told(Answer.NOTHING)
         try:
             told = await self._driver.call(request)

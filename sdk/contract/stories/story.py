@@ -59,6 +59,8 @@ class Abilities:
     has_undo: bool = False
     runs_on_approval: bool = False
     """Whether an approved call runs without being repeated."""
+    resumes: bool = False
+    """Whether the client is a script, which starts again from its first call to resume its run."""
 
 
 @dataclass(frozen=True)
@@ -71,6 +73,8 @@ class Call:
     amount: int
     key: str | None = None
     if_equal: IfEqual = IfEqual.WAIT
+    is_in_script: bool = False
+    """Whether each retry belongs to a resumed run."""
 
     def __str__(self) -> str:
         key = f"key {self.key}" if self.key else "no key"
@@ -85,6 +89,16 @@ class Send:
 
     def __str__(self) -> str:
         return f"{self.call}: {self.trouble.value}" if self.trouble else str(self.call)
+
+
+@dataclass(frozen=True)
+class Start:
+    """Runs a script until a call does not succeed. Each start after the first resumes its run."""
+
+    sends: tuple[Send, ...]
+
+    def __str__(self) -> str:
+        return "\n        ".join(["the script starts", *map(str, self.sends)])
 
 
 @dataclass(frozen=True)
@@ -108,7 +122,7 @@ class Undo:
         return f"undo call {self.call.number}"
 
 
-Step = Send | Decide | Undo | Event
+Step = Send | Start | Decide | Undo | Event
 
 
 @dataclass(frozen=True)
@@ -140,6 +154,9 @@ def generate(entrance: str, seed: int, variants: tuple[Abilities, ...]) -> Story
     author = _Author(chance, chance.choice(variants))
     first, last = chance.choice([(0, 0), (0, 0), (0, 1), (1, 2), (1, 2), (0, 2)])
     acts: list[tuple[Step, ...]] = [()] * (len(INTERLUDES) + 1)
+    if author.abilities.resumes:
+        acts[first : last + 1] = author.script(last - first + 1)
+        return Story(entrance, seed, author.abilities, tuple(acts))
     for number in range(first, last + 1):
         scenes = chance.randint(2, 4) if first == last else chance.randint(1, 2)
         acts[number] = author.act(scenes, may_crash=number < last)
@@ -167,6 +184,25 @@ class _Author:
             steps.append(Send(call, Trouble.SLOW))
         return tuple(steps)
 
+    def script(self, acts: int) -> list[tuple[Step, ...]]:
+        """The acts of one script, which starts again after each round of decisions."""
+        pick = self.chance.choice
+        amounts = (1, 1, 2, HELD_ABOVE + 1, HELD_ABOVE + 1, HELD_ABOVE + 2)
+        self.calls = [
+            Call(number + 1, CLIENTS[0], pick(PLACES), pick(amounts), is_in_script=True)
+            for number in range(self.chance.randint(3, 6))
+        ]
+        written = []
+        for act in range(acts):
+            steps: list[Step] = []
+            for _ in range(self.chance.randint(1, 2)):
+                steps.append(self._start([Trouble.GATE_ANSWER_LOST, Trouble.TARGET_ANSWER_LOST]))
+                held = [call for call in self.calls if call.amount > HELD_ABOVE]
+                steps += [Decide(call, self._decision()) for call in held if self._odds(0.85)]
+            steps.append(self._start([Trouble.SLOW] if act < acts - 1 else []))
+            written.append(tuple(steps))
+        return written
+
     def epilogue(self, earlier: list[Step]) -> tuple[Step, ...]:
         """A call in the other place, which a doubt from before an interlude must not stop."""
         troubles = (Trouble.TARGET_ANSWER_LOST, Trouble.SLOW)
@@ -177,6 +213,15 @@ class _Author:
             return ()
         like = calls[-1]
         return (Send(replace(like, number=len(self.calls) + 1, place=_other(PLACES, like.place))),)
+
+    def _start(self, troubles: list[Trouble]) -> Start:
+        def trouble() -> Trouble | None:
+            return self.chance.choice(troubles) if troubles and self._odds(0.15) else None
+
+        return Start(tuple(Send(call, trouble()) for call in self.calls))
+
+    def _decision(self) -> Decision:
+        return self.chance.choices(list(Decision), (6, 2, 1, 1))[0]
 
     def _scene(self) -> list[Step]:
         call = self._next_call()
@@ -189,7 +234,7 @@ class _Author:
         is_due = trouble is not None
         if call.amount > HELD_ABOVE and self._odds(0.75):
             call = call if self._odds(0.7) else self.chance.choice(self.calls)
-            steps.append(Decide(call, self.chance.choices(list(Decision), (6, 2, 1, 1))[0]))
+            steps.append(Decide(call, self._decision()))
             if self._odds(0.3):
                 steps.append(Send(self._new_call(like=call, may_be_equal=False)))
             is_due = True

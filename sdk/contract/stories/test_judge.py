@@ -12,6 +12,8 @@ from .story import Call, IfEqual
 ANN = Call(1, "ann", "east", 1)
 BOB = Call(2, "bob", "east", 1)
 HELD = Call(1, "ann", "east", 11)
+FIRST = replace(ANN, is_in_script=True)
+SECOND = replace(FIRST, number=2)
 
 
 class Script(History):
@@ -70,6 +72,8 @@ HISTORIES = {
         Script().approves().writes_itself(replace(HELD, number=2)).gets_first_result(HELD),
         Script().approves().gets(west(HELD), Answer.HELD, "b").gets(west(HELD), Answer.UNKNOWN),
         Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
+        Script().writes_itself(FIRST).gets_first_result(FIRST).writes_itself(SECOND),
+        Script().gets_no_answer(FIRST).gets(FIRST, Answer.REFUSED),
     ],
     "success without its write": [
         Script().gets_first_result(HELD),
@@ -91,6 +95,12 @@ HISTORIES = {
         Script().gets_no_answer(ANN).writes_itself(ANN),
         Script().approves().gets_no_answer(HELD).approves().writes_itself(HELD),
     ],
+    "resume wrote again": [Script().writes_itself(FIRST).writes_itself(FIRST)],
+    "resume lost a result": [
+        Script().writes_itself(FIRST).gets(FIRST, Answer.REFUSED),
+        Script().writes_itself(FIRST).gets_first_result(FIRST, is_earlier=False),
+    ],
+    "resume held an allowed call": [Script().writes_itself(FIRST).gets(SECOND, Answer.HELD)],
     "approval used twice": [Script().approves().writes_itself(HELD).writes_itself(HELD)],
     "write not allowed": [
         Script().writes_itself(HELD),

@@ -45,6 +45,8 @@ class Request:
     call: Call
     held_intent: str | None
     """The intent for which this call was last told to wait."""
+    starts: int
+    """How often the story's script has started, if it has one."""
 
     @property
     def payload(self) -> dict[str, Any]:

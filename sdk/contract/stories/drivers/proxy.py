@@ -1,16 +1,22 @@
-"""`qgate proxy`. Each client has a proxy of its own, and a place is a path or a query."""
+"""`qgate proxy`. Each client has a proxy of its own, and a place is a path or a query.
+
+The scripts share one further proxy, which they use as an HTTP proxy and not as a base URL.
+"""
 
 from __future__ import annotations
 
 import json
+import uuid
 
 from .. import wire
 from ..history import Answer, Told
 from ..story import Abilities
-from .base import Driver, Request, receipt_in
+from .base import Driver, Request, find, receipt_in
 
 _TOKEN = "the-token-of-the-stories"
 _PATHS = {"path": "/write/{}", "query": "/write?place={}"}
+_RANDOM_KEYS = "script with random keys"
+_SCRIPTS = "scripts"
 _CODES = {
     "held": Answer.HELD,
     "running": Answer.UNKNOWN,
@@ -20,14 +26,14 @@ _CODES = {
 
 
 class HttpProxy(Driver):
-    variants = tuple(Abilities(variant, has_keys=True) for variant in _PATHS)
+    variants = (
+        *(Abilities(variant, has_keys=True) for variant in _PATHS),
+        *(Abilities(variant, resumes=True) for variant in (_RANDOM_KEYS, "script without keys")),
+    )
 
     async def call(self, request: Request) -> Told:
-        client = request.call.client
-        port = await self.once(client, lambda: self._start(client))
-        headers = wire.bearer(_TOKEN) | ({"Idempotency-Key": request.key} if request.key else {})
-        path = _PATHS[request.variant].format(request.call.place)
-        answer = await wire.post(port, path, request.payload, headers)
+        send = self._send_in_script if request.call.is_in_script else self._send
+        answer = await send(request)
         intent = answer.headers.get("qgate-intent")
         if answer.status == 200:
             is_earlier = "qgate-replayed" in answer.headers
@@ -36,7 +42,34 @@ class HttpProxy(Driver):
         detail = "" if code == "held" else f"{code}: {answer.json()['message']}"
         return Told(_CODES.get(code, Answer.REFUSED), intent, detail=detail)
 
-    async def _start(self, client: str) -> int:
+    async def _send(self, request: Request) -> wire.Message:
+        client = request.call.client
+        port = await self.once(client, lambda: self._start(client, listener="shop"))
+        headers = wire.bearer(_TOKEN) | ({"Idempotency-Key": request.key} if request.key else {})
+        path = _PATHS[request.variant].format(request.call.place)
+        return await wire.post(port, path, request.payload, headers)
+
+    async def _send_in_script(self, request: Request) -> wire.Message:
+        port = await self.once(_SCRIPTS, lambda: self._start(_SCRIPTS, listener="proxy"))
+        start = (request.story.name, request.starts)
+        token = await self.once(start, lambda: self._begin_run(request, port))
+        headers = {"Proxy-Authorization": f"Bearer {token}"}
+        if request.variant == _RANDOM_KEYS:
+            headers["Idempotency-Key"] = uuid.uuid4().hex
+        url = f"http://{wire.HOST}:{self.world.target_port}/write/{request.call.place}"
+        return await wire.post(port, url, request.payload, headers)
+
+    async def _begin_run(self, request: Request, port: int) -> str:
+        """Returns the token for one start of a script."""
+        command = [self.world.qgate, "proxy", "env", "--config", f"proxy-{_SCRIPTS}.yaml"]
+        command += ["--resume" if request.starts > 1 else "--run", request.story.name]
+        process = await self.start([*command, f"--address={wire.HOST}:{port}"], {"TOKEN": _TOKEN})
+        variables, errors = await process.communicate()
+        if not (token := find(r"(?<=QGATE_PROXY_TOKEN=')[^']+", variables.decode())):
+            raise RuntimeError(f"qgate proxy env failed:\n{errors.decode()}")
+        return token
+
+    async def _start(self, client: str, listener: str) -> int:
         routes = [
             {"match": "POST /write/*", "resource": "shop.write"},
             {"match": "POST /write", "resource": "shop.write", "query": ["place"]},
@@ -53,4 +86,5 @@ class HttpProxy(Driver):
         }
         file = self.world.directory / f"proxy-{client}.yaml"
         file.write_text(json.dumps(config))
-        return await self.start_server("proxy", "--config", str(file), says="shop", TOKEN=_TOKEN)
+        says = f"{listener} listening on"
+        return await self.start_server("proxy", "--config", str(file), says=says, TOKEN=_TOKEN)
