@@ -105,3 +105,37 @@ async fn flags_filter_intents_sort_a_kind_and_bound_a_standing_approval() {
         assert_eq!(ids(as_reviewer(&node, &words)), expected, "{filter}");
     }
 }
+
+#[tokio::test]
+async fn approving_the_rest_of_a_run_approves_its_sample_and_leaves_a_valid_audit_log() {
+    let home = TempDir::new().unwrap();
+    let node = Node::start(home.path(), "").await;
+    let gates = "gates: [{name: crm, resource: crm.contacts, policies: [
+        {require_approval_over: {over: 1, within: 1h}}]}]";
+    node.put("policies", "gates", gates).await;
+    let update = async |id: u64, phase: &str| {
+        let payload = json!({ "id": id, "stage": "won" });
+        let intent = json!({ "resource": "crm.contacts", "payload": payload, "run": "nightly" });
+        let submitted = node.agent.submit(&intent, None).await.unwrap();
+        assert_eq!(submitted.answer.body["phase"], phase, "record {id}");
+        submitted
+    };
+    update(1, "allowed").await;
+    let sample = update(2, "held").await;
+    let (id, digest) = (&sample.id, sample.answer.text("approval_digest").unwrap());
+    let create =
+        format!("standing create {id} --digest {digest} --rest-of-run --max-records 2 --for 1h");
+    assert_eq!(as_reviewer(&node, &create.split(' ').collect::<Vec<_>>())["run"], "nightly");
+    assert_eq!(node.agent.intent(id).await.unwrap().body["phase"], "allowed");
+    for (id, phase) in [(3, "allowed"), (4, "allowed"), (5, "held")] {
+        update(id, phase).await;
+    }
+
+    let [keys, file] = ["keys", "export"].map(|command| {
+        let path = home.path().join(format!("{command}.txt"));
+        let done = node.qgate(&node.keys[0], &["audit", command, "--out", path.to_str().unwrap()]);
+        assert!(done.status.success(), "{done:?}");
+        path
+    });
+    verify::check(&verify::Files { file, keys, witnesses: None, trusted: None }).unwrap();
+}

@@ -296,14 +296,18 @@ impl Engine {
     /// Combines the digests of the scopes that were selected.
     fn rules_digest(
         &self,
-        Selection { coverage, unevaluated, misspellings, .. }: &Selection,
+        Selection { coverage, unevaluated, misspellings, twin_scopes, .. }: &Selection,
         mut digests: Vec<Digest>,
         environment: Option<&str>,
     ) -> Digest {
         let flags = [coverage.trigger_unmatched, coverage.policy_missing];
+        // The same rules decide differently if they are only those of a twin.
+        let of_twins = twin_scopes.iter().filter_map(|scope| self.in_force(*scope, environment));
+        digests.extend(of_twins.map(|one| Digest::of_parts(&[b"twin", &one.ready.digest.0])));
         if !misspellings.is_empty() {
             digests.push(Digest::of(b"misspelled"));
         } else if let ([only], [], [false, false]) = (&coverage.scopes[..], &unevaluated[..], flags)
+            && twin_scopes.is_empty()
             && let Some(in_force) = self.in_force(*only, environment)
         {
             // The usual case, which is precomputed.
@@ -314,6 +318,7 @@ impl Engine {
 
     /// The view whose count is that of the intent: the highest among the gates that apply and
     /// declare their records, and among the scopes that limit the count without a declaration.
+    /// A twin can only raise the count.
     fn counting_view<'v>(
         &self,
         plain: &'v View<'v>,
@@ -321,12 +326,17 @@ impl Engine {
         scopes: &[ScopeFacts],
     ) -> &'v View<'v> {
         let applying = scopes.iter().filter(|scope| scope.applies != Some(Applies::No));
-        let views = applying.filter(|_| !declared.is_empty()).filter_map(|scope| {
+        let applying = applying.filter(|_| !declared.is_empty());
+        let view = |scope: &ScopeFacts| {
             let own = declared.iter().find(|(gate, _)| *gate == scope.scope).map(|(_, own)| own);
             let mut rules = self.rules(std::slice::from_ref(scope));
             own.or_else(|| rules.any(|rule| rule.kind.count_path() == Some(None)).then_some(plain))
-        });
-        views.max_by_key(|view| view.count.unwrap_or(u64::MAX)).unwrap_or(plain)
+        };
+        let count = |view: &&View<'_>| view.count.unwrap_or(u64::MAX);
+        let own = applying.clone().filter(|scope| !scope.is_twin).filter_map(view);
+        let own = own.max_by_key(count).unwrap_or(plain);
+        let of_twins = applying.filter(|scope| scope.is_twin).filter_map(view);
+        of_twins.chain([own]).max_by_key(count).unwrap_or(own)
     }
 
     /// Every rule in force.

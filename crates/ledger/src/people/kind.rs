@@ -129,7 +129,9 @@ impl<'k> KindOf<'k> {
     pub(crate) fn objections(&self) -> Vec<Digest> {
         let rule = |reason: &Reason| {
             let condition = (reason.rule == REQUIRE_APPROVAL_WHEN).then(|| by_identity(reason));
-            Digest::of(&encode(&(&reason.source, &reason.rule, condition)))
+            // A gate may have several rules with one key.
+            let definition = reason.identity.map(|identity| identity.rule);
+            Digest::of(&encode(&(&reason.source, &reason.rule, definition, condition)))
         };
         let totals = self.decision.grounds.iter().flat_map(|grounds| &grounds.objections);
         let mut all: Vec<_> = self.holding().map(rule).chain(totals.copied()).collect();

@@ -34,7 +34,11 @@ impl<R: Read> Comparison<'_, R> {
         // A standing approval overrules the holds of the rules that it was given under.
         let is_covered = self.head.standing.is_some() && !has_other_rules;
         let overruled = if is_covered { Outcome::Hold } else { self.earlier.outcome };
-        let needs_votes = judged.outcome.max(self.earlier.outcome) > Outcome::Allow;
+        // Neither outcome shows a budget that the approval of a run has overruled.
+        let exceeds_budget = self.head.standing.is_some()
+            && self.earlier.grounds.as_ref().is_some_and(|shown| !shown.objections.is_empty());
+        let needs_votes =
+            exceeds_budget || judged.outcome.max(self.earlier.outcome) > Outcome::Allow;
         judged.outcome > overruled
             || !judged.unchecked.is_empty()
             || (needs_votes && self.asks_for_more(judged))

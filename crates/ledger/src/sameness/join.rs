@@ -31,13 +31,14 @@ pub(crate) fn join_key(agent: AgentId, proposal: &Proposal) -> Digest {
     Write { agent, proposal, by_value: None, place: None }.stored_digest(Comparison::Request)
 }
 
-/// The [`join_key`] of a submit, whose payload may have fields that do not count.
-pub(super) fn call_key(submission: &Submission<'_>) -> Digest {
-    lasting_key(submission)
-        .unwrap_or_else(|| join_key(submission.agent.id, &submission.command.proposal))
+/// The keys under which an equal submit may be stored, first the one that this submit gets. Below
+/// feature level 17, every field of a payload counted.
+pub(super) fn call_keys(submission: &Submission<'_>) -> impl Iterator<Item = Digest> {
+    let exact = || join_key(submission.agent.id, &submission.command.proposal);
+    lasting_key(submission).into_iter().chain(core::iter::once_with(exact))
 }
 
-/// The same, if it has such fields.
+/// The [`join_key`] of a submit whose payload has fields that do not count.
 pub(super) fn lasting_key(submission: &Submission<'_>) -> Option<Digest> {
     let payload_digest = Some(submission.identity?.lasting_payload?);
     let lasting = Proposal { payload_digest, ..submission.command.proposal.clone() };
@@ -73,8 +74,10 @@ pub(super) fn joinable(
     if submission.command.joins != Some(true) {
         return Ok(None);
     }
-    if let Some(head) = oldest_open(context, &call_key(submission))? {
-        return Ok(Some(head));
+    for key in call_keys(submission) {
+        if let Some(head) = oldest_open(context, &key)? {
+            return Ok(Some(head));
+        }
     }
     stated_key(submission).map_or(Ok(None), |key| oldest_open(context, &key))
 }

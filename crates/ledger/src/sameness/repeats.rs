@@ -11,7 +11,7 @@ use types::codec::decode;
 use types::{Digest, Effect, LogTime, Phase};
 
 use super::duplicates::refused;
-use super::join::call_key;
+use super::join::call_keys;
 use super::submission::Submission;
 use crate::command::Repeats;
 use crate::command::worker::Starter;
@@ -34,8 +34,16 @@ pub(super) fn refusal(
     context: &Context<'_, impl Read>,
     submission: &Submission<'_>,
 ) -> Result<Option<Transition>, Fault> {
+    let refusal = |(digest, _)| refusal_by(context, submission, digest).transpose();
+    bindings(submission).find_map(refusal).transpose()
+}
+
+fn refusal_by(
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
+    digest: Digest,
+) -> Result<Option<Transition>, Fault> {
     let Context { ledger, namespace, stamp } = *context;
-    let Some((digest, _)) = wanted(submission) else { return Ok(None) };
     let Some(bytes) = ledger.get(&table::idempotency_key(namespace, &digest))? else {
         return Ok(None);
     };
@@ -65,16 +73,18 @@ pub(super) fn refusal(
 pub(super) fn bind(submission: &Submission<'_>, done: &mut Transition) {
     let intent = done.accepted().filter(|head| !head.phase.is_terminal()).map(|head| head.id);
     if let Some(intent) = intent
-        && let Some((digest, window_ms)) = wanted(submission)
+        && let Some((digest, window_ms)) = bindings(submission).next()
     {
         done.events.push(Event::Open(OpenEvent::RepeatBound { intent, digest, window_ms }));
     }
 }
 
-/// The binding of a submit, and its window in milliseconds.
-fn wanted(submission: &Submission<'_>) -> Option<(Digest, u64)> {
-    let repeats = submission.command.repeats.filter(|repeats| repeats.window_ms > 0)?;
-    Some((binding(&call_key(submission), &repeats), repeats.window_ms))
+/// The binding of a submit for each of its [`call_keys`], with its window in milliseconds.
+fn bindings(submission: &Submission<'_>) -> impl Iterator<Item = (Digest, u64)> {
+    let repeats = submission.command.repeats.filter(|repeats| repeats.window_ms > 0);
+    repeats.into_iter().flat_map(move |repeats| {
+        call_keys(submission).map(move |call| (binding(&call, &repeats), repeats.window_ms))
+    })
 }
 
 /// The events that give an intent the key and the run of the call that starts it.

@@ -61,8 +61,8 @@ impl<W: LedgerView> Evaluation<'_, W> {
             for rule in rules {
                 match rule.kind.count_path() {
                     Some(None) => return true,
-                    Some(Some(_)) => paths += 1,
-                    None => {}
+                    Some(Some(_)) if !scope.is_twin => paths += 1,
+                    _ => {}
                 }
             }
         }

@@ -13,6 +13,7 @@ use std::sync::Arc;
 use api::{SimulateRequest, field};
 use gate::{Asker, ErrorCode, SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, Sight, query};
+use payloads::http::twins;
 use payloads::{Inputs, Subject};
 use policy::{Applies, Context, Facts, LedgerView, OpenWindow};
 use policy_compiler::Engine;
@@ -112,11 +113,13 @@ async fn simulate(
                 execute: execute.map(Into::into),
             }
         });
-        let resembles = engine.resembled(&resource, request.metadata.as_ref());
+        let mut resembles = engine.resembled(&resource, request.metadata.as_ref());
         let mut destination = serving;
         for name in &resembles {
             destination = destination.or(query::serving(state, namespace, name)?);
         }
+        // A twin lends its rules, but not its destination.
+        resembles.extend(twins(request.metadata.as_ref()).map(str::to_owned));
         let is_limited = reader.viewer(state)?.is_limited();
         let destination = destination.as_deref().cloned();
         Ok((engine, (destination, resembles), carried_out, progress.time, is_limited))

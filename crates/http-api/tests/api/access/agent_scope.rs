@@ -83,3 +83,16 @@ async fn a_forbidden_intent_is_stored_without_its_rules_and_stays_restricted() {
         api.get(&path, &api.reviewer).await.is(403);
     }
 }
+
+#[tokio::test]
+async fn a_forbidden_twin_shows_none_of_its_rules() {
+    let (api, key, _) = after_a_payment(ledger::FEATURE_LEVEL).await;
+    let mut body = payment("bob", 5000.0);
+    body["resource"] = "crm".into();
+    body["metadata"] = json!({ "http": { "twins": ["pay"] } });
+    for route in ["/v1/intents", "/v1/policies/simulate"] {
+        let answer = api.post(route, &key, body.clone()).await.is(200).body;
+        assert_eq!(answer["reasons"][0]["rule"], "destination_not_allowed", "{route}");
+        assert_eq!(answer["reasons"][1], Value::Null, "{route}");
+    }
+}

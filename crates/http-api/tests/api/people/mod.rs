@@ -6,6 +6,7 @@ mod bounds;
 mod grants;
 mod meanings;
 mod queue;
+mod runs;
 
 use serde_json::{Value, json};
 
