@@ -31,7 +31,7 @@ pub(crate) async fn answer(
             let cursor = uri.query().and_then(|query| query.strip_prefix("after=")?.parse().ok());
             json!(agent.notices.after(run, cursor))
         }
-        ("POST", ["runs", run, "attempts"]) => json!(agent.attempts.begin(&agent.gate, run).await?),
+        ("POST", ["runs", run, "attempts"]) => json!(agent.attempts.begin(agent, run).await?),
         _ => return Err(Refusal::bad_request("the proxy has no such route")),
     };
     let mut response = whole(json!({ "result": body }).to_string().into());

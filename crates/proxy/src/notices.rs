@@ -43,6 +43,10 @@ impl Notices {
         }
     }
 
+    pub(crate) fn has_hold(&self, run: &str) -> bool {
+        self.0.lock().iter().any(|(_, of, notice)| of == run && notice.code == "held")
+    }
+
     /// Without a cursor, the page has only the next one.
     pub(crate) fn after(&self, run: &str, cursor: Option<u64>) -> Page {
         let all = self.0.lock();

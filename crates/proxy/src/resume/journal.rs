@@ -40,12 +40,7 @@ pub(super) async fn read(gate: &Gate, run: &str) -> Result<Vec<Entry>, Refusal> 
         Ok::<_, client::Error>(gate.sent(&row.id).await?.and_then(entry))
     });
     let entries: Vec<_> = reads.buffered(JOURNAL_READS_MAX).try_collect().await?;
-    let entries = Vec::from_iter(entries.into_iter().flatten());
-    if entries.is_empty() {
-        let why = format!("this client has no writes in {run}; check the name, or start a new run");
-        return Err(cannot_resume(&why));
-    }
-    Ok(entries)
+    Ok(entries.into_iter().flatten().collect())
 }
 
 fn entry(Sent { intent, action, arguments }: Sent) -> Option<Entry> {

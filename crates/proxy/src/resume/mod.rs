@@ -11,12 +11,12 @@ mod journal;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use calls::Gate;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 
 pub(crate) use self::attempt::{Attempt, Step};
 pub(crate) use self::journal::{DIVERGED, identity};
+use crate::agent::Agent;
 use crate::answer::Refusal;
 use crate::limits::RESUMED_RUNS_MAX;
 
@@ -32,8 +32,15 @@ struct Known {
 
 impl Attempts {
     /// Begins an attempt in place of any earlier one, and returns its id.
-    pub(crate) async fn begin(&self, gate: &Gate, run: &str) -> Result<String, Refusal> {
-        let attempt = Arc::new(Mutex::new(Attempt::new(journal::read(gate, run).await?)));
+    pub(crate) async fn begin(&self, agent: &Agent, run: &str) -> Result<String, Refusal> {
+        let journal = journal::read(&agent.gate, run).await?;
+        // A run has no intent yet if its first write has joined the hold of another run.
+        if journal.is_empty() && !agent.notices.has_hold(run) {
+            return Err(cannot_resume(&format!(
+                "this client has no writes in {run}; check the name, or start a new run"
+            )));
+        }
+        let attempt = Arc::new(Mutex::new(Attempt::new(journal)));
         let (id, mut all) = (client::fresh_key(), self.0.lock());
         all.insert(run.to_owned(), Known { id: id.clone(), used_at: Instant::now(), attempt });
         if all.len() > RESUMED_RUNS_MAX

@@ -4,12 +4,13 @@
 
 use std::collections::HashSet;
 use std::ffi::OsString;
+use std::io::{self, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
 use std::time::Duration;
 
 use proxy::{Listed, Notice, Run};
 use qgate_terminal::failure::Failure;
-use qgate_terminal::output::{harmless, note};
+use qgate_terminal::output::harmless;
 use qgate_terminal::signals::StopSignals;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
@@ -108,8 +109,12 @@ impl Printer {
             Ok(()) => self.run.intents().await,
             Err(why) => Err(why),
         };
+        // A hold that the program has joined belongs to another run until it is carried out.
+        let was_held = self.printed.iter().any(|(code, _)| code == "held");
         match intents {
-            Ok(intents) if intents.is_empty() => return say(&format!("{name} has no writes")),
+            Ok(intents) if intents.is_empty() && !was_held => {
+                return say(&format!("{name} has no writes"));
+            }
             Ok(intents) => {
                 let (written, others): (Vec<_>, Vec<_>) =
                     intents.iter().partition(|intent| intent.phase == "succeeded");
@@ -142,6 +147,11 @@ fn list(heading: &str, intents: &[&Listed]) {
 
 fn say(text: &str) {
     note(&format!("qgate: {}", harmless(text)));
+}
+
+/// Prints a line in one write, so that the program's own output cannot divide it.
+fn note(text: &str) {
+    let _ = io::stderr().write_all(format!("{text}\n").as_bytes());
 }
 
 /// A word as a shell takes it.
