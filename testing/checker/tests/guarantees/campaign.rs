@@ -29,6 +29,8 @@ pub(crate) struct Campaign {
     pub(crate) pairs: Pairs,
     pub(crate) kinds: BTreeSet<&'static str>,
     pub(crate) page_states: BTreeSet<String>,
+    /// The intents that exceeded a budget because the rest of their run was approved.
+    pub(crate) run_excesses: usize,
 }
 
 /// The log of a history, with the rows before and after it.
@@ -60,6 +62,7 @@ impl Campaign {
             pairs: Pairs::default(),
             kinds: BTreeSet::new(),
             page_states: BTreeSet::new(),
+            run_excesses: 0,
         }
     }
 
@@ -68,7 +71,7 @@ impl Campaign {
         let _named = NameOnPanic(seed);
         let (policy, main) =
             generate::policy(&mut Dice::new(!(seed / SEEDS_PER_POLICY)), self.level);
-        let mut generator = Steps::new(Dice::new(seed), main);
+        let mut generator = Steps::new(Dice::new(seed), main, self.level);
         let (mut run, mut steps) = (self.start(&policy), Vec::new());
         let length = LENGTHS[usize::try_from(seed % SEEDS_PER_POLICY).unwrap()];
         while steps.len() < length || generator.is_in_sequence() {
@@ -82,7 +85,8 @@ impl Campaign {
         }
         self.pairs.add(&run.meetings);
         self.kinds.extend(run.system.kinds());
-        for name in run.model.intents.keys() {
+        for (name, intent) in &run.model.intents {
+            self.run_excesses += usize::from(intent.exceeds_budget_in_run());
             self.page_states.extend(run.system.page_states(*name));
         }
     }
@@ -94,6 +98,7 @@ impl Campaign {
         }
         self.pairs.merge(&other.pairs);
         self.kinds.extend(other.kinds);
+        self.run_excesses += other.run_excesses;
         self.page_states.extend(other.page_states);
     }
 
@@ -102,7 +107,8 @@ impl Campaign {
     pub(crate) fn record(&mut self, seed: u64) -> Recording {
         const DAY: u64 = 24 * 60 * 60;
         let (policy, main) = generate::policy(&mut Dice::new(!(seed / 2)), self.level);
-        let (mut generator, mut run) = (Steps::new(Dice::new(seed), main), self.start(&policy));
+        let (mut generator, mut run) =
+            (Steps::new(Dice::new(seed), main, self.level), self.start(&policy));
         let before = run.system.rows();
         let pause = [60, DAY, 8 * DAY, 30 * DAY, 90 * DAY][usize::try_from(seed % 5).unwrap()];
         for number in 0..45 {

@@ -246,7 +246,8 @@ fn a_second_hold_does_not_restart_the_timer_of_a_dedup_window() {
 }
 
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
-    let request = Request { agent: 0, resource, account: 0, fields, extra: None, second: None };
+    let request =
+        Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };
     Step::Submit(name, request, SubmitMode::Plain)
 }
 

@@ -60,6 +60,7 @@ fn simpler_steps(step: &Step) -> Vec<Step> {
                 Step::Submit(name, request, SubmitMode::Plain),
                 Step::Submit(name, Request { extra: None, ..request }, mode),
                 Step::Submit(name, Request { second: None, ..request }, mode),
+                Step::Submit(name, Request { run: None, ..request }, mode),
                 Step::Submit(name, Request { fields: only_amount, ..request }, mode),
                 Step::Submit(name, Request { fields: Fields::PLAIN, ..request }, mode),
             ]

@@ -1,6 +1,10 @@
 //! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
 
+mod standing;
+
 use std::collections::VecDeque;
+
+use types::levels::RUN_APPROVALS_LEVEL;
 
 use super::Dice;
 use super::policies::{self, RESOURCES};
@@ -55,18 +59,36 @@ pub(crate) struct Steps {
     prefers_text: bool,
     /// The percentage of payouts and debits that have a second record.
     second_records: usize,
+    /// Whether the agents name runs, whose rest reviewers may approve.
+    has_runs: bool,
     last_name: Name,
     /// The rest of a sequence that single draws would rarely produce.
     planned: VecDeque<Step>,
 }
 
 impl Steps {
-    pub(crate) fn new(mut dice: Dice, main: Resource) -> Self {
+    pub(crate) fn new(mut dice: Dice, main: Resource, level: u32) -> Self {
         let chosen = OPTIONAL.into_iter().filter(|(share, ..)| dice.percent(*share));
-        let makers = chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
+        let mut makers: Vec<_> =
+            chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
         let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
         let (second_records, planned) = (dice.pick(&[0, 0, 50]), VecDeque::new());
-        Self { oddness, prefers_text, second_records, dice, main, makers, last_name: 0, planned }
+        let has_runs = level >= RUN_APPROVALS_LEVEL && dice.percent(20);
+        if has_runs {
+            makers.push((15, Self::approve_run));
+        }
+        let last_name = 0;
+        Self {
+            dice,
+            main,
+            makers,
+            oddness,
+            prefers_text,
+            second_records,
+            has_runs,
+            last_name,
+            planned,
+        }
     }
 
     pub(crate) fn is_in_sequence(&self) -> bool {
@@ -221,28 +243,6 @@ impl Steps {
 
     fn redact(&mut self, model: &Model) -> Option<Step> {
         self.intent(model, |one| !one.phase.is_open()).map(Step::Redact)
-    }
-
-    fn standing(&mut self, model: &Model) -> Option<Step> {
-        let by = self.reviewer();
-        if let Some((name, standing)) = self.dice.pick_from(&model.standing) {
-            let mut similar = standing.sample.request;
-            similar.fields.amount = Some(self.amount(&[20, 60, 150, 900]));
-            match self.dice.below(20) {
-                0 => return Some(Step::RevokeStanding(*name)),
-                1 => {}
-                2..5 => return Some(Step::ApproveStanding(*name, by)),
-                5..13 => return Some(Step::Submit(self.name(), similar, SubmitMode::Plain)),
-                _ => return None,
-            }
-        }
-        let limits = Limits {
-            intents: self.dice.pick(&[1, 2, 9]),
-            amount: self.dice.percent(20).then_some(60),
-            total: self.dice.percent(20).then_some(210),
-        };
-        let sample = self.intent(model, |one| awaits_people(one) && one.can_be_sample())?;
-        Some(Step::CreateStanding { standing: self.name(), sample, by, limits })
     }
 
     fn delegate(&mut self, model: &Model) -> Option<Step> {
@@ -419,6 +419,7 @@ impl Steps {
             fields: self.fields(model),
             extra,
             second: has_second.then(|| self.dice.pick(&[20, 60, 900])),
+            run: self.run(),
         }
     }
 

@@ -52,10 +52,9 @@ impl Model {
                     && !needs_review_of_amount(intent, &self.judge_with(intent, view.lookup));
                 // Reviewers see these too, if the reasons list them.
                 let exceeded = self.without_room(intent, &self.judge_with(intent, view.lookup));
-                self.intent(view.name)
-                    .shown
-                    .objections
-                    .splice(0..0, exceeded.into_iter().map(|(_, one)| one));
+                let shown = &mut self.intent(view.name).shown;
+                shown.exceeded.extend(exceeded.iter().map(|(charge, _)| charge.total));
+                shown.objections.splice(0..0, exceeded.into_iter().map(|(_, one)| one));
                 self.ask_again(view);
                 if is_retried {
                     self.begin_retries(view);

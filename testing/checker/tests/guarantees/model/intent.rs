@@ -142,8 +142,17 @@ impl Intent {
         self.release.as_ref().is_some_and(|release| release.by == Authority::StandingApproval)
     }
 
-    pub(crate) fn can_be_sample(&self) -> bool {
-        !self.shown.needs_people() && self.revisers.is_empty() && !self.request.is_rollback()
+    /// Whether a standing approval has let it exceed a budget.
+    pub(crate) fn exceeds_budget_in_run(&self) -> bool {
+        self.has_standing_approval()
+            && self.release.as_ref().is_some_and(|release| !release.verdict.exceeded.is_empty())
+    }
+
+    pub(crate) fn can_be_sample(&self, is_for_run: bool) -> bool {
+        !self.shown.needs_people(is_for_run)
+            && (!is_for_run || self.request.run.is_some())
+            && self.revisers.is_empty()
+            && !self.request.is_rollback()
     }
 
     pub(super) fn has_written(&self) -> bool {

@@ -66,6 +66,8 @@ impl Model {
                 {
                     let severity = Severity::new(budget.blocks, applies.is_some());
                     let (rule, cause) = (Some(rule), Cause::Broken);
+                    let is_exceeded = self.exceeds_budget(intent, charge) == Some(true);
+                    verdict.exceeded.extend(is_exceeded.then_some(charge.total));
                     verdict.charges.push(charge);
                     verdict.if_exceeded.push(Objection { rule, cause, severity, ..unknown });
                 }

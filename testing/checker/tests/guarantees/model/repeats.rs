@@ -19,7 +19,8 @@ impl Model {
         mode: SubmitMode,
         answer: &Answer,
     ) -> Result<bool, Violation> {
-        let is_equal = |one: &&Binding| one.request == request && mode == SubmitMode::Once(one.key);
+        let is_equal =
+            |one: &&Binding| one.request.is_same_call(request) && mode == SubmitMode::Once(one.key);
         let Some(binding) = self.bindings.iter().find(is_equal) else { return Ok(false) };
         let first = &self.intents[&binding.intent];
         let is_repeat = first.has_written()
@@ -40,8 +41,8 @@ impl Model {
 
     pub(super) fn bind_to(&mut self, intent: Name, key: Option<u8>) {
         let request = self.intents[&intent].original;
-        self.bindings
-            .retain(|one| one.intent != intent && (one.request, one.key) != (request, key));
+        let is_equal = |one: &Binding| one.request.is_same_call(request) && one.key == key;
+        self.bindings.retain(|one| one.intent != intent && !is_equal(one));
         self.bindings.push(Binding { request, key, intent });
     }
 }

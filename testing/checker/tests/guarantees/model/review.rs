@@ -154,6 +154,8 @@ impl Model {
                 || !verdict.objections.iter().any(is_replaced);
             if earlier.depends_on_other_intents() && is_kept {
                 verdict.objections.push(*earlier);
+                let totals = intent.shown.exceeded.iter().filter(|_| earlier.key() == "budgets");
+                verdict.exceeded.extend(totals.filter(|total| Some(total.gate) == earlier.gate));
             }
         }
         verdict.objections.retain(|objection| objection.is_shown_in(view));

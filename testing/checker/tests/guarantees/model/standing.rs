@@ -1,6 +1,6 @@
 //! Which intents a standing approval may cover, and which it must.
 
-use super::Guarantee::{Quorum, StandingLimits};
+use super::Guarantee::{Budgets, Quorum, StandingLimits};
 use super::intent::{Authority, Release};
 use super::people::{Approval, CastVote};
 use super::verdict::Verdict;
@@ -15,12 +15,14 @@ pub(crate) struct Standing {
     votes: Vec<CastVote>,
     /// The amounts of the intents that it has allowed.
     used: Vec<u32>,
+    used_records: usize,
 }
 
 impl Model {
     pub(super) fn standing_created(&mut self, name: Name, sample: Name, limits: Limits) {
         let (sample, created_at) = (self.intents[&sample].clone(), self.now);
-        let standing = Standing { sample, limits, created_at, votes: Vec::new(), used: Vec::new() };
+        let (votes, used) = (Vec::new(), Vec::new());
+        let standing = Standing { sample, limits, created_at, votes, used, used_records: 0 };
         self.standing.insert(name, standing);
     }
 
@@ -44,8 +46,11 @@ impl Model {
         Quorum.forbids(is_short, "a standing approval lowered the quorum")?;
 
         let amount = self.policy.amounts(&intent.request).flatten().map(Amount::value).sum();
-        let sample_lookup = standing.lookup_of(intent);
-        self.standing.entry(name).and_modify(|standing| standing.used.push(amount));
+        let (sample_lookup, records) = (standing.lookup_of(intent), intent.request.records());
+        self.standing.entry(name).and_modify(|standing| {
+            standing.used.push(amount);
+            standing.used_records += records;
+        });
         Ok(Release { by: Authority::StandingApproval, approvals, verdict, sample_lookup })
     }
 
@@ -56,8 +61,12 @@ impl Model {
             && verdict.objections.iter().all(|one| sample.shown.objections.contains(one));
         StandingLimits.forbids(!is_same_kind, "an intent of another kind was covered")?;
 
+        let is_for_run = standing.limits.is_for_run;
+        if is_for_run {
+            standing.may_cover_in_run(request, verdict)?;
+        }
         let needs_people =
-            request.is_rollback() || verdict.needs_people() || self.was_rejected(request);
+            request.is_rollback() || verdict.needs_people(is_for_run) || self.was_rejected(request);
         StandingLimits.forbids(needs_people, "an intent that people must see was covered")?;
 
         self.check_pins(standing.lookup_of(intent), verdict)?;
@@ -69,6 +78,7 @@ impl Model {
             |max| amounts().all(|one| matches!(one, Some(Amount::Number(n)) if n <= max));
         let fits = self.is_in_window(standing.created_at)
             && standing.used.len() < limits.intents
+            && limits.records.is_none_or(|max| standing.used_records + request.records() <= max)
             && limits.amount.is_none_or(is_within)
             && limits.total.is_none_or(|max| sum.is_some_and(|sum| used + sum <= max));
         StandingLimits.forbids(!fits, "a standing approval exceeded its limits")
@@ -81,6 +91,7 @@ impl Model {
     }
 
     /// A new intent must be covered if it differs from the sample only in its account and amount.
+    /// In an approved run, it may also lack some of the sample's objections.
     pub(super) fn must_be_covered(&self, intent: &Intent, verdict: &Verdict) -> bool {
         let kind = |one: &Intent| {
             let Fields { amount, note, to } = one.request.fields;
@@ -95,7 +106,7 @@ impl Model {
                 && kind(intent) == kind(sample)
                 && verdict.has_same_policy(&sample.shown)
                 && (sample.is_restricted || !self.people.may_be_restricted)
-                && verdict.objections == sample.shown.objections
+                && (standing.limits.is_for_run || verdict.objections == sample.shown.objections)
                 && verdict.quorum.is_met_by(&approvals)
                 && sample.shown.quorum.is_met_by(&approvals)
                 && self.may_cover(standing, intent, verdict).is_ok()
@@ -123,6 +134,21 @@ impl Model {
 }
 
 impl Standing {
+    /// A run exceeds only the totals that its reviewers saw exceeded, and only by what they have
+    /// stated: a number of records and, for a sum, an amount.
+    fn may_cover_in_run(&self, request: &Request, verdict: &Verdict) -> Check {
+        let is_outside = request.run.is_none() || request.run != self.sample.request.run;
+        StandingLimits.forbids(is_outside, "an intent outside the approved run was covered")?;
+        StandingLimits.forbids(self.limits.records.is_none(), "a run had no limit on records")?;
+        for total in &verdict.exceeded {
+            let is_new = !self.sample.shown.exceeded.contains(total);
+            Budgets.forbids(is_new, "a run exceeded a total that its reviewers did not see")?;
+            let is_unlimited = total.measure == Measure::Sum && self.limits.total.is_none();
+            Budgets.forbids(is_unlimited, "a run exceeded a sum without a limit on its amount")?;
+        }
+        Ok(())
+    }
+
     /// What its sample looked up, if an intent is about the same account.
     fn lookup_of(&self, intent: &Intent) -> Option<Lookup> {
         self.sample.shown.lookup.filter(|_| self.sample.request.account == intent.request.account)

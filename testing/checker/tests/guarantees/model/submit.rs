@@ -61,7 +61,8 @@ impl Model {
     fn check_admission(&self, intent: &Intent, joins: bool, answer: &Answer) -> Check {
         let request = intent.request;
         let is_suspended = self.people.is_agent_suspended[request.agent];
-        let may_join = |other: &Intent| joins && other.original == request && other.phase.is_open();
+        let may_join =
+            |other: &Intent| joins && other.original.is_same_call(request) && other.phase.is_open();
         let repeats = |other: &Intent| {
             let has_key =
                 |one: &Request| one.agent == request.agent && one.extra == Some(Extra::Key);

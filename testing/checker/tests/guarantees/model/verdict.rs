@@ -22,6 +22,8 @@ pub(super) struct Verdict {
     pub(super) charges: Vec<Charge>,
     /// For each charge, the objection of its budget if it does not fit.
     pub(super) if_exceeded: Vec<Objection>,
+    /// The totals that have no room for their charge.
+    pub(super) exceeded: Vec<Total>,
     /// `None` if no rule needs the look-up.
     pub(super) lookup: Option<Lookup>,
     pub(super) row: Option<Fields>,
@@ -104,11 +106,13 @@ impl Verdict {
         )
     }
 
-    /// Whether it has an objection that no standing approval can overrule.
-    pub(super) fn needs_people(&self) -> bool {
-        self.objections
-            .iter()
-            .any(|one| one.cause == Cause::Unknown || one.depends_on_other_intents())
+    /// Whether it has an objection that a standing approval cannot overrule.
+    pub(super) fn needs_people(&self, is_for_run: bool) -> bool {
+        self.objections.iter().any(|one| match one.guarantee() {
+            Guarantee::Budgets => !is_for_run,
+            Guarantee::Order => true,
+            _ => one.cause == Cause::Unknown,
+        })
     }
 
     pub(super) fn gates_with(&self, wanted: Rule) -> Vec<usize> {

@@ -2,6 +2,9 @@
 
 use super::{Field, Name};
 
+/// The `recordCount` of a request with [`Extra::ManyRecords`].
+pub(crate) const MANY_RECORDS: usize = 50;
+
 /// The three resources differ in who makes the write.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Resource {
@@ -87,6 +90,8 @@ pub(crate) struct Request {
     pub(crate) extra: Option<Extra>,
     /// The amount of a second, plain record for the same account. A mandate has none.
     pub(crate) second: Option<u32>,
+    /// The run that its agent names.
+    pub(crate) run: Option<u8>,
 }
 
 /// What a request says besides its new values.
@@ -113,6 +118,16 @@ impl Request {
     pub(crate) fn rollback_of(self, call: Name) -> Self {
         let (has_many_records, is_org_wide) = (self.has_many_records(), self.is_org_wide());
         Self { extra: Some(Extra::Restores { call, has_many_records, is_org_wide }), ..self }
+    }
+
+    /// Whether one repeats the other, which it may do in another run.
+    pub(crate) fn is_same_call(self, other: Self) -> bool {
+        Self { run: other.run, ..self } == other
+    }
+
+    /// The larger of its `recordCount` and the number of its records.
+    pub(crate) fn records(&self) -> usize {
+        if self.has_many_records() { MANY_RECORDS } else { self.amounts().count() }
     }
 
     /// The amount of each record.

@@ -172,6 +172,9 @@ pub(crate) struct Limits {
     pub(crate) intents: usize,
     pub(crate) amount: Option<u32>,
     pub(crate) total: Option<u32>,
+    pub(crate) records: Option<usize>,
+    /// Whether it approves the rest of its sample's run.
+    pub(crate) is_for_run: bool,
 }
 
 #[derive(Debug, Clone, PartialEq)]

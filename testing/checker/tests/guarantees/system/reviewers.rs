@@ -1,6 +1,6 @@
 //! The calls of reviewers.
 
-use gate::{DecideRequest, GateError, GrantRequest, ReviseRequest};
+use gate::{DecideRequest, GateError, GrantRequest, ReviseRequest, StandingTerms};
 use ledger::{PeopleRefusal, Refusal, Reply, StandingBounds, StandingLimits, StandingTotal};
 use policy::budgets::Quantity;
 use types::limits::GRANT_KEPT_MS;
@@ -109,15 +109,14 @@ impl System {
         let total = max.map(|max| StandingTotal { sum: amount.into(), max });
         let has_bounds = condition.is_some() || total.is_some();
         let (intents, until) = (limits.intents as u64, self.time_in(WINDOW));
-        let creating = self.gate.create_standing(
-            self.reviewer(by),
-            (head.id, head.approval.digest),
-            (
-                StandingLimits { intents, records: None, until },
-                has_bounds.then_some(StandingBounds { condition, total }),
-            ),
-            GrantRequest::default(),
-        );
+        let records = limits.records.map(|max| max as u64);
+        let terms = StandingTerms {
+            limits: StandingLimits { intents, records, until },
+            bounds: has_bounds.then_some(StandingBounds { condition, total }),
+            is_for_run: limits.is_for_run,
+        };
+        let (like, request) = ((head.id, head.approval.digest), GrantRequest::default());
+        let creating = self.gate.create_standing(self.reviewer(by), like, terms, request);
         let Reply::Standing(row) = accepted(creating.await)? else { return None };
         self.standing.insert(standing, (row.id, until));
         self.emit(Event::StandingCreated { standing, sample, limits });

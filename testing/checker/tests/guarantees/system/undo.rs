@@ -16,6 +16,7 @@ const UNDO: Request = Request {
     fields: Fields::PLAIN,
     extra: Some(Extra::Undoes(Fields::PLAIN)),
     second: None,
+    run: None,
 };
 
 impl System {
