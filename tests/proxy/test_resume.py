@@ -1,6 +1,7 @@
 """`qgate proxy run`, and scripts that start again without repeating their writes."""
 
 import json
+import shlex
 import signal
 import sys
 from collections.abc import Iterator
@@ -142,7 +143,7 @@ def test_write_on_another_path_is_held_with_the_reason(
     second = shop.script(*other_path, resume=first.run)
     diverged = second.expect_refusal()
     assert (told(second), received(vendor)) == ("1 held", "one two")
-    second.says("^qgate: Held .*makes a new write before it has repeated all its earlier ones")
+    second.says("^qgate: Held .*takes another path than before")
 
     shop_gate.approve(diverged)
     assert told(shop.script(*other_path, resume=first.run)) == "1 3 2 4"
@@ -159,6 +160,33 @@ def test_script_that_goes_on_after_refusals_takes_the_same_path(
     for _ in range(2):
         assert told(shop.script(*command, resume=first.run)) == "402 3 2"
     assert received(vendor) == "declined small large"
+
+
+def test_write_that_failed_and_later_succeeded_gets_both_answers(
+    shop: Proxy, vendor: Vendor
+) -> None:
+    command = [*ORDERS, "--go-on", "locked", "unlock", "locked"]
+    first = shop.script(*command)
+    assert told(first) == told(shop.script(*command, resume=first.run)) == "409 2 3"
+    assert received(vendor) == "locked unlock locked"
+
+
+def test_resume_refuses_the_writes_of_an_earlier_start(shop: Proxy, vendor: Vendor) -> None:
+    earlier = shop.variables()
+    run = earlier["QGATE_RUN"]
+    assert told(Script(shop.processes, [*ORDERS, "first"], earlier)) == "1"
+    assert told(shop.script(*ORDERS, "first", "second", resume=run)) == "1 2"
+    assert told(Script(shop.processes, [*ORDERS, "second"], earlier)) == "cannot_resume"
+    assert told(shop.shell(f"qgate proxy run --run {run} -- {shlex.join(ORDERS)} third")) == "3"
+    assert received(vendor) == "first second third"
+
+
+def test_key_that_another_run_has_used_still_gets_its_answer(shop: Proxy, vendor: Vendor) -> None:
+    assert told(shop.script(*ORDERS, "own key")) == "1"
+    command = [*ORDERS, "own key", "after the key"]
+    first = shop.script(*command)
+    assert told(first) == told(shop.script(*command, resume=first.run)) == "1 2"
+    assert received(vendor) == "own key after the key"
 
 
 def test_hold_that_another_run_has_begun_is_written_once(

@@ -24,6 +24,7 @@ class Vendor(ThreadingHTTPServer):
     """It ignores idempotency keys, so that every repeated request shows as a second write.
 
     The `id` in an answer is the number of its request. A body with "declined" gets status 402.
+    One with "locked" gets status 409, until there has been one with "unlock".
     """
 
     request_queue_size = 64
@@ -53,7 +54,8 @@ class Handler(BaseHTTPRequestHandler):
             self.server.may_answer.wait()
             if self.server.loses_answers:
                 return
-        send_json(self, answer, 402 if b"declined" in body else 200)
+        is_locked = b'"locked"' in body and not self.server.writes("unlock")
+        send_json(self, answer, 402 if b"declined" in body else 409 if is_locked else 200)
 
     do_GET = do_POST = do_PATCH = do_PUT = do_DELETE = respond
 

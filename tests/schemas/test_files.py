@@ -63,7 +63,9 @@ def test_files_are_valid(folder: str) -> None:
             assert not errors(kind, document), path
 
 
-@pytest.mark.parametrize("name", schema("proxy", "#/definitions/service/properties/use/anyOf/0")["enum"])
+@pytest.mark.parametrize(
+    "name", schema("proxy", "#/definitions/service/properties/use/anyOf/0")["enum"]
+)
 def test_service_files_of_the_proxy_are_valid(name: str) -> None:
     [service] = load((ROOT / f"crates/proxy/services/{name}.yaml").read_text())
     assert not errors("proxy", service | {"use": name}, "#/definitions/service")

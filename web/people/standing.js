@@ -77,11 +77,12 @@ async function create({ like, digest, resource, agent }, sample) {
 
 /** The controls for the limits on the rest of a sample's run, and `limits(values)` as the API takes them. */
 export function runLimits(sample) {
-    const isMoney = sample.budgets?.some(({ exceeded, unit }) => exceeded && unit && unit !== "records");
+    const exceededSum = sample.budgets?.find(({ exceeded, sum }) => exceeded && sum && sum !== "count")?.sum;
+    const isMoney = exceededSum !== undefined;
     const unit = sample.view?.amount?.currency ?? "as sent";
     const sum = el("input", {
         id: "sum", name: "sum", type: "text", spellcheck: "false", placeholder: "record.amount",
-        value: proposeBounds(sample).find((one) => one.sum)?.sum,
+        value: exceededSum ?? proposeBounds(sample).find((one) => one.sum)?.sum,
     });
     const fields = el("div", { class: "entries" },
         numberField("records", "Maximum number of further records", { required: true }),

@@ -279,6 +279,9 @@ pub struct Budget {
     /// The unit of the amounts.
     #[schema(required)]
     pub unit: Option<String>,
+    /// The expression whose values the budget adds up, if it has `sum`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sum: Option<String>,
     /// The period that the budget covers.
     pub window: String,
     /// Whether the limit is exceeded.

@@ -16,6 +16,7 @@ mod pages;
 mod released;
 mod request;
 mod send;
+mod settings;
 mod tls;
 mod undo;
 
@@ -29,5 +30,6 @@ pub use intents::{Decision, Resolution, Submission, Submitted, Verdict};
 pub use pages::Page;
 pub use released::{NewerMember, ReleasedForm};
 pub use request::{Method, Request, fresh_key};
-pub use send::{Client, Settings};
+pub use send::Client;
+pub use settings::Settings;
 pub use tls::{TlsFiles, explain_ca_certificate};

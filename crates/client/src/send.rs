@@ -20,10 +20,9 @@ use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
 use crate::request::{Body, Method, Request, fresh_key};
-use crate::tls::{self, TlsFiles};
+use crate::settings::Settings;
+use crate::tls;
 
-/// Deadline of a request with all retries, without its patience.
-const DEADLINE: Duration = Duration::from_secs(15);
 /// Initial time-out of one attempt while there are other endpoints.
 const TRY: Duration = Duration::from_secs(5);
 /// Time-out for connecting.
@@ -37,26 +36,6 @@ const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
 
 /// The media type of newline-delimited JSON.
 const NDJSON: &str = "application/x-ndjson";
-
-/// Endpoints, credentials and deadline.
-#[derive(Clone)]
-pub struct Settings {
-    /// In the order in which they are tried.
-    pub endpoints: Vec<Endpoint>,
-    /// The API key.
-    pub key: Option<String>,
-    /// Deadline of a request with all retries, without its patience.
-    pub deadline: Duration,
-    /// For `https` endpoints.
-    pub tls: TlsFiles,
-    /// The `Idempotency-Key` of requests that name none, in place of a new one for each: for a
-    /// program that makes one change, and is run again to learn its outcome.
-    pub idempotency_key: Option<String>,
-    /// The `Qgate-Channel` header, which the gate records with approvals and rejections.
-    pub channel: Option<&'static str>,
-    /// Called before a retry, with the reason why a node could not answer.
-    pub on_retry: fn(&FailedAttempt),
-}
 
 /// The client. Cheap to clone.
 #[derive(Clone)]
@@ -77,29 +56,6 @@ enum AttemptResult {
     Silent(FailedAttempt),
     /// No connection.
     Unsent(FailedAttempt),
-}
-
-impl Settings {
-    /// These endpoints, without a key, with the default deadline.
-    #[must_use]
-    pub fn new(endpoints: Vec<Endpoint>) -> Self {
-        Self {
-            endpoints,
-            key: None,
-            deadline: DEADLINE,
-            tls: TlsFiles::default(),
-            idempotency_key: None,
-            channel: None,
-            on_retry: |_| {},
-        }
-    }
-
-    /// With this API key.
-    #[must_use]
-    pub fn with_key(mut self, key: impl Into<String>) -> Self {
-        self.key = Some(key.into());
-        self
-    }
 }
 
 impl Client {

@@ -5,6 +5,7 @@
 
 mod prepared;
 mod selection;
+mod twins;
 mod written;
 
 use std::sync::Arc;
@@ -233,8 +234,9 @@ impl Engine {
             let history_name = self.set.history_name(*scope).unwrap_or_default();
             let resembled = resembles.first().map(String::as_str);
             let place = RuleScope { scope: *scope, history_name, resembled };
-            let found = self.scope_facts(place, &in_force, own, written.as_ref(), &evaluator);
-            findings.push(ScopeFacts { is_twin: twin_scopes.contains(scope), ..found });
+            let is_twin = twin_scopes.contains(scope);
+            let written = written.as_ref();
+            findings.push(self.scope_facts(place, is_twin, &in_force, own, written, &evaluator));
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
@@ -365,14 +367,19 @@ impl Engine {
     fn scope_facts(
         &self,
         place @ RuleScope { scope, .. }: RuleScope<'_>,
+        is_twin: bool,
         in_force: &InForce<'_>,
         view: &View<'_>,
         written: Option<&View<'_>>,
         evaluator: &Evaluator<'_>,
     ) -> ScopeFacts {
-        let empty = ScopeFacts::new(scope, in_force.environment, Vec::new());
+        let empty = ScopeFacts { is_twin, ..ScopeFacts::new(scope, in_force.environment, vec![]) };
         let source = || self.set.source(scope).unwrap_or(RuleSource::System);
-        let when = in_force.when.map(|when| evaluator.condition(when)).inspect(|finding| {
+        let condition = |when| match evaluator.condition(when) {
+            finding if is_twin => twins::finding(finding, [when]),
+            finding => finding,
+        };
+        let when = in_force.when.map(condition).inspect(|finding| {
             evaluator.end_rule(*finding != Finding::Silent, || BoundBy::When(source()));
         });
         let applies = match when {
@@ -393,7 +400,10 @@ impl Engine {
                 _ => ready.facts(&rule.kind, view, place),
             },
             PreparedRule::Expressions(ready) => {
-                let finding = ready.facts(&rule.kind, evaluator);
+                let finding = match ready.facts(&rule.kind, evaluator) {
+                    finding if is_twin => twins::finding(finding, ready.all()),
+                    finding => finding,
+                };
                 let (key, line) = (rule.kind.key(), rule.line);
                 let by = || BoundBy::Rule { source: source(), key: key.into(), line };
                 evaluator.end_rule(finding != Finding::Silent, by);

@@ -310,7 +310,7 @@ pub struct ScopeFacts {
     /// time before it, so they only hold it; from feature level 17 on.
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub new_order_rules: Vec<u32>,
-    /// The scope applies only to a twin of the intent, such as the REST route of a GraphQL mutation.
+    /// The scope applies only to a twin of the intent, such as the REST route of a mutation.
     /// Its rules expect another payload, so people may decide where one cannot be evaluated.
     #[cbor(n(7), skip_if = "types::codec::is_false")]
     pub is_twin: bool,

@@ -32,6 +32,10 @@ pub(crate) async fn answer(
             json!(agent.notices.after(run, cursor))
         }
         ("POST", ["runs", run, "attempts"]) => json!(agent.attempts.begin(agent, run).await?),
+        ("DELETE", ["runs", run, "attempts"]) => {
+            agent.attempts.end(run);
+            Value::Null
+        }
         _ => return Err(Refusal::bad_request("the proxy has no such route")),
     };
     let mut response = whole(json!({ "result": body }).to_string().into());

@@ -78,6 +78,17 @@ impl Run {
         Ok(())
     }
 
+    /// Prepares for a start of its program. Unless it is resumed, this ends any resumed start.
+    ///
+    /// # Errors
+    /// The proxy does not answer, or does not know the token.
+    pub async fn start(&mut self) -> Result<(), String> {
+        if self.attempt.is_none() {
+            self.ask::<()>(Request::delete(&[PREFIX, "runs", &self.name, "attempts"])).await?;
+        }
+        self.notices().await.map(drop)
+    }
+
     /// The holds and refusals since the previous call. The first call returns none.
     ///
     /// # Errors

@@ -24,6 +24,7 @@ mod path;
 mod pattern;
 mod plan;
 mod prepare;
+mod prompt_acks;
 mod resume;
 mod route;
 mod server;

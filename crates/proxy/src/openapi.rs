@@ -104,12 +104,34 @@ impl<'d> Draft<'d> {
             media.chain(consumed.filter_map(Value::as_str)).map(format_of).collect();
         keys.extend(formats.remove("multipart").then(|| "multipart: true".to_owned()));
         self.formats.extend(formats);
+        let lists = self.lists(item, operation);
+        keys.extend((!lists.is_empty()).then(|| format!("lists: {}", json!(lists))));
         keys.join(", ")
+    }
+
+    /// The arrays of a form, whose names a client repeats unless the document says otherwise.
+    fn lists(&self, item: &'d Value, operation: &'d Value) -> BTreeSet<&'d str> {
+        let resolved = |value: &'d Value| resolve(self.document, value);
+        let parameters = [item, operation].into_iter().flat_map(|it| items(&it["parameters"]));
+        let is_repeated = |it: &&Value| it["in"] == "formData" && it["collectionFormat"] == "multi";
+        let repeated = parameters.map(resolved).filter(is_repeated);
+        let mut names: BTreeSet<_> = repeated.filter_map(|it| it["name"].as_str()).collect();
+        let content = resolved(&operation["requestBody"])["content"].as_object();
+        let bodies = content.into_iter().flatten();
+        for (_, body) in bodies.filter(|(it, _)| matches!(format_of(it), "form" | "multipart")) {
+            let fields = resolved(&body["schema"])["properties"].as_object();
+            for (name, field) in fields.into_iter().flatten() {
+                let encoding = &body["encoding"][name];
+                let is_plain = encoding["style"] != "deepObject" && encoding["explode"] != false;
+                names.extend((is_plain && resolved(field)["type"] == "array").then_some(&**name));
+            }
+        }
+        names
     }
 
     fn into_file(mut self, origin: Option<&str>) -> String {
         let mut file = vec![
-            "# Check this file before you use it: refuse the routes that hand out credentials, and\n\
+            "# Check this file before you use it: refuse routes that hand out credentials, and\n\
              # give a resource to any GET that writes.\n"
                 .to_owned(),
         ];

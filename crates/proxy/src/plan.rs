@@ -104,6 +104,9 @@ impl Service {
             format == Format::None || (is_accepted && !matches!(&*parsed.method, "GET" | "HEAD"));
         let mut found = match found {
             None => Err("none matches its method and path exactly"),
+            Some(_) if !is_body_expected && parsed.is_multipart() => {
+                Err("its body is a multipart form, and the route lacks `multipart: true`")
+            }
             Some(_) if !is_body_expected => Err("its method or `formats` allows no such body"),
             Some(_) if parsed.overrides().next().is_some() => {
                 Err("a parameter overrides its method")
@@ -308,6 +311,11 @@ impl Write {
 }
 
 impl Parsed {
+    fn is_multipart(&self) -> bool {
+        self.body.format != Format::Multipart
+            && self.headers.get("content-type").is_some_and(|it| it.starts_with("multipart/form"))
+    }
+
     /// Frameworks take another method from `_method`, and some services from `_HttpMethod` or
     /// `method` in the query. In a body, an ordinary name such as `method` is only data.
     fn overrides(&self) -> impl Iterator<Item = Option<&str>> {

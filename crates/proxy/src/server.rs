@@ -35,6 +35,7 @@ use crate::limits::{
     HEAD_BYTES_MAX, HEAD_WAIT, TUNNEL_LIFE, WRITES_MAX,
 };
 use crate::plan::Plan;
+use crate::prompt_acks::PromptAcks;
 use crate::upstream::Upstream;
 use crate::write::Call;
 use crate::{certificates, control, prepare};
@@ -171,7 +172,7 @@ impl Server {
             };
             let _ = stream.set_nodelay(true);
             let entrance = self.listeners[at].1.clone();
-            connections.spawn(serve(self.proxy.clone(), Box::new(stream), entrance));
+            connections.spawn(serve(self.proxy.clone(), Box::new(PromptAcks(stream)), entrance));
         }
     }
 }

@@ -19,7 +19,10 @@ paths:
   /orders/search:
     post: { operationId: searchOrders }
   /orders/{id}:cancel:
-    post: {}
+    post:
+      requestBody:
+        content:
+          multipart/form-data: { schema: { properties: { To: { type: array }, Text: {} } } }
   /calls/{sid}.json:
     delete: { operationId: DeleteCall }
     options: {}
@@ -30,6 +33,7 @@ paths:
 fn every_operation_but_get_and_head_is_a_write() {
     let file = service_from_openapi("shop", DOCUMENT).unwrap();
     assert!(file.contains("https://eu.shop.example"), "{file}");
+    assert!(file.contains(r#"multipart: true, lists: ["To"]"#), "{file}");
     let service = Service::from_yaml("shop", &file).unwrap();
     let cases = [
         ("GET /v1/orders/7",           "",   "read"),

@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use ledger::sameness::{Comparison, Sameness, Write};
 use ledger::{Content, SubmitIdentity};
 use payloads::Payload;
-use payloads::http::lasting_digest;
+use payloads::http::{lasting_digest, lasting_metadata};
 use payloads::json::{canonical, digest_with_plain_numbers, text_with_plain_numbers};
 use serde_json::Value;
 use types::{AgentId, Digest, PayloadKind, Proposal};
@@ -47,7 +47,8 @@ pub(crate) fn identity(
         (Payload::Json(payload), Some(metadata)) => lasting_digest(payload, metadata),
         _ => None,
     };
-    SubmitIdentity { place: metadata.and_then(place), lasting_payload, ..stated }
+    let (place, lasting_metadata) = (metadata.and_then(place), metadata.and_then(lasting_metadata));
+    SubmitIdentity { place, lasting_payload, lasting_metadata, ..stated }
 }
 
 /// The value of [`SubmitIdentity::place`] for the metadata of a submit.

@@ -48,6 +48,9 @@ pub struct SubmitIdentity {
     /// any. Joins and repeat windows compare it in place of the payload.
     #[n(6)]
     pub lasting_payload: Option<Digest>,
+    /// What they compare in place of the metadata, if that has marks which only ask for a review.
+    #[n(7)]
+    pub lasting_metadata: Option<String>,
 }
 
 /// See [`crate::Command::Submit`].

@@ -163,21 +163,20 @@ fn check_limits(now: LogTime, new: &NewStanding) -> Result<(), PeopleRefusal> {
     PeopleRefusal::unless(has_room, "total", "expected a `max` above 0")
 }
 
-/// A limit on records does not say by how much a budget of money may be exceeded.
+/// A limit on records, or on another sum, does not say by how much a budget of money may be exceeded.
 fn check_excess_is_limited(
     ledger: &impl Read,
     namespace: NamespaceId,
     grounds: &Grounds,
     new: &NewStanding,
 ) -> Result<(), Stop> {
-    if new.bounds.as_ref().is_some_and(|bounds| bounds.total.is_some()) {
-        return Ok(());
-    }
+    let limited = new.bounds.as_ref().and_then(|bounds| bounds.total.as_ref());
     let set = ledger.compiled(namespace, grounds.policy_version)?;
     for stake in &grounds.stakes {
         if let Some(RuleKind::Budget(budget)) = stake.rule(&set).map(|rule| &rule.kind)
             && let Budget { name, measure: Measure::Sum(sum), .. } = &**budget
             && sum != "count"
+            && limited.is_none_or(|total| total.sum.trim() != sum.trim())
             && stake.charges.iter().any(|charge| grounds.objections.contains(&charge.account))
         {
             let why = format!("the run exceeds the budget `{name}`, so limit the total of `{sum}`");

@@ -12,6 +12,7 @@ use types::{AgentId, Digest, IntentId, Phase, Proposal};
 
 use super::submission::Submission;
 use super::write::{Comparison, Write};
+use crate::command::SubmitIdentity;
 use crate::event::Event;
 use crate::event::intent::OpenEvent;
 use crate::query::outward::keys;
@@ -38,10 +39,14 @@ pub(super) fn call_keys(submission: &Submission<'_>) -> impl Iterator<Item = Dig
     lasting_key(submission).into_iter().chain(core::iter::once_with(exact))
 }
 
-/// The [`join_key`] of a submit whose payload has fields that do not count.
+/// The [`join_key`] of a submit whose payload or metadata has fields that do not count.
 pub(super) fn lasting_key(submission: &Submission<'_>) -> Option<Digest> {
-    let payload_digest = Some(submission.identity?.lasting_payload?);
-    let lasting = Proposal { payload_digest, ..submission.command.proposal.clone() };
+    let has_any =
+        |it: &&SubmitIdentity| it.lasting_payload.is_some() || it.lasting_metadata.is_some();
+    let identity = submission.identity.filter(has_any)?;
+    let mut lasting = submission.command.proposal.clone();
+    lasting.payload_digest = identity.lasting_payload.or(lasting.payload_digest);
+    lasting.metadata = identity.lasting_metadata.clone().or(lasting.metadata);
     Some(join_key(submission.agent.id, &lasting))
 }
 

@@ -21,6 +21,8 @@ pub const RESEMBLED_ROUTES_MAX: usize = 16;
 const RESEMBLED_BYTES_MAX: usize = 1_024;
 /// The entries of `metadata.http.ignored` that count.
 pub const IGNORED_FIELDS_MAX: usize = 16;
+/// The member of `metadata.http` that marks a write of a resumed script which takes another path.
+pub const DIVERGED: &str = "diverged";
 /// Characters of `metadata.http.why_unmapped` that become a reason.
 const WHY_CHARS_MAX: usize = 300;
 
@@ -101,6 +103,16 @@ pub fn lasting_digest(payload: &Value, metadata: &Value) -> Option<Digest> {
         }
     }
     Some(Digest::of(canonical(&rest).as_bytes()))
+}
+
+/// The canonical metadata of a [`DIVERGED`] write without the marks that have it held, so that it
+/// stays equal to the same write without them.
+#[must_use]
+pub fn lasting_metadata(metadata: &Value) -> Option<String> {
+    let mut rest = (metadata["http"][DIVERGED] == true).then(|| metadata.clone())?;
+    let marks = [DIVERGED, "unmapped", "why_unmapped"];
+    rest["http"].as_object_mut()?.retain(|name, _| !marks.contains(&name.as_str()));
+    Some(canonical(&rest))
 }
 
 fn resources<'m>(

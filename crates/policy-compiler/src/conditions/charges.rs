@@ -21,6 +21,8 @@ use super::{amount, records};
 
 /// Other spellings of one key in one intent. The ledger reads an account for each.
 const FORMER_ACCOUNTS_MAX: usize = 4;
+/// Part of the message for a budget with `over: block` that could not be checked.
+pub(crate) const CANNOT_RUN: &str = ", and the intent cannot run until it is";
 
 /// A budget with its compiled expressions.
 pub(crate) struct CompiledBudget {
@@ -99,7 +101,7 @@ impl CompiledBudget {
             max.transpose().map(drop)
         });
         let name = &budget.name;
-        let until = if budget.blocks { ", and the intent cannot run until it is" } else { "" };
+        let until = if budget.blocks { CANNOT_RUN } else { "" };
         let error =
             error.map(|why| format!("The budget `{name}` could not be checked{until}: {why}"));
         Finding::Charges(charges.all, error)

@@ -22,6 +22,6 @@ mod variables;
 
 pub use amount::quantity_from_json;
 pub use bounds::CompiledBounds;
-pub(crate) use charges::{CompiledBudget, CompiledOrder};
+pub(crate) use charges::{CANNOT_RUN, CompiledBudget, CompiledOrder};
 pub(crate) use compiled::{Declarations, Expression, ITEM, VARIABLES};
 pub(crate) use evaluator::Evaluator;

@@ -1,7 +1,8 @@
 //! Which earlier write each write of a restarted script stands for.
 //!
 //! Pure. The n-th of some equal writes stands for the n-th earlier one that has started or still
-//! can. The others had no effect, and a client may have retried them, so they are not counted.
+//! can, or whose failure the script has got past. The others had no effect and may have been
+//! retried, so they are not counted.
 //! Invariant: a write that the run has not made before passes only once the script has *caught up*,
 //! which means that it has repeated all those writes.
 
@@ -39,6 +40,8 @@ pub(super) enum State {
 pub(crate) enum Step {
     /// It stands for this intent.
     Earlier(String),
+    /// It fails as this intent did. The script went on after that, perhaps with a substitute.
+    Failure(String),
     /// It has no key, and repeats this intent within its window.
     Repeat(String),
     /// It is submitted as any write is.
@@ -60,58 +63,73 @@ pub(crate) struct Attempt {
 /// The writes that are equal to each other.
 #[derive(Default)]
 struct Group {
-    /// Those that no write of this attempt stands for yet, each with whether it is awaited.
-    unmatched: VecDeque<(String, bool)>,
-    /// What further writes become, if the newest one had no effect or was held in this attempt.
-    rest: Option<Rest>,
+    /// Those that no write of this attempt stands for yet.
+    unmatched: VecDeque<Counted>,
+    /// Set if the newest one had no effect, so that one write may try again.
+    retry: Option<Retry>,
+    /// Those that are not counted.
+    skipped: usize,
+    /// How many of these came before a counted one. If that was no retry, the script makes one
+    /// write more than was counted, so as many further writes are held.
+    unclear: usize,
     /// The intent for each idempotency key of this attempt.
     by_key: HashMap<String, String>,
     /// The last one that a write without a key was matched with, and when.
     last_without_key: Option<(String, Instant)>,
 }
 
-enum Rest {
-    /// The script went on after this failure, so it needs the same answer to take the same path.
-    Failure(String),
-    /// One write may try again.
-    Retry,
-    /// The same, and the script has not caught up before it does. Retention removes the oldest
-    /// writes from the journal first, and this one may be all that is left.
+struct Counted {
+    id: String,
+    is_awaited: bool,
+    has_failed: bool,
+}
+
+#[derive(PartialEq, Eq)]
+enum Retry {
+    Allowed,
+    /// The script has not caught up before it does. Retention removes the oldest writes from the
+    /// journal first, and an expired hold may be all that is left.
     Awaited,
-    /// Without its marks, a repeat would not join the held write.
-    Diverged,
 }
 
 impl Attempt {
     pub(super) fn new(journal: Vec<Entry>) -> Self {
-        let (mut groups, mut awaited) = (HashMap::<_, Group>::new(), 0);
-        let (length, mut waiting) = (journal.len(), Vec::new());
-        for (at, entry) in journal.into_iter().enumerate() {
-            let group = groups.entry(entry.identity).or_default();
-            group.rest = match entry.state {
-                State::Refused if at + 1 < length => Some(Rest::Failure(entry.id.clone())),
-                _ if entry.has_diverged => None,
-                State::Expired if !entry.may_be_skipped => Some(Rest::Awaited),
-                State::Refused | State::Stopped | State::Expired => Some(Rest::Retry),
-                State::Waiting | State::Started => None,
-            };
-            let is_awaited = !entry.may_be_skipped
-                && (entry.state == State::Started
-                    || (entry.state == State::Waiting && !entry.has_diverged));
-            awaited += usize::from(is_awaited);
-            match entry.state {
-                State::Started if entry.may_be_skipped => group.rest = Some(Rest::Retry),
-                State::Started => group.unmatched.push_back((entry.id, is_awaited)),
-                State::Waiting => waiting.push((entry.identity, (entry.id, is_awaited))),
-                State::Refused | State::Stopped | State::Expired => {}
+        let (mut groups, mut waiting) = (HashMap::<_, Group>::new(), Vec::new());
+        for (is_passed, entry) in passed_failures(&journal).into_iter().zip(journal) {
+            let Entry { id, identity, state, has_diverged, may_be_skipped } = entry;
+            let group = groups.entry(identity).or_default();
+            let is_awaited = !may_be_skipped
+                && (state == State::Started || (state == State::Waiting && !has_diverged));
+            let counted = Counted { id, is_awaited, has_failed: is_passed };
+            group.retry = None;
+            match state {
+                State::Started if may_be_skipped => group.retry = Some(Retry::Allowed),
+                State::Started | State::Waiting => {
+                    group.unclear += std::mem::take(&mut group.skipped);
+                    if state == State::Started {
+                        group.unmatched.push_back(counted);
+                    } else {
+                        waiting.push((identity, counted));
+                    }
+                }
+                State::Refused if is_passed => group.unmatched.push_back(counted),
+                State::Refused | State::Stopped | State::Expired => {
+                    let is_awaited = state == State::Expired && !may_be_skipped;
+                    let retry = if is_awaited { Retry::Awaited } else { Retry::Allowed };
+                    group.retry = (!has_diverged).then_some(retry);
+                    group.skipped += 1;
+                }
             }
         }
-        // They come last, so that a write which has run is never taken for one that is still to run.
+        // They come last, so that a write which has run is never taken for one still to run.
         for (identity, write) in waiting {
             groups.entry(identity).or_default().unmatched.push_back(write);
         }
-        awaited += groups.values().filter(|it| matches!(it.rest, Some(Rest::Awaited))).count();
-        Self { groups, awaited, stopped: None }
+        let awaited = groups.values().map(|group| {
+            let counted = group.unmatched.iter().filter(|write| write.is_awaited).count();
+            counted + usize::from(group.retry == Some(Retry::Awaited))
+        });
+        Self { awaited: awaited.sum(), groups, stopped: None }
     }
 
     /// Matches a write. Without a key, it repeats an equal one for the time of `window`.
@@ -126,19 +144,21 @@ impl Attempt {
             return Step::Stopped(why.clone());
         }
         let has_caught_up = self.awaited == 0;
-        if has_caught_up && !self.groups.contains_key(&identity) {
-            return Step::New;
-        }
-        let group = self.groups.entry(identity).or_default();
+        let Some(group) = self.groups.get_mut(&identity) else {
+            return if has_caught_up { Step::New } else { Step::Diverged };
+        };
         if let Some(id) = key.and_then(|key| group.by_key.get(key)) {
             return Step::Earlier(id.clone());
         }
-        if let Some((id, is_awaited)) = group.unmatched.pop_front() {
-            self.awaited -= usize::from(is_awaited);
+        while let Some(Counted { id, is_awaited, has_failed }) = group.unmatched.pop_front() {
             match key {
+                // No later write has had an effect, so it may succeed this time.
+                _ if has_failed && has_caught_up => continue,
+                _ if has_failed => return Step::Failure(id),
                 Some(key) => drop(group.by_key.insert(key.to_owned(), id.clone())),
                 None => group.last_without_key = Some((id.clone(), now)),
             }
+            self.awaited -= usize::from(is_awaited);
             return Step::Earlier(id);
         }
         if let (None, Some((id, at))) = (key, &group.last_without_key)
@@ -146,20 +166,13 @@ impl Attempt {
         {
             return Step::Repeat(id.clone());
         }
-        match &group.rest {
-            Some(Rest::Failure(id)) if !has_caught_up => Step::Earlier(id.clone()),
-            Some(Rest::Failure(_)) => Step::New,
-            Some(rest @ (Rest::Retry | Rest::Awaited)) => {
-                self.awaited -= usize::from(matches!(rest, Rest::Awaited));
-                group.rest = None;
-                Step::New
-            }
-            None if has_caught_up => Step::New,
-            None | Some(Rest::Diverged) => {
-                group.rest = Some(Rest::Diverged);
-                Step::Diverged
-            }
+        if group.unclear > 0 {
+            group.unclear -= 1;
+            return Step::Diverged;
         }
+        let retry = group.retry.take();
+        self.awaited -= usize::from(retry == Some(Retry::Awaited));
+        if has_caught_up || retry.is_some() { Step::New } else { Step::Diverged }
     }
 
     /// Lets the next equal write stand for an intent that has not given this one an answer.
@@ -167,9 +180,9 @@ impl Attempt {
         let group = self.groups.entry(identity).or_default();
         group.by_key.retain(|_, matched| matched != id);
         group.last_without_key.take_if(|(matched, _)| matched == id);
-        let is_failure = matches!(&group.rest, Some(Rest::Failure(failed)) if failed == id);
-        if !is_failure && group.unmatched.iter().all(|(other, _)| other != id) {
-            group.unmatched.push_front((id.to_owned(), false));
+        if group.unmatched.iter().all(|other| other.id != id) {
+            let id = id.to_owned();
+            group.unmatched.push_front(Counted { id, is_awaited: false, has_failed: false });
         }
     }
 
@@ -183,6 +196,17 @@ impl Attempt {
     pub(crate) fn stop(&mut self, why: &str) {
         self.stopped.get_or_insert_with(|| why.to_owned());
     }
+}
+
+/// For each write, whether it failed and the script went on to another one, perhaps after retries
+/// that failed too.
+fn passed_failures(journal: &[Entry]) -> Vec<bool> {
+    let mut passed = vec![false; journal.len()];
+    for (at, pair) in journal.windows(2).enumerate().rev() {
+        let went_on = pair[0].identity != pair[1].identity || passed[at + 1];
+        passed[at] = pair[0].state == State::Refused && went_on;
+    }
+    passed
 }
 
 #[cfg(test)]
@@ -215,14 +239,18 @@ mod tests {
     #[test]
     #[rustfmt::skip]
     fn a_write_stands_for_the_earlier_one_in_its_position() {
-        let cases: [(&[_], _, _); 10] = [
+        let cases: [(&[_], _, _); 14] = [
             (&[("a", Started), ("a", Started), ("b", Waiting)], "a1 a2 b3 a4", "0 1 2 New"),
             (&[("a", Started), ("a", Started)], "a1 a1 a2",    "0 0 1"),
             (&[("a", Started), ("b", Started)], "b1 a2 c3",    "1 0 New"),
             (&[("a", Started), ("b", Waiting)], "c1 a2 a3 b4", "Diverged 0 Diverged 1"),
             (&[("a", Waiting), ("a", Started)], "a1 a2",       "1 0"),
             (&[("a", Started)],                 "a a",         "0 Repeat(0)"),
-            (&[("a", Refused), ("b", Waiting)], "a1 b2 a3",    "0 1 New"),
+            (&[("a", Refused), ("b", Waiting)], "a1 b2 a3",    "Failure(0) 1 New"),
+            (&[("a", Refused), ("a", Started)], "a1 a2 a3",    "1 Diverged New"),
+            (&[("a", Refused), ("b", Started), ("a", Started)], "a1 b2 a1", "Failure(0) 1 2"),
+            (&[("a", Stopped), ("b", Started), ("a", Started)], "a1 b2 a3", "2 1 Diverged"),
+            (&[("a", Refused), ("a", Refused), ("b", Started)], "a a b", "Failure(0) Failure(1) 2"),
             (&[("a", Started), ("b", Refused)], "a1 b2",       "0 New"),
             (&[("a", Started), ("b", Stopped)], "a1 c2",       "0 New"),
             (&[("b", Expired)],                 "a1 b2 c3",    "Diverged New New"),

@@ -2,7 +2,7 @@
 
 use calls::{Gate, Phase, Sent};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use payloads::http::lasting_digest;
+use payloads::http::{DIVERGED, lasting_digest, lasting_metadata};
 use payloads::json::canonical;
 use serde_json::Value;
 use types::Digest;
@@ -12,19 +12,11 @@ use super::cannot_resume;
 use crate::answer::Refusal;
 use crate::limits::{JOURNAL_READS_MAX, RESUME_DAYS, RUN_INTENTS_MAX};
 
-/// The member of `metadata.http` that marks a write which was held for taking another path.
-pub(crate) const DIVERGED: &str = "diverged";
-
-/// Equal for the writes that the ledger takes for one request when it joins them, apart from the
-/// marks by which the proxy has one held.
+/// Equal for the writes that the ledger takes for one request when it joins them.
 pub(crate) fn identity(resource: &str, action: &str, metadata: &Value, payload: &Value) -> Digest {
-    let mut place = metadata["http"].clone();
-    if let Some(members) = place.as_object_mut() {
-        members.retain(|name, _| ![DIVERGED, "unmapped", "why_unmapped"].contains(&name.as_str()));
-    }
     let content = lasting_digest(payload, metadata)
         .unwrap_or_else(|| Digest::of(canonical(payload).as_bytes()));
-    let place = canonical(&place);
+    let place = lasting_metadata(metadata).unwrap_or_else(|| canonical(metadata));
     Digest::of_parts(&[resource.as_bytes(), action.as_bytes(), place.as_bytes(), &content.0])
 }
 

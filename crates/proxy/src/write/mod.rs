@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use calls::json::raw;
 use calls::{Claim, Intent, Order, Outcome, Phase, Submission};
+use payloads::http::DIVERGED;
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::sync::{oneshot, watch};
@@ -70,6 +71,9 @@ impl Call {
                 () = self.reply.closed() => return Err(Refusal::busy()),
                 () = sleep(TURN_WAIT) => return Err(Refusal::busy()),
             };
+            if let Some(run) = &self.caller.run {
+                self.caller.agent.attempts.check_is_newest(run, self.caller.attempt.as_deref())?;
+            }
             let write = &self.write;
             let submission = Submission {
                 tool: &write.resource,
@@ -202,6 +206,9 @@ impl Call {
                  If you mean to write again, wait until then or send a new value in the header {}.",
                 intent.id, intent.rules, self.upstream.service.idempotency_header
             );
+        } else if self.write.metadata["http"][DIVERGED] == true {
+            message += " If a field changes at each start, add it to the route's `ignore`. If the \
+                        script skips what it has written, start it with `--run`.";
         } else if let Some(why) = self.write.metadata["http"]["why_unmapped"].as_str() {
             let is_told = message.contains(why);
             message.extend((!is_told).then(|| format!(" The request has no route: {why}.")));

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use calls::{Effect, Intent, Phase};
+use payloads::http::{DIVERGED, is_unmapped};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -10,10 +11,10 @@ use tokio::time::Instant;
 use super::{Call, Next};
 use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
 use crate::limits::SUBMITS_MAX;
-use crate::resume::{DIVERGED, Step, cannot_resume, identity};
+use crate::resume::{Step, cannot_resume, identity};
 
-const WHY_DIVERGED: &str = "the resumed script makes a new write before it has repeated all its \
-                            earlier ones, so this may be one of them with other values";
+const WHY_DIVERGED: &str = "the resumed script takes another path than before, so this may be one \
+                            of its earlier writes, perhaps with other values";
 
 /// What an earlier intent gives the write that stands for it.
 enum Earlier {
@@ -38,9 +39,18 @@ impl Call {
             Step::Earlier(id) => id,
             Step::New => return self.ask(held_until).await,
             Step::Diverged => {
-                self.write.leave_to_people(WHY_DIVERGED);
-                self.write.metadata["http"][DIVERGED] = true.into();
+                if !is_unmapped(Some(&self.write.metadata)) {
+                    self.write.leave_to_people(WHY_DIVERGED);
+                    self.write.metadata["http"][DIVERGED] = true.into();
+                }
                 return self.ask(held_until).await;
+            }
+            Step::Failure(id) => {
+                return self.fail_again(&id).await.unwrap_or_else(|_| {
+                    let why = format!("its failed write {id} cannot be read; resume it again");
+                    attempt.lock().stop(&why);
+                    Err(cannot_resume(&why))
+                });
             }
             Step::Repeat(id) if self.had_no_effect(&id).await? => {
                 attempt.lock().forget(identity, &id);
@@ -94,6 +104,16 @@ impl Call {
         Ok(Earlier::Stops(format!("its write {id} has not ended yet")))
     }
 
+    /// The outer error is that of the gate.
+    async fn fail_again(&self, id: &str) -> Result<Result<Next, Refusal>, Refusal> {
+        let intent = self.read(id).await?.ok_or_else(|| cannot_resume("a write was erased"))?;
+        if let Earlier::Next(next) = self.stored_answer(&intent).await? {
+            return Ok(Ok(next));
+        }
+        let message = format!("{id} had failed, and the script went on, so it is not sent again.");
+        Ok(Err(Refusal::new("not_sent", message).about(id)))
+    }
+
     async fn stored_answer(&self, intent: &Intent) -> Result<Earlier, Refusal> {
         let (gate, service) = (&self.caller.agent.gate, &self.upstream.service);
         let expected = if intent.phase == Phase::Failed { Effect::Nothing } else { Effect::Done };
@@ -107,7 +127,11 @@ impl Call {
             _ if intent.changed_nothing => return Ok(Earlier::Nothing),
             _ if gate.is_run_by_gate(intent).await? => self.run_by_gate(intent).await?,
             _ => {
-                let why = format!("the answer to its write {} was not stored", intent.id);
+                let why = format!(
+                    "the answer to its write {} was not stored. Make the script skip the writes up \
+                     to this one, and start it with `--run` in place of `--resume`",
+                    intent.id
+                );
                 return Ok(Earlier::Stops(why));
             }
         };

@@ -55,7 +55,7 @@ enum ProxyCommand {
 
 #[derive(Debug, Args)]
 struct RunArgs {
-    /// Entry under `clients` that the program acts as, e.g. billing-bot. The default is the only one
+    /// Entry under `clients` that the program acts as, e.g. billing-bot, if there are several
     #[arg(long, value_name = "NAME")]
     client: Option<String>,
     /// Run that its writes belong to, e.g. import-7. The default is a new run

@@ -36,7 +36,7 @@ pub(super) async fn run(
     options: &[String],
     command: &[OsString],
 ) -> Result<i32, Failure> {
-    run.notices().await.map_err(Failure::refused)?;
+    run.start().await.map_err(Failure::refused)?;
     let mut signals = StopSignals::new()?;
     let spawned = Command::new(&command[0]).args(&command[1..]).envs(variables).spawn();
     let mut child = spawned.map_err(|error| {

@@ -91,6 +91,10 @@ pub(crate) enum StandingCommand {
         /// Id of the standing approval, e.g. stap_2c2846cac3071a90
         #[arg(value_name = "ID", value_parser = id::<StandingId>)]
         id: String,
+        /// For the rest of a run: approve its example intent too, which has this digest, e.g.
+        /// 5041bf1f…
+        #[arg(long, value_name = "DIGEST")]
+        digest: Option<String>,
     },
     /// Revoke a standing approval, so that matching intents are held for review again.
     #[command(after_help = "Example: qgate standing revoke stap_2c2846cac3071a90")]
@@ -203,7 +207,8 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
             };
             Request::post(&["v1", ROUTE], &body.released_form())
         }
-        StandingCommand::Approve { id } => {
+        StandingCommand::Approve { id, digest } => {
+            seen_digest = digest;
             Request::post(&["v1", ROUTE, &id, "approve"], &api::Empty {})
         }
         StandingCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),
@@ -218,7 +223,8 @@ pub(crate) async fn standing(global: &Global, command: StandingCommand) -> Outco
     }
     if grant.state == api::GrantState::Pending {
         let (id, given, needed) = (grant.id, grant.approved_by.len(), grant.required_approvals);
-        let next = format!("qgate standing approve {id}");
+        let digest = if grant.run.is_some() { " --digest DIGEST" } else { "" };
+        let next = format!("qgate standing approve {id}{digest}");
         note(&format!("with {given} of {needed} approvals it covers nothing yet: {next}"));
     }
     Ok(Exit::Done)
@@ -229,9 +235,14 @@ async fn approve_sample(client: &Client, id: &str, digest: Option<String>) -> Re
     if client.intent(id).await?.text("phase") != Some("held") {
         return Ok(());
     }
+    let show = format!("qgate intent show {id}");
+    if digest.is_none() {
+        note(&format!("the run has stopped at {id}, which needs a decision too: {show}"));
+        return Ok(());
+    }
     client.approve(id, &Decision { digest, ..Decision::default() }).await.map_err(|error| {
-        Failure::refused(format!("the rest of the run is approved, but {id} is not: {error}"))
-            .next(format!("qgate intent show {id}"))
+        let why = format!("your vote counts for the rest of the run, but not for {id}: {error}");
+        Failure::refused(why).next(show)
     })?;
     Ok(())
 }

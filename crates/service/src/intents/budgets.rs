@@ -3,6 +3,7 @@
 //! Invariant: amounts are exact decimal strings, since a JSON number may be rounded by its reader.
 
 use ledger::{BudgetPage, BudgetState, Fault, query};
+use policy::budgets::Measure;
 use types::{Digest, Role};
 
 use crate::access::permission::Permission;
@@ -41,6 +42,10 @@ pub(crate) fn budget_view(state: &BudgetState) -> api::Budget {
         asked: state.asked.map(|asked| asked.to_string()),
         max: state.max.map(|max| max.to_string()),
         unit: state.budget.unit().map(Into::into),
+        sum: match &state.budget.measure {
+            Measure::Sum(sum) => Some(sum.clone()),
+            Measure::Count | Measure::Distinct(_) => None,
+        },
         window: state.budget.window.to_string(),
         exceeded: state.is_exceeded,
         room_at: state.room_at.map(iso),

@@ -128,6 +128,7 @@ impl KeySettings {
             stated_metadata,
             place: None,
             lasting_payload: None,
+            lasting_metadata: None,
         };
         let digest = digest(self.scope, self.route, sent);
         let with_context = CONTEXT.value_in(&body.value).map(|_| plain_digest(body).0);

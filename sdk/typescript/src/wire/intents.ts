@@ -36,6 +36,7 @@ interface components {
             max: string | null;
             outcome: string;
             room_at: string | null;
+            sum?: string | null;
             unit: string | null;
             used: string;
             window: string;

@@ -146,10 +146,12 @@ async fn a_covered_intent_is_held_again_if_it_needs_more_approvers_by_its_claim(
 async fn an_unfit_sample_or_a_missing_limit_is_refused() {
     let order = "{require_earlier: {resource: check, same: record.id, within: 1h, outcome: hold}}";
     let unknown = "{require_approval_when: record.missing}";
+    let other_sum = json!({ "sum": "count", "max": 9 });
     let cases = [
         // rule, run, changes, whether the page offers it, what the refusal says
         (DAILY,   RUN,  json!({ "max_records": null }),  true,  "required for the rest of a run"),
         (DAILY,   RUN,  json!({ "total": null }),        true,  "the budget `daily`"),
+        (DAILY,   RUN,  json!({ "total": other_sum }),   true,  "the total of `record.amount`"),
         (DAILY,   RUN,  json!({ "rest_of_run": false }), true,  "it exceeds a budget"),
         (DAILY,   None, json!({}),                       false, "it belongs to no run"),
         (order,   RUN,  json!({}),                       false, "it breaks an order rule"),

@@ -47,6 +47,7 @@ pub(crate) fn golden_log() -> Node {
         place: Some(Digest([4; 32])),
         numbered_keys: vec![Digest([7; 32])],
         lasting_payload: None,
+        lasting_metadata: None,
     };
     let submit = Submit { identity: Some(Box::new(identity)), ..node.submission(&call(2, true)) };
     let mut envelope = node.envelope(Some(agent), Command::Submit(Box::new(submit)));
