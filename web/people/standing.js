@@ -79,7 +79,8 @@ async function create({ like, digest, resource, agent }, sample) {
 export function runLimits(sample) {
     const exceededSum = sample.budgets?.find(({ exceeded, sum }) => exceeded && sum && sum !== "count")?.sum;
     const isMoney = exceededSum !== undefined;
-    const unit = sample.view?.amount?.currency ?? "as sent";
+    // Only the declared amount is known to be in major units.
+    const unit = (exceededSum ?? "amount") === "amount" && sample.view?.amount?.currency || "as sent";
     const sum = el("input", {
         id: "sum", name: "sum", type: "text", spellcheck: "false", placeholder: "record.amount",
         value: exceededSum ?? proposeBounds(sample).find((one) => one.sum)?.sum,

@@ -51,7 +51,7 @@ pub(crate) struct ServiceEntry {
     credentials: Option<BTreeMap<String, String>>,
     forward_headers: Option<Vec<String>>,
     idempotency_header: Option<String>,
-    formats: Option<Vec<Format>>,
+    formats: Option<Vec<ListedFormat>>,
     strip_prefixes: Option<Vec<String>>,
     wait: Option<String>,
     repeat_window: Option<String>,
@@ -62,6 +62,17 @@ pub(crate) struct ServiceEntry {
     unknown_when: Option<AnswerFields>,
     graphql_failed_when: Option<AnswerFields>,
     routes: Vec<Route>,
+}
+
+/// An item of `formats`. Only a route can ask for the other formats.
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum ListedFormat {
+    None,
+    Json,
+    Form,
+    Text,
+    Binary,
 }
 
 /// A checked service. The names of its headers are in lower case.
@@ -122,6 +133,8 @@ impl Service {
         let forward_headers = own.forward_headers.or(base.forward_headers).unwrap_or_default();
         let key_header = own.idempotency_header.or(base.idempotency_header);
         let window = own.repeat_window.or(base.repeat_window);
+        let formats = own.formats.or(base.formats);
+        let formats = formats.unwrap_or(vec![ListedFormat::Json, ListedFormat::Form]);
         let service = Self {
             name: name.to_owned(),
             origin,
@@ -134,7 +147,7 @@ impl Service {
                 .collect(),
             forward_headers: forward_headers.iter().map(|name| name.to_lowercase()).collect(),
             idempotency_header: key_header.as_deref().unwrap_or("Idempotency-Key").to_lowercase(),
-            formats: own.formats.or(base.formats).unwrap_or(vec![Format::Json, Format::Form]),
+            formats: formats.into_iter().map(Format::from).collect(),
             strip_prefixes: own.strip_prefixes.or(base.strip_prefixes).unwrap_or_default(),
             wait: duration("wait", own.wait.or(base.wait), 10, 0..=3_600)?,
             repeat_window: duration("repeat_window", window, 600, 1..=REPEAT_WINDOW_MAX.as_secs())?,
@@ -207,12 +220,21 @@ impl Service {
         if self.failed_without_effect.iter().flatten().any(|status| !(300..600).contains(status)) {
             return Err("failed_without_effect: expected statuses from 300 to 599".into());
         }
-        if self.formats.iter().any(|format| matches!(format, Format::Multipart | Format::Git)) {
-            return Err("formats: set `multipart: true` or `git: true` in a route instead".into());
-        }
         let mut routes = self.routes.iter().enumerate();
         routes
             .try_for_each(|(at, route)| route.check().map_err(|why| format!("routes[{at}]: {why}")))
+    }
+}
+
+impl From<ListedFormat> for Format {
+    fn from(listed: ListedFormat) -> Self {
+        match listed {
+            ListedFormat::None => Self::None,
+            ListedFormat::Json => Self::Json,
+            ListedFormat::Form => Self::Form,
+            ListedFormat::Text => Self::Text,
+            ListedFormat::Binary => Self::Binary,
+        }
     }
 }
 

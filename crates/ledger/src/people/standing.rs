@@ -163,7 +163,7 @@ fn check_limits(now: LogTime, new: &NewStanding) -> Result<(), PeopleRefusal> {
     PeopleRefusal::unless(has_room, "total", "expected a `max` above 0")
 }
 
-/// A limit on records, or on another sum, does not say by how much a budget of money may be exceeded.
+/// A limit on records or on another sum does not say by how much a budget may be exceeded.
 fn check_excess_is_limited(
     ledger: &impl Read,
     namespace: NamespaceId,

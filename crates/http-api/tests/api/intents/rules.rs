@@ -112,6 +112,7 @@ async fn a_reviewer_sees_the_lookups_and_the_budgets() {
     let expected = json!({
         "gate": "refunds", "budget": "customer", "key": budget["key"], "used": "99.9",
         "asked": "60.25", "max": "150", "unit": "USD", "window": budget["window"], "exceeded": true,
+        "sum": "payload.amount",
         "room_at": budget["room_at"], "outcome": "hold", "file": "refunds.yaml", "line": 12,
     });
     assert_eq!((&seen["phase"], budget), (&json!("held"), &expected));
