@@ -22,7 +22,7 @@ pub struct Hints {
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub via: Map<String, Value>,
     /// The other fields that the writes sent to a target that may replace a record as a whole.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty", with = "as_keys")]
     pub resent: Vec<String>,
     /// The [fingerprints](Self::fingerprint) of the fields that such a target had after the writes
     /// although they did not send them, if that was measured.
@@ -33,7 +33,7 @@ pub struct Hints {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reactions: Option<BTreeMap<String, Option<Reaction>>>,
     /// The fields that somebody else has written through the gate since, whatever they hold now.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    #[serde(skip_serializing_if = "BTreeSet::is_empty", with = "as_keys")]
     pub superseded: BTreeSet<String>,
     /// The fields that the target filled in, and none of the writes set.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -110,6 +110,26 @@ impl Remainder {
                  this undo afterwards"
             }
         }
+    }
+}
+
+/// Writes names as the keys of an object. Rules would take the items of a list for the records.
+mod as_keys {
+    use std::collections::BTreeMap;
+
+    use serde::{Deserialize as _, Deserializer, Serializer};
+
+    pub(super) fn serialize<'n, S: Serializer>(
+        names: impl IntoIterator<Item = &'n String>,
+        serializer: S,
+    ) -> Result<S::Ok, S::Error> {
+        serializer.collect_map(names.into_iter().map(|name| (name, true)))
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>, T: FromIterator<String>>(
+        deserializer: D,
+    ) -> Result<T, D::Error> {
+        Ok(BTreeMap::<String, bool>::deserialize(deserializer)?.into_keys().collect())
     }
 }
 

@@ -70,7 +70,7 @@ fn leaving(remainder: &str, mut record: Value) -> Option<Value> {
 }
 
 fn superseded(mut record: Value) -> Option<Value> {
-    record["before"][Hints::MEMBER] = json!({ "superseded": ["a"] });
+    record["before"][Hints::MEMBER] = json!({ "superseded": { "a": true } });
     Some(record)
 }
 

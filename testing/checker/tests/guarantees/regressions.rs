@@ -35,6 +35,20 @@ fn rules_on_content_ignore_the_values_that_a_write_replaces() {
 }
 
 #[test]
+fn a_rollback_is_blocked_although_a_later_write_has_set_the_same_value() {
+    let with_amount = |amount| Fields { amount: Some(Amount::Number(amount)), ..Fields::PLAIN };
+    let write = |name| {
+        let submitted = submit(name, Resource::Mandate, with_amount(20));
+        [submitted, Preview(name), Claim(name), Report(name, Attempt::Succeeded)]
+    };
+    let mut steps = vec![ChangeBank { account: 0, change: BankChange::Mandate(with_amount(900)) }];
+    steps.extend(write(1).into_iter().chain(write(2)));
+    steps.push(RollBack { original: 1, rollback: 3 });
+    let found = phases(&[Rule::BlockWhen(Condition::AmountRises)], &steps);
+    assert_eq!(found, [Phase::Succeeded, Phase::Succeeded, Phase::Blocked]);
+}
+
+#[test]
 fn an_undo_overrules_holds_but_not_blocks_stricter_approvers_or_a_stop() {
     let put = |rule| Step::EditPolicy { gate: 0, edit: Edit::Put(rule) };
     let stop = Step::End(2, Ending::Withdraw { agent: STARTER_AS_AGENT });

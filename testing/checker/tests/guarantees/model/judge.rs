@@ -259,7 +259,9 @@ impl Model {
             Condition::PayeeIs(payee) => Some(account?.payee == payee),
             Condition::AmountRises => {
                 let before = intent.row.or(request.undoes())?.amount?;
-                Some(request.fields.amount?.value() > before.value())
+                let rises = request.fields.amount?.value() > before.value();
+                // The target has no amount for a second record.
+                (rises || request.second.is_none()).then_some(rises)
             }
         }
     }
