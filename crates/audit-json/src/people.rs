@@ -69,6 +69,13 @@ pub(crate) enum PeopleMetadata<'a> {
     Escalated {
         groups: &'a [String],
     },
+    ApproversNamed {
+        required: u32,
+        approvers: Vec<String>,
+        groups: &'a [String],
+        fallback: bool,
+        escalates_at: Option<String>,
+    },
     SignedIn {
         key_id: String,
         expires_at: Option<String>,
@@ -174,6 +181,13 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
             },
             LeafPeople::SlackUsed => Self::SlackUsed {},
             LeafPeople::Escalated(groups) => Self::Escalated { groups },
+            LeafPeople::ApproversNamed(named) => Self::ApproversNamed {
+                required: named.count,
+                approvers: named.approvers.people.iter().map(ToString::to_string).collect(),
+                groups: &named.approvers.groups,
+                fallback: named.approvers.is_fallback,
+                escalates_at: named.escalates_at.map(iso),
+            },
             LeafPeople::SignedIn { key, expires_at, role, groups } => Self::SignedIn {
                 key_id: key.to_string(),
                 expires_at: expires_at.map(iso),

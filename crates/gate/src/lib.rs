@@ -88,6 +88,7 @@ pub use people::count::may_approve;
 pub use people::directory::{Directory, Membership};
 pub use people::grants::{GrantRequest, StandingTerms};
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
+pub use people::nominees::Candidates;
 pub use people::nonces::Nonce;
 pub use people::queue::{Held, Queue, Queues, Similar};
 pub use people::refused_actions::{Credentials, RefusedRequest, RequestSubject};

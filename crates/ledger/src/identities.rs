@@ -21,6 +21,10 @@ pub struct Identities {
     /// The intent was submitted by this person, or by who created the key in use.
     #[n(1)]
     pub asked: bool,
+    /// The person owns the agent of an intent that policy lets its owner confirm, and uses no key
+    /// that the agent may hold; from feature level 17 on.
+    #[cbor(n(2), skip_if = "types::codec::is_false")]
+    pub may_confirm: bool,
 }
 
 /// The approval of one person.
@@ -81,6 +85,12 @@ impl Vote {
     #[must_use]
     pub fn counts_as(&self) -> AgentId {
         self.delegated.as_ref().map_or(self.agent, |delegated| delegated.agent)
+    }
+
+    /// Whether it is the confirmation of the agent's owner, and not a reviewer's approval.
+    #[must_use]
+    pub fn is_confirmation(&self) -> bool {
+        self.origin.is_some_and(|origin| origin.is_confirmation)
     }
 
     /// The name that the vote is shown under: the voter's, or that of the link.

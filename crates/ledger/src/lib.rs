@@ -120,6 +120,7 @@ pub use people::commands::{
 pub use people::events::{LeafPeople, PeopleEvent};
 pub use people::kind::KindOf;
 pub use people::many::NO_KEY;
+pub use people::named::LeafApprovers;
 pub use people::refusals::{HiddenBy, PeopleRefusal};
 pub use people::roster::{Ballot, Roster, Tally};
 pub use people::rows::{
@@ -181,6 +182,7 @@ pub use trial::rehearsal::Rehearsal;
 pub use types::levels::{
     CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
 };
+pub use undo::approvals::UndoScopes;
 pub use undo::forms::{AdvanceUndo, StartUndo, UndoAction, UndoEvent, UndoRow, UndoTarget};
 pub use undo::marks::{LeafUndo, UndoPart};
 pub use write_hash::WriteHash;

@@ -13,6 +13,8 @@ pub(crate) enum RuleExpressions {
     Condition(Expression),
     Budget(Box<CompiledBudget>),
     Order(CompiledOrder),
+    /// One for each `from` of a `require_approvals`.
+    Approvers(Vec<Expression>),
 }
 
 impl RuleExpressions {
@@ -24,6 +26,9 @@ impl RuleExpressions {
                 Self::Budget(Box::new(CompiledBudget::new(rule, scope, declared)))
             }
             RuleKind::Order(rule) => Self::Order(CompiledOrder::new(rule, &rule.same, declared)),
+            RuleKind::RequireApprovals(rule) if !rule.from.is_empty() => {
+                Self::Approvers(rule.from.iter().map(|one| declared.compile(&one.source)).collect())
+            }
             _ => return None,
         })
     }
@@ -33,6 +38,7 @@ impl RuleExpressions {
             Self::Condition(expression) => vec![expression],
             Self::Budget(budget) => budget.expressions().collect(),
             Self::Order(order) => order.expressions().collect(),
+            Self::Approvers(all) => all.iter().collect(),
         }
     }
 
@@ -45,6 +51,9 @@ impl RuleExpressions {
             (Self::Condition(expression), _) => evaluator.condition(expression),
             (Self::Budget(compiled), RuleKind::Budget(rule)) => compiled.facts(rule, evaluator),
             (Self::Order(compiled), RuleKind::Order(rule)) => compiled.facts(rule, evaluator),
+            (Self::Approvers(all), RuleKind::RequireApprovals(rule)) => {
+                evaluator.nominations(&rule.from, all)
+            }
             _ => unreachable!("expressions are compiled from their own rule"),
         }
     }

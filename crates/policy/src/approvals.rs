@@ -8,7 +8,9 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::codec::is_false;
+use types::{AgentId, Digest};
 
+use crate::approvers::NamedApprovers;
 use crate::visibility::Restriction;
 
 /// Whose approval allows a held intent.
@@ -29,12 +31,19 @@ pub struct ApprovalRule {
     /// Who can see the intent, and so approve it; from feature level 16 on.
     #[cbor(n(4), skip_if = "Vec::is_empty")]
     pub restrictions: Vec<Restriction>,
+    /// If approvers come from data, a digest of what the rules and the data ask for, before names
+    /// became people; from feature level 17 on.
+    #[n(5)]
+    pub asked: Option<Digest>,
+    /// Whether policy lets the agent's owner confirm the intent alone; from feature level 17 on.
+    #[cbor(n(6), skip_if = "is_false")]
+    pub owner_may_confirm: bool,
 }
 
 /// Approvers required from one group.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct GroupNeed {
-    /// The group's name.
+    /// The group's name. If approvers are `named`, it only describes them.
     #[n(0)]
     pub group: String,
     /// Distinct approvers out of it.
@@ -43,6 +52,28 @@ pub struct GroupNeed {
     /// Who may stand in for them after a while.
     #[n(2)]
     pub escalation: Option<Escalation>,
+    /// The approvers that data has named; from feature level 17 on.
+    #[n(3)]
+    pub named: Option<NamedApprovers>,
+}
+
+impl GroupNeed {
+    /// The groups whose members count before any escalation.
+    #[must_use]
+    pub fn groups(&self) -> &[String] {
+        self.named.as_ref().map_or(core::slice::from_ref(&self.group), |named| &named.groups)
+    }
+
+    /// The principals who count whatever their groups.
+    #[must_use]
+    pub fn people(&self) -> &[AgentId] {
+        self.named.as_ref().map_or(&[], |named| &named.people)
+    }
+
+    /// Equal for needs that ask the same people.
+    pub(crate) fn key(&self) -> (&str, Option<&NamedApprovers>) {
+        (&self.group, self.named.as_ref())
+    }
 }
 
 /// Widens who may approve; it never lowers how many must.
@@ -65,13 +96,15 @@ impl Default for ApprovalRule {
             excludes_revisers: false,
             requires_digest: false,
             restrictions: Vec::new(),
+            asked: None,
+            owner_may_confirm: false,
         }
     }
 }
 
 impl ApprovalRule {
     /// Whether it asks for less than another rule in any respect: fewer people in all or from a
-    /// group, a new or earlier escalation, or no exclusion of revisers.
+    /// group, a new or earlier escalation, no exclusion of revisers, or only a confirmation.
     #[must_use]
     pub fn asks_less_than(&self, other: &Self) -> bool {
         let is_kept = |old: &GroupNeed| {
@@ -80,13 +113,14 @@ impl ApprovalRule {
                 old.is_some_and(|old| old.to == new.to && old.after_ms <= new.after_ms)
             };
             self.all_of.iter().any(|new| {
-                new.group == old.group
+                new.key() == old.key()
                     && new.count >= old.count
                     && new.escalation.as_ref().is_none_or(escalates_no_sooner)
             })
         };
         self.count < other.count
             || (other.excludes_revisers && !self.excludes_revisers)
+            || (self.owner_may_confirm && !other.owner_may_confirm)
             || !other.all_of.iter().all(is_kept)
     }
 
@@ -94,7 +128,7 @@ impl ApprovalRule {
     /// its escalation only if both rules escalate it to the same group, and then at the later time.
     pub fn add(&mut self, count: u32, all_of: &[GroupNeed]) {
         for need in all_of {
-            match self.all_of.binary_search_by(|known| known.group.cmp(&need.group)) {
+            match self.all_of.binary_search_by(|known| known.key().cmp(&need.key())) {
                 Err(at) => self.all_of.insert(at, need.clone()),
                 Ok(at) => {
                     let known = &mut self.all_of[at];

@@ -13,6 +13,8 @@ use types::{LookupOptions, LookupSource};
 pub const REQUIRE_APPROVAL_WHEN: &str = "require_approval_when";
 /// The key of the rule that blocks when its condition is true.
 pub const BLOCK_WHEN: &str = "block_when";
+/// The key with which a `require_approval_when` lets the agent's owner confirm.
+pub const OWNER_MAY_CONFIRM: &str = "owner_may_confirm";
 /// The key of a gate's own condition.
 pub const WHEN: &str = "when";
 
@@ -25,6 +27,9 @@ pub struct Condition {
     /// Whether it blocks the intent instead of holding it.
     #[n(1)]
     pub blocks: bool,
+    /// Whether the agent's owner may confirm what it holds; from feature level 17 on.
+    #[cbor(n(2), skip_if = "types::codec::is_false")]
+    pub owner_may_confirm: bool,
 }
 
 impl Condition {

@@ -11,6 +11,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{Digest, Hit, LogTime, LookupAnswer, LookupRequest, Risk, StandingId};
 
+use crate::approvers::Nomination;
 use crate::bindings::{Binding, PinnedRecord};
 use crate::budgets::{Charge, Mark, Quantity};
 use crate::resources::{DeclarationFault, FaultKind};
@@ -177,6 +178,21 @@ pub struct Shape {
     /// Digest of its SQL verbs and tables, mutations, programs and HTTP methods, if it has any.
     #[n(2)]
     pub operations: Option<Digest>,
+    /// Digest of its operations with their hosts, paths and other targets, if it has a command line
+    /// or calls a file tool; from feature level 17 on. In a kind, it replaces `operations`.
+    #[n(3)]
+    pub targets: Option<Digest>,
+    /// One of those targets is not written out; from feature level 17 on.
+    #[cbor(n(4), skip_if = "types::codec::is_false")]
+    pub hides_target: bool,
+}
+
+impl Shape {
+    /// Whether a standing approval can be given for payloads of this shape.
+    #[must_use]
+    pub fn is_coverable(&self) -> bool {
+        self.is_counted && !self.hides_target
+    }
 }
 
 /// What is wrong with an intent's typed profile.
@@ -240,6 +256,11 @@ impl Facts {
     #[must_use]
     pub fn pins(&self) -> &[PinnedRecord] {
         self.evidence.as_ref().map_or(&[], |evidence| &evidence.pins)
+    }
+
+    /// The values with which data names approvers.
+    pub fn nominations(&self) -> impl Iterator<Item = &Nomination> {
+        self.findings.iter().flat_map(|scope| &scope.findings).flat_map(Finding::nominations)
     }
 
     /// The look-ups that must be read before these facts are complete.
@@ -369,6 +390,17 @@ pub enum Finding {
     /// The accounts of a budget or an order rule, and why some record has none.
     #[n(6)]
     Charges(#[n(0)] Vec<Charge>, #[n(1)] Option<String>),
+    /// The approvers that data names; from feature level 17 on.
+    #[n(7)]
+    Nominations(#[n(0)] Vec<Nomination>),
+}
+
+impl Finding {
+    /// The approvers that data names, if this is the finding of a `require_approvals` with `from`.
+    #[must_use]
+    pub fn nominations(&self) -> &[Nomination] {
+        if let Self::Nominations(all) = self { all } else { &[] }
+    }
 }
 
 /// An objection and where it applies.

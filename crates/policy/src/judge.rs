@@ -4,6 +4,7 @@
 //! Invariant: a rule that errs never allows; facts that do not fit the set hold; of all results
 //! the most severe wins, block over duplicate over hold over allow.
 
+mod approvals;
 mod built_in;
 
 use alloc::format;
@@ -15,6 +16,7 @@ use types::{
     SourceLocation,
 };
 
+use self::approvals::Approvals;
 use crate::approvals::ApprovalRule;
 use crate::declared::WHEN;
 use crate::facts::{Applies, Facts, Finding, ScopeFacts, ScopeRef};
@@ -178,7 +180,7 @@ pub(crate) struct Evaluation<'a, W> {
     windows: Vec<WindowToOpen>,
     /// With document and line of the rule, for the order.
     duplicates: Vec<(u32, u32, DuplicateOf)>,
-    approvals: ApprovalRule,
+    approvals: Approvals,
     expires_after_ms: Option<u64>,
     counted_in: Vec<Digest>,
     pub(crate) rate_limit_ends_at: Option<LogTime>,
@@ -215,7 +217,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             unchecked: Vec::new(),
             windows: Vec::new(),
             duplicates: Vec::new(),
-            approvals: ApprovalRule::default(),
+            approvals: Approvals::default(),
             expires_after_ms: None,
             counted_in: Vec::new(),
             rate_limit_ends_at: None,
@@ -228,7 +230,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         }
         if let Some(restriction) = self.set.gate(scope.scope).and_then(|gate| gate.restriction()) {
             let is_provisional = scope.applies.is_some();
-            self.approvals.restrict([Restriction { is_provisional, ..restriction }]);
+            self.approvals.rule.restrict([Restriction { is_provisional, ..restriction }]);
         }
         let list = self.set.list(scope.scope);
         let rules = list.and_then(|list| list.in_force(scope.environment));
@@ -307,9 +309,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
     ) -> Result<bool, W::Error> {
         let rule_place = RulePlace { line: rule.line, rule: Some(&rule.kind), ..of_scope };
         match &rule.kind {
-            RuleKind::RequireApprovals(needed) => self.approvals.add(needed.count, &needed.all_of),
-            RuleKind::ReviserMayApprove(may) => self.approvals.excludes_revisers |= !may,
-            RuleKind::RequireDigest(must) => self.approvals.requires_digest |= must,
+            RuleKind::RequireApprovals(needed) => self.approvals.require(needed, finding),
+            RuleKind::ReviserMayApprove(may) => self.approvals.rule.excludes_revisers |= !may,
+            RuleKind::RequireDigest(must) => self.approvals.rule.requires_digest |= must,
             RuleKind::ExpiresAfter(ExpiresAfter { after_ms }) => {
                 let shortest = self.expires_after_ms.map_or(*after_ms, |ms| ms.min(*after_ms));
                 self.expires_after_ms = Some(shortest);
@@ -354,8 +356,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
     /// Why a rule with this finding has a result.
     fn cause(&self, rule: &RuleKind, finding: &Finding) -> Cause {
         match (rule, finding) {
-            (RuleKind::Condition(_), Finding::Found(found)) => {
-                found.unknown_functions.map_or(Cause::Applies, Cause::UnknownFunctions)
+            (RuleKind::Condition(rule), Finding::Found(found)) => {
+                let plain = if rule.owner_may_confirm { Cause::Confirmable } else { Cause::Applies };
+                found.unknown_functions.map_or(plain, Cause::UnknownFunctions)
             }
             (RuleKind::Condition(_) | RuleKind::Budget(_) | RuleKind::Order(_), _) => {
                 Cause::Unevaluated
@@ -451,10 +454,10 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
             self.duplicates.into_iter().min_by_key(|(document, line, _)| (*document, *line));
         Judgement {
             outcome,
+            approvals: self.approvals.finish(outcome, &reasons),
             reasons,
             unchecked: self.unchecked,
             windows: self.windows,
-            approvals: self.approvals,
             expires_after_ms: self.expires_after_ms,
             counted_in: self.counted_in,
             rate_limit_ends_at: self.rate_limit_ends_at,

@@ -12,6 +12,7 @@ extern crate std;
 
 mod approvals;
 mod audiences;
+pub mod approvers;
 pub mod bindings;
 pub mod budgets;
 pub mod coverage;

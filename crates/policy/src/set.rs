@@ -234,7 +234,8 @@ impl Rule {
     /// The feature level from which on every node knows it.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
-        if self.message.is_some() { CONDITIONS_LEVEL } else { self.kind.feature_level() }
+        let of_message = if self.message.is_some() { CONDITIONS_LEVEL } else { 0 };
+        self.kind.feature_level().max(of_message)
     }
 
     /// Whether it is one of the rules that are judged with evidence, which came with conditions.

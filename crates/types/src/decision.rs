@@ -134,9 +134,19 @@ pub enum Cause {
     /// A condition is true of SQL that calls unknown functions. This is a digest of their names.
     #[n(3)]
     UnknownFunctions(#[n(0)] Digest),
+    /// A condition is true whose rule lets the agent's owner confirm.
+    #[n(4)]
+    Confirmable,
 }
 
 impl Reason {
+    /// Whether it does not stop the intent, or lets the agent's owner confirm it.
+    #[must_use]
+    pub fn permits_confirmation(&self) -> bool {
+        self.outcome == Outcome::Allow
+            || self.identity.is_some_and(|identity| identity.cause == Cause::Confirmable)
+    }
+
     /// Whether it only says that an expression of a rule could not be evaluated.
     #[must_use]
     pub fn is_evaluation_error(&self) -> bool {

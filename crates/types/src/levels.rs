@@ -131,3 +131,8 @@ pub const READABLE_NAMES_LEVEL: u32 = 17;
 pub const DERIVED_KEYS_LEVEL: u32 = 17;
 /// A standing approval can be bound to a run, and then exceed budgets.
 pub const RUN_APPROVALS_LEVEL: u32 = 17;
+/// Expressions have the variable `actions`, and the targets of a call belong to its kind.
+pub const ACTIONS_LEVEL: u32 = 17;
+/// Approvers can come from data, an agent's owner can confirm an intent, and an undo needs only the
+/// approvals of the gates that apply to its intents.
+pub const NAMED_APPROVERS_LEVEL: u32 = 17;

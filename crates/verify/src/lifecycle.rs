@@ -6,8 +6,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Leaf, LeafBody, LeafPeople, LeafRestore, LeafRetention, LeafRevision, LeafUndo};
-use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, Outcome, Phase};
+use ledger::{
+    Leaf, LeafApprovers, LeafBody, LeafPeople, LeafRestore, LeafRetention, LeafRevision, LeafUndo,
+};
+use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, LogTime, Outcome, Phase};
 
 use crate::fault::Fault;
 use crate::standing::StandingApprovals;
@@ -49,6 +51,8 @@ struct Lifecycle {
     approvers: BTreeMap<AgentId, Option<Digest>>,
     /// For each delegate who approved it, or is about to, the delegator.
     delegators: BTreeMap<AgentId, AgentId>,
+    /// The approvals that data requires for that digest.
+    named: Vec<LeafApprovers>,
     /// Policy alone allows it.
     is_free: bool,
     is_released: bool,
@@ -83,7 +87,7 @@ impl Lifecycles {
     /// Continues the life cycle that a leaf belongs to.
     pub(crate) fn take(&mut self, leaf: &Leaf) -> Result<(), Fault> {
         if let LeafBody::People(people) = &leaf.body {
-            let taken = self.standing.take(people, leaf.time);
+            let taken = self.standing.take(people, leaf.actor, leaf.time);
             taken.map_err(|what| Fault::Meaning(leaf.sequence, what))?;
         }
         let Some(id) = leaf.intent else { return Ok(()) };
@@ -137,6 +141,7 @@ impl Lifecycles {
                 digest: None,
                 approvers: BTreeMap::new(),
                 delegators: BTreeMap::new(),
+                named: Vec::new(),
                 is_free,
                 is_released: is_free,
                 fence: LogIndex(0),
@@ -175,6 +180,14 @@ impl Lifecycles {
             }
             self.short_of_votes.push(id);
         }
+        if let LeafBody::People(people) = &leaf.body
+            && let LeafPeople::StandingApplied(standing, ..) = **people
+            && let Some(voters) = self.standing.voters(standing)
+            // A standing approval gains nothing from an escalation.
+            && !life.has_named_approvers(voters, LogTime(0))
+        {
+            return Err(wrong("its standing approval lacks an approver that its data named"));
+        }
         match life.step(leaf) {
             Ok(true) => Ok(()),
             Ok(false) => {
@@ -191,8 +204,14 @@ impl Lifecycle {
     /// Applies one leaf; false if no other may follow. A late report on a doubt still may.
     fn step(&mut self, leaf: &Leaf) -> Result<bool, &'static str> {
         match &leaf.body {
-            LeafBody::Approved { digest, votes, required, owner, .. } => {
+            LeafBody::Approved { digest, votes, required, owner, origin, .. } => {
                 let by = leaf.actor.ok_or("an approval without an approver")?;
+                let needs_reviewer = *required > 1 || self.is_undo || !self.named.is_empty();
+                if origin.is_some_and(|origin| origin.is_confirmation)
+                    && (needs_reviewer || self.delegators.contains_key(&by))
+                {
+                    return Err("confirmed, but it needs a reviewer's approval");
+                }
                 if self.agent == Some(by) && !self.is_undo {
                     return Err("approved by its submitter");
                 }
@@ -215,8 +234,16 @@ impl Lifecycle {
                 }
                 // The last required approval is followed by the leaf that allows the intent.
                 self.is_free = leaf_is_enough(&leaf.body);
+                let counts_as = |voter| *self.delegators.get(voter).unwrap_or(voter);
+                let voters = self.approvers.keys().map(counts_as).collect();
+                if self.is_free && !self.has_named_approvers(&voters, leaf.time) {
+                    return Err("approved without an approver that its data named");
+                }
             }
-            LeafBody::People(people) => self.delegated(leaf.actor, people)?,
+            LeafBody::People(people) => match people.as_ref() {
+                LeafPeople::ApproversNamed(named) => self.named.push(named.clone()),
+                other => self.delegated(leaf.actor, other)?,
+            },
             LeafBody::ApprovalVoided(by) => {
                 self.delegators.remove(by);
                 let stood = self.approvers.remove(by).is_some();
@@ -313,6 +340,17 @@ impl Lifecycle {
         Ok(true)
     }
 
+    /// Whether enough of these voters are among the people that data has named. A receipt does not
+    /// show who is in a group, so approvals that a group may give are not checked.
+    fn has_named_approvers(&self, voters: &BTreeSet<AgentId>, at: LogTime) -> bool {
+        self.named.iter().all(|LeafApprovers { count, approvers, escalates_at }| {
+            let given = approvers.people.iter().filter(|id| voters.contains(id)).count();
+            given >= *count as usize
+                || !approvers.groups.is_empty()
+                || escalates_at.is_some_and(|begins| begins <= at)
+        })
+    }
+
     /// The next approval takes the place of a delegator too.
     fn delegated(&mut self, by: Option<AgentId>, leaf: &LeafPeople) -> Result<(), &'static str> {
         let (Some(by), LeafPeople::DelegationUsed(_, from)) = (by, leaf) else { return Ok(()) };
@@ -344,6 +382,7 @@ impl Lifecycle {
             return Err("revised after it was allowed");
         }
         self.forget_approvals();
+        self.named.clear();
         self.digest = Some(revised.approval_digest);
         self.needed = Some(revised.approvals_needed.max(1));
         self.is_free = false;
@@ -357,6 +396,10 @@ impl Lifecycle {
 
     /// Policy has judged the intent again: approvals of another digest do not count.
     fn judged(&mut self, digest: Option<Digest>, outcome: Option<Outcome>) {
+        if digest.is_some() {
+            // The leaves that follow name the approvers again.
+            self.named.clear();
+        }
         if digest.is_some() && digest != self.digest {
             self.digest = digest;
             self.needed = None;

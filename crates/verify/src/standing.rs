@@ -3,10 +3,10 @@
 //!
 //! Invariant: one that was created before the first leaf is not checked.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{LeafPeople, StandingLimits};
-use types::{LogTime, StandingId};
+use types::{AgentId, LogTime, StandingId};
 
 /// Those whose creation was seen.
 #[derive(Default)]
@@ -16,6 +16,7 @@ struct Grant {
     limits: StandingLimits,
     required: u32,
     votes: u32,
+    voters: BTreeSet<AgentId>,
     intents: u64,
     records: u64,
     is_revoked: bool,
@@ -27,12 +28,29 @@ impl StandingApprovals {
         self.0.get(&id).map(|grant| grant.votes)
     }
 
-    /// Continues with a leaf of this time; the error says what is wrong with it.
-    pub(crate) fn take(&mut self, leaf: &LeafPeople, at: LogTime) -> Result<(), String> {
+    /// Who has approved one, if its creation was seen.
+    pub(crate) fn voters(&self, id: StandingId) -> Option<&BTreeSet<AgentId>> {
+        self.0.get(&id).map(|grant| &grant.voters)
+    }
+
+    /// Continues with a leaf of this actor and time; the error says what is wrong with it.
+    pub(crate) fn take(
+        &mut self,
+        leaf: &LeafPeople,
+        actor: Option<AgentId>,
+        at: LogTime,
+    ) -> Result<(), String> {
         let id = match *leaf {
             LeafPeople::StandingCreated { id, limits, required, .. } => {
-                let new =
-                    Grant { limits, required, votes: 0, intents: 0, records: 0, is_revoked: false };
+                let new = Grant {
+                    limits,
+                    required,
+                    votes: 0,
+                    voters: BTreeSet::new(),
+                    intents: 0,
+                    records: 0,
+                    is_revoked: false,
+                };
                 let is_second = self.0.insert(id, new).is_some();
                 return if is_second { Err(format!("{id}: created twice")) } else { Ok(()) };
             }
@@ -42,6 +60,7 @@ impl StandingApprovals {
             _ => return Ok(()),
         };
         let Some(grant) = self.0.get_mut(&id) else { return Ok(()) };
+        grant.voters.extend(actor.filter(|_| matches!(leaf, LeafPeople::StandingApproved(..))));
         grant.step(leaf, at).map_err(|what| format!("{id}: {what}"))
     }
 }
@@ -113,7 +132,7 @@ mod tests {
             let fault = [&created]
                 .into_iter()
                 .chain(&leaves)
-                .find_map(|leaf| all.take(leaf, LogTime(at)).err());
+                .find_map(|leaf| all.take(leaf, None, LogTime(at)).err());
             assert_eq!(fault, expected.map(|what| format!("{id}: {what}")), "{leaves:?}");
         }
     }

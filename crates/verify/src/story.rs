@@ -69,6 +69,9 @@ fn sentence(leaf: &Leaf, has_earlier_approval: bool) -> String {
              longer count.",
             revised.revision, revised.approvals_needed
         ),
+        LeafBody::Approved { origin: Some(origin), .. } if origin.is_confirmation => {
+            format!("{who} confirmed it as the owner of its agent. No reviewer approved it.")
+        }
         LeafBody::Approved { votes, required, .. } => {
             format!("{who} approved it ({votes} of {required} approvals).")
         }
@@ -163,6 +166,13 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
         }
         LeafPeople::Access(LeafAccess::Disclosed(ledger::Disclosed::Receipt(_), ..)) => {
             format!("{who} got a receipt that discloses its content.")
+        }
+        LeafPeople::ApproversNamed(ledger::LeafApprovers { count, approvers, .. }) => {
+            let kind = if approvers.is_fallback { "fallback group" } else { "group" };
+            let groups = approvers.groups.iter().map(|name| format!("the {kind} {name}"));
+            let all: Vec<_> =
+                approvers.people.iter().map(ToString::to_string).chain(groups).collect();
+            format!("It needed {count} approval(s) from {}.", all.join(" or "))
         }
         LeafPeople::SlackUsed => format!("{who} decided in Slack."),
         LeafPeople::Escalated(groups) => format!("It was escalated to {}.", groups.join(", ")),

@@ -268,7 +268,7 @@ where
 }
 
 fn wants_lookups<E>(ready: &[Ready<E>]) -> bool {
-    ready.iter().flatten().any(|(candidate, _)| !candidate.wanted().is_empty())
+    ready.iter().flatten().any(|(candidate, _)| candidate.is_incomplete())
 }
 
 fn checked<E>(candidate: Box<Candidate>) -> Ready<E> {

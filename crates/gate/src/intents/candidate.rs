@@ -18,6 +18,7 @@ use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
 use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, TraceContext};
 
 use crate::errors::GateError;
+use crate::handle::Gate;
 use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
@@ -209,6 +210,18 @@ impl Candidate {
             ([], Some(shadow)) => shadow.wanted(),
             (enforced, _) => enforced,
         }
+    }
+
+    /// Whether look-ups or approvers must be read before its facts are complete.
+    pub(crate) fn is_incomplete(&self) -> bool {
+        !self.wanted().is_empty() || self.facts().nominations().next().is_some()
+    }
+
+    /// Completes its facts with the approvers that their names stand for.
+    pub(crate) fn find_approvers(&mut self, gate: &Gate) -> Result<(), GateError> {
+        let (namespace, agent) = (self.envelope.namespace, self.agent.id);
+        let Submit { proposal, facts, .. } = self.submit_mut();
+        gate.find_approvers(namespace, agent, proposal, facts)
     }
 
     /// Extracts the facts again, for the active versions and with these look-ups.

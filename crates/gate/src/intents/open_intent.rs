@@ -150,9 +150,13 @@ impl Gate {
         loop {
             let (own, in_force, answers) = (material.clone(), in_force.clone(), lookups.answers());
             let extract = move || own.facts(&in_force, &answers);
-            let facts = self.pool().run(payload_bytes + lookups.bytes(), extract).await?;
+            let mut facts = self.pool().run(payload_bytes + lookups.bytes(), extract).await?;
             if !traces::scope(material.trace, lookups.read(material.asker(), facts.wanted())).await
             {
+                if let Some(agent) = material.asker().agent {
+                    let (namespace, proposal) = (material.namespace, &material.proposal);
+                    self.find_approvers(namespace, agent.id, proposal, &mut facts)?;
+                }
                 // Dropping a large payload takes time too.
                 self.pool().run(payload_bytes, move || drop(material)).await?;
                 return Ok(facts);

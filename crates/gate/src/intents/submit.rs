@@ -101,7 +101,7 @@ impl Gate {
             for (needed, what) in features(&candidate) {
                 self.need_level(needed, what).await?;
             }
-            if !candidate.wanted().is_empty() {
+            if candidate.is_incomplete() {
                 turn.iter_mut().for_each(|turn| turn.leave());
                 // Boxed, so that the futures of submits without look-ups stay small.
                 (candidate, command) =
@@ -199,13 +199,14 @@ impl Gate {
         Ok((self.feature_level()? >= TRACES_LEVEL).then_some(trace))
     }
 
-    /// Reads the look-ups that the rules of a submit want, and extracts its facts with them.
+    /// Reads the look-ups that the rules of a submit want, extracts its facts with them, and finds
+    /// the approvers that they name.
     pub(crate) async fn with_lookups(
         &self,
         caller: &Caller,
         (mut candidate, mut command): (Box<Candidate>, Vec<u8>),
     ) -> Result<(Box<Candidate>, Vec<u8>), GateError> {
-        if candidate.wanted().is_empty() {
+        if !candidate.is_incomplete() {
             return Ok((candidate, command));
         }
         let in_force = self.engines.in_force(self.log.as_ref(), caller.namespace)?;
@@ -216,6 +217,10 @@ impl Gate {
             let bytes = candidate.bytes + lookups.bytes();
             let again = move || candidate.with_answers(&in_force, &answers).encoded();
             (candidate, command) = self.pool().run(bytes, again).await?;
+        }
+        if candidate.facts().nominations().next().is_some() {
+            candidate.find_approvers(self)?;
+            return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
         Ok((candidate, command))
     }

@@ -16,7 +16,7 @@ use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId, Phase};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::caller::Acting;
-use crate::people::persons::{Asker, Persons};
+use crate::people::persons::{Asker, Persons, owns};
 use crate::read::Freshness;
 
 /// Maximum number of other principals in a command; those who may decide come first.
@@ -45,6 +45,15 @@ pub struct Part {
     pub has_approved: bool,
     /// Their vote would count now.
     pub may_approve: bool,
+    /// Their vote would be the confirmation of the agent's owner.
+    pub may_confirm: bool,
+}
+
+/// How a person stands to one intent; see [`Identities`].
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Relation {
+    pub(crate) asked: bool,
+    pub(crate) may_confirm: bool,
 }
 
 impl<'l> Approver<'l> {
@@ -87,17 +96,18 @@ impl<'l> Approver<'l> {
         let ballot = Ballot::of(head);
         let tally = self.roster.tally(ballot, now)?;
         let has_approved = self.has_voted(&tally.counted, self.id);
+        let Relation { asked, may_confirm } = self.relation(head, for_whom, delegator)?;
         let may_approve = !has_approved
             && self.persons.decides(self.id)
             && !delegator.is_some_and(|from| self.has_voted(&tally.counted, from))
-            && !self.asked(head, for_whom, delegator)?
+            && (!asked || may_confirm)
             && self.is_seen_by(delegator, head.id, now)?
             && tally.seats.clone().take(self.roster.counts_for(
                 ballot,
                 delegator.unwrap_or(self.id),
                 now,
             )?);
-        Ok(Part { tally, has_approved, may_approve })
+        Ok(Part { tally, has_approved, may_approve, may_confirm: may_approve && may_confirm })
     }
 
     /// Whether the delegator, if there is one, can see an intent.
@@ -167,7 +177,7 @@ impl<'l> Approver<'l> {
         delegator: Option<AgentId>,
         now: LogTime,
     ) -> Result<Option<Refusal>, GateError> {
-        let asked = self.asked(head, for_whom, delegator)?;
+        let Relation { asked, may_confirm } = self.relation(head, for_whom, delegator)?;
         let (Some(person), Some(key)) = (self.roster.person(self.id)?.cloned(), &self.key) else {
             return Ok(Some(Refusal::InvalidKey));
         };
@@ -178,7 +188,7 @@ impl<'l> Approver<'l> {
             reason: None,
             guard: None,
             on_behalf_of: delegator.map(|id| id.to_string()),
-            who: Some(Identities { same: self.same(delegator), asked }),
+            who: Some(Identities { same: self.same(delegator), asked, may_confirm }),
             channel: None,
         };
         let at = (self.namespace, now);
@@ -192,6 +202,43 @@ impl<'l> Approver<'l> {
         voters.any(|voter| self.persons.are_same(one, voter))
     }
 
+    fn relation(
+        &mut self,
+        head: &Head,
+        for_whom: Option<&str>,
+        delegator: Option<AgentId>,
+    ) -> Result<Relation, GateError> {
+        let asked = self.asked(head, for_whom, delegator)?;
+        let may_confirm = asked && delegator.is_none() && self.may_confirm(head)?;
+        Ok(Relation { asked, may_confirm })
+    }
+
+    /// Whether the person owns the agent of an intent that awaits a confirmation, and uses no key
+    /// that the agent has used or made.
+    fn may_confirm(&mut self, head: &Head) -> Result<bool, GateError> {
+        if !head.approval.rule.owner_may_confirm {
+            return Ok(false);
+        }
+        let agent = self.roster.person(head.agent)?.cloned();
+        let is_owner = self.roster.person(self.id)?.zip(agent.as_ref());
+        let is_owner = is_owner.is_some_and(|(person, agent)| owns(person, agent));
+        let agent_holds_key = self.key.as_ref().is_some_and(|key| {
+            key.id == head.credential || [key.made_by, key.through].contains(&Some(head.agent))
+        });
+        let content = query::content(self.state, self.namespace, head.id, head.revision)?;
+        Ok(is_owner
+            && !agent_holds_key
+            && head.is_confirmable(&content.decision)
+            && !self.is_excluded(head, None, self.key_holders(head))?)
+    }
+
+    /// Who may have a copy of the key: its maker, and whose key has made it since the request.
+    fn key_holders(&self, head: &Head) -> [Option<AgentId>; 2] {
+        self.key.as_ref().map_or([None; 2], |key| {
+            [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
+        })
+    }
+
     /// Whether the person or the delegator requested an intent or had it requested, or the key is
     /// one that such a person may hold: one that they created, or one that was created with it
     /// since the request. Excluded people count as well.
@@ -201,9 +248,7 @@ impl<'l> Approver<'l> {
         for_whom: Option<&str>,
         delegator: Option<AgentId>,
     ) -> Result<bool, GateError> {
-        let holders = self.key.as_ref().map_or([None; 2], |key| {
-            [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
-        });
+        let holders = self.key_holders(head);
         let question = (Asker::of(head, for_whom), [delegator, holders[0], holders[1]]);
         let asked = *self.is_asker.entry(question).or_insert_with_key(|(asker, others)| {
             others.iter().flatten().chain([&self.id]).any(|one| asker.is(&self.persons, *one))
@@ -297,28 +342,29 @@ impl Acting {
     /// # Errors
     /// [`GateError::Fault`].
     pub fn who(self, state: &dyn Read, intent: Option<IntentId>) -> Result<Identities, GateError> {
-        let (same, asked) = self.identities(state, intent.as_slice())?;
-        Ok(Identities { same, asked: asked.contains(&true) })
+        let (same, relations) = self.identities(state, intent.as_slice())?;
+        let Relation { asked, may_confirm } = relations.first().copied().unwrap_or_default();
+        Ok(Identities { same, asked, may_confirm })
     }
 
-    /// The other principals of the person, and for each intent whether the person requested it.
+    /// The other principals of the person, and how the person stands to each intent.
     pub(crate) fn identities(
         self,
         state: &dyn Read,
         intents: &[IntentId],
-    ) -> Result<(Vec<AgentId>, Vec<bool>), GateError> {
+    ) -> Result<(Vec<AgentId>, Vec<Relation>), GateError> {
         let mut approver = Approver::new(state, self.namespace, self.person, self.key)?;
-        let mut asked = Vec::with_capacity(intents.len());
+        let mut relations = Vec::with_capacity(intents.len());
         for id in intents.iter().copied() {
-            asked.push(match query::head(state, self.namespace, id)? {
+            relations.push(match query::head(state, self.namespace, id)? {
                 Some(head) => {
                     let proposal =
                         query::content(state, self.namespace, id, head.revision)?.proposal;
-                    approver.asked(&head, proposal.on_behalf_of.as_deref(), self.delegator)?
+                    approver.relation(&head, proposal.on_behalf_of.as_deref(), self.delegator)?
                 }
-                None => false,
+                None => Relation::default(),
             });
         }
-        Ok((approver.same(self.delegator), asked))
+        Ok((approver.same(self.delegator), relations))
     }
 }

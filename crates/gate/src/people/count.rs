@@ -4,14 +4,14 @@
 use std::collections::BTreeSet;
 
 use ledger::{AgentRow, Ballot, Content, Head, Read, Roster, Viewer, query};
-use policy::{ApprovalRule, PolicySet, Seats};
+use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
 use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, AgentStatus, LogTime, NamespaceId};
 use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::persons::{Asker, Persons};
+use crate::people::persons::{Asker, Persons, owns};
 
 /// Maximum number of principals to count; in a larger namespace there are no warnings.
 const PRINCIPALS_MAX: usize = 10_000;
@@ -124,7 +124,7 @@ fn objection(
     rule: &ApprovalRule,
 ) -> Result<Option<String>, GateError> {
     let escalations = rule.all_of.iter().filter_map(|need| Some(&need.escalation.as_ref()?.to));
-    for name in rule.all_of.iter().map(|need| &need.group).chain(escalations) {
+    for name in rule.all_of.iter().flat_map(GroupNeed::groups).chain(escalations) {
         if roster.group(name)?.is_none() {
             return Ok(Some(no_such_group(name)));
         }
@@ -170,9 +170,15 @@ pub fn may_approve(
             outsiders.insert(person.id);
         }
     }
+    let is_confirmable = head.is_confirmable(&content.decision);
+    let agent = all.iter().find(|one| is_confirmable && one.id == head.agent);
+    let owners = all.iter().filter(|one| agent.is_some_and(|agent| owns(one, agent)));
+    let confirmers: BTreeSet<_> = owners.map(|owner| owner.id).collect();
     let may = |one| {
         !outsiders.contains(&one)
-            && (head.submitter_may_approve() || !asker.is(&persons, one))
+            && (head.submitter_may_approve()
+                || confirmers.contains(&one)
+                || !asker.is(&persons, one))
             && !head.approval.excluded().any(|(excluded, _)| persons.are_same(one, excluded))
     };
     Ok(Some(best_case(&mut roster, &persons, rule, may)?.taken()))
@@ -180,7 +186,7 @@ pub fn may_approve(
 
 /// The seats of a rule after everybody has approved who may, and all escalations have begun. A
 /// group of the identity provider has any number of people: they are known only once they sign in.
-fn best_case(
+pub(super) fn best_case(
     roster: &mut Roster<'_, dyn Read + '_>,
     persons: &Persons,
     rule: &ApprovalRule,
@@ -188,7 +194,7 @@ fn best_case(
 ) -> Result<Seats, GateError> {
     let mut seats = Seats::of(rule);
     for (at, need) in rule.all_of.iter().enumerate() {
-        for name in [&need.group].into_iter().chain(need.escalation.iter().map(|to| &to.to)) {
+        for name in need.groups().iter().chain(need.escalation.iter().map(|to| &to.to)) {
             let is_open = roster.group(name)?.is_some_and(|group| !group.claims.is_empty());
             while is_open && seats.take((0..rule.all_of.len()).map(|other| other == at).collect()) {
             }

@@ -12,6 +12,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::open_intent::Answers;
 use crate::intents::submit::{DecideRequest, TRIES_MAX};
+use crate::people::approver::Relation;
 use crate::people::caller::{Acting, Caller, CommandReply};
 
 impl Gate {
@@ -90,9 +91,15 @@ impl Gate {
         intents: &[(IntentId, Digest)],
     ) -> Result<(Vec<AgentId>, Vec<Selected>), GateError> {
         let ids: Vec<IntentId> = intents.iter().map(|(id, _)| *id).collect();
-        let (same, asked) = self.before_deciding(|state| acting.identities(state, &ids)).await?;
-        let selected = |(&(intent, digest), asked)| Selected { intent, digest, asked, facts: None };
-        Ok((same, intents.iter().zip(asked).map(selected).collect()))
+        let (same, all) = self.before_deciding(|state| acting.identities(state, &ids)).await?;
+        let selected = |(&(intent, digest), Relation { asked, may_confirm })| Selected {
+            intent,
+            digest,
+            asked,
+            facts: None,
+            may_confirm,
+        };
+        Ok((same, intents.iter().zip(all).map(selected).collect()))
     }
 
     /// Adds facts for the policy in force to those that may need them; false if they are more than

@@ -11,6 +11,7 @@ pub(crate) mod decisions;
 pub(crate) mod directory;
 pub(crate) mod grants;
 pub(crate) mod links;
+pub(crate) mod nominees;
 pub(crate) mod nonces;
 pub(crate) mod outdated;
 pub(crate) mod persons;

@@ -17,13 +17,32 @@ pub(crate) struct Asker {
 
 impl Asker {
     pub(crate) fn of(head: &Head, on_behalf_of: Option<&str>) -> Self {
-        Self { agent: head.agent, for_whom: on_behalf_of.map(payloads::text::person_name) }
+        Self::new(head.agent, on_behalf_of)
+    }
+
+    pub(crate) fn new(agent: AgentId, on_behalf_of: Option<&str>) -> Self {
+        Self { agent, for_whom: on_behalf_of.map(payloads::text::person_name) }
     }
 
     pub(crate) fn is(&self, persons: &Persons, one: AgentId) -> bool {
         persons.are_same(one, self.agent)
             || self.for_whom.as_ref().is_some_and(|name| persons.goes_by(one, name))
     }
+}
+
+/// The names by which a principal can be given authority: its id, its owner, and the name that an
+/// admin gave it. People choose their own names at an identity provider, so those do not count.
+pub(crate) fn official_names(row: &AgentRow) -> impl Iterator<Item = String> {
+    let given = row.identity.is_none().then_some(&row.name);
+    let names = row.owner.iter().chain(given).map(|name| payloads::text::person_name(name));
+    names.chain([row.id.to_string()])
+}
+
+/// Whether a person is the one whom an agent names as its owner.
+pub(crate) fn owns(person: &AgentRow, agent: &AgentRow) -> bool {
+    let owner = agent.owner.as_deref().map(payloads::text::person_name);
+    let owner = owner.filter(|owner| !owner.is_empty() && person.id != agent.id);
+    owner.is_some_and(|owner| official_names(person).any(|name| name == owner))
 }
 
 /// The principals of a namespace by name.

@@ -40,6 +40,8 @@ pub struct Draft {
     pub(super) row: UndoRow,
     /// A rule with the restrictions of the intents.
     pub(super) rule: ApprovalRule,
+    /// The intents that are not hidden from the starter.
+    pub(super) intents: Vec<IntentId>,
     pub(super) history: History,
     /// The guarded calls, each with the position of its claim in the log.
     pub(super) calls: Vec<(LogIndex, Step)>,
@@ -107,6 +109,7 @@ impl Draft {
                 draft.omit(head.id, &resource, cause, reason);
             }
             draft.rule.restrict(head.approval.rule.restrictions.iter().map(Restriction::settled));
+            draft.intents.push(head.id);
             draft.row.has_own_writes |= head.agent == starter.id;
             let destination = serving.map(|found| found.digest);
             let target = UndoTarget { resource, policy, destination };

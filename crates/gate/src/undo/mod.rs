@@ -3,6 +3,7 @@
 //! A [`Draft`] sorts the selected intents. [`crate::Gate::plan_undo`] turns it into a [`Plan`],
 //! which becomes the payload of the undo. After the approval, [`run_undos`] works through it.
 
+mod approvals;
 mod draft;
 pub(crate) mod earlier;
 mod exceptions;

@@ -19,6 +19,7 @@ use crate::intents::rollback::rollback_request;
 use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
+use crate::undo::approvals;
 use crate::undo::draft::Draft;
 use crate::undo::exceptions::{Excepted, leave_out};
 use crate::undo::plan::{Plan, Work, ids};
@@ -115,7 +116,8 @@ impl Gate {
                 deferred: BTreeMap::new(),
             };
             cutter.cut(&changes)?;
-            let Draft { plan, mut row, rule, leaves_seen, .. } = draft;
+            let Draft { plan, mut row, rule, intents, leaves_seen, .. } = draft;
+            approvals::evaluate(state, &starter, &in_force, &intents, &mut row)?;
             row.steps = plan.steps.len() as u64;
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             let digest = digest_of_steps(&plan, &row);

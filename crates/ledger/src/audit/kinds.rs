@@ -14,7 +14,7 @@ use crate::undo::marks::LeafUndo;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 94] = [
+    pub const KINDS: [&str; 96] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -38,7 +38,8 @@ impl LeafBody {
         "standing_approval_applied", "standing_approval_approved", "standing_approval_created",
         "standing_approval_revoked", "evidence_recorded", "standing_approval_bounded",
         "shadow_objected", "intent_blocked", "intent_opened", "receipt_disclosed", "audit_exported",
-        "undo_started", "undo_step_submitted", "undo_finished",
+        "undo_started", "undo_step_submitted", "undo_finished", "approvers_named",
+        "confirmation_recorded",
     ];
 
     /// The kind of [`LeafBody::Revised`].
@@ -58,6 +59,9 @@ impl LeafBody {
             Self::DuplicateRefused { .. } => "duplicate_refused",
             Self::Joined(_) => "intent_joined",
             Self::Revised(_) => Self::REVISED,
+            Self::Approved { origin: Some(origin), .. } if origin.is_confirmation => {
+                "confirmation_recorded"
+            }
             Self::Approved { .. } => "approval_vote_recorded",
             Self::ApprovalVoided(_) => "approval_voided",
             Self::Allowed => "approved",

@@ -380,7 +380,8 @@ fn listening_at(
         // Where no rule names a group, the approvers are those who can see the intent.
         let mut admitted = head.approval.rule.restrictions.iter().flat_map(|one| &one.groups);
         let is_admitted = needs.is_empty() && admitted.any(|group| groups.contains(group));
-        if is_admitted || needs.iter().any(|need| groups.contains(&need.group)) {
+        let mut asked = needs.iter().flat_map(policy::GroupNeed::groups);
+        if is_admitted || asked.any(|group| groups.contains(group)) {
             return wants(channel, notice);
         }
         let mut escalations = needs.iter().filter_map(|need| need.escalation.as_ref());

@@ -2,7 +2,8 @@
 //!
 //! Pure: time arrives in [`Stamp`], side effects leave as [`Effect`]. Invariant: an intent is
 //! allowed only after enough distinct people approved exactly its present digest, none of whom
-//! submitted it, owns the submitter, or is [excluded](crate::Exclusion).
+//! submitted it, owns the submitter, or is [excluded](crate::Exclusion). Where policy permits it,
+//! the owner [confirms](super::confirm) instead.
 
 use alloc::boxed::Box;
 use alloc::string::String;
@@ -20,6 +21,7 @@ use crate::command::{Approve, Envelope};
 use crate::credential::{agent, principal_who, submitter_acts};
 use crate::event::Event;
 use crate::identities::{Delegated, Identities, Vote};
+use crate::intents::confirm::is_confirmation;
 use crate::intents::exclusions::Exclusions;
 use crate::intents::expired::too_late;
 use crate::intents::guard;
@@ -83,6 +85,16 @@ pub(crate) struct Voter {
     pub(crate) factor: Option<Factor>,
 }
 
+/// In whose name a person votes.
+enum Capacity {
+    /// In their own.
+    Reviewer,
+    /// Under this delegation, for this delegator.
+    Delegate(DelegationId, Box<AgentRow>),
+    /// As the owner of the agent, who confirms.
+    Owner,
+}
+
 impl Voter {
     /// How the decision came; `None` below the feature level that records it.
     pub(crate) fn origin(
@@ -99,7 +111,7 @@ impl Voter {
             Some(Factor::Link) => Some(VoteChannel::Link),
             Some(Factor::Slack) => Some(VoteChannel::Slack),
         };
-        Ok(channel.map(|channel| VoteOrigin { channel, named_digest: digest.is_some() }))
+        Ok(channel.map(|channel| VoteOrigin::new(channel, digest.is_some())))
     }
 
     /// The name that the decision is shown under.
@@ -142,8 +154,13 @@ pub(crate) fn cast(
     }
     preview::is_read(ledger, namespace, &head)?;
     check_digest(&head, command.digest)?;
-    let asked = command.who.as_ref().is_some_and(|who| who.asked);
-    check_independent(ledger, (namespace, &head), (&voter.person, voter.credential), asked)?;
+    let confirms = is_confirmation(ledger, namespace, &head, voter, command)?;
+    if confirms {
+        check_not_excluded(ledger, namespace, &head, &voter.person, false)?;
+    } else {
+        let asked = command.who.as_ref().is_some_and(|who| who.asked);
+        check_independent(ledger, (namespace, &head), (&voter.person, voter.credential), asked)?;
+    }
     if head.approval.rule.requires_digest && command.digest.is_none() {
         return Err(PeopleRefusal::DigestRequired(id).into());
     }
@@ -153,16 +170,16 @@ pub(crate) fn cast(
             if status != AgentStatus::Revoked => {}
         acts => acts?,
     }
-    let delegation = match &command.on_behalf_of {
-        Some(principal) => Some(delegation(ledger, stamp, namespace, (&head, voter), principal)?),
-        None => None,
+    let capacity = match &command.on_behalf_of {
+        Some(principal) => delegation(ledger, stamp, namespace, (&head, voter), principal)?,
+        None if confirms => Capacity::Owner,
+        None => Capacity::Reviewer,
     };
     let intent = Stored { head: &head, facts: command.facts.as_ref() };
     if let Some(changed) = release::before_vote(&Context { ledger, namespace, stamp }, intent)? {
         return Ok(changed);
     }
-    let mut done =
-        vote(ledger, stamp, (namespace, &head), (voter, delegation), (command, pending))?;
+    let mut done = vote(ledger, stamp, (namespace, &head), (voter, capacity), (command, pending))?;
     if !matches!(done.reply, Reply::PolicyChanged { .. }) {
         guard::use_up(command.guard.as_ref(), &mut done.events);
     }
@@ -176,7 +193,7 @@ fn delegation(
     namespace: NamespaceId,
     (head, voter): (&Head, &Voter),
     principal: &str,
-) -> Result<(DelegationId, AgentRow), Stop> {
+) -> Result<Capacity, Stop> {
     let resource = state::content(ledger, namespace, head.id, head.revision)?.proposal.destination;
     let (from, mut roster) = (principal.parse::<AgentId>().ok(), Roster::new(ledger, namespace));
     let given = queries::delegations(ledger, namespace, Some(voter.person.id))?;
@@ -184,7 +201,7 @@ fn delegation(
         let Some(delegator) = roster.delegator(row, &resource, stamp.time)? else { continue };
         head_for(ledger, namespace, delegator, head.id, stamp.time)?;
         check_independent(ledger, (namespace, head), (delegator, voter.credential), false)?;
-        return Ok((row.id, delegator.clone()));
+        return Ok(Capacity::Delegate(row.id, Box::new(delegator.clone())));
     }
     Err(Refusal::NoDelegation { principal: principal.into() }.into())
 }
@@ -229,6 +246,17 @@ pub(crate) fn check_independent(
     if !head.submitter_may_approve() && asked_for_it(ledger, namespace, head, person, credential)? {
         return Err(Refusal::SelfApproval { id }.into());
     }
+    check_not_excluded(ledger, namespace, head, person, asked)
+}
+
+fn check_not_excluded(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    person: &AgentRow,
+    asked: bool,
+) -> Result<(), Stop> {
+    let id = head.id;
     let excluded = Exclusions::new(ledger, namespace).for_voter(head, person)?;
     for (other, why) in &excluded {
         let Some(other) = agent(ledger, namespace, *other)? else { continue };
@@ -293,7 +321,7 @@ fn vote(
     ledger: &impl Read,
     stamp: Stamp,
     (namespace, head): (NamespaceId, &Head),
-    (voter, delegation): (&Voter, Option<(DelegationId, AgentRow)>),
+    (voter, capacity): (&Voter, Capacity),
     (command, pending): (&Approve, &mut Pending),
 ) -> Result<Transition, Stop> {
     let (id, person, reason) = (head.id, &voter.person, command.reason.clone());
@@ -302,14 +330,24 @@ fn vote(
     let required = ballot.rule.count.max(1);
     let has_voted =
         |one| tally.counted.iter().any(|vote| is_same_person(vote, one, command.who.as_ref()));
-    let voted = has_voted(person) || delegation.as_ref().is_some_and(|(_, from)| has_voted(from));
+    let voted =
+        has_voted(person) || matches!(&capacity, Capacity::Delegate(_, from) if has_voted(from));
     if voted && !Bug::ApproverCountsTwice.is_planted() {
         return Ok(Transition::reply(recorded(head, &tally.counted, required)));
     }
-    let delegated = delegation.map(|(id, AgentRow { id: agent, name, owner, .. })| {
-        Box::new(Delegated { id, agent, name, owner })
-    });
-    let (factor, origin) = (voter.factor, voter.origin(ledger, command.channel, command.digest)?);
+    let factor = voter.factor;
+    let (mut delegated, mut origin) = (None, voter.origin(ledger, command.channel, command.digest)?);
+    match capacity {
+        Capacity::Reviewer => {}
+        Capacity::Delegate(id, from) => {
+            let AgentRow { id: agent, name, owner, .. } = *from;
+            delegated = Some(Box::new(Delegated { id, agent, name, owner }));
+        }
+        Capacity::Owner => {
+            let unstated = VoteOrigin::new(VoteChannel::Api, command.digest.is_some());
+            origin.get_or_insert(unstated).is_confirmation = true;
+        }
+    }
     let cast = Vote { factor, delegated, origin, ..person.vote(voter.credential, stamp.time) };
     if !tally.seats.take(roster.counts_for(ballot, cast.counts_as(), stamp.time)?) {
         return Err(tally.not_needed(ballot.rule).into());

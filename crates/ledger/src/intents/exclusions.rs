@@ -91,7 +91,7 @@ impl<'l, R: Read + ?Sized> Exclusions<'l, R> {
     ) -> Result<Vec<(AgentId, Exclusion)>, Fault> {
         let mut found: Vec<_> = head.approval.excluded().collect();
         for need in &head.approval.rule.all_of {
-            for group in [&need.group].into_iter().chain(need.escalation.iter().map(|to| &to.to)) {
+            for group in need.groups().iter().chain(need.escalation.iter().map(|to| &to.to)) {
                 if !self.additions.contains_key(group) {
                     let stored = stored_group(self.ledger, self.namespace, group)?;
                     let additions = stored.map(|row| row.additions).unwrap_or_default();
@@ -152,6 +152,7 @@ pub(crate) fn replace_rule(
     if versions > LOWERING_VERSIONS_MAX || new.destination != standing.destination {
         rule.add(before.count, &before.all_of);
         rule.excludes_revisers |= before.excludes_revisers;
+        rule.owner_may_confirm &= before.owner_may_confirm;
     }
     if rule.asks_less_than(before) {
         let oldest = new.policy_version.saturating_sub(LOWERING_VERSIONS_MAX);

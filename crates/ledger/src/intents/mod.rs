@@ -2,6 +2,7 @@
 
 pub(crate) mod agent_scope;
 pub(crate) mod approve;
+mod confirm;
 pub(crate) mod end;
 pub(crate) mod exclusions;
 pub(crate) mod expire;

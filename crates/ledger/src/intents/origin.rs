@@ -51,6 +51,17 @@ pub struct VoteOrigin {
     /// Whether it named the intent's digest.
     #[n(1)]
     pub named_digest: bool,
+    /// Whether it is the confirmation of the agent's owner; from feature level 17 on.
+    #[cbor(n(2), skip_if = "types::codec::is_false")]
+    pub is_confirmation: bool,
+}
+
+impl VoteOrigin {
+    /// That of a reviewer's decision.
+    #[must_use]
+    pub const fn new(channel: VoteChannel, named_digest: bool) -> Self {
+        Self { channel, named_digest, is_confirmation: false }
+    }
 }
 
 /// What is recorded of a rejection besides its author and its reason.

@@ -53,6 +53,9 @@ pub struct Selected {
     /// See [`crate::Approve::facts`].
     #[n(3)]
     pub facts: Option<Box<Facts>>,
+    /// See [`Identities::may_confirm`].
+    #[cbor(n(4), skip_if = "types::codec::is_false")]
+    pub may_confirm: bool,
 }
 
 /// See [`crate::Command::DecideInSlack`].

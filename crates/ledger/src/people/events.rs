@@ -11,6 +11,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, Stand
 use crate::access::forms::{AccessEvent, LeafAccess};
 use crate::intents::origin::VoteOrigin;
 use crate::people::commands::{ChangeGroup, SaltedReason};
+use crate::people::named::LeafApprovers;
 use crate::people::rows::{DelegationRow, GroupRow, StandingLimits, StandingRow};
 use crate::rows::{AgentRow, KeyRow};
 
@@ -162,6 +163,9 @@ pub enum LeafPeople {
     /// See [`LeafAccess`]; from feature level 11 on.
     #[n(21)]
     Access(#[n(0)] LeafAccess),
+    /// Data requires an approval of these people for the leaf's intent; from feature level 17 on.
+    #[n(22)]
+    ApproversNamed(#[n(0)] LeafApprovers),
 }
 
 impl LeafPeople {
@@ -185,6 +189,7 @@ impl LeafPeople {
             Self::SignedIn { .. } => "signed_in",
             Self::SignedOut(_) => "signed_out",
             Self::Access(access) => access.kind(),
+            Self::ApproversNamed(_) => "approvers_named",
         }
     }
 }

@@ -208,7 +208,11 @@ impl Verdict<'_> {
             guard: None,
             on_behalf_of: self.on_behalf_of.cloned(),
             channel: self.channel,
-            who: Some(Identities { same: self.same.to_vec(), asked: selected.asked }),
+            who: Some(Identities {
+                same: self.same.to_vec(),
+                asked: selected.asked,
+                may_confirm: selected.may_confirm,
+            }),
         };
         cast(ledger, stamp, namespace, &self.voter, (&approve, pending))
     }

@@ -10,6 +10,7 @@ pub(crate) mod groups;
 pub(crate) mod keys;
 pub(crate) mod kind;
 pub(crate) mod many;
+pub(crate) mod named;
 pub(crate) mod queries;
 mod record;
 pub(crate) mod refusals;

@@ -120,9 +120,9 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
             let has_begun =
                 |after_ms| ballot.since.is_some_and(|since| since.plus_ms(after_ms) <= at);
             let widened = need.escalation.as_ref().filter(|to| has_begun(to.after_ms));
-            let mut is_member = self.is_member(person, &need.group, now)?;
-            if let Some(escalation) = widened {
-                is_member |= self.is_member(person, &escalation.to, now)?;
+            let mut is_member = need.people().contains(&person);
+            for group in need.groups().iter().chain(widened.map(|escalation| &escalation.to)) {
+                is_member |= self.is_member(person, group, now)?;
             }
             counts.push(is_member);
         }

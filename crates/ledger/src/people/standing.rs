@@ -24,7 +24,7 @@ use crate::intents::preview;
 use crate::people::commands::{ChangeStanding, NewStanding, SaltedReason};
 use crate::people::events::{Actor, PeopleEvent};
 use crate::people::grants::{Grant, check_end, make_room};
-use crate::people::kind::{KindOf, UNCOUNTED};
+use crate::people::kind::{HIDDEN_TARGET, KindOf, UNCOUNTED};
 use crate::people::queries::standing_approvals;
 use crate::people::refusals::PeopleRefusal;
 use crate::people::roster::{Ballot, Roster};
@@ -65,7 +65,7 @@ pub(crate) fn change(
         }
         ChangeStanding::Create(new) => create(ledger, now, namespace, &by, (new, &stored)),
         ChangeStanding::Approve(id, who, channel) => {
-            let origin = channel.map(|channel| VoteOrigin { channel, named_digest: false });
+            let origin = channel.map(|channel| VoteOrigin::new(channel, false));
             approve(ledger, now, namespace, &by, (find(*id)?, who, origin))
         }
         ChangeStanding::Revoke(id, reason) => {
@@ -144,8 +144,8 @@ fn create(
         let text = SaltedReason { text: bounds.text(), salt: content.salt };
         PeopleEvent::StandingBounded(row.clone(), Actor::of(&by.0, Some(&text)))
     });
-    let who = Identities { same: Vec::new(), asked: new.like.asked };
-    let origin = new.channel.map(|channel| VoteOrigin { channel, named_digest: true });
+    let who = Identities { asked: new.like.asked, ..Identities::default() };
+    let origin = new.channel.map(|channel| VoteOrigin::new(channel, true));
     let mut done = approve(ledger, now, namespace, by, (row, &who, origin))?;
     let first = [room, created].into_iter().chain(bounded);
     done.events.splice(0..0, first.map(|event| Event::People(Box::new(event))));
@@ -216,6 +216,9 @@ fn coverable(
         return Err(
             "its rules or its destination have changed since it was held; name a newer one",
         );
+    }
+    if facts.shape.is_some_and(|shape| shape.hides_target) {
+        return Err(HIDDEN_TARGET);
     }
     let counted = facts.shape.filter(|shape| shape.is_counted);
     counted.ok_or(UNCOUNTED)

@@ -157,7 +157,7 @@ impl<R: Read> Recorder<R> {
             self.schedule_reminder(stamp.time, namespace, &head)?;
             head.decided = None;
             head.allowed_at = None;
-            self.change_phase(stamp, namespace, head, Phase::Held)?;
+            self.change_phase(stamp, namespace, head.clone(), Phase::Held)?;
         }
         let body = LeafBody::PolicyChanged {
             policy_version: decision.policy_version,
@@ -166,7 +166,8 @@ impl<R: Read> Recorder<R> {
             approval_digest: approval.digest,
             is_retry: None,
         };
-        self.leaf(stamp, namespace, None, Some(*intent), body, &LeafDetail::default())
+        self.leaf(stamp, namespace, None, Some(*intent), body, &LeafDetail::default())?;
+        self.approver_leaves(stamp, namespace, &head, decision)
     }
 
     pub(crate) fn content(&self, namespace: NamespaceId, head: &Head) -> Result<Content, Fault> {

@@ -211,7 +211,8 @@ impl<R: Read> Recorder<R> {
         } else {
             self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(content))?;
         }
-        self.revision_leaves(stamp, namespace, revision, (replaced, &opened))
+        self.revision_leaves(stamp, namespace, revision, (replaced, &opened))?;
+        self.approver_leaves(stamp, namespace, &head, &content.decision)
     }
 
     fn revision_leaves(

@@ -138,7 +138,8 @@ impl<R: Read> Recorder<R> {
             reason: row.fault.clone(),
             ..LeafDetail::default()
         };
-        self.leaf(stamp, namespace, None, Some(intent), body, &detail)
+        self.leaf(stamp, namespace, None, Some(intent), body, &detail)?;
+        judgement.map_or(Ok(()), |new| self.approver_leaves(stamp, namespace, &head, &new.decision))
     }
 
     fn judged_with_rows(

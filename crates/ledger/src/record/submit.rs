@@ -111,7 +111,8 @@ impl<R: Read> Recorder<R> {
             self.put_window(stamp.time, namespace, &window.fingerprint, &row)?;
         }
         self.ledger.put_encoded(inline::intent(namespace, id), &head);
-        self.submitted_leaves(stamp, namespace, &head, (content, encoded_proposal), &opened)
+        self.submitted_leaves(stamp, namespace, &head, (content, encoded_proposal), &opened)?;
+        self.approver_leaves(stamp, namespace, &head, &content.decision)
     }
 
     /// One leaf, and more after it where that has no room for all rules and windows.

@@ -47,8 +47,15 @@ impl<R: Read> Comparison<'_, R> {
     /// Whether it asks for more people or other groups, or has new demands on the approvals.
     pub(super) fn asks_for_more(&self, judged: &Judged) -> bool {
         let (head, now, before) = (self.head, &judged.approvals, &self.head.approval.rule);
-        now.count > before.count
-            || (now.all_of != before.all_of && !now.all_of.is_empty())
+        // The same names can stand for other people by now, but approvers who leave undo nothing.
+        let has_same_names =
+            head.phase != Phase::Held && now.asked.is_some() && now.asked == before.asked;
+        let has_other_approvers =
+            now.count > before.count || (now.all_of != before.all_of && !now.all_of.is_empty());
+        let relies_on_owner =
+            head.is_confirmed() || (head.phase == Phase::Held && before.owner_may_confirm);
+        (has_other_approvers && !has_same_names)
+            || (relies_on_owner && judged.outcome > Outcome::Allow && !now.owner_may_confirm)
             || has_other_groups(judged, head)
             || now.restricts_more_than(before)
             || (now.excludes_revisers && !before.excludes_revisers && head.revised.is_some())

@@ -126,6 +126,7 @@ fn changes(
     let values = review.reads_again
         && (comparison.has_new_objection(set, judged, &checked)?
             || comparison.has_other_bound_values(judged)
+            || (rules && judged.approvals.asked != review.head.approval.rule.asked)
             || comparison.leaves_standing_bounds(facts)?);
     Ok(Changes { rules, values })
 }

@@ -114,6 +114,7 @@ impl<R: Read> Recorder<R> {
             approval_digest: approval.digest,
             is_retry: Some(true),
         };
-        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())
+        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())?;
+        self.approver_leaves(stamp, namespace, &head, decision)
     }
 }

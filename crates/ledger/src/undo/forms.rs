@@ -4,6 +4,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use policy::GroupNeed;
 use policy::visibility::Restriction;
 use types::{Digest, IntentId, Phase};
 
@@ -33,6 +34,13 @@ pub struct UndoRow {
     /// Whether its plan leaves out something that was selected, so that it cannot succeed.
     #[n(6)]
     pub is_partial: bool,
+    /// The [ids](crate::UndoScopes) of the gates whose `when` is false for all of its intents, and
+    /// of the rules that `approvers` answers, sorted; from feature level 17 on.
+    #[cbor(n(7), skip_if = "Vec::is_empty")]
+    pub evaluated: Vec<Digest>,
+    /// The approvals that rules with `from` require of its intents; from feature level 17 on.
+    #[cbor(n(8), skip_if = "Vec::is_empty")]
+    pub approvers: Vec<GroupNeed>,
 }
 
 /// A resource of an undo.

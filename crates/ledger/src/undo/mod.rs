@@ -6,6 +6,7 @@
 //! Invariant: steps are submitted in order, each at most once, and only while the undo is allowed.
 
 pub(crate) mod advance;
+pub(crate) mod approvals;
 pub(crate) mod forms;
 pub(crate) mod marks;
 pub(crate) mod queries;

@@ -2,8 +2,6 @@
 
 use alloc::vec::Vec;
 
-use policy::coverage::coverage;
-use policy::{ApprovalRule, PolicySet, RuleKind};
 use types::codec::decode;
 use types::{IntentId, NamespaceId, Phase};
 
@@ -31,33 +29,6 @@ impl Head {
     #[must_use]
     pub fn submitter_may_approve(&self) -> bool {
         self.is_undo() && !self.approval.rule.excludes_revisers
-    }
-}
-
-impl UndoRow {
-    /// Adds to a rule what any gate of the undo's resources demands of approvers, whatever its
-    /// trigger, condition or environment.
-    #[must_use]
-    pub fn strictest_rule(&self, set: &PolicySet, mut rule: ApprovalRule) -> ApprovalRule {
-        for target in &self.targets {
-            // A rollback of records names no policy, so the default policy may judge it.
-            let scopes = [None, target.policy.as_deref()]
-                .into_iter()
-                .flat_map(|policy| coverage(set, &target.resource, None, policy).scopes);
-            for one in scopes.flat_map(|scope| set.rules_of(scope)) {
-                match &one.kind {
-                    RuleKind::RequireApprovals(needed) => rule.add(needed.count, &needed.all_of),
-                    RuleKind::ReviserMayApprove(may) => rule.excludes_revisers |= !may,
-                    RuleKind::RequireDigest(must) => rule.requires_digest |= must,
-                    _ => {}
-                }
-            }
-            // A gate with a condition restricts an undo only if it restricts one of the writes.
-            let gates = set.restricting_gates(&target.resource, None);
-            let gates = gates.filter(|gate| gate.when.is_none());
-            rule.restrict(gates.filter_map(|gate| gate.restriction()));
-        }
-        rule
     }
 }
 

@@ -4,14 +4,15 @@
 use std::collections::BTreeSet;
 
 use policy::ApprovalRule;
+use policy::declared::OWNER_MAY_CONFIRM;
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use policy::visibility::VISIBLE_TO;
 use types::levels::{
-    CONDITIONS_LEVEL, DECLARATIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL, PRIVACY_LEVEL,
-    QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL, SHELL_TARGETS_LEVEL,
-    SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL, WRITE_EFFECTS_LEVEL,
-    WRITE_TIME_LEVEL,
+    ACTIONS_LEVEL, CONDITIONS_LEVEL, DECLARATIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL,
+    PRIVACY_LEVEL, QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL,
+    SHELL_TARGETS_LEVEL, SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
+    WRITE_EFFECTS_LEVEL, WRITE_TIME_LEVEL,
 };
 
 use super::Problem;
@@ -45,9 +46,10 @@ pub fn beyond_groups(
     mut objection: impl FnMut(&ApprovalRule) -> Option<String>,
 ) -> Vec<Problem> {
     let alone = told_of(set, |rule| match &rule.kind {
-        RuleKind::RequireApprovals(rule) if !rule.all_of.is_empty() => {
-            let (count, all_of) = (rule.count, rule.all_of.clone());
-            objection(&ApprovalRule { count, all_of, ..ApprovalRule::default() })
+        RuleKind::RequireApprovals(rule) if !rule.needs(&[]).is_empty() => {
+            let mut alone = ApprovalRule::default();
+            alone.add(rule.count, &rule.needs(&[]));
+            objection(&alone)
         }
         _ => None,
     });
@@ -65,7 +67,9 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
             RuleKind::Budget(budget) if budget.is_short_form => "within",
             RuleKind::RequireApprovalIfClears(_) => "except",
             RuleKind::RateLimits(_) => "of: gate",
+            RuleKind::RequireApprovals(rule) if !rule.from.is_empty() => "from",
             RuleKind::RequireApprovals(_) => "group",
+            RuleKind::Condition(rule) if rule.owner_may_confirm => OWNER_MAY_CONFIRM,
             rule => rule.key(),
         };
         Some(needs_level(word, needed, level))
@@ -130,13 +134,14 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
 
 /// Each use of a variable or a syntax that is newer than conditions, with its level and place.
 fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
-    const NEWER: [(&str, u32); 6] = [
+    const NEWER: [(&str, u32); 7] = [
         ("shell", STATEMENTS_LEVEL),
         ("sql", STATEMENTS_LEVEL),
         ("user", VERIFIED_USERS_LEVEL),
         ("rollback", RELEASE_CHECKS_LEVEL),
         ("write_time", WRITE_TIME_LEVEL),
         ("reversible", WRITE_EFFECTS_LEVEL),
+        ("actions", ACTIONS_LEVEL),
     ];
     let declarations = Declarations::new(&set.named_lists, &set.lookups);
     let mut found = BTreeSet::new();
@@ -208,7 +213,7 @@ fn told_of(set: &PolicySet, mut say: impl FnMut(&Rule) -> Option<String>) -> Vec
 
 fn needed(rule: &RuleKind) -> Option<u32> {
     match rule {
-        RuleKind::RequireApprovals(rule) if rule.all_of.is_empty() => Some(rule.count),
+        RuleKind::RequireApprovals(rule) if rule.needs(&[]).is_empty() => Some(rule.count),
         _ => None,
     }
 }

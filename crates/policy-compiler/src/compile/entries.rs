@@ -4,14 +4,17 @@
 //! `budgets`, which is a rule for each budget.
 
 use policy::budgets::{BUDGETS, HOLD_AFTER, REQUIRE_EARLIER};
-use policy::declared::{BLOCK_WHEN, Condition, REQUIRE_APPROVAL_WHEN};
+use policy::declared::{BLOCK_WHEN, Condition, OWNER_MAY_CONFIRM, REQUIRE_APPROVAL_WHEN};
 use policy::rules::RuleKind;
 use policy::set::Rule;
 use yaml_reader::{Node, Report};
 
 use super::budgets::{WINDOW, read_budget, read_order, read_short_form};
-use super::expressions::{MESSAGE, read_condition, read_message};
+use super::expressions::{MESSAGE, read_expression, read_message};
 use crate::rules::{Site, parse_rule};
+
+/// The keys of a `require_approval_when` or `block_when` that is written as a mapping.
+pub(super) const CONDITION_RULE: [&str; 3] = ["if", MESSAGE, OWNER_MAY_CONFIRM];
 
 /// Reads the rules under one key. `shared` is the message that stands next to the key.
 pub(super) fn read_entry(
@@ -54,8 +57,7 @@ fn read_kind(name: &str, node: &Node, site: Site, report: &mut Report<'_>) -> Op
     let is_window = |(key, _): &(Node, Node)| key.text().is_some_and(|key| WINDOW.contains(&key));
     match name {
         REQUIRE_APPROVAL_WHEN | BLOCK_WHEN => {
-            let (source, _) = read_condition(node, report)?;
-            Some(RuleKind::Condition(Condition { source, blocks: name == BLOCK_WHEN }))
+            read_condition_rule(node, name == BLOCK_WHEN, report).map(RuleKind::Condition)
         }
         BUDGETS => read_budget(node, report).map(|budget| RuleKind::Budget(budget.into())),
         "require_approval_over" if node.map().is_some_and(|all| all.iter().any(is_window)) => {
@@ -66,6 +68,23 @@ fn read_kind(name: &str, node: &Node, site: Site, report: &mut Report<'_>) -> Op
         }
         _ => parse_rule(name, node, site, report),
     }
+}
+
+fn read_condition_rule(node: &Node, blocks: bool, report: &mut Report<'_>) -> Option<Condition> {
+    let (mut condition, mut owner_may_confirm) = (node, false);
+    if node.is_map() {
+        let fields = report.fields(node, &CONDITION_RULE)?;
+        condition = report.required(node, &fields, "if")?;
+        if let Some(flag) = fields.get(OWNER_MAY_CONFIRM) {
+            owner_may_confirm = report.flag(flag)?;
+            if blocks {
+                let why = "nobody can confirm what a rule blocks; write `require_approval_when`";
+                report.error(flag, why);
+            }
+        }
+    }
+    let source = read_expression(condition, false, report)?.source;
+    Some(Condition { source, blocks, owner_may_confirm })
 }
 
 /// A rule's value without the member `message`, and that message.

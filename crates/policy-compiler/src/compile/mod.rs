@@ -3,6 +3,7 @@
 //! The order in which files are given makes no difference. Invariant: a document that asks for
 //! something this build cannot do is refused, unless leaving it out allows nothing more.
 
+pub(crate) mod approvers;
 mod budgets;
 mod cluster;
 mod declarations;

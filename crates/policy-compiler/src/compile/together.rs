@@ -159,7 +159,7 @@ fn counts(rule: &Rule) -> bool {
 }
 
 fn has_groups(rule: &Rule) -> bool {
-    matches!(&rule.kind, RuleKind::RequireApprovals(needed) if !needed.all_of.is_empty())
+    matches!(&rule.kind, RuleKind::RequireApprovals(needed) if !needed.needs(&[]).is_empty())
 }
 
 fn in_force<'s>(list: &'s RuleList, environment: Option<&str>) -> &'s [Rule] {
@@ -172,7 +172,7 @@ fn merged<'s>(rules: impl Iterator<Item = &'s Rule>) -> (ApprovalRule, u64) {
     let (mut merged, mut expires_ms) = (ApprovalRule::default(), u64::MAX);
     for rule in rules {
         match &rule.kind {
-            RuleKind::RequireApprovals(needed) => merged.add(needed.count, &needed.all_of),
+            RuleKind::RequireApprovals(needed) => merged.add(needed.count, &needed.needs(&[])),
             RuleKind::ExpiresAfter(expiry) => expires_ms = expires_ms.min(expiry.after_ms),
             _ => {}
         }

@@ -119,8 +119,9 @@ fn overlap(set: &PolicySet, scope: ScopeRef, gate: &GateRules) -> Option<Overlap
 
 fn outside_approver<'r>(rule: &'r RuleKind, admitted: &[String]) -> Option<&'r String> {
     let RuleKind::RequireApprovals(rule) = rule else { return None };
-    let escalations = rule.all_of.iter().filter_map(|need| Some(&need.escalation.as_ref()?.to));
-    let mut groups = rule.all_of.iter().map(|need| &need.group).chain(escalations);
+    let needs = rule.all_of.iter().chain(rule.from.iter().map(|from| &from.fallback));
+    let escalations = needs.clone().filter_map(|need| Some(&need.escalation.as_ref()?.to));
+    let mut groups = needs.map(|need| &need.group).chain(escalations);
     groups.find(|group| !admitted.contains(group))
 }
 

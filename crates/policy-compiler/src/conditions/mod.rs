@@ -6,6 +6,7 @@
 //! that was looked up.
 
 mod amount;
+mod approvers;
 mod before;
 mod bindings;
 mod bounds;

@@ -243,6 +243,9 @@ impl<'s> Checker<'_, 's> {
         match kind {
             RuleKind::Budget(budget) => self.budget(budget),
             RuleKind::Order(order) => self.order(order),
+            RuleKind::RequireApprovals(rule) => {
+                rule.from.iter().for_each(|from| drop(self.expression(&from.source, &[])));
+            }
             RuleKind::FieldChecks(rule) => rule.checks.iter().for_each(|one| self.field_check(one)),
             RuleKind::RequireApprovalOver(rule) => self.threshold(&rule.threshold),
             RuleKind::AutoApproveUnder(rule) => self.threshold(&rule.threshold),

@@ -1,61 +1,93 @@
 //! Parses [`RequireApprovals`].
 
+use policy::approvers::ApproversFrom;
 use policy::rules::RequireApprovals;
 use policy::{Escalation, GroupNeed};
 use types::group::{GROUP_NAME, is_group_name};
 use types::limits::{APPROVALS_MAX, EXPIRES_IN_MS_MAX, RULE_GROUPS_MAX};
-use yaml_reader::{Node, Report};
+use yaml_reader::{Fields, Node, Report};
+
+use crate::compile::approvers::read_from;
 
 /// Keys by which other products decide when time runs out.
 const ON_TIMEOUT: [&str; 4] = ["on_timeout", "on_expiry", "on_no_response", "then"];
 
+/// One entry of `all_of`.
+enum Entry {
+    Group(GroupNeed),
+    From(ApproversFrom),
+}
+
 pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireApprovals> {
-    let Some(members) = node.map() else {
-        return Some(RequireApprovals { count: people(node, report)?, all_of: Vec::new() });
-    };
-    let is_one_group = members.iter().any(|(key, _)| key.written() == Some("group"));
-    let mut all_of = if is_one_group { vec![need(node, report)?] } else { all(node, report)? };
-    all_of.sort_by(|one, other| one.group.cmp(&other.group));
-    let count = all_of.iter().map(|need| need.count).sum();
+    let mut rule = RequireApprovals { count: 1, all_of: Vec::new(), from: Vec::new() };
+    if !node.is_map() {
+        return Some(RequireApprovals { count: people(node, report)?, ..rule });
+    }
+    let is_one_entry = ["group", "from", "fallback"].iter().any(|key| has_key(node, key));
+    let items = if is_one_entry { std::slice::from_ref(node) } else { items(node, report)? };
+    for item in items {
+        match entry(item, report)? {
+            Entry::From(from) => rule.from.push(from),
+            Entry::Group(need) if rule.all_of.iter().any(|other| other.group == need.group) => {
+                let message = format!("group `{}` comes twice; add up its counts", need.group);
+                report.error(item, &message);
+                return None;
+            }
+            Entry::Group(need) => rule.all_of.push(need),
+        }
+    }
+    rule.all_of.sort_by(|one, other| one.group.cmp(&other.group));
+    let count: u32 = rule.needs(&[]).iter().map(|need| need.count).sum();
     if count > APPROVALS_MAX {
         report.error(node, &format!("{count} approvals in all; at most {APPROVALS_MAX}"));
         return None;
     }
-    Some(RequireApprovals { count, all_of })
+    rule.count = rule.all_of.iter().map(|need| need.count).sum::<u32>().max(1);
+    Some(rule)
 }
 
-fn all(node: &Node, report: &mut Report<'_>) -> Option<Vec<GroupNeed>> {
+fn has_key(node: &Node, wanted: &str) -> bool {
+    node.map().unwrap_or_default().iter().any(|(key, _)| key.written() == Some(wanted))
+}
+
+fn items<'n>(node: &'n Node, report: &mut Report<'_>) -> Option<&'n [Node]> {
     nothing_on_timeout(node, report)?;
     let fields = report.fields(node, &["all_of"])?;
     let list = report.required(node, &fields, "all_of")?;
-    let Some(items) = list.list().filter(|items| (1..=RULE_GROUPS_MAX).contains(&items.len()))
-    else {
+    let items = list.list().filter(|items| (1..=RULE_GROUPS_MAX).contains(&items.len()));
+    if items.is_none() {
         let example = "[{group: security, count: 2}]";
         report.error(list, &format!("expected 1 to {RULE_GROUPS_MAX} groups, such as {example}"));
-        return None;
-    };
-    let mut needs: Vec<GroupNeed> = Vec::new();
-    for item in items {
-        let need = need(item, report)?;
-        if needs.iter().any(|other| other.group == need.group) {
-            report.error(item, &format!("group `{}` comes twice; add up its counts", need.group));
-            return None;
-        }
-        needs.push(need);
     }
-    Some(needs)
+    items
 }
 
-fn need(node: &Node, report: &mut Report<'_>) -> Option<GroupNeed> {
+fn entry(node: &Node, report: &mut Report<'_>) -> Option<Entry> {
     nothing_on_timeout(node, report)?;
-    let fields = report.fields(node, &["group", "count", "escalate"])?;
-    let group = group(report.required(node, &fields, "group")?, report)?;
+    if !has_key(node, "from") && !has_key(node, "fallback") {
+        let fields = report.fields(node, &["group", "count", "escalate"])?;
+        let name = report.required(node, &fields, "group")?;
+        return need(name, &fields, report).map(Entry::Group);
+    }
+    let fields = report.fields(node, &["from", "fallback", "count", "escalate"])?;
+    let (source, names) = read_from(report.required(node, &fields, "from")?, report)?;
+    let Some(name) = fields.get("fallback") else {
+        let why = "`fallback` is missing; name the group that approves if the data names nobody \
+                   who may";
+        report.error(node, why);
+        return None;
+    };
+    Some(Entry::From(ApproversFrom { source, names, fallback: need(name, &fields, report)? }))
+}
+
+fn need(name: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Option<GroupNeed> {
+    let group = group(name, report)?;
     let count = fields.get("count").map_or(Some(1), |count| people(count, report))?;
     let escalation = match fields.get("escalate") {
         None => None,
         Some(node) => Some(escalation(node, report)?),
     };
-    Some(GroupNeed { group, count, escalation })
+    Some(GroupNeed { group, count, escalation, named: None })
 }
 
 fn escalation(node: &Node, report: &mut Report<'_>) -> Option<Escalation> {
@@ -118,8 +150,8 @@ mod tests {
         ]);
         for (text, count) in [("require_approvals: 1", 1), ("require_approvals: 32", 32)] {
             let rules = &compiled(&[("p.yaml", text)]).set.named[0].rules.rules;
-            let expected = RuleKind::RequireApprovals(RequireApprovals { count, all_of: vec![] });
-            assert_eq!(rules[0].kind, expected, "{text}");
+            let expected = RequireApprovals { count, all_of: vec![], from: vec![] };
+            assert_eq!(rules[0].kind, RuleKind::RequireApprovals(expected), "{text}");
         }
     }
 

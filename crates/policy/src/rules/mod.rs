@@ -32,8 +32,8 @@ use alloc::boxed::Box;
 use minicbor::{Decode, Encode};
 use types::Outcome;
 use types::levels::{
-    CLEAR_EXCEPTIONS_LEVEL, CONDITIONS_LEVEL, EXPIRY_LEVEL, FIRST_FEATURE_LEVEL, PEOPLE_LEVEL,
-    QUOTAS_LEVEL, REVIEW_LEVEL,
+    CLEAR_EXCEPTIONS_LEVEL, CONDITIONS_LEVEL, EXPIRY_LEVEL, FIRST_FEATURE_LEVEL,
+    NAMED_APPROVERS_LEVEL, PEOPLE_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL,
 };
 
 pub use allowed_recipients::AllowedRecipients;
@@ -178,6 +178,8 @@ impl RuleKind {
     pub fn feature_level(&self) -> u32 {
         match self {
             Self::ExpiresAfter(_) => EXPIRY_LEVEL,
+            Self::RequireApprovals(rule) if !rule.from.is_empty() => NAMED_APPROVERS_LEVEL,
+            Self::Condition(rule) if rule.owner_may_confirm => NAMED_APPROVERS_LEVEL,
             Self::RequireApprovals(rule) if !rule.all_of.is_empty() => PEOPLE_LEVEL,
             Self::RateLimits(rule) if rule.is_of_gate.is_some() => QUOTAS_LEVEL,
             Self::RequireApprovalIfClears(rule) if rule.except.is_some() => CLEAR_EXCEPTIONS_LEVEL,
@@ -321,7 +323,8 @@ impl RuleKind {
                 | Self::RequireApprovalIfChangesOver(_),
                 Finding::Found(found),
             ) => Ok(Some(RuleResult::found(Outcome::Hold, found))),
-            (
+            (Self::RequireApprovals(_), Finding::Nominations(_))
+            | (
                 Self::RequireApprovals(_)
                 | Self::ExpiresAfter(_)
                 | Self::ReviserMayApprove(_)

@@ -12,6 +12,7 @@ use types::Quota;
 use super::line::{Content, Line, Value};
 use crate::compile::budgets::{BUDGET, ORDER};
 use crate::compile::document::{CONFIGURATION, QUOTAS};
+use crate::compile::entries::CONDITION_RULE;
 use crate::compile::expressions::CONDITION;
 use crate::compile::rules::{THRESHOLDS, stands_among_rules};
 use crate::rules::{RULE_KEYS, environments, options_of};
@@ -197,7 +198,8 @@ impl<'s> Open<'s> {
             environments::KEY => Some(Kind::Environments),
             "field_checks" => Some(Kind::Checks),
             BUDGETS => Some(Kind::Budgets),
-            WHEN | BLOCK_WHEN | REQUIRE_APPROVAL_WHEN => Some(Kind::Keys(&CONDITION)),
+            WHEN | BLOCK_WHEN => Some(Kind::Keys(&CONDITION)),
+            REQUIRE_APPROVAL_WHEN => Some(Kind::Keys(&CONDITION_RULE)),
             HOLD_AFTER | REQUIRE_EARLIER => Some(Kind::Keys(&ORDER)),
             "hold_during" => Some(Kind::Keys(&["days", "from", "to", "timezone"])),
             "rate_limits" => Some(Kind::Keys(RATES)),

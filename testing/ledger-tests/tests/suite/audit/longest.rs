@@ -18,7 +18,7 @@ const AGENT: AgentId = AgentId(u64::MAX);
 const KEY: KeyId = KeyId(u64::MAX);
 const NODE: NodeId = NodeId(u64::MAX);
 const FREEZE: FreezeId = FreezeId(u64::MAX);
-const ORIGIN: VoteOrigin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
+const ORIGIN: VoteOrigin = VoteOrigin::new(VoteChannel::Slack, true);
 const EFFECT: Option<types::Effect> = Some(types::Effect::Unknown);
 /// Windows that fill a leaf's room for the lists of a submit: rules take as many bytes.
 const WINDOWS: usize = 1_445;

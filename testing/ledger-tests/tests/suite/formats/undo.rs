@@ -17,7 +17,7 @@ fn undos_keep_their_bytes() {
         next: 2,
         last: Some(id),
         succeeded: 1,
-        is_partial: false,
+        ..UndoRow::default()
     };
     let finish = AdvanceUndo { undo: id, number: 3, action: UndoAction::Finish };
     let started = LeafUndo::Started { writes: 3, steps: 2, withdrawn: 1 };

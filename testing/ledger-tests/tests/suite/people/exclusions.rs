@@ -33,7 +33,7 @@ fn a_reviser_neither_delegates_nor_stands_in_nor_approves_in_slack() {
     };
     assert_eq!(in_slack(&mut scene, 0), "refused: Excluded");
     in_slack(&mut scene, 2);
-    let origin = VoteOrigin { channel: VoteChannel::Slack, named_digest: true };
+    let origin = VoteOrigin::new(VoteChannel::Slack, true);
     assert_eq!(scene.node.head(intent).approval.votes[0].origin, Some(origin));
 }
 
@@ -72,7 +72,7 @@ fn lowering_a_rule_excludes_only_from_its_feature_level_on() {
 
 #[test]
 fn the_new_stored_forms_keep_their_bytes() {
-    let origin = VoteOrigin { channel: VoteChannel::Cli, named_digest: true };
+    let origin = VoteOrigin::new(VoteChannel::Cli, true);
     let rejection = Rejection { credential: KeyId(7), origin, requests_changes: true };
     let involved = Involved { revisers: vec![AgentId(1)], lowered_by: vec![AgentId(2)] };
     let rule = |excludes_revisers, requires_digest| {

@@ -121,6 +121,7 @@ impl Scene {
             intent,
             digest: self.node.head(intent).approval.digest,
             asked: false,
+            may_confirm: false,
             facts: None,
         }
     }

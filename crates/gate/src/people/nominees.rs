@@ -1,0 +1,172 @@
+//! Finds the people and groups that data names as approvers.
+//!
+//! Invariant: a name counts only if it means one person or one group. A requester, and anybody who
+//! cannot approve or see the intent, is left out. If too few remain, the fallback group approves.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::{AgentRow, Read, Roster, Viewer, query};
+use payloads::text::{excerpt, person_name};
+use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
+use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};
+use types::group::is_group_name;
+use types::{AgentId, LogTime, NamespaceId, Proposal};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+use crate::people::count::best_case;
+use crate::people::persons::{Asker, Persons, official_names};
+
+/// The names that a label lists.
+const LABEL_NAMES_MAX: usize = 3;
+
+/// The people who may decide, in one view of a namespace.
+pub struct Candidates<'l> {
+    state: &'l dyn Read,
+    namespace: NamespaceId,
+    roster: Roster<'l, dyn Read + 'l>,
+    persons: Persons,
+    deciders: BTreeMap<AgentId, AgentRow>,
+    by_name: BTreeMap<String, BTreeSet<AgentId>>,
+    /// Somebody besides the requester who cannot approve, such as the starter of an undo.
+    pub(crate) excluded: Option<AgentId>,
+}
+
+impl Gate {
+    /// Completes the facts of an agent's intent with the approvers that their names stand for.
+    pub(crate) fn find_approvers(
+        &self,
+        namespace: NamespaceId,
+        agent: AgentId,
+        proposal: &Proposal,
+        facts: &mut Facts,
+    ) -> Result<(), GateError> {
+        if facts.nominations().next().is_none() {
+            return Ok(());
+        }
+        self.look(|state, _| {
+            let set = state.compiled(namespace, facts.policy_version)?;
+            Candidates::new(state, namespace)?.complete(&set, agent, proposal, facts)
+        })?;
+        Ok(())
+    }
+}
+
+impl<'l> Candidates<'l> {
+    /// Reads the principals of the namespace.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`]; so for every function here.
+    pub fn new(state: &'l dyn Read, namespace: NamespaceId) -> Result<Self, GateError> {
+        let all = query::agents(state, namespace, None, usize::MAX)?;
+        let persons = Persons::of(&all);
+        let (mut deciders, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        for row in all.into_iter().filter(|row| persons.decides(row.id)) {
+            for name in official_names(&row) {
+                by_name.entry(name).or_default().insert(row.id);
+            }
+            deciders.insert(row.id, row);
+        }
+        let roster = Roster::new(state, namespace);
+        Ok(Self { state, namespace, roster, persons, deciders, by_name, excluded: None })
+    }
+
+    /// Fills in whom the nominations in the facts of an agent's intent stand for.
+    ///
+    /// # Errors
+    /// See [`Candidates::new`].
+    pub fn complete(
+        &mut self,
+        set: &PolicySet,
+        agent: AgentId,
+        proposal: &Proposal,
+        facts: &mut Facts,
+    ) -> Result<(), GateError> {
+        if facts.nominations().next().is_none() {
+            return Ok(());
+        }
+        let eligible = self.eligible(set, agent, proposal, facts)?;
+        for scope in &mut facts.findings {
+            let rules = set.list(scope.scope).and_then(|list| list.in_force(scope.environment));
+            for (rule, finding) in rules.unwrap_or_default().iter().zip(&mut scope.findings) {
+                let (RuleKind::RequireApprovals(rule), Finding::Nominations(all)) =
+                    (&rule.kind, finding)
+                else {
+                    continue;
+                };
+                for nomination in all {
+                    let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
+                    nomination.found = self.nominees(from, &nomination.names, &eligible)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Those who have not requested an intent, and can see it.
+    fn eligible(
+        &self,
+        set: &PolicySet,
+        agent: AgentId,
+        proposal: &Proposal,
+        facts: &Facts,
+    ) -> Result<BTreeSet<AgentId>, GateError> {
+        let asker = Asker::new(agent, proposal.on_behalf_of.as_deref());
+        let applying = facts.findings.iter().filter(|scope| scope.applies != Some(Applies::No));
+        let restrictions: Vec<_> =
+            applying.filter_map(|scope| set.gate(scope.scope)?.restriction()).collect();
+        let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
+        let mut eligible = BTreeSet::new();
+        for (id, person) in &self.deciders {
+            // Old group claims count here, since the person can renew them by signing in.
+            let viewer = Viewer::new(self.state, self.namespace, person, LogTime(0))?;
+            if !asker.is(&self.persons, *id)
+                && !self.excluded.is_some_and(|other| self.persons.are_same(*id, other))
+                && viewer.sight_of_write(&restrictions, resource, trigger)?.has_content()
+            {
+                eligible.insert(*id);
+            }
+        }
+        Ok(eligible)
+    }
+
+    /// Whom some names stand for, if those can give the approvals that an entry requires.
+    fn nominees(
+        &mut self,
+        from: &ApproversFrom,
+        names: &[String],
+        eligible: &BTreeSet<AgentId>,
+    ) -> Result<Option<Nominees>, GateError> {
+        let (mut people, mut groups, mut labels) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
+        for name in names {
+            let is_group = is_group_name(name) && self.roster.group(name)?.is_some();
+            let called = self.by_name.get(&person_name(name)).cloned().unwrap_or_default();
+            let is_one_person = |first: &AgentId| {
+                !is_group && called.iter().all(|other| self.persons.are_same(*first, *other))
+            };
+            if is_group && called.is_empty() {
+                groups.push(name.clone());
+                labels.insert(name.clone());
+            } else if called.len() <= NAMES_MAX && called.first().is_some_and(is_one_person) {
+                let accounts: Vec<_> = called.intersection(eligible).copied().collect();
+                labels.extend(accounts.first().map(|id| excerpt(&self.deciders[id].name)));
+                people.extend(accounts);
+            }
+        }
+        let people = Vec::from_iter(people);
+        let approvers = NamedApprovers { people, groups, is_fallback: false };
+        let nominees = Nominees { label: label(&labels), approvers };
+        let mut rule = ApprovalRule::default();
+        rule.add(1, &[GroupNeed { escalation: None, ..from.need(Some(&nominees)) }]);
+        let seats = best_case(&mut self.roster, &self.persons, &rule, |id| eligible.contains(&id))?;
+        Ok(seats.are_full().then_some(nominees))
+    }
+}
+
+fn label(names: &BTreeSet<String>) -> String {
+    let listed: Vec<_> = names.iter().take(LABEL_NAMES_MAX).map(String::as_str).collect();
+    match names.len() - listed.len() {
+        0 => listed.join(" or "),
+        others => format!("{} or {others} more", listed.join(", ")),
+    }
+}

@@ -1,0 +1,120 @@
+//! Evaluates which gates apply to the intents of an undo, and whom their data names as approvers.
+//!
+//! Each intent is judged by the policy in force, with the look-ups and the preview that are stored
+//! with it. Invariant: a gate that cannot be evaluated that way counts, with its fallback groups.
+
+use std::collections::BTreeSet;
+
+use ledger::{Head, Read, UndoRow, UndoScopes, UndoTarget, query};
+use policy::{Applies, ApprovalRule, Facts, PolicySet, RuleKind, ScopeRef};
+use types::levels::NAMED_APPROVERS_LEVEL;
+use types::{IntentId, NamespaceId};
+
+use crate::errors::GateError;
+use crate::intents::engines::InForce;
+use crate::intents::open_intent::standing_chunks;
+use crate::intents::stored::{Material, Reading};
+use crate::people::caller::Caller;
+use crate::people::nominees::Candidates;
+
+/// Fills in [`UndoRow::evaluated`] and [`UndoRow::approvers`] for an undo of these intents.
+pub(super) fn evaluate(
+    state: &dyn Read,
+    starter: &Caller,
+    in_force: &InForce,
+    intents: &[IntentId],
+    row: &mut UndoRow,
+) -> Result<(), GateError> {
+    let (namespace, set) = (starter.namespace, in_force.engine.set());
+    let scopes: BTreeSet<_> = row.targets.iter().flat_map(|target| target.scopes(set)).collect();
+    if query::feature_level(state)? < NAMED_APPROVERS_LEVEL
+        || !scopes.iter().any(|scope| depends_on_intents(set, *scope))
+    {
+        return Ok(());
+    }
+    let mut candidates = Candidates::new(state, namespace)?;
+    let excludes_starter = row.strictest_rule(set, ApprovalRule::default()).excludes_revisers;
+    candidates.excluded = excludes_starter.then_some(starter.agent.id);
+    let (mut applying, mut named) = (BTreeSet::new(), ApprovalRule::default());
+    for id in intents {
+        let Some(head) = query::head(state, namespace, *id)? else { continue };
+        let (target, facts) = judge(state, namespace, in_force, &head, &mut candidates)?;
+        for scope in target.scopes(set).filter(|scope| may_apply(set, *scope, facts.as_ref())) {
+            applying.insert(scope);
+            add_approvers(set, scope, facts.as_ref(), &mut named);
+        }
+    }
+    let ids = UndoScopes::new(set);
+    let unmatched = scopes.difference(&applying).filter(|scope| set.when(**scope).is_some());
+    let mut evaluated: BTreeSet<_> = unmatched.map(|scope| ids.id(*scope, None)).collect();
+    for scope in applying {
+        let rules = set.rules_of(scope).filter(|rule| has_from(&rule.kind));
+        evaluated.extend(rules.map(|rule| ids.id(scope, Some(&rule.kind))));
+    }
+    (row.evaluated, row.approvers) = (Vec::from_iter(evaluated), named.all_of);
+    Ok(())
+}
+
+/// Whether what a scope asks of approvers differs from one intent to another.
+fn depends_on_intents(set: &PolicySet, scope: ScopeRef) -> bool {
+    set.rules_of(scope).any(|rule| match &rule.kind {
+        kind if has_from(kind) => true,
+        RuleKind::RequireApprovals(_)
+        | RuleKind::ReviserMayApprove(_)
+        | RuleKind::RequireDigest(_) => set.when(scope).is_some(),
+        _ => false,
+    })
+}
+
+fn has_from(kind: &RuleKind) -> bool {
+    matches!(kind, RuleKind::RequireApprovals(rule) if !rule.from.is_empty())
+}
+
+/// The resource of a stored intent, and its facts unless no rule can be evaluated for it.
+fn judge(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    in_force: &InForce,
+    head: &Head,
+    candidates: &mut Candidates<'_>,
+) -> Result<(UndoTarget, Option<Facts>), GateError> {
+    let (content, payload) = query::content_and_payload(state, namespace, head.id, head.revision)?;
+    let (resource, policy) = (&content.proposal.destination, &content.proposal.policy);
+    let target =
+        UndoTarget { resource: resource.clone(), policy: policy.clone(), destination: None };
+    if content.redacted.is_some() {
+        return Ok((target, None));
+    }
+    let answers = match content.decision.lookups() {
+        Some(digest) => query::lookups(state, namespace, head.id, Some(digest))?,
+        None => None,
+    };
+    let mut material = Material::read(state, namespace, head, content)?;
+    material.add_payload(payload.as_deref());
+    if let Some(chunks) = standing_chunks(state, namespace, head)? {
+        material.add_reading(Reading::read(state, namespace, head.id, chunks)?);
+    }
+    let mut facts = material.facts(in_force, &answers.map(|row| row.answers).unwrap_or_default());
+    candidates.complete(in_force.engine.set(), head.agent, &material.proposal, &mut facts)?;
+    let is_usable = !facts.breaks_schema() && facts.payload_fault.is_none();
+    Ok((target, is_usable.then_some(facts)))
+}
+
+/// Whether a scope has no `when`, or has one that is true of an intent or cannot be evaluated.
+fn may_apply(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>) -> bool {
+    let Some(facts) = facts.filter(|_| set.when(scope).is_some()) else { return true };
+    facts.findings.iter().any(|one| one.scope == scope && one.applies != Some(Applies::No))
+}
+
+/// Adds what the rules with `from` require. One of another trigger or environment has no finding,
+/// and so requires its fallback group.
+fn add_approvers(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>, all: &mut ApprovalRule) {
+    let own = facts.and_then(|facts| facts.findings.iter().find(|one| one.scope == scope));
+    let in_force = own.and_then(|own| set.list(scope)?.in_force(own.environment));
+    for kind in set.rules_of(scope).map(|rule| &rule.kind).filter(|kind| has_from(kind)) {
+        let RuleKind::RequireApprovals(rule) = kind else { continue };
+        let position = in_force.unwrap_or_default().iter().position(|one| one.kind == *kind);
+        let finding = position.and_then(|position| own?.findings.get(position));
+        all.add(1, &rule.needs(finding.map_or(&[], |finding| finding.nominations())));
+    }
+}

@@ -1,0 +1,63 @@
+//! Reading the `from` of `require_approvals`.
+//!
+//! Invariant: the names come from a look-up or from a table in the policy. What an agent sends can
+//! select among them, but is never a name itself.
+
+use std::collections::BTreeMap;
+
+use policy::approvers::{NAMES_MAX, NamesAt};
+use yaml_reader::{Node, Report};
+
+use super::declarations::is_name;
+use super::expressions::{check, read_expression};
+
+const FORMS: &str = "expected a field of a look-up, such as `lookup.centre.owner`, or a table, such \
+                     as `{by: payload.centre, table: {CC-1: ann@acme.example}}`; an agent must not \
+                     name its own approver, so no other expression is allowed";
+
+/// Returns the expression to evaluate, and how its value leads to names.
+pub(crate) fn read_from(node: &Node, report: &mut Report<'_>) -> Option<(String, NamesAt)> {
+    if node.is_map() {
+        let fields = report.fields(node, &["by", "table"])?;
+        let key = read_expression(report.required(node, &fields, "by")?, false, report)?;
+        let table = read_table(report.required(node, &fields, "table")?, report)?;
+        return Some((key.source, NamesAt::Table(table)));
+    }
+    let text = node.text().unwrap_or_default().trim();
+    let is_field = |name: &&str| {
+        !name.is_empty() && name.chars().all(|one| one.is_alphanumeric() || "_-".contains(one))
+    };
+    match text.split('.').collect::<Vec<_>>().as_slice() {
+        ["lookup", name, path @ ..]
+            if is_name(name) && !path.is_empty() && path.iter().all(is_field) =>
+        {
+            let lookup = check(node, (text, 0.."lookup.".len() + name.len()), false, report)?;
+            let path = path.iter().map(|field| (*field).to_owned()).collect();
+            Some((lookup.source, NamesAt::Path(path)))
+        }
+        _ => {
+            report.error(node, FORMS);
+            None
+        }
+    }
+}
+
+fn read_table(node: &Node, report: &mut Report<'_>) -> Option<Vec<(String, Vec<String>)>> {
+    let Some(rows) = node.map().filter(|rows| !rows.is_empty()) else {
+        report.error(node, "expected keys with their approvers, such as `CC-1: ann@acme.example`");
+        return None;
+    };
+    let mut table = BTreeMap::new();
+    for (key, value) in rows {
+        let names = match value.list() {
+            Some(_) => report.text_list(value)?,
+            None => vec![report.text(value)?],
+        };
+        if names.len() > NAMES_MAX {
+            report.error(value, &format!("more than {NAMES_MAX} names; name a group instead"));
+            return None;
+        }
+        table.insert(report.key(key)?.to_owned(), names);
+    }
+    Some(table.into_iter().collect())
+}
