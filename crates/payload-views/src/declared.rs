@@ -84,8 +84,9 @@ impl Declared {
         }
         let [operation, currency] =
             [self.operation, currency].map(|text| text.unwrap_or_default().as_bytes());
-        let found = shape.operations.map_or([0; 32], |digest| digest.0);
-        Shape { operations: Some(Digest::of_parts(&[&found, operation, currency])), ..shape }
+        let narrow = |found: Digest| Digest::of_parts(&[&found.0, operation, currency]);
+        let operations = Some(narrow(shape.operations.unwrap_or(Digest([0; 32]))));
+        Shape { operations, targets: shape.targets.map(narrow), ..shape }
     }
 
     /// The value of a placeholder in a title, if that names a meaning which the payload has.

@@ -1,5 +1,6 @@
 //! The operations of a payload: the verbs and tables of its SQL, its GraphQL mutations, the
-//! programs of its command lines and its HTTP methods.
+//! programs of its command lines and its HTTP methods. From feature level 17 on, command lines and
+//! the file tools of coding agents are listed as their actions, with their targets.
 //!
 //! They belong to an intent's kind, so `DELETE FROM tmp_import` and `DELETE FROM invoices` are
 //! never decided together. Invariant: a statement or a command line that cannot be parsed is an
@@ -13,6 +14,7 @@ use payloads::reading::sent::Originals;
 use payloads::reading::statements::statement::is_statement;
 use payloads::reading::statements::{graphql, sql};
 use payloads::reading::{Reading, begins_command_line};
+use payloads::shell::actions::{self, Action, Place, Tool};
 use payloads::shell::{self, Command};
 use serde_json::{Map, Value};
 use types::Digest;
@@ -61,36 +63,84 @@ const WITH_SERVICE: &str = "aws az gcloud gh";
 
 /// The operations of one intent, as texts for people. Their order and number do not matter.
 #[derive(Default)]
-pub(crate) struct Operations(BTreeSet<String>);
+pub(crate) struct Operations {
+    all: BTreeSet<String>,
+    /// Where command lines start, if their targets are listed.
+    place: Option<Place>,
+    has_command_line: bool,
+    /// Whether one of the listed targets is not written out.
+    pub(crate) hides_target: bool,
+}
 
 impl Operations {
     /// Finds the operations in a payload and in the metadata, which destinations may write too.
     pub(crate) fn find(reading: &Reading<'_>, metadata: Option<&Value>) -> Self {
-        let (mut found, payload) = (Self::default(), &*reading.value);
+        Self::find_at(None, reading, metadata)
+    }
+
+    /// The same with their targets, or `None` if the payload has no command line and calls no file
+    /// tool. `sent` is the payload as conditions see it.
+    pub(crate) fn with_targets(
+        &self,
+        resource: &str,
+        sent: &Value,
+        reading: &Reading<'_>,
+        metadata: Option<&Value>,
+    ) -> Option<Self> {
+        let Some(tool) = Tool::find(resource, sent) else {
+            let find = || Self::find_at(Some(Place::new(sent, metadata)), reading, metadata);
+            return self.has_command_line.then(find);
+        };
+        let mut found = Self::default();
+        let listed = found.describe(tool.actions(sent, metadata));
+        found.all.extend(listed.unwrap_or_else(|| vec![json::canonical(sent)]));
+        Some(found)
+    }
+
+    fn find_at(place: Option<Place>, reading: &Reading<'_>, metadata: Option<&Value>) -> Self {
+        let (mut found, payload) = (Self { place, ..Self::default() }, &*reading.value);
         let originals = Originals::of(payload, &reading.texts.opened);
         // An opened statement no longer has its table or the name of its mutation.
         for opened in &reading.texts.opened {
-            found.0.extend(parsed_statement(&opened.text).into_iter().flatten());
+            found.all.extend(parsed_statement(&opened.text).into_iter().flatten());
         }
         let whole = payload.as_str().or_else(|| originals.text(payload));
         if let Some(line) = whole.filter(|text| looks_like_command_line(text)) {
-            found.0.extend(programs(&[line]));
+            let own = found.command_lines(&[line]);
+            found.all.extend(own);
         }
         for value in [payload].into_iter().chain(metadata) {
             let own = found.search(value, "", &originals);
-            found.0.extend(own);
+            found.all.extend(own);
         }
         found
     }
 
     /// Returns `None` if there are no operations.
     pub(crate) fn digest(&self) -> Option<Digest> {
-        let parts: Vec<&[u8]> = self.0.iter().map(String::as_bytes).collect();
+        let parts: Vec<&[u8]> = self.all.iter().map(String::as_bytes).collect();
         (!parts.is_empty()).then(|| Digest::of_parts(&parts))
     }
 
     pub(crate) fn iter(&self) -> impl Iterator<Item = &str> {
-        self.0.iter().map(String::as_str)
+        self.all.iter().map(String::as_str)
+    }
+
+    fn command_lines(&mut self, lines: &[impl AsRef<str>]) -> Vec<String> {
+        self.has_command_line |= !lines.is_empty();
+        let Some(place) = self.place.as_ref().filter(|_| !lines.is_empty()) else {
+            return programs(lines);
+        };
+        let listed = self.describe(actions::of_lines(lines, place));
+        listed.unwrap_or_else(|| lines.iter().map(|line| line.as_ref().to_owned()).collect())
+    }
+
+    /// Returns `None` unless the gate knows all that a call runs.
+    fn describe(&mut self, actions: Result<Vec<Action>, String>) -> Option<Vec<String>> {
+        let actions = actions.ok().filter(|all| all.iter().all(Action::is_resolved));
+        let is_shown = actions.as_ref().is_some_and(|all| !all.iter().any(Action::hides_target));
+        self.hides_target |= !is_shown;
+        Some(actions?.iter().map(Action::to_string).collect())
     }
 
     /// Returns the operations of a field's own value, and adds those of the objects within it.
@@ -126,7 +176,8 @@ impl Operations {
                 continue;
             }
             let own = if name.is_in(&COMMAND_LINES) && !has_objects(&originals.restored(member)) {
-                programs(&shell::lines_in_field(members, key, &originals.restored(member)))
+                let restored = originals.restored(member);
+                self.command_lines(&shell::lines_in_field(members, key, &restored))
             } else {
                 self.search(member, key, originals)
             };
@@ -137,7 +188,7 @@ impl Operations {
             parts.extend(own);
         }
         if !parts.is_empty() {
-            self.0.insert(parts.into_iter().collect::<Vec<_>>().join(", "));
+            self.all.insert(parts.into_iter().collect::<Vec<_>>().join(", "));
         }
     }
 }
@@ -335,6 +386,28 @@ mod tests {
         for (field, one, other, is_same) in cases {
             let [first, second] = [one, other].map(|text| outline(json!({ field: text })).shape);
             assert_eq!(first == second, is_same, "{field}: {one} and {other}");
+        }
+    }
+
+    #[test]
+    #[rustfmt::skip]
+    fn targets_are_listed_for_command_lines_and_the_file_tools_of_coding_agents() {
+        let patch = "*** Begin Patch\n*** Delete File: a\n*** End Patch";
+        let cases: [(&str, Value, &[&str], bool); 5] = [
+            ("codex.apply_patch", json!({ "command": patch }), &["delete /shop/a"], true),
+            ("claude.Write", json!({ "file_path": "a.sql", "content": "DELETE FROM t" }),
+                &["overwrite /shop/a.sql"], true),
+            ("mcp.shell.run", json!({ "cmd": "rm a" }), &["rm, delete /shop/a"], true),
+            ("mcp.files.write_file", json!({ "path": "/a", "content": "b" }), &[], false),
+            ("jobs", json!({ "records": [{ "id": 1, "set": { "command": "rm a" } }] }), &[], false),
+        ];
+        for (resource, payload, expected, has_targets) in cases {
+            let (payload, metadata) = (Payload::Json(payload), json!({ "cwd": "/shop" }));
+            let outline = Outline::for_resource(Some(resource), &payload, Some(&metadata));
+            assert_eq!(outline.operations, expected, "{resource}");
+            assert_eq!(outline.shape.targets.is_some(), has_targets, "{resource}");
+            let earlier = Outline::shape_of(&payload, Some(&metadata));
+            assert_eq!(outline.shape.operations, earlier.operations, "{resource}");
         }
     }
 

@@ -105,6 +105,12 @@ impl Engine {
             && self.declarations.is_frozen == (level < PRESENT_RULES_LEVEL)
     }
 
+    /// Whether its facts are those of feature level 17 or later.
+    #[must_use]
+    pub fn has_level_17(&self) -> bool {
+        !self.declarations.is_frozen
+    }
+
     /// The set.
     #[must_use]
     pub fn set(&self) -> &Arc<PolicySet> {

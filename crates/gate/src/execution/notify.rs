@@ -13,11 +13,12 @@ use payloads::Payload;
 use policy::PolicySet;
 use types::levels::GUARDED_CALLS_LEVEL;
 use types::{
-    Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal, Reason,
-    WebhookId,
+    AgentId, Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal,
+    Reason, WebhookId,
 };
 
 use crate::errors::GateError;
+use crate::execution::asked::Asked;
 use crate::handle::Gate;
 use crate::intents::describe::{describe, judging_policies};
 use crate::people::caller::{Caller, CommandReply};
@@ -67,10 +68,15 @@ pub struct Dispatch {
     pub approval_needs_values: bool,
     /// Whether the receiver may learn only that the intent exists. Its content is left out then.
     pub is_restricted: bool,
+    /// For a channel that mails approvers, their addresses. One who has none is `None`.
+    pub addresses: Option<Vec<Option<String>>>,
 }
 
 impl Dispatch {
-    fn without_content(self) -> Self {
+    fn without_content(mut self) -> Self {
+        // Whom the data names says something about the data.
+        self.intent.needs.retain(|need| !need.is_from_data);
+        (self.intent.asked, self.intent.owner_may_confirm) = (Vec::new(), false);
         Self {
             row: DeliveryRow { reason: None, ..self.row },
             trigger: None,
@@ -114,12 +120,31 @@ pub struct NotifiedIntent {
     pub expires_at: LogTime,
     /// Approvals that it needs in all.
     pub required: u32,
-    /// How many of them are needed of which groups; several if an escalation has begun.
-    pub needs: Vec<(u32, Vec<String>)>,
+    /// Of whom they are needed.
+    pub needs: Vec<NotifiedNeed>,
+    /// The ids and names of those whom it asks by name, if the event asks for a decision.
+    pub asked: Vec<(AgentId, String)>,
+    /// Whether those are the accounts of the agent's owner, who may confirm it.
+    pub owner_may_confirm: bool,
+    /// Whether the event is the confirmation of the agent's owner, and not a reviewer's approval.
+    pub is_confirmed: bool,
     /// The names of those who have approved it.
     pub approvers: Vec<String>,
     /// What it would change at its target.
     pub changes: TargetChanges,
+}
+
+/// Some of the approvals that an intent needs.
+#[derive(Debug, Clone, Default)]
+pub struct NotifiedNeed {
+    /// How many.
+    pub count: u32,
+    /// Who can give them, and who else if an escalation has begun.
+    pub names: Vec<String>,
+    /// Whether a look-up or a table was asked for the first of those.
+    pub is_from_data: bool,
+    /// Whether that named too few, so that the first is the fallback group.
+    pub is_fallback: bool,
 }
 
 /// What is known of the changes that an intent would make.
@@ -236,7 +261,16 @@ impl Gate {
                 Receiver::Channel(name) => channel(state, namespace, name)?,
                 Receiver::Webhook(_) => self.webhook(state, namespace, row.intent)?,
             };
-            let intent = notified_intent(state, namespace, &head, progress.time)?;
+            let mut intent = notified_intent(state, namespace, &head, progress.time)?;
+            intent.is_confirmed = row.notice == Notice::Approved && head.is_confirmed();
+            let mut asked = Asked::read(state, namespace, &head, &content.decision)?;
+            if row.notice.asks_for_approval() {
+                asked.keep_undecided(&head);
+                intent.asked = asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
+                intent.owner_may_confirm = asked.is_owner && !asked.accounts.is_empty();
+            }
+            let mails_approvers =
+                matches!(&to, Some(Target::Channel(channel)) if channel.mails_approvers());
             // Only its preview says how many rows a statement affects.
             let previewed = match intent.changes {
                 TargetChanges::Read(counts) => Some(counts.records),
@@ -251,6 +285,7 @@ impl Gate {
             };
             Ok(Some(Dispatch {
                 is_restricted,
+                addresses: mails_approvers.then(|| asked.addresses()),
                 namespace,
                 namespace_name: named.map(|row| row.name).unwrap_or_default(),
                 agent: agent.map(|agent| agent.name).unwrap_or_default(),
@@ -293,7 +328,7 @@ impl Gate {
             let (proposal, request) =
                 (&content.proposal, RequestDigests::new(head.agent, &content));
             let rejected = query::rejected_before(state, *namespace, &request, progress.time)?;
-            let outline = outline(proposal, payload.as_deref().unwrap_or_default());
+            let outline = outline(&content, payload.as_deref().unwrap_or_default());
             let judged_by = judging_policies(state, *namespace, &content)?;
             let description =
                 describe(&content, payload.as_deref(), &set, &judged_by, Audience::Message);
@@ -351,10 +386,12 @@ impl Gate {
     }
 }
 
-/// The gate cannot know who reads a channel, so it relies on the channel's `groups`.
+/// The gate cannot know who reads a channel, so it relies on the channel's `groups`. Those say
+/// nothing about the mailboxes of approvers.
 fn is_admitted(channel: &Channel, set: &PolicySet, head: &Head, proposal: &Proposal) -> bool {
     let (stored, trigger) = (&head.approval.rule.restrictions, proposal.trigger.as_deref());
-    let readers = channel.groups.as_deref().unwrap_or_default();
+    let readers = channel.groups.as_deref().filter(|_| !channel.mails_approvers());
+    let readers = readers.unwrap_or_default();
     set.audiences(stored, &proposal.destination, trigger)
         .iter()
         .all(|admitted| !readers.is_empty() && readers.iter().all(|one| admitted.contains(one)))
@@ -397,8 +434,12 @@ fn notified_intent(
     let needs = head.approval.rule.all_of.iter().map(|need| {
         let begun = need.escalation.iter();
         let begun = begun.filter(|one| head.submitted_at.plus_ms(one.after_ms) <= now);
-        let groups = [&need.group].into_iter().chain(begun.map(|one| &one.to));
-        (need.count, groups.cloned().collect())
+        NotifiedNeed {
+            count: need.count,
+            names: [&need.group].into_iter().chain(begun.map(|one| &one.to)).cloned().collect(),
+            is_from_data: need.named.is_some(),
+            is_fallback: need.named.as_ref().is_some_and(|named| named.is_fallback),
+        }
     });
     Ok(NotifiedIntent {
         phase: head.phase,
@@ -406,6 +447,9 @@ fn notified_intent(
         expires_at: head.expires_at,
         required: head.approval.rule.count.max(1),
         needs: needs.collect(),
+        asked: Vec::new(),
+        owner_may_confirm: false,
+        is_confirmed: false,
         approvers: head.approval.votes.iter().map(|vote| vote.shown_name().into()).collect(),
         changes,
     })

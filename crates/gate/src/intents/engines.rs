@@ -124,7 +124,8 @@ impl InForce {
         metadata: Option<&Value>,
     ) -> Shape {
         let declared = Declared::read(self.engine.set(), proposal, payload);
-        declared.narrow(Outline::shape_of(payload, metadata))
+        let resource = self.engine.has_level_17().then_some(proposal.destination.as_str());
+        declared.narrow(Outline::shape_for_resource(resource, payload, metadata))
     }
 
     fn standing_of(

@@ -9,7 +9,7 @@ use payloads::Payload;
 use payloads::json::parse;
 use policy::PolicySet;
 use types::codec::encode;
-use types::{Digest, NamespaceId, Proposal, Reason};
+use types::{Digest, NamespaceId, Reason};
 
 use crate::errors::GateError;
 use crate::intents::describe::{describe, judging_policies};
@@ -137,7 +137,7 @@ impl Summary {
         *bytes += size;
         let set = judging_policies(state, namespace, &content)?;
         let payload = stored.as_deref().unwrap_or_default();
-        let outline = declared_outline(&content.proposal, payload, Some(&*set));
+        let outline = declared_outline(&content, payload, Some(&*set));
         let description = if size > DESCRIBED_LATER_BYTES_MAX {
             in_list(state, namespace, &content, stored.as_deref())?.into()
         } else {
@@ -155,7 +155,7 @@ impl Summary {
         Ok(Self {
             kind: kind.digest(outline.shape),
             reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
-            is_coverable: kind.needs_people().is_none() && outline.shape.is_counted,
+            is_coverable: kind.needs_people().is_none() && outline.shape.is_coverable(),
             description,
             outline,
             impact,
@@ -187,12 +187,13 @@ fn in_list(
 /// The outline of a stored intent. Parsing takes many times a payload's size, so a large one is a
 /// kind of its own and stays unread.
 #[must_use]
-pub fn outline(proposal: &Proposal, payload: &[u8]) -> Outline {
-    declared_outline(proposal, payload, None)
+pub fn outline(content: &Content, payload: &[u8]) -> Outline {
+    declared_outline(content, payload, None)
 }
 
 /// The same, with the meanings that a set declares.
-fn declared_outline(proposal: &Proposal, payload: &[u8], set: Option<&PolicySet>) -> Outline {
+fn declared_outline(content: &Content, payload: &[u8], set: Option<&PolicySet>) -> Outline {
+    let Content { proposal, decision, .. } = content;
     let metadata = proposal.metadata.as_deref();
     if payload.len() > OUTLINE_BYTES_MAX {
         let content = Digest::of(&encode(&(proposal.payload_digest, metadata)));
@@ -200,7 +201,10 @@ fn declared_outline(proposal: &Proposal, payload: &[u8], set: Option<&PolicySet>
     }
     let metadata = metadata.and_then(|text| parse(text.as_bytes()).ok());
     let payload = Payload::of_stored(proposal.payload_kind, payload);
-    let mut outline = Outline::of(&payload, metadata.as_ref());
+    // An intent that was judged before feature level 17 keeps its kind until it is judged again.
+    let has_level_17 = decision.reasons.iter().any(|reason| reason.identity.is_some());
+    let resource = has_level_17.then_some(proposal.destination.as_str());
+    let mut outline = Outline::for_resource(resource, &payload, metadata.as_ref());
     if let Some(set) = set {
         outline.declare(&Declared::read(set, proposal, &payload));
     }

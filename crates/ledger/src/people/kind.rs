@@ -1,16 +1,17 @@
 //! The kind of a held intent: what is equal in intents that people may decide together, and that
 //! one standing approval covers.
 //!
-//! Invariant: an intent that another rule holds, that has other fields or operations, or that would
-//! clear a field or miss a record where others would not, is of another kind.
+//! Invariant: an intent that another rule holds, that has other fields, operations or targets, or
+//! that would clear a field or miss a record where others would not, is of another kind.
 
+use alloc::vec;
 use alloc::vec::Vec;
 
 use policy::Shape;
 use policy::budgets::{HOLD_AFTER, REQUIRE_EARLIER};
 use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
-use types::levels::REVIEW_LEVEL;
+use types::levels::{ACTIONS_LEVEL, REVIEW_LEVEL};
 use types::{AgentId, Digest, Outcome, Proposal, Reason, RuleSource};
 
 use crate::rows::preview::DiffCounts;
@@ -18,6 +19,9 @@ use crate::rows::{Content, Decision};
 
 /// Why no standing approval covers a payload.
 pub(crate) const UNCOUNTED: &str = "its payload does not list its records with named fields";
+/// Why no standing approval covers a command line.
+pub(crate) const HIDDEN_TARGET: &str = "its command line does not show what it acts on; write out \
+    each host, path, namespace and branch, without variables";
 
 /// What the kind of an intent follows from, besides the shape of its payload.
 #[derive(Debug, Clone, Copy)]
@@ -80,6 +84,8 @@ impl<'k> KindOf<'k> {
         let rules: Vec<_> = reasons.map(|reason| (&reason.source, &reason.rule)).collect();
         let judged = (self.decision.rules_digest, self.decision.destination, rules);
         let loses = self.counts.map(|counts| (counts.cleared_fields > 0, counts.unknown > 0));
+        let shape =
+            Shape { operations: shape.operations.filter(|_| shape.targets.is_none()), ..shape };
         encode(&(self.agent, asked, judged, shape, self.records.is_some(), loses))
     }
 
@@ -96,9 +102,16 @@ impl<'k> KindOf<'k> {
         self.scope_with(shape, level, by_identity)
     }
 
-    /// The scope of a standing approval whose sample was held before reasons had an identity.
-    pub(crate) fn scope_by_messages(&self, shape: Shape, level: u32) -> Digest {
-        self.scope_with(shape, level, by_message)
+    /// The scopes of all standing approvals that can cover it.
+    ///
+    /// One that was given before [`ACTIONS_LEVEL`] has no targets, and one whose sample was held
+    /// before reasons had an identity names its conditions by their messages.
+    pub(crate) fn scopes(&self, shape: Shape, level: u32) -> Vec<Digest> {
+        let mut all = vec![self.scope_in_run(shape)];
+        for shape in [shape, without_targets(shape)] {
+            all.extend([self.scope(shape, level), self.scope_with(shape, level, by_message)]);
+        }
+        all
     }
 
     fn scope_with(
@@ -107,6 +120,7 @@ impl<'k> KindOf<'k> {
         level: u32,
         name_condition: fn(&Reason) -> Vec<u8>,
     ) -> Digest {
+        let shape = if level >= ACTIONS_LEVEL { shape } else { without_targets(shape) };
         let shape =
             Shape { operations: shape.operations.filter(|_| level >= REVIEW_LEVEL), ..shape };
         let mut scope =
@@ -176,6 +190,10 @@ impl<'k> KindOf<'k> {
             None
         }
     }
+}
+
+fn without_targets(shape: Shape) -> Shape {
+    Shape { targets: None, hides_target: false, ..shape }
 }
 
 fn by_identity(condition: &Reason) -> Vec<u8> {

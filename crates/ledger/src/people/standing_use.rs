@@ -72,8 +72,7 @@ pub(crate) fn cover(
         Some(shape) => shape,
     };
     let level = state::feature_level(ledger)?;
-    let scopes =
-        [kind.scope(shape, level), kind.scope_by_messages(shape, level), kind.scope_in_run(shape)];
+    let scopes = kind.scopes(shape, level);
     open.retain(|row| scopes.contains(&row.scope) && !have_changed(&row.pins, facts.pins()));
     // Whoever sees a standing approval also sees the total of what it has covered.
     open.retain(|row| !rule.restricts_more_than(&row.rule));

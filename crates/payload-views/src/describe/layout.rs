@@ -6,6 +6,7 @@
 use payloads::highlight;
 use payloads::reading::names::Name;
 use payloads::reading::statements::{graphql, sql, statement};
+use payloads::shell::actions::Tool;
 use serde_json::{Map, Value};
 use types::Proposal;
 
@@ -85,7 +86,8 @@ impl<'v> Layout<'v> {
             Value::Array(_) => {
                 list_kind(payload).map(|(kind, role)| whole(kind, role)).unwrap_or_default()
             }
-            Value::Object(members) => Self::from_members(members, money_verb(proposal)),
+            Value::Object(members) => Self::from_patch_tool(payload, proposal)
+                .unwrap_or_else(|| Self::from_members(members, money_verb(proposal))),
             _ => Self::default(),
         }
     }
@@ -104,6 +106,15 @@ impl<'v> Layout<'v> {
         };
         let parts = self.parts.iter().map(|part| (part.role, part.pointer())).collect();
         PayloadView { kind: self.kind.name(), parts, marks }
+    }
+
+    /// Only the resource tells the patch of Codex from a command line, since both are a `command`.
+    fn from_patch_tool(payload: &'v Value, proposal: &Proposal) -> Option<Self> {
+        let field = Tool::find(&proposal.destination, payload)?.patch_field()?;
+        let members = payload.as_object().filter(|members| members.len() == 1)?;
+        let value = members.get(field).filter(|value| value.is_string())?;
+        let parts = vec![Part { role: "patch", path: vec![field], value }];
+        Some(Self { kind: Kind::Edit, parts, members: Some(members) })
     }
 
     fn from_members(members: &'v Map<String, Value>, verb: Option<&str>) -> Self {

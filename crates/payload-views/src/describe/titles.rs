@@ -83,7 +83,9 @@ pub(super) fn default(
         Kind::File => value("path").map(|path| format!("Write to the file {}", quoted(path))),
         Kind::Edit => Some(match value("path") {
             Some(path) => format!("Edit the file {}", quoted(path)),
-            None => format!("Apply a patch with {resource}"),
+            None => text("patch")
+                .and_then(patch_title)
+                .unwrap_or_else(|| format!("Apply a patch with {resource}")),
         }),
         Kind::Mail => mail_title(layout),
         Kind::Records => records_title(layout, &resource),
@@ -157,6 +159,17 @@ fn shell_title(layout: &Layout<'_>) -> Option<String> {
     let programs = programs.filter(|program| !program.is_empty() && seen.insert(*program));
     let programs = listed(programs.map(plain), "program");
     (!programs.is_empty()).then(|| format!("Run a command that uses {programs}"))
+}
+
+/// Deletions come first, because only a few files are named.
+fn patch_title(patch: &str) -> Option<String> {
+    let mut changes = shell::actions::patch_changes(patch).ok()?;
+    changes.sort_by_key(|change| shell::FILE_ACTIONS.iter().position(|it| *it == change.action));
+    let named = changes.iter().map(|one| {
+        let verb = if one.action == "overwrite" { "write" } else { one.action };
+        format!("{verb} {}", quoted(&one.path.into()))
+    });
+    Some(format!("Apply a patch: {}", listed(named, "change")))
 }
 
 fn graphql_title(text: &str) -> Option<String> {

@@ -114,6 +114,11 @@ pub(super) fn addresses(command: &Command) -> Vec<&str> {
     all
 }
 
+/// Whether its program takes SQL.
+pub(super) fn is_client(command: &Command) -> bool {
+    client(command).is_some()
+}
+
 fn client(command: &Command) -> Option<&'static Client> {
     CLIENTS.iter().find(|client| has(client.programs, &command.program))
 }

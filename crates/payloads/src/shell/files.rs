@@ -9,10 +9,10 @@ use super::{Allowance, Command, Unreadable, paths};
 /// The values of a file's `action`.
 pub const FILE_ACTIONS: [&str; 5] = [DELETE, MOVE, OVERWRITE, EDIT, PERMISSIONS];
 
-const DELETE: &str = "delete";
-const MOVE: &str = "move";
-const OVERWRITE: &str = "overwrite";
-const EDIT: &str = "edit";
+pub(super) const DELETE: &str = "delete";
+pub(super) const MOVE: &str = "move";
+pub(super) const OVERWRITE: &str = "overwrite";
+pub(super) const EDIT: &str = "edit";
 const PERMISSIONS: &str = "permissions";
 
 /// Stands for arguments that the command line does not show.
@@ -30,6 +30,7 @@ struct Change {
 pub(super) fn changed(
     command: &Command,
     start: &str,
+    project: &str,
     allowance: &mut Allowance,
 ) -> Result<Vec<Value>, Unreadable> {
     let mut files = Vec::new();
@@ -38,12 +39,7 @@ pub(super) fn changed(
             for directory in &command.state.directories {
                 let path = paths::join(&paths::join(start, directory), &word);
                 allowance.charge(start.len() + path.len())?;
-                let file = json!({
-                    "action": change.action,
-                    "path": path,
-                    "relative": paths::relative(start, &path),
-                    "recursive": change.is_recursive,
-                });
+                let file = entry(change.action, &path, project, change.is_recursive);
                 if files.last() != Some(&file) {
                     files.push(file);
                 }
@@ -51,6 +47,16 @@ pub(super) fn changed(
         }
     }
     Ok(files)
+}
+
+/// A file as expressions see it.
+pub(super) fn entry(action: &str, path: &str, project: &str, is_recursive: bool) -> Value {
+    json!({
+        "action": action,
+        "path": path,
+        "relative": paths::relative(project, path),
+        "recursive": is_recursive,
+    })
 }
 
 /// Patterns for the files that `find` selects, such as `src/**/*.pyc`. Empty files are left out.

@@ -2,9 +2,11 @@
 //!
 //! `quoting` takes the data out of a line, `walk` follows the parser's tree of the rest, and
 //! `wrappers` knows the programs that run other programs. `state` follows `cd` and assignments,
-//! and `files`, `network` and `databases` say what a command acts on.
+//! and `files`, `network` and `databases` say what a command acts on. `actions` adds the file
+//! tools of coding agents.
 //! Invariant: a line that cannot be parsed within the limits is an error, never a shorter list.
 
+pub mod actions;
 mod command;
 mod databases;
 mod files;
@@ -70,6 +72,10 @@ struct Allowance {
 }
 
 impl Allowance {
+    fn new() -> Self {
+        Self { bytes: 16 * SHELL_BYTES_MAX, sql_tokens: SQL_TOKENS_MAX }
+    }
+
     fn charge(&mut self, text_bytes: usize) -> Result<(), Unreadable> {
         let left = self.bytes.checked_sub(text_bytes + 2 * size_of::<Value>());
         self.bytes = left.ok_or(Unreadable::TooLong)?;
@@ -80,26 +86,41 @@ impl Allowance {
 /// The value of `shell`, or why it is unknown. A `cwd` in the payload, or else in the metadata,
 /// names the directory in which its command lines start.
 pub fn variable(payload: &Value, metadata: Option<&Value>) -> Result<Value, String> {
-    let mut lines = Vec::new();
-    field(payload, false, None, &mut lines);
+    let lines = lines(payload);
     if lines.is_empty() {
         return Err("`shell` is unknown: the payload has no command line".into());
     }
-    let cwd = payload["cwd"].as_str().or_else(|| metadata?["cwd"].as_str());
-    let start = paths::join(".", cwd.unwrap_or_default());
-    let mut allowance = Allowance { bytes: 16 * SHELL_BYTES_MAX, sql_tokens: SQL_TOKENS_MAX };
-    let entries: Result<Value, Unreadable> = commands(&lines).and_then(|commands| {
-        commands.iter().map(|command| entry(command, &start, &mut allowance)).collect()
-    });
+    let (start, mut allowance) = (start(payload, metadata), Allowance::new());
+    let with_files = |command: &Command| {
+        entry(command, files::changed(command, &start, &start, &mut allowance)?, &mut allowance)
+    };
+    let entries: Result<Value, Unreadable> =
+        commands(&lines).and_then(|commands| commands.iter().map(with_files).collect());
     entries.map_err(|why| format!("`shell` is unknown: the command line {why}"))
 }
 
+/// The command lines of a payload, or of the value of one field.
+fn lines(value: &Value) -> Vec<String> {
+    let mut lines = Vec::new();
+    field(value, false, None, &mut lines);
+    lines
+}
+
+fn start(payload: &Value, metadata: Option<&Value>) -> String {
+    let cwd = payload["cwd"].as_str().or_else(|| metadata?["cwd"].as_str());
+    paths::join(".", cwd.unwrap_or_default())
+}
+
 /// A command as expressions see it.
-fn entry(command: &Command, start: &str, allowance: &mut Allowance) -> Result<Value, Unreadable> {
+fn entry(
+    command: &Command,
+    files: Vec<Value>,
+    allowance: &mut Allowance,
+) -> Result<Value, Unreadable> {
     command.environment().try_for_each(|assignment| allowance.charge(assignment.len()))?;
     let statements = databases::statements(command, &mut allowance.sql_tokens);
     let mut entry = command.to_json();
-    entry["files"] = files::changed(command, start, allowance)?.into();
+    entry["files"] = files.into();
     entry["sql"] = statements.iter().map(crate::sql::entry).collect();
     Ok(entry)
 }

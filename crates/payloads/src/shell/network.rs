@@ -97,6 +97,16 @@ pub(super) fn method(command: &Command) -> String {
     writing.or(named.first()).unwrap_or(&implied).to_ascii_uppercase()
 }
 
+/// The URLs of an HTTP client's request. For the client of a forge, they are paths of its API.
+pub(super) fn urls(command: &Command) -> Vec<&str> {
+    if !has("gh glab", &command.program) {
+        return addresses(command);
+    }
+    let valued = format!("-H -X -q -t --header --hostname --jq --method --template {GH_BODIES}");
+    let parsed = Arguments::parse(&command.args, &valued);
+    parsed.values("--hostname").into_iter().chain(parsed.operands.into_iter().skip(1)).collect()
+}
+
 /// The URLs and host names in the places where a program expects its server.
 fn addresses(command: &Command) -> Vec<&str> {
     let program = command.program.as_str();

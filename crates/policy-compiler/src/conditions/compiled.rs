@@ -15,9 +15,9 @@ use crate::schema::StoredSchema;
 
 /// The variables of every expression, apart from `lists.NAME` and `lookup.NAME`.
 #[rustfmt::skip]
-pub(crate) const VARIABLES: [&str; 15] = [
+pub(crate) const VARIABLES: [&str; 16] = [
     "payload", "record", "count", "metadata", "context", "agent", "before", "recipients", "now",
-    "sql", "shell", "user", "rollback", "write_time", "reversible",
+    "sql", "shell", "user", "rollback", "write_time", "reversible", "actions",
 ];
 
 /// The variable that the keys of a look-up with `for_each` have in addition.

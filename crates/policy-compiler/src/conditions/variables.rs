@@ -29,6 +29,7 @@ pub(super) struct Variables<'a> {
     recipients: OnceCell<Result<Value, String>>,
     sql: OnceCell<Result<Value, String>>,
     shell: OnceCell<Result<Value, String>>,
+    actions: OnceCell<Result<Value, String>>,
     steps: OnceCell<Limits>,
     empty: OnceCell<Value>,
 }
@@ -46,6 +47,7 @@ impl<'a> Variables<'a> {
             recipients: OnceCell::new(),
             sql: OnceCell::new(),
             shell: OnceCell::new(),
+            actions: OnceCell::new(),
             steps: OnceCell::new(),
             empty: OnceCell::new(),
         }
@@ -56,7 +58,9 @@ impl<'a> Variables<'a> {
         // `has(context.ticket)` is false, and no error, where no context was sent.
         let empty = || self.empty.get_or_init(|| Value::Object(Map::new()));
         let value = match name {
-            "payload" | "shell" | "sql" if matches!(self.view.get().sent, Payload::Dense(_)) => {
+            "actions" | "payload" | "shell" | "sql"
+                if matches!(self.view.get().sent, Payload::Dense(_)) =>
+            {
                 let why = "the payload has more data than the gate reads";
                 return Err(EvalError::new(format!("`{name}` is unknown: {why}")));
             }
@@ -84,6 +88,10 @@ impl<'a> Variables<'a> {
                 self.shell
                     .get_or_init(|| shell::variable(self.payload(), self.view.get().metadata)),
             )?,
+            "actions" => known(self.actions.get_or_init(|| {
+                let view = self.view.get();
+                shell::actions::variable(view.destination, self.payload(), view.metadata)
+            }))?,
             _ => return self.meanings.get(name, self.view.get().meanings),
         };
         Ok(Operand::from_json(value))

@@ -11,6 +11,7 @@ use expression::{Program, Value as Operand};
 use payloads::meanings::currency_decimals;
 use payloads::reading::fields::is_wrapper;
 use payloads::reading::statements::sql;
+use payloads::shell::actions::TARGET_TYPES;
 use payloads::shell::{Command, FILE_ACTIONS, UNKNOWN_VERB};
 use payloads::text::amount::CODES;
 use payloads::text::mailbox::{Address, is_domain};
@@ -269,7 +270,8 @@ fn built_in(set: &PolicySet) -> Shape {
         ("user", Shape::map(user)),
         ("recipients", Shape::list(recipient)),
         ("sql", Shape::list(statement(None))),
-        ("shell", Shape::list(command(statement(Some(UNKNOWN_VERB))))),
+        ("shell", Shape::list(command(statement(Some(UNKNOWN_VERB))).into())),
+        ("actions", Shape::list(action(statement(Some(UNKNOWN_VERB))).into())),
         ("amount", Shape::from(Type::Number).or(Type::Null)),
         ("currency", Shape::from(currency.accepting(is_currency)).or(Type::Null)),
         ("operation", Shape::one_of(OPERATIONS.map(Operand::from_text))),
@@ -278,7 +280,18 @@ fn built_in(set: &PolicySet) -> Shape {
     ])
 }
 
-fn command(statement: Shape) -> Shape {
+fn action(statement: Shape) -> Form {
+    let target = Shape::map([
+        ("type", Shape::one_of(TARGET_TYPES.map(Operand::from_text))),
+        ("name", Type::Text.into()),
+    ]);
+    let mut form = command(statement);
+    form.fields.insert("targets".to_owned(), Shape::list(target));
+    form.fields.insert("directories".to_owned(), Shape::list(Type::Text.into()));
+    form
+}
+
+fn command(statement: Shape) -> Form {
     let program = TextRule::without("one word without a directory", |letter| " /".contains(letter));
     let flag = TextRule::without("one option such as `--force`", |letter| " =".contains(letter));
     let flag = flag.accepting(|text| text.starts_with('-'));
@@ -302,5 +315,5 @@ fn command(statement: Shape) -> Shape {
         };
         form.fields.insert(name.clone(), shape);
     }
-    form.into()
+    form
 }

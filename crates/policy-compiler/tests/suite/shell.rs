@@ -61,3 +61,11 @@ fn only_the_newer_fields_of_a_command_need_level_16() {
         assert_eq!(problems, expected, "{test}");
     }
 }
+
+#[test]
+fn actions_need_level_17() {
+    let rule = json!({"block_when": "actions.exists(a, size(a.targets) > 0)"});
+    let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
+    let set = compiled(&[("p.yaml", &text.to_string())]).set;
+    assert_eq!([16, 17].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
+}

@@ -94,8 +94,8 @@ impl Rows {
             &self.judged_by,
             Audience::Detail,
         );
-        let is_counted = (self.may_be_coverable || self.may_be_run_coverable)
-            && outline(proposal, payload.as_deref().unwrap_or_default()).shape.is_counted;
+        let has_fit_shape = (self.may_be_coverable || self.may_be_run_coverable)
+            && outline(content, payload.as_deref().unwrap_or_default()).shape.is_coverable();
         let view = api::Intent {
             summary: summary(head, content, reference, |at| api::LinkTime::Text(iso(at))),
             description: description_view(&description),
@@ -118,8 +118,8 @@ impl Rows {
             approval: self.approval.clone(),
             you_may_approve: self.why_not.is_none(),
             may_request_changes: self.may_request_changes,
-            is_coverable: self.may_be_coverable && is_counted,
-            is_run_coverable: (self.may_be_run_coverable && is_counted).then_some(true),
+            is_coverable: self.may_be_coverable && has_fit_shape,
+            is_run_coverable: (self.may_be_run_coverable && has_fit_shape).then_some(true),
             why_not: self.why_not.clone(),
             decided: head.decided.as_ref().map(|decided| self.decided(decided)),
             held_back: self.holdup.reason.map(Into::into),
@@ -189,6 +189,7 @@ fn vote(vote: &Vote) -> api::Vote {
         at: iso(vote.at),
         factor: factor(vote.factor).into(),
         on_behalf_of: vote.delegated.as_deref().map(from),
+        confirmation: vote.is_confirmation().then_some(true),
         origin: origin_view(vote.credential, vote.origin),
     }
 }

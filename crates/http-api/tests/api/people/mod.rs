@@ -7,6 +7,7 @@ mod grants;
 mod meanings;
 mod queue;
 mod runs;
+mod targets;
 
 use serde_json::{Value, json};
 
