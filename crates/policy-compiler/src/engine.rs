@@ -3,6 +3,7 @@
 //! Facts are a pure function of payload, proposal, metadata, set and version. Patterns and regular
 //! expressions are compiled when the engine is made, never per intent.
 
+mod hints;
 mod prepared;
 mod selection;
 mod twins;
@@ -23,6 +24,7 @@ use types::levels::{PRESENT_RULES_LEVEL, UUID_KEYS_LEVEL};
 use types::limits::ENVIRONMENT_CHARS_MAX;
 use types::{Digest, Proposal, RuleSource, StandingId};
 
+pub use self::hints::ROLLBACK_HINTS;
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
 use self::selection::Selection;
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
@@ -211,7 +213,9 @@ impl Engine {
     ) -> Facts {
         let Selection { coverage, unevaluated: near, resembles, twin_scopes, .. } = &selection;
         let target = subject.inputs.target.filter(|_| !self.declarations.is_frozen);
-        let subject = &Subject { inputs: Inputs { target, ..subject.inputs }, ..*subject };
+        let plain = hints::without_hints(subject).filter(|_| !self.declarations.is_frozen);
+        let payload = plain.as_ref().unwrap_or(subject.payload);
+        let subject = &Subject { payload, inputs: Inputs { target, ..subject.inputs }, ..*subject };
         let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
         let (meanings, fits) = (inspection.meanings.as_ref(), !inspection.is_misfit());
         let (view, proposal) = (View::with_meanings(subject, meanings), subject.proposal);

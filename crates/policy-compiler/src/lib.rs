@@ -30,7 +30,7 @@ pub use compile::{
     needs_level, people_needed, policy_id, reindented, reviser_notes,
 };
 pub use conditions::{CompiledBounds, quantity_from_json};
-pub use engine::Engine;
+pub use engine::{Engine, ROLLBACK_HINTS};
 pub use lint::Traffic;
 pub use near::folded_name;
 pub use schema::schema_fault;

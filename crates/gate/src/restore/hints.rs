@@ -66,7 +66,7 @@ pub(super) enum Remainder {
 
 impl Hints {
     /// Their name in `before`.
-    pub const MEMBER: &'static str = "qgate.hints";
+    pub const MEMBER: &'static str = policy_compiler::ROLLBACK_HINTS;
 
     /// Whether a target may drop the fields that a write leaves out, and so needs `resent`.
     #[must_use]
@@ -113,7 +113,7 @@ impl Remainder {
     }
 }
 
-/// Writes names as the keys of an object. Rules would take the items of a list for the records.
+/// Writes names as the keys of an object. A listing would take the items of a list for records.
 mod as_keys {
     use std::collections::BTreeMap;
 
