@@ -3,8 +3,8 @@
 use clap::{ArgGroup, Args};
 use client::Client;
 use qgate_terminal::failure::Failure;
-use qgate_terminal::names;
 use qgate_terminal::output::{Output, harmless};
+use qgate_terminal::{names, shell};
 
 use crate::audit::period::{Period, PeriodArgs};
 use crate::completion::Suggested;
@@ -144,8 +144,6 @@ pub(crate) fn as_options(selection: &api::Selection) -> String {
 }
 
 pub(crate) fn as_option(name: &str, value: &str) -> String {
-    let is_plain = value.chars().all(|sign| sign.is_alphanumeric() || "_-.:@+".contains(sign));
-    let text = harmless(value);
-    let word = if is_plain { text } else { format!("'{}'", text.replace('\'', r"'\''")) };
+    let word = shell::word(&harmless(value));
     format!(" --{name}{}{word}", if value.starts_with('-') { '=' } else { ' ' })
 }

@@ -17,6 +17,7 @@ pub mod profile;
 pub mod recovery;
 pub mod runtime;
 pub mod sheet;
+pub mod shell;
 pub mod signals;
 pub mod small_server;
 pub mod trace_export;

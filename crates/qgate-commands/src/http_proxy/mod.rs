@@ -10,8 +10,8 @@ use proxy::{Config, Run, Server};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::logging::{self, Log};
-use qgate_terminal::output;
 use qgate_terminal::signals::StopSignals;
+use qgate_terminal::{output, shell};
 
 const DEFAULT_CONFIG: &str = "proxy.yaml";
 
@@ -94,7 +94,7 @@ pub(crate) async fn run(global: &Global, args: ProxyArgs) -> Outcome {
                 output::json(&variables.into_iter().collect());
             } else {
                 for (name, value) in variables {
-                    output::line(&format!("export {name}='{}'", value.replace('\'', r"'\''")));
+                    output::line(&format!("export {name}={}", shell::quoted(&value)));
                 }
             }
         }

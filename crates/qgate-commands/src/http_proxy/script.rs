@@ -11,6 +11,7 @@ use std::time::Duration;
 use proxy::{Listed, Notice, Run};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::harmless;
+use qgate_terminal::shell;
 use qgate_terminal::signals::StopSignals;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
@@ -127,7 +128,7 @@ impl Printer {
         }
         let words = options.iter().cloned().chain(["--resume".into(), name.clone(), "--".into()]);
         let words = words.chain(command.iter().map(|word| word.to_string_lossy().into_owned()));
-        let words: Vec<_> = words.map(|word| quoted(&word)).collect();
+        let words: Vec<_> = words.map(|word| shell::word(&word)).collect();
         say(&format!("to resume: qgate proxy run {}", words.join(" ")));
         say(&format!("to undo:   qgate undo --run {name}"));
     }
@@ -152,13 +153,4 @@ fn say(text: &str) {
 /// Prints a line in one write, so that the program's own output cannot divide it.
 fn note(text: &str) {
     let _ = io::stderr().write_all(format!("{text}\n").as_bytes());
-}
-
-/// A word as a shell takes it.
-fn quoted(word: &str) -> String {
-    let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "_-./:=@,+".contains(letter);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
 }

@@ -21,6 +21,7 @@ use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use qgate_terminal::files::Readable;
 use qgate_terminal::logging::Log;
+use qgate_terminal::shell::quoted;
 use serde::{Deserialize, Serialize};
 use types::limits::DRAIN_MS_MAX;
 
@@ -326,9 +327,9 @@ fn env_of(file: &DevFile) -> String {
         ("AUDITOR_KEY", auditor_key),
         ("ADMIN_KEY", admin_key),
     ];
-    let ca = file.ca_file.as_ref().map(|path| path.to_string_lossy().replace('\'', r"'\''"));
+    let ca = file.ca_file.as_ref().map(|path| path.to_string_lossy().into_owned());
     let lines = lines.into_iter().chain(ca.as_ref().map(|path| ("CA_FILE", path)));
-    lines.map(|(name, value)| format!("export QGATE_{name}='{value}'\n")).collect()
+    lines.map(|(name, value)| format!("export QGATE_{name}={}\n", quoted(value))).collect()
 }
 
 fn broken(error: &io::Error) -> Failure {
