@@ -130,6 +130,7 @@ pub use people::rows::{
 pub use people::standing_use::STANDING_RULE;
 pub use people::viewer::{Sight, Viewer};
 pub use policy::PolicySet;
+pub use policy::approvers::NamedApprovers;
 pub use query::tree::TreeFault;
 pub use quota::forms::{DailyUse, Exhausted, QuotaEvent, QuotaRow, SetQuota};
 pub use read::{Direction, Fault, MapState, Read, Visit};

@@ -336,7 +336,8 @@ fn vote(
         return Ok(Transition::reply(recorded(head, &tally.counted, required)));
     }
     let factor = voter.factor;
-    let (mut delegated, mut origin) = (None, voter.origin(ledger, command.channel, command.digest)?);
+    let (mut delegated, mut origin) =
+        (None, voter.origin(ledger, command.channel, command.digest)?);
     match capacity {
         Capacity::Reviewer => {}
         Capacity::Delegate(id, from) => {

@@ -1,6 +1,7 @@
 //! `qgate-verify` as a script sees it: the exit code and the message for each kind of invalid file.
 #![cfg(test)]
 
+mod approvers;
 mod archive;
 mod heads;
 mod log;

@@ -3,8 +3,11 @@
 
 mod amounts;
 mod bounds;
+mod confirmations;
 mod grants;
 mod meanings;
+mod named;
+mod office;
 mod queue;
 mod runs;
 mod targets;

@@ -317,6 +317,15 @@ fn of_people() -> Vec<LeafBody> {
         LeafPeople::DelegationRevoked(delegation, SOME),
         LeafPeople::DelegationUsed(delegation, AGENT),
         LeafPeople::SlackUsed,
+        LeafPeople::ApproversNamed(ledger::LeafApprovers {
+            count: u32::MAX,
+            approvers: ledger::NamedApprovers {
+                people: vec![AGENT; policy::approvers::NAMES_MAX.pow(2)],
+                groups: texts(policy::approvers::NAMES_MAX, 64),
+                is_fallback: true,
+            },
+            escalates_at: Some(TIME),
+        }),
         LeafPeople::Escalated(texts(GROUPS_MAX, 64)),
         LeafPeople::SignedIn { key: KEY, expires_at: Some(TIME), role: Role::Admin, groups },
         LeafPeople::SignedOut(KEY),

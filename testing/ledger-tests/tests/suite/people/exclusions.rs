@@ -78,10 +78,17 @@ fn the_new_stored_forms_keep_their_bytes() {
     let rule = |excludes_revisers, requires_digest| {
         encode(&ApprovalRule { excludes_revisers, requires_digest, ..ApprovalRule::default() })
     };
+    let confirmable = ApprovalRule { owner_may_confirm: true, ..ApprovalRule::default() };
+    let (people, groups) = (vec![AgentId(4)], vec!["b".into()]);
+    let named = Some(ledger::NamedApprovers { people, groups, is_fallback: false });
+    let need = policy::GroupNeed { group: "a".into(), count: 1, escalation: None, named };
     let cases = [
         (encode(&origin), "8202f5"),
         (encode(&rejection), "83078202f5f5"),
         (encode(&involved), "8281018102"),
+        (encode(&VoteOrigin { is_confirmation: true, ..origin }), "8302f5f5"),
+        (encode(&confirmable), "870180f4f480f6f5"),
+        (encode(&need), "84616101f6828104816162"),
         (rule(false, false), "820180"),
         (rule(true, false), "830180f5"),
         (rule(true, true), "840180f5f5"),

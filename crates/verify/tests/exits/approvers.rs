@@ -1,0 +1,55 @@
+//! Votes count against the approvers that data has named, and a confirmation stands alone.
+
+use ledger::{LeafApprovers, LeafBody, LeafPeople, NamedApprovers, VoteChannel, VoteOrigin};
+use types::{AgentId, LogTime};
+
+use crate::log::{HELD, Step, allowed, approved, delegated, held, leaves, made, revised};
+use crate::{expect, keys, told};
+
+fn named(person: u64, escalates_at: Option<LogTime>) -> Step {
+    let approvers = NamedApprovers { people: vec![AgentId(person)], ..NamedApprovers::default() };
+    let leaf = LeafPeople::ApproversNamed(LeafApprovers { count: 1, approvers, escalates_at });
+    Step { intent: Some(HELD), actor: None, body: LeafBody::People(leaf.into()) }
+}
+
+/// An export in which the people 2 and 3 approve after these steps.
+fn export(before: Vec<Step>) -> String {
+    let votes = [approved(2, 1, 5, None), approved(3, 2, 5, None), allowed()];
+    told(&leaves(&[vec![made(), held(2, 0)], before, votes.into()].concat()))
+}
+
+#[test]
+fn somebody_who_was_not_named_cannot_take_a_named_place() {
+    let for_four = delegated(Some(AgentId(2)), Some(AgentId(4)));
+    for before in [
+        vec![named(2, None), named(3, None)],
+        vec![named(4, Some(LogTime(0)))],
+        vec![named(4, None), for_four],
+        vec![named(4, None), revised(), named(3, None)],
+    ] {
+        expect(&export(before), &keys(), 0, "ok");
+    }
+    for before in [
+        vec![named(2, None), named(4, None)],
+        vec![named(4, Some(LogTime(u64::MAX)))],
+        vec![named(3, None), revised(), named(4, None)],
+    ] {
+        expect(&export(before), &keys(), 4, "without an approver that its data named");
+    }
+}
+
+#[test]
+fn a_confirmation_does_not_count_towards_required_approvals() {
+    let confirmed = |needed, before: Vec<Step>| {
+        let mut vote = approved(2, 1, 5, None);
+        if let LeafBody::Approved { required, origin, .. } = &mut vote.body {
+            let reviewer = VoteOrigin::new(VoteChannel::Page, true);
+            (*required, *origin) = (needed, Some(VoteOrigin { is_confirmation: true, ..reviewer }));
+        }
+        told(&leaves(&[vec![made(), held(needed, 0)], before, vec![vote]].concat()))
+    };
+    expect(&confirmed(1, vec![]), &keys(), 0, "ok");
+    for export in [confirmed(2, vec![]), confirmed(1, vec![named(2, None)])] {
+        expect(&export, &keys(), 4, "confirmed, but it needs a reviewer's approval");
+    }
+}
