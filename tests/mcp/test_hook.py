@@ -4,6 +4,7 @@ import http.client
 import itertools
 import json
 import os
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -16,8 +17,6 @@ from clients import intent_in
 from processes import DEADLINE, QGATE, Gate, free_ports, node_file, send, until
 
 NUMBERS = itertools.count()
-AFTER = ["PostToolUse", "PostToolUseFailure", "PermissionDenied", "PostToolBatch"]
-AFTER += ["UserPromptSubmit", "Stop", "SubagentStop", "SessionEnd"]
 
 
 class Hook:
@@ -267,21 +266,21 @@ def claude(processes, tmp_path):
     (program,) = Path(node_file("node_modules/@anthropic-ai")).glob("claude-agent-sdk-*/claude")
 
     def run(url, call, *options, tool="Write"):
-        http = {"type": "http", "url": url}
-        hooks = {name: [{"hooks": [http]}] for name in AFTER}
-        hooks["PreToolUse"] = [{"hooks": [http | {"onFailure": "block", "timeout": 120}]}]
+        settings = [QGATE, "hook", "settings", "--agent", "claude", "--url", url, "--wait", "90s"]
+        settings = subprocess.check_output([*settings, "--token-env", "HOOK_TOKEN"], text=True)
         with ThreadingHTTPServer(("127.0.0.1", 0), Model) as model:
             model.tool, model.call, model.requests = tool, call, []
             threading.Thread(target=model.serve_forever, args=(0.02,), daemon=True).start()
             env = {
                 "PATH": os.environ["PATH"],
                 "HOME": tmp_path,
+                "HOOK_TOKEN": "secret",
                 "ANTHROPIC_BASE_URL": f"http://127.0.0.1:{model.server_port}",
                 "ANTHROPIC_API_KEY": "unused",
                 "CLAUDE_CODE_DISABLE_NONESSENTIAL_TRAFFIC": 1,
             }
             command = ["env", "-i", *(f"{name}={value}" for name, value in env.items()), program]
-            command += ["-p", "write", "--settings", json.dumps({"hooks": hooks})]
+            command += ["-p", "write", "--settings", settings]
             command += ["--permission-mode", "default", *options]
             assert processes.start(command, cwd=tmp_path).wait(DEADLINE) == 0
             model.shutdown()
@@ -304,7 +303,7 @@ def test_claude_code_writes_what_the_reviewer_approved(processes, gate, claude, 
 
 
 def test_claude_code_obeys_the_gate_and_its_own_permissions(processes, gate, claude, tmp_path):
-    hook = Hook(processes, gate)
+    hook = Hook(processes, gate, "--token-env", "TOKEN", env={"TOKEN": "secret"})
     call = {"file_path": str(tmp_path / "note"), "content": "text"}
     told = claude(hook.url, call | {"content": "confidential"}, "--allowedTools", "Write")
     assert "Blocked by policy" in told

@@ -110,7 +110,19 @@ pub struct Change {
 impl Gate {
     /// Submits a call, or joins the equal one that is open. An older gate returns no order.
     pub async fn submit(&self, call: Submission<'_>) -> Result<Submitted, Error> {
-        let mut body = self.body(&call);
+        self.submit_body(self.body(&call), call).await
+    }
+
+    /// Submits a call that neither joins an equal one, nor can be joined.
+    pub async fn submit_separately(&self, call: Submission<'_>) -> Result<Submitted, Error> {
+        self.submit_body(self.body(&call).without("join"), call).await
+    }
+
+    async fn submit_body(
+        &self,
+        mut body: Object,
+        call: Submission<'_>,
+    ) -> Result<Submitted, Error> {
         let repeat_key = call.repeats.and_then(|repeats| repeats.key);
         let nonce = call.claims.then(|| self.nonces.take(&format!("{body}{repeat_key:?}")));
         if let Some(context) = call.context {

@@ -1,4 +1,4 @@
-//! The gate in front of an agent's tools: a proxy for MCP servers, and a hook for Claude Code.
+//! The gate in front of an agent's tools: a proxy for MCP servers, and a hook for coding agents.
 //!
 //! `serve` accepts messages, `proxy` decides what becomes of them, `upstream` reaches the server
 //! and `calls` the gate. `users` verifies the tokens of clients, and `credentials` gets those for
@@ -26,7 +26,10 @@ pub use calls::Keep;
 pub use catalog::{Tool, list_tools};
 pub use credentials::{Grant, SignInSettings, UpstreamOAuth};
 pub use error::Error;
-pub use hook::{HookSettings, serve_hook};
+pub use hook::{
+    Agent, AgentSettings, Ending, HookAccess, HookSettings, Printed, agent_settings, ask_hook,
+    serve_hook,
+};
 pub use listener::Listener;
 pub use names::{Patterns, is_plain_name};
 pub use proxy::{ProxySettings, RunOn};

@@ -123,14 +123,11 @@ impl ClientCommand {
 
     /// Whether it makes more changes than one idempotency key can name.
     pub fn makes_many_changes(&self) -> bool {
-        matches!(
-            self.0,
-            Command::Mcp(_)
-                | Command::Hook(_)
-                | Command::Proxy(_)
-                | Command::Bench(_)
-                | Command::Verify(_)
-        )
+        match &self.0 {
+            Command::Hook(args) => args.command.is_none(),
+            Command::Mcp(_) | Command::Proxy(_) | Command::Bench(_) | Command::Verify(_) => true,
+            _ => false,
+        }
     }
 
     /// Whether it can print CSV.
@@ -141,7 +138,11 @@ impl ClientCommand {
 
     /// Runs the command to its end.
     pub fn run(self, global: &Global, program: Program) -> Outcome {
-        block_on(1, Box::pin(run(global, self.0, program)))
+        match self.0 {
+            // A runtime that fails to start would end `hook ask` without a denial.
+            Command::Hook(hook::HookArgs { command: Some(command), .. }) => command.run(),
+            command => block_on(1, Box::pin(run(global, command, program))),
+        }
     }
 }
 
@@ -187,7 +188,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Group(command) => Box::pin(groups::run(global, command)),
         Command::Execution(command) => Box::pin(execution::run(global, command)),
         Command::Mcp(args) => Box::pin(mcp::run(global, *args)),
-        Command::Hook(args) => Box::pin(hook::run(global, args)),
+        Command::Hook(args) => Box::pin(hook::serve(global, args)),
         Command::Proxy(args) => Box::pin(http_proxy::run(global, args)),
         Command::Agent(command) => Box::pin(agent::run(global, command)),
         Command::Namespace(command) => Box::pin(namespace::run(global, command)),

@@ -11,7 +11,8 @@ use futures::{StreamExt as _, TryStreamExt as _, stream};
 use serde_json::Value;
 use tokio::sync::OnceCell;
 
-use super::input::{LABEL, has_label};
+use super::agent::Agent;
+use super::input::LABEL;
 use crate::limits::READS_MAX;
 
 #[derive(Default)]
@@ -49,6 +50,10 @@ async fn load(gate: &Gate) -> Result<Vec<(String, Fingerprint)>, Error> {
     };
     let all: Vec<_> = stream::iter(ids).map(read).buffered(READS_MAX).try_collect().await?;
     Ok(all.into_iter().flatten().collect())
+}
+
+fn has_label(tool: &str) -> bool {
+    Agent::Claude.has_label(tool)
 }
 
 fn fingerprint(arguments: Value) -> Fingerprint {

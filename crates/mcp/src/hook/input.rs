@@ -1,6 +1,6 @@
 //! The input of a tool: which part of it is the call, and whether two inputs are the same call.
 //!
-//! Invariant: only the description of a tool of Claude Code's own is a label. For any other tool,
+//! Invariant: only the description of one of an agent's own tools is a label. For any other tool,
 //! such as one that creates a ticket, `description` is data.
 
 use std::path::{Component, Path, PathBuf};
@@ -8,21 +8,16 @@ use std::path::{Component, Path, PathBuf};
 use calls::json::{Object, Raw, raw};
 use serde_json::{Value, json};
 
+use super::agent::Agent;
 use crate::limits::REASON_CHARS_MAX;
 
 pub(super) const LABEL: &str = "description";
-const LABELLED_TOOLS: [&str; 5] = ["Bash", "PowerShell", "Monitor", "Agent", "Task"];
 /// Members that Claude Code makes absolute.
 const PATHS: [&str; 2] = ["file_path", "notebook_path"];
 
-/// Whether the tool's description only tells people what a call is for.
-pub(super) fn has_label(tool: &str) -> bool {
-    LABELLED_TOOLS.contains(&tool)
-}
-
 /// What is submitted and approved: the input without its label.
-pub(super) fn payload(tool: &str, input: &Object) -> Object {
-    if has_label(tool) { input.clone().without(LABEL) } else { input.clone() }
+pub(super) fn payload(agent: Agent, tool: &str, input: &Object) -> Object {
+    if agent.has_label(tool) { input.clone().without(LABEL) } else { input.clone() }
 }
 
 /// The model's description of a call, as the reason in its context.
@@ -32,22 +27,29 @@ pub(super) fn context(input: &Object) -> Option<Raw> {
 }
 
 /// The approved arguments with the label of this input, which some tools require.
-pub(super) fn labelled(tool: &str, approved: &Value, input: &Object) -> Object {
+pub(super) fn labelled(agent: Agent, tool: &str, approved: &Value, input: &Object) -> Object {
     let approved = Object::of(approved);
-    match input.raw(LABEL).filter(|_| has_label(tool) && !approved.has(LABEL)) {
+    match input.raw(LABEL).filter(|_| agent.has_label(tool) && !approved.has(LABEL)) {
         Some(label) => approved.with(LABEL, label),
         None => approved,
     }
 }
 
-/// Whether an input is the approved one, apart from what Claude Code itself fills in.
-pub(super) fn is_approved(tool: &str, approved: &Value, input: &Value, directory: &str) -> bool {
+/// Whether an input is the approved one, apart from what the agent itself fills in.
+pub(super) fn is_approved(
+    agent: Agent,
+    tool: &str,
+    approved: &Value,
+    input: &Value,
+    directory: &str,
+) -> bool {
     let (Some(approved), Some(input)) = (approved.as_object(), input.as_object()) else {
         return false;
     };
     approved.keys().chain(input.keys()).all(|name| {
         match (tool, name.as_str(), approved.get(name), input.get(name)) {
-            (_, LABEL, ..) if has_label(tool) => true,
+            (_, LABEL, ..) if agent.has_label(tool) => true,
+            (_, _, one, other) if agent != Agent::Claude => one == other,
             // The user supplies these at Claude Code's own prompt.
             ("AskUserQuestion", "answers" | "annotations", ..) | ("ExitPlanMode", ..) => true,
             ("Edit", "replace_all", None, Some(Value::Bool(false))) => true,
@@ -59,16 +61,6 @@ pub(super) fn is_approved(tool: &str, approved: &Value, input: &Value, directory
             (_, _, one, other) => one == other,
         }
     })
-}
-
-/// Whether a tool has only started something, whose outcome no later event reports.
-pub(super) fn is_in_background(event: &Object) -> bool {
-    let response = event.object("tool_response");
-    event.object("tool_input").get("run_in_background") == Some(true)
-        || event.is("tool_name", "Monitor")
-        // Claude Code also moves a command there when it times out, or when the user asks.
-        || response.has("backgroundTaskId")
-        || matches!(response.text("status").as_deref(), Some("async_launched" | "remote_launched"))
 }
 
 fn absolute(directory: &str, path: &str) -> PathBuf {
@@ -102,7 +94,8 @@ mod tests {
             ("Edit",   json!({}),                    json!({"replace_all": true}),          false),
         ];
         for (tool, approved, input, expected) in cases {
-            assert_eq!(is_approved(tool, &approved, &input, "/srv/shop"), expected, "{input}");
+            let found = is_approved(Agent::Claude, tool, &approved, &input, "/srv/shop");
+            assert_eq!(found, expected, "{input}");
         }
     }
 }

@@ -1,31 +1,32 @@
 //! Uses of tools that the gate has granted, from the grant to their report.
 //!
-//! Invariant: a use succeeds only if Claude Code says that it ran to its end, and with the approved
+//! Invariant: a use succeeds only if its agent says that it ran to its end, and with the approved
 //! arguments.
 
 use std::collections::HashMap;
 
 use calls::json::{Object, raw};
-use calls::{Effect, Fingerprint, Order, Outcome};
+use calls::{Effect, Fingerprint, Order, Outcome, revision};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
-use super::{GATE_WAIT, call_key, input, unusable};
+use super::agent::Agent;
+use super::answer::unusable;
+use super::outcome::completed;
+use super::{BEFORE, GATE_WAIT, call_key, input};
 use crate::limits::{CALLS_MAX, ORDER_LIFE};
 use crate::tasks::Tasks;
 
-const INTERRUPTED: &str = "The call was interrupted: Claude Code went on without reporting it.";
-const IN_BACKGROUND: &str =
-    "The call continues in the background, and Claude Code does not report its outcome.";
 const REPLACED: &str = "The call ran with other arguments than Quorum Gate allowed, perhaps \
                         because another hook changed them.";
 
-/// By [`call_key`].
-#[derive(Default)]
+/// Those of one agent.
 pub(super) struct Uses {
+    agent: Agent,
+    /// By [`call_key`].
     open: Mutex<HashMap<String, Use>>,
     reports: Tasks,
 }
@@ -41,19 +42,24 @@ struct Use {
 }
 
 impl Uses {
+    pub(super) fn new(agent: Agent) -> Self {
+        Self { agent, open: Mutex::default(), reports: Tasks::default() }
+    }
+
     pub(super) fn make_room(&self) -> Result<(), String> {
         let mut open = self.open.lock();
         if open.len() >= CALLS_MAX {
             open.retain(|_, granted| granted.since.elapsed() < ORDER_LIFE);
         }
-        let why = "too many calls were not reported; is the hook set for PostToolUse too?";
+        let why = "too many calls were not reported; compare the agent's settings with \
+                   `qgate hook settings`";
         if open.len() < CALLS_MAX { Ok(()) } else { Err(unusable(why)) }
     }
 
     pub(super) fn insert(&self, key: String, order: Order, event: &Object) {
         let tool = event.text("tool_name").unwrap_or_default();
-        let place = event.only(&["session_id", "cwd", "agent_id", "prompt_id"]);
-        let granted = Use { order, tool, asked: asked(event), place, since: Instant::now() };
+        let place = event.only(&["session_id", "cwd", "agent_id", "prompt_id", "tool_use_id"]);
+        let granted = Use { order, tool, asked: self.asked(event), place, since: Instant::now() };
         self.open.lock().insert(key, granted);
     }
 
@@ -61,18 +67,20 @@ impl Uses {
     /// if only in the spelling of a path. For such an event, returns whether the input is approved.
     pub(super) fn check_again(&self, key: &str, event: &Object) -> Option<bool> {
         let mut open = self.open.lock();
-        let granted = open.get_mut(key)?;
-        let now = asked(event);
+        let granted = open.get_mut(key).filter(|_| self.agent == Agent::Claude)?;
+        let now = self.asked(event);
         let is_changed = std::mem::replace(&mut granted.asked, now) != now;
-        is_changed.then(|| event.is("tool_name", &granted.tool) && granted.allows(event))
+        is_changed
+            .then(|| event.is("tool_name", &granted.tool) && granted.allows(self.agent, event))
     }
 
     /// Reports what an event says about granted uses, and returns what the model must be told.
     pub(super) async fn after(&self, name: &str, event: &Object) -> Option<String> {
         let none = raw(&Value::Null);
         let member = |key| event.raw(key).unwrap_or(&none);
+        let tool = event.text("tool_name").unwrap_or_default();
         let mut outcome = match name {
-            "PostToolUse" => completed(event),
+            "PostToolUse" => completed(self.agent, &tool, event),
             "PostToolUseFailure" => Outcome::new(Effect::Failed, "error", member("error")),
             "PermissionDenied" => Outcome::new(Effect::Nothing, "message", member("reason")),
             // Nothing else tells of a call that was declined at Claude Code's own prompt.
@@ -89,24 +97,48 @@ impl Uses {
                 return None;
             }
         };
-        let granted = self.open.lock().remove(&call_key(event, event)?)?;
+        let granted = self.take(event)?;
         let has_run = outcome.effect != Effect::Nothing && event.has("tool_input");
-        let is_replaced = has_run && !granted.allows(event);
+        let is_replaced = has_run && !granted.allows(self.agent, event);
         let ran = member("tool_input");
         if is_replaced {
             tracing::warn!(intent = granted.order.intent, "a call ran with other arguments");
             let result = outcome.result.with("message", REPLACED).with("ran_with", ran);
             outcome = Outcome { effect: Effect::Failed, result };
         }
+        let told = if is_replaced {
+            Some(format!("{REPLACED} Check what it did, and tell the user."))
+        } else {
+            let is_news = granted.order.is_revised && !self.agent.listens_before_a_call();
+            is_news.then(|| revision(&granted.order.arguments))
+        };
         self.report(granted.order, outcome).await;
-        is_replaced.then(|| format!("{REPLACED} Check what it did, and tell the user."))
+        told
+    }
+
+    /// Removes the use that an event reports on.
+    fn take(&self, event: &Object) -> Option<Use> {
+        let mut open = self.open.lock();
+        if self.agent != Agent::Gemini {
+            return open.remove(&call_key(event, event)?);
+        }
+        // Gemini CLI has no ids of calls. Of equal uses, an older one may have been declined at its
+        // prompt. If none has these arguments, a call has run with others than were approved.
+        let session = event.text("session_id")?;
+        let candidates = open.iter().filter(|(_, it)| {
+            it.place.is("session_id", &session) && event.is("tool_name", &it.tool)
+        });
+        let (key, _) = candidates.max_by_key(|(_, it)| (it.allows(self.agent, event), it.since))?;
+        let key = key.clone();
+        open.remove(&key)
     }
 
     /// Reports the uses that this event shows to be over. An interrupt has no event of its own.
     pub(super) async fn end_interrupted(&self, name: &str, event: &Object) {
         let background = event.get::<Vec<Object>>("background_tasks");
         let is_idle = background.is_some_and(|tasks| tasks.is_empty());
-        let is_over = |place: &Object| {
+        let parent = event.text("parent_tool_use_id");
+        let is_over = |Use { place, tool, .. }: &Use| {
             let differs = |key| place.text(key) != event.text(key);
             !differs("session_id")
                 && match name {
@@ -116,16 +148,25 @@ impl Uses {
                     "UserPromptSubmit" if event.is("source", "poll_event") => false,
                     // A subagent in the background runs on through the user's prompts.
                     "UserPromptSubmit" | "Stop" | "SubagentStop" => !differs("agent_id"),
-                    "PreToolUse" => {
+                    // Codex reports neither a patch that does not apply, nor a command that it has
+                    // turned into a patch.
+                    BEFORE if self.agent == Agent::Codex => {
+                        tool == "apply_patch" && !differs("agent_id") && differs("tool_use_id")
+                            || parent.as_ref().is_some_and(|id| place.is("tool_use_id", id))
+                    }
+                    BEFORE => {
                         let is_main = |it: &Object| it.has("prompt_id") && !it.has("agent_id");
                         is_main(place) && is_main(event) && differs("prompt_id")
                     }
                     _ => false,
                 }
         };
-        let over: Vec<_> = self.open.lock().extract_if(|_, it| is_over(&it.place)).collect();
-        let report =
-            |(_, it): (String, Use)| self.report(it.order, Outcome::unconfirmed(INTERRUPTED));
+        let over: Vec<_> = self.open.lock().extract_if(|_, it| is_over(it)).collect();
+        let why = match self.agent {
+            Agent::Claude => "The call was interrupted: Claude Code went on without reporting it.",
+            _ => "The agent went on without reporting how the call ended.",
+        };
+        let report = |(_, it): (String, Use)| self.report(it.order, Outcome::unconfirmed(why));
         join_all(over.into_iter().map(report)).await;
     }
 
@@ -138,7 +179,7 @@ impl Uses {
 
     async fn report(&self, order: Order, outcome: Outcome) {
         let (done, attempted) = oneshot::channel::<()>();
-        // In a task, so that it is made even if Claude Code does not wait for the answer.
+        // In a task, so that it is made even if the agent does not wait for the answer.
         self.reports.spawn(async move {
             let is_reported = order.report(&outcome).await;
             drop(done);
@@ -148,30 +189,18 @@ impl Uses {
         });
         let _ = timeout(GATE_WAIT, attempted).await;
     }
-}
 
-impl Use {
-    fn allows(&self, event: &Object) -> bool {
-        let given = event.get("tool_input").unwrap_or_default();
-        let directory = self.place.text("cwd").unwrap_or_default();
-        input::is_approved(&self.tool, &self.order.arguments, &given, &directory)
+    fn asked(&self, event: &Object) -> Fingerprint {
+        let tool = event.text("tool_name").unwrap_or_default();
+        let is_label = |name: &str| name == input::LABEL && self.agent.has_label(&tool);
+        Fingerprint::new(&tool, event.get("tool_input").unwrap_or_default(), is_label)
     }
 }
 
-fn asked(event: &Object) -> Fingerprint {
-    let tool = event.text("tool_name").unwrap_or_default();
-    let is_label = |name: &str| name == input::LABEL && input::has_label(&tool);
-    Fingerprint::new(&tool, event.get("tool_input").unwrap_or_default(), is_label)
-}
-
-/// The outcome that a `PostToolUse` shows.
-fn completed(event: &Object) -> Outcome {
-    let outcome = if input::is_in_background(event) {
-        Outcome::unconfirmed(IN_BACKGROUND)
-    } else if event.object("tool_response").get("interrupted") == Some(true) {
-        Outcome::unconfirmed("The call was interrupted.")
-    } else {
-        Outcome { effect: Effect::Done, result: Object::default() }
-    };
-    Outcome { result: outcome.result.with("value", &event.raw("tool_response")), ..outcome }
+impl Use {
+    fn allows(&self, agent: Agent, event: &Object) -> bool {
+        let given = event.get("tool_input").unwrap_or_default();
+        let directory = self.place.text("cwd").unwrap_or_default();
+        input::is_approved(agent, &self.tool, &self.order.arguments, &given, &directory)
+    }
 }

@@ -19,6 +19,7 @@ use serde_json::Value;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
 
+pub(crate) use connect::Connector;
 pub use http::ServerUrl;
 pub(crate) use peer::{Peer, Roots};
 pub use process::ChildCommand;
