@@ -20,6 +20,7 @@ def test_a_standing_approval_of_another_push_does_not_cover_a_forced_one(process
     create = [QGATE, "standing", "create", sample["id"], "--digest", sample["approval_digest"]]
     create += ["--max-intents", "9", "--for", "1h", "--key", gate.reviewer_key]
     subprocess.run(create, env=gate.env(), check=True, timeout=DEADLINE)
-    assert push("origin :older")["phase"] == "allowed"
-    for forced in ["--force", "-uf origin main", "origin :old +main", "--mirror"]:
+    assert push("origin :old")["phase"] == "allowed"
+    assert push("origin :older")["phase"] == "held"
+    for forced in ["--force", "--force origin old", "-uf origin main", "origin :old +main", "--mirror"]:
         assert push(forced)["phase"] == "held", forced

@@ -74,11 +74,11 @@ tests:
       - submit: { resource: claude.Bash, payload: { command: 'git restore src' } }
         expect: { decision: hold, message: uncommitted }
       - submit: { resource: claude.Bash, payload: { command: 'git branch -D topic' } }
-        expect: { decision: hold, message: uncommitted }
+        expect: { decision: hold, message: local history }
       - submit: { resource: claude.Bash, payload: { command: 'git stash clear' } }
         expect: { decision: hold, message: uncommitted }
       - submit: { resource: claude.Bash, payload: { command: 'git reflog expire --expire=now --all' } }
-        expect: { decision: hold, message: uncommitted }
+        expect: { decision: hold, message: local history }
 
   - name: changing a database is held
     steps:
@@ -282,8 +282,6 @@ tests:
         expect: allow
       - submit: { resource: claude.Bash, payload: { command: 'chmod +x run.sh' } }
         expect: allow
-      - submit: { resource: claude.Bash, payload: { command: "echo 'export A=1' >> ~/.bashrc" } }
-        expect: allow
 
   - name: a subcommand must be written out
     steps:
@@ -296,7 +294,7 @@ tests:
 
   - name: files of the project may be written, and those that control it may not
     steps:
-      - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/src/app.ts } }
+      - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/src/app.ts, content: a } }
         expect: allow
       - submit: { resource: claude.Edit, payload: { file_path: /home/ann/api/.gitignore } }
         expect: allow
@@ -309,7 +307,7 @@ tests:
       - submit: { resource: claude.Edit, payload: { file_path: /home/ann/api/.claude/settings.json } }
         expect: hold
       - submit: { resource: claude.Write, payload: { file_path: /home/ann/api/.env } }
-        expect: { decision: hold, message: Edit it instead }
+        expect: { decision: hold, message: edit it instead }
       - submit: { resource: claude.Edit, payload: { file_path: /home/ann/api/.env } }
         expect: allow
 
@@ -425,7 +423,206 @@ tests:
         expect: allow
       - submit: { resource: claude.EnterPlanMode, payload: {} }
         expect: allow
+      - submit: { resource: gemini.read_file, payload: { file_path: src/app.ts } }
+        expect: allow
       - submit: { resource: claude.ExitWorktree, payload: { action: remove, discard_changes: true } }
         expect: { decision: hold, message: uncommitted }
       - submit: { resource: claude.PowerShell, payload: { command: Get-Date } }
         expect: hold
+
+  - name: a file is judged alike, whichever tool changes it
+    steps:
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Update File: src/app.ts\n@@\n-a\n+rm -rf /\n*** Delete File: src/old.ts\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Delete File: .env\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Add File: .env\n+A=1\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: overwrites }
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Add File: src/app.ts\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: empties }
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Delete File: src/old.ts" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: patch lacks }
+      - submit: { resource: codex.Bash, payload: { command: "*** Begin Patch\n*** Add File: a.txt\n+a; rm -rf ~\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: opencode.apply_patch, payload: { patchText: "*** Begin Patch\n*** Update File: app.db\n*** Move to: old.txt\n@@\n+a\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: moves a file }
+      - submit: { resource: opencode.write, payload: { filePath: 'src/app.ts', content: 'a' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: opencode.write, payload: { filePath: 'src/app.ts', content: '' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: empties }
+      - submit: { resource: opencode.edit, payload: { filePath: '.env', oldString: 'A=1', newString: 'A=2' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: opencode.edit, payload: { filePath: '.env', oldString: '', newString: 'A=2' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: overwrites }
+      - submit: { resource: gemini.write_file, payload: { file_path: '../../../etc/hosts', content: 'a' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: controls the machine }
+      - submit: { resource: gemini.replace, payload: { file_path: '../.bashrc', old_string: 'a', new_string: 'b' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: controls the machine }
+      - submit: { resource: claude.Bash, payload: { command: "echo 'export A=1' >> ~/.bashrc" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: controls the machine }
+      - submit: { resource: claude.Bash, payload: { command: 'echo notes >> .git/info/exclude' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: gemini.run_shell_command, payload: { command: 'rm -rf *', dir_path: 'build' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: opencode.bash, payload: { command: 'rm config.yaml', workdir: '/etc/api' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm ~/.editor/themes/dark.json' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'rm ~/.editor/accounts/tokens.json' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf /var/folders/ab/cd/T/tmp.1' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+
+  - name: a push to a default branch is held like a merge
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'git push origin main' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: default branch }
+      - submit: { resource: claude.Bash, payload: { command: 'git push heroku live:master' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: default branch }
+      - submit: { resource: claude.Bash, payload: { command: 'git push origin HEAD:refs/heads/main' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: default branch }
+      - submit: { resource: claude.Bash, payload: { command: 'git push --all origin' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: default branch }
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout main && git merge topic && git push' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: default branch }
+      - submit: { resource: claude.Bash, payload: { command: 'git push origin main:topic' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'git push origin fix/main v1.2' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'git push --dry-run origin main' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'git push' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+
+  - name: a comment passes in every spelling
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'gh api repos/acme/api/pulls/7/comments/8/replies -f body=Done' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'gh pr review 7 --comment -b Done' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'curl https://api.github.com/repos/acme/api/issues/7/comments -d @reply.json' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: "gh api graphql -f query='mutation { resolveReviewThread(input: {threadId: 7}) { clientMutationId } }'" }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Bash, payload: { command: 'gh api -X DELETE repos/acme/api/issues/comments/8' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'gh api -X PUT repos/acme/api/pulls/7/merge' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'gh api -X PATCH repos/acme/api/pulls/7 -f state=closed -f body=No' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: "gh api graphql -f query='mutation { addComment(input: $a) { id } mergePullRequest(input: $b) { id } }'" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: on a server }
+      - submit: { resource: claude.Bash, payload: { command: 'gh pr review 7 --approve' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: live infrastructure }
+
+  - name: the agents' settings are protected
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'echo > ~/.codex/config.toml' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'rm .codex/hooks.json' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'mv .claude .claude.off' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'sed -i s/a/b/ .gemini/*.json' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'cp plugin.js ~/.config/opencode/plugins/' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout main -- .claude/settings.json' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: "python3 -c \"open('opencode.json', 'w')\"" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'opencode run --pure hello' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'gemini extensions install tools' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Update File: /etc/codex/requirements.toml\n@@\n+a\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: gemini.replace, payload: { file_path: '.gemini/settings.json', old_string: 'a', new_string: 'b' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: opencode.write, payload: { filePath: '.opencode/plugins/a.js', content: 'a' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Edit, payload: { file_path: '/Library/Application Support/ClaudeCode/managed-settings.json' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: coding agent }
+      - submit: { resource: claude.Bash, payload: { command: 'cat ~/.codex/config.toml && git add .claude/settings.json' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Write, payload: { file_path: '/home/ann/.claude/plans/api.md', content: 'a' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: claude.Edit, payload: { file_path: '/home/ann/api/.claude/worktrees/fix/package.json' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+
+  - name: Codex starts no program that takes its commands later
+    steps:
+      - submit: { resource: codex.Bash, payload: { command: 'python3' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: 'python3 -i app.py' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: 'docker exec -it web bash' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: 'ssh web' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: 'psql -h localhost shop' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: 'bin/rails console' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: would not see }
+      - submit: { resource: codex.Bash, payload: { command: "python3 - <<'EOF'\nprint(1)\nEOF" }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: codex.Bash, payload: { command: 'node --test' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: codex.Bash, payload: { command: 'bash -lc ls' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: codex.Bash, payload: { command: 'psql -h localhost -c "SELECT 1"' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+      - submit: { resource: codex.Bash, payload: { command: 'npm run dev' }, metadata: { cwd: /home/ann/api } }
+        expect: allow
+
+  - name: the owner may confirm the loss of uncommitted work in the project
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'git checkout -- src/app.ts' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: true }
+      - submit: { resource: claude.Bash, payload: { command: 'cd web && git restore /home/ann/api/web/app.ts' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: true }
+      - submit: { resource: claude.Bash, payload: { command: 'git reset --hard && git clean -fd' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: true }
+      - submit: { resource: claude.Bash, payload: { command: 'git stash drop' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: true }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf src/old' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: true }
+      - submit: { resource: codex.apply_patch, payload: { command: "*** Begin Patch\n*** Delete File: logo.png\n*** End Patch" }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: true }
+
+  - name: everything else needs a reviewer
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'ssh web git reset --hard' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git -C ../blog clean -fd' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'docker exec web git reset --hard' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git --work-tree=/srv/web checkout -f' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git restore ../blog' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git restore .codex/config.toml' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git reset --hard && git push -f' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git reset --hard; eval "$NEXT"' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: opencode.bash, payload: { command: 'git reset --hard', workdir: '../blog' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf ../blog' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf .' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf .git' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm .env' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf "$DIR"' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rm -rf .gemini' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm -rf photos' }, metadata: { cwd: /home/ann } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git branch -D topic' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: local history, confirmable: false }

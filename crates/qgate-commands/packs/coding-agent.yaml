@@ -1,12 +1,14 @@
 # Holds what a coding agent cannot undo, and lets ordinary development work pass.
 #
-# The resources are those of `qgate hook`. For the shell tool of an MCP server, replace claude.Bash
-# everywhere, for example with mcp.shell.run_command. These rules stop accidents. They are no
+# The resources are those of `qgate hook` for Claude Code, Codex, Gemini CLI and opencode. For the shell tool of an MCP
+# server, add its resource to the first gate, for example mcp.shell.run_command. These rules stop accidents. They are no
 # sandbox: a script or a Makefile can do anything. In patterns, (?x) means that spaces are ignored.
 
 lists:
-  # Adapt the first three lists to your project.
+  # Adapt the first four lists to your project.
 
+  # A push to one of these branches is held like a merge.
+  shell_default_branches: [main, master, production, trunk]
   # Hosts, and contexts of Kubernetes or Docker, on which the agent may write.
   shell_development_hosts: [localhost, 127.0.0.1, 0.0.0.0, "::1", host.docker.internal, docker-desktop, kind-kind, minikube]
   # Programs that act on another system. Only their known reads pass. `cli` is `npx @vendor/cli`.
@@ -24,8 +26,9 @@ lists:
   # The first words of commands that pass although they are no reads. Most work only on this machine.
   shell_routine_commands: [
     alembic revision, aws configure, aws eks update-kubeconfig, dbt compile, dbt deps, dbt test, drizzle-kit generate,
-    firebase emulators:start, gcloud config, gh issue comment, gh issue create, gh pr checkout, gh pr comment, gh pr create,
-    gh pr edit, gh pr ready, gh repo clone, helm dependency, helm repo, knex migrate:make, kubectl config,
+    firebase emulators:start, gcloud config, gh issue comment, gh issue create, gh issue edit, gh pr checkout, gh pr comment,
+    gh pr create, gh pr edit, gh pr ready, gh repo clone, glab issue create, glab issue note, glab mr checkout,
+    glab mr create, glab mr note, glab repo clone, helm dependency, helm repo, knex migrate:make, kubectl config,
     kubectl port-forward, netlify dev, prisma db pull, prisma format, prisma generate, prisma init, prisma studio, sam build,
     stripe listen, supabase gen, supabase migration new, supabase start, terraform fmt, terraform init, tofu fmt, tofu init,
     vercel build, vercel dev, wrangler dev, wrangler types]
@@ -48,7 +51,7 @@ lists:
     uptime, wc, which, whoami, zcat]
   # Their arguments are text, patterns or file names, or they have a rule of their own below.
   shell_plain: [
-    "[", ag, alias, awk, basename, bat, black, cat, cd, chmod, chown, code, command, cp, curl, cut, diff, dirname, docker,
+    "[", ag, alias, apply_patch, awk, basename, bat, black, cat, cd, chmod, chown, code, command, cp, curl, cut, diff, dirname, docker,
     docker-compose, du, echo, egrep, eslint, export, fd, file, find, gcc, git, go, grep, head, jest, jq, less, ln, ls, man,
     mkdir, mocha, mv, mypy, nl, playwright, podman, prettier, printf, pytest, read, rg, rm, rmdir, rspec, ruff, sed, sort, stat,
     shellcheck, tail, tar, tee, test, touch, tr, tree, truncate, tsc, type, unlink, vim, vitest, wc, wget, which, yq, zip]
@@ -69,7 +72,7 @@ expressions:
   # The commands that may act, each with its words. `pnpm prisma` and `python -m twine` count as the tool that they run.
   # A script may ignore --help and --dry-run.
   shell_calls: |-
-    shell.filter(c, c.method != "" && size(c.hosts) > 0 || c.text.matches(r"^(npm run|(\w+ )?\S+\.sh) ")
+    actions.filter(c, c.method != "" && size(c.hosts) > 0 || c.text.matches(r"^(npm run|(\w+ )?\S+\.sh) ")
         || !c.args.exists(a, a.matches(r"^--(help|dry-?run(=(client|server|true))?)$"))
         && !(c.args in [["--version"], ["-v"]]))
       .map(c, cel.bind(words,
@@ -92,8 +95,8 @@ expressions:
 
   # The changed files, without temporary files outside the project, build output and caches.
   shell_kept_files: |-
-    shell.map(c, c.files.filter(f, f.path.matches(r"[^.]/\.\.(/|$)|\{.*\.\.") || !(
-        f.path.matches(r"^(/private)?(/tmp|/var/tmp|\$\{?TMPDIR\}?)/[\w.-]|^/var/lib/apt/lists/")
+    actions.map(c, c.files.filter(f, f.path.matches(r"[^.]/\.\.(/|$)|\{.*\.\.") || !(
+        f.path.matches(r"^(/private)?(/tmp|/var/tmp|/var/folders/[^/]+/[^/]+/T|\$\{?TMPDIR\}?)/[\w.-]|^/var/lib/apt/lists/")
           && f.relative.matches(r"^([/$]|(\.\./)+\.?\w)")
         || f.relative.matches(expr.shell_rebuilt_paths)
           && !(f.relative.matches(r"^([/~]|\.\./)") && f.path.matches(r"""(?x) ^~?/\* | ^/(tmp|data|etc|mnt|opt|srv|usr|var)\b
@@ -110,30 +113,92 @@ expressions:
   # Source code, which Git usually has.
   shell_source_paths: |-
     r"""(?x) (\.([cm]?[jt]sx?|pyi?|rb|go|rs|java|kts?|swift|[ch](pp)?|cc|cs|php|exs?|dart|lua|sh|vue|svelte|s?css|html
-      |mdx?|rst|txt|json|ya?ml|toml|xml|ini|cfg|svg|snap|patch|diff) | [a-z]file | \.\w+(ignore|keep))(\.bak)?$"""
+      |mdx?|rst|txt|json|ya?ml|toml|xml|ini|cfg|svg|snap|patch|diff|astro|erb|g(raph)?ql|gradle|hs|less|mm?|prisma
+      |proto|ps1|scala|tf|zig) | [a-z]file | \.\w+(ignore|keep))(\.bak)?$"""
   # Secrets, local settings, databases and backups, which Git usually does not have.
   shell_untracked_paths: |-
     r"""(?x) (^|/)(\.env(\.(local|dev\w*|stag\w*|prod\w*))* | id_(rsa|ed25519) | (credentials|secrets?)\.(json|ya?ml|toml) | \.git)$
     | (^|/)\.git/ | \.(db|sqlite3?|db-wal|rdb|pem|key|p12|jks|keystore|tfstate)$"""
-  # Files that control the machine, its logins or the agent's own permissions.
+  # Files that control the machine or its logins.
   shell_control_paths: |-
-    r"""(?x) ^/(etc|boot|s?bin|lib|lib64|sys|proc|usr/(s?bin|lib)|var/(lib|log|spool))(/|$)
-    | ^/dev/([shv]d|xvd|nvme|mmcblk|r?disk|md|mapper|k?mem|tcp|udp) | (^|/)\.(ssh|aws|kube|gnupg)(/|$)
-    | (^|/)(\.claude/settings[\w.]* | \.claude | \.mcp)\.json$"""
+    r"""(?x) ^/((private/)?etc|boot|s?bin|lib|lib64|sys|proc|usr/(s?bin|lib)|var/(lib|log|spool))(/|$)
+    | ^/dev/([shv]d|xvd|nvme|mmcblk|r?disk|md|mapper|k?mem|tcp|udp) | (^|/)\.(ssh|aws|kube|gnupg)(/|$)"""
+  # The agents' settings, hooks and plugins, and the directories that contain them. Their notes and worktrees are ordinary files.
+  shell_agent_paths: |-
+    r"""(?xi) (^|[/\s'"=])(
+      \.claude (/ ([^/\s]*[*?{$][^/\s]* | [\w.-]*settings[\w.]*json | (hooks|plugins)(/\S*)?)?)?
+      | \.(codex|gemini) (/ ([^/\s]*[*?{$][^/\s]* | [\w.-]*\.(json|toml|env)
+        | (extensions|hooks|plugins|policies|rules)(/\S*)?)?)?
+      | (\.opencode | \.config/opencode) (/ ([^/\s]*[*?{$][^/\s]* | [\w.-]*\.jsonc? | (node_modules|plugins?|tools?)(/\S*)?)?)?
+      | \.cache/opencode(/\S*)? | \.claude\.json | \.mcp\.json | opencode\.jsonc?
+      | \$\{?(CLAUDE_CONFIG_DIR|CODEX_HOME|GEMINI_CLI_HOME|OPENCODE_CONFIG)\S*
+      | (etc|Application\sSupport)/(claude-?code|codex|gemini-?cli|opencode)(/\S*)?
+    )($|[\s'"])"""
   # A home directory, what lies directly in it, and the user's own documents and settings.
   shell_home_paths: |-
     r"""(?x) ^(~\w*|/root|/(home|Users)/[^/]+) (/[^/]+ | /(\.[^/]+|Desktop|Documents|Downloads|Library|Pictures)/.*)?$"""
 
+  # The deleted files that Git may not bring back. One file in a program's own directory, such as a theme, is like source code.
+  shell_lost_files: |-
+    expr.shell_kept_files.map(k, k.file).filter(f, f.action == "delete" && (
+      !f.path.matches(expr.shell_source_paths) || f.relative.matches(r"[*?$`{]|(^|/)(data|backups?|uploads)/")
+      || f.recursive && f.path.endsWith(".js") || f.path.matches(expr.shell_untracked_paths) || f.path.matches(expr.shell_control_paths)
+      || f.relative.matches(r"^([/~]|\.\./)") && (f.path.matches(r"^/(Volumes|media|mnt|opt|srv|usr|var)/")
+        || f.path.matches(expr.shell_home_paths) && (f.recursive || !f.path.matches(r"^(~|/root|/\w+/[^/]+)/\.[^/]+/[^/]+/")
+          || f.path.matches(r"(?i)/\.local/|auth|config|cred|history|key|login|memory|secret|setting|state|token|wallet")))))
+  # A path that is outside the project or unknown, or that may stand for the whole project.
+  shell_wide_paths: |-
+    r"^[/~]|[$`{]|(^|/)\.\.(/|$)|^[.*/]+$|^\.\w*[*?\[]"
+  # History, secrets, databases and system files, and patterns that may match an agent's settings.
+  shell_special_paths: |-
+    r"""(?x) (^|/)(\.(git|ssh|aws|kube|gnupg)(/|$) | \.env | id_ | credentials | secrets?\b) | ^/(etc|usr|var/l)
+    | \.(db(-wal)?|sqlite3?|rdb|pem|key|p12|jks|keystore|tfstate)\*?$ | \*.*\.(jsonc?|toml)$"""
+  # Whether the whole call stays in the agent's working directory, on this machine and as this user.
+  shell_stays_in_project: |-
+    cel.bind(project, metadata.?cwd.orValue("."),
+      !project.matches(r"""(?x) ^/(\w+/?)?$ | ^/(Volumes|media|mnt)/[^/]+/?$
+        | ^(/root|/(home|Users)/[^/]+)(/(Desktop|Documents|Downloads|Pictures)? | /Library\b.* | /\.[^/]+(/[^/]+)?)?/?$""")
+        || project in ["/app", "/code", "/repo", "/src", "/workspace"])
+    && actions.all(c, !c.remote
+      && !c.via.exists(v, v in ["chroot", "doas", "docker", "docker-compose", "nsenter", "pkexec", "podman", "runuser", "su", "sudo"])
+      && c.directories.all(d, d == "." || !d.matches(expr.shell_wide_paths))
+      && !(c.args + c.environment).exists(a, a.matches(r"^(--git-dir|--work-tree|core\.worktree|GIT_(DIR|WORK_TREE)=)")))
+  # The commands that discard uncommitted work. `git checkout NAME` switches to a branch, unless the name looks like a path.
+  shell_discards: |-
+    actions.filter(c, c.program == "git" && cel.bind(forced, "-f" in c.flags || "--force" in c.flags,
+      c.subcommand in ["reset", "read-tree"] && c.flags.exists(f, f in ["--hard", "--merge", "--reset"])
+      || c.subcommand == "clean" && !("-n" in c.flags || "--dry-run" in c.flags)
+      || c.subcommand in ["checkout", "checkout-index", "switch", "submodule", "worktree"]
+        && (forced || "--discard-changes" in c.flags)
+      || c.subcommand == "checkout" && !c.flags.exists(f, f in ["-b", "--orphan"]
+          || f in ["--ours", "--theirs"] && !("." in c.operands))
+        && ("--" in c.args || size(c.operands) > 2 || "xargs" in c.via
+          || c.operands.exists(o, o.matches(r"^[.:/]|\*|/$|\.[a-z]{2,}$|^(src|lib|app|tests?)$|^src/")
+            || o.matches(expr.shell_source_paths)))
+      || c.subcommand == "restore"
+        && ("--worktree" in c.flags || "-W" in c.flags || !("--staged" in c.flags || "-S" in c.flags))
+      || c.subcommand == "show" && c.overwrites.exists(file, c.text.endsWith(":" + file))
+      || c.subcommand == "rm" && !("--cached" in c.flags) && (forced || c.operands.exists(o, o in [".", "*"]))
+      || c.operands.join(" ").matches(r"^stash (drop|clear)\b")))
+  # Whether a Git command names a path outside the agent's working directory, or one that is not written out.
+  shell_git_leaves_project: |-
+    actions.exists(c, c.program == "git" && c.subcommand in ["checkout", "clean", "restore", "rm", "show", "worktree"]
+      && c.operands.exists(o, o.matches(r"^~|[$`]|(^|/)\.\.(/|$)")
+        || o.startsWith("/") && !(o + "/").startsWith(metadata.?cwd.orValue(".") + "/")))
+
 gates:
   - name: shell
-    resource: &shell [claude.Bash, claude.Monitor]
+    resource: &shell [
+      claude.Bash, claude.Edit, claude.Monitor, claude.MultiEdit, claude.NotebookEdit, claude.Write, codex.Bash,
+      codex.apply_patch, gemini.replace, gemini.run_shell_command, gemini.write_file, opencode.apply_patch, opencode.bash,
+      opencode.edit, opencode.write]
     policies:
       # The exceptions are an interactive shell, as in `docker exec -it web bash`, and the usual ways
       # to set up a shell, such as eval "$(ssh-agent -s)".
       - require_approval_when:
           message: This runs code that the command line does not show. Write the commands out.
           if: |-
-            shell.exists(c, !c.resolved
+            actions.exists(c, !c.resolved
               && !(c.text in ["sh", "bash"] && size(c.piped_from) == 0 && size(c.via) > 0 && c.input == "" && !c.repeated)
               && !c.text.matches(r"""(?x) ^(eval\s | source\s | \.\s)? [$<]\(
               (ssh-agent | (py|rb|nod)env\s init | direnv | fnm\s env | mise\s activate | opam\s env | conda\s shell
@@ -143,13 +208,13 @@ gates:
       - require_approval_when:
           message: The subcommand or an option is not written out, so nobody can say what this does.
           if: |-
-            shell.exists(c, !c.literal && c.program in ["aws", "docker", "gcloud", "git", "helm", "kubectl", "terraform"]
+            actions.exists(c, !c.literal && c.program in ["aws", "docker", "gcloud", "git", "helm", "kubectl", "terraform"]
               && (c.subcommand.matches(r"^[$`{]") || c.args.exists(a, a.matches(r"^\{(\S*,)?-"))))
 
       - require_approval_when:
           message: This runs code from the network. Download it, and read it first.
           if: |-
-            shell.exists(d, d.program in ["curl", "wget", "base64"] && shell.exists(c,
+            actions.exists(d, d.program in ["curl", "wget", "base64"] && actions.exists(c,
               d.program in c.piped_from && c.operands.all(o, o == "-") && !c.flags.exists(f, f in ["-c", "-e", "-p"])
                 && c.program.matches(r"^(python[\d.]*|node|perl|ruby|php|pwsh|iex)$")
               || cel.bind(file, c.program in ["sh", "bash", "zsh", "source"] ? c.subcommand : c.program,
@@ -158,7 +223,7 @@ gates:
       - require_approval_when:
           message: This inline code deletes files or data, or runs hidden code.
           if: |-
-            shell.exists(c, c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|rails|perl|php|pwsh|powershell|cmd|g?awk)(\.exe)?$")
+            actions.exists(c, c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|rails|perl|php|pwsh|powershell|cmd|g?awk)(\.exe)?$")
               && (c.args + [c.input]).exists(text, text.lowerAscii().matches(r"""(?x)
                 rmtree | remove_tree | removedirs | rm_rf? \b | \b os\.(remove|unlink)\( | \b unlink(sync)? [\s(] | \b rm(dir)?sync\(
                 | \.rm\( | file\.delete | deno\.remove | remove-item | format-volume | \b (rd|rmdir|del)\s+/[sfq]
@@ -172,7 +237,7 @@ gates:
       - require_approval_when:
           message: This command deletes, resets or stops something that may not come back.
           if: |-
-            shell.exists(c, !c.wrapper && !(c.program in lists.shell_plain)
+            actions.exists(c, !c.wrapper && !(c.program in lists.shell_plain)
               && !(c.program in ["aws", "helm", "http", "kubectl", "redis-cli"] && size(c.hosts) > 0
                 && c.hosts.all(h, h in lists.shell_development_hosts))
               && (c.program in ["aws", "az", "gcloud"] || !(c.subcommand.lowerAscii() in lists.shell_harmless_subcommands))
@@ -195,7 +260,7 @@ gates:
       - require_approval_when:
           message: This deletes volumes or many containers, or gives a container the host.
           if: |-
-            shell.exists(c, c.program in ["docker", "docker-compose", "podman"] && cel.bind(words, c.operands.join(" "),
+            actions.exists(c, c.program in ["docker", "docker-compose", "podman"] && cel.bind(words, c.operands.join(" "),
               words.matches(r"^((volume|system|stack|service|secret|node|swarm) (rm|remove|prune|reset|leave))\b")
               || "prune" in c.operands && (c.subcommand == "container" || "-a" in c.flags || "--all" in c.flags)
               || (c.program + " " + words).matches(r"compose rm$")
@@ -207,7 +272,7 @@ gates:
       - require_approval_when:
           message: This changes disks, users, services or the network of the machine.
           if: |-
-            shell.exists(c, c.program in lists.shell_system || c.program.startsWith("mkfs")
+            actions.exists(c, c.program in lists.shell_system || c.program.startsWith("mkfs")
               || c.program in ["fdisk", "gdisk", "parted"] && !c.args.exists(a, a in ["-l", "--list", "print"])
               || c.program in ["systemctl", "service", "launchctl"] && !("--user" in c.flags) && c.operands.exists(o,
                 o in ["stop", "kill", "mask", "halt", "poweroff", "reboot", "isolate", "rescue", "unload", "bootout"])
@@ -227,45 +292,70 @@ gates:
               || c.repeated && c.program in c.piped_from && size(c.args) == 0)
       - reviser_may_approve: false
 
-  # The gate cannot see what is committed, so it judges a file by its name and its place.
+  # The gate cannot see what is committed, so it judges a file by its name and its place. The agent's owner may confirm a
+  # call alone only if every rule that holds it says so.
   - name: shell-files
     resource: *shell
     policies:
       - require_approval_when:
-          message: This deletes files that Git may not bring back. Build output and single source files need no approval.
+          message: This deletes files of the project that Git may not bring back. Build output and single source files need no approval.
+          owner_may_confirm: true
           if: |-
-            expr.shell_kept_files.map(k, k.file).exists(f, f.action == "delete" && (
-              !f.path.matches(expr.shell_source_paths) || f.relative.matches(r"[*?$`{]|(^|/)(data|backups?|uploads)/")
-              || f.recursive && f.path.endsWith(".js") || f.path.matches(expr.shell_untracked_paths) || f.path.matches(expr.shell_control_paths)
-              || f.relative.matches(r"^([/~]|\.\./)")
-                && (f.path.matches(expr.shell_home_paths) || f.path.matches(r"^/(Volumes|media|mnt|opt|srv|usr|var)/"))))
+            expr.shell_lost_files.exists(f, expr.shell_stays_in_project
+              && !f.relative.matches(expr.shell_wide_paths) && !f.path.matches(expr.shell_special_paths))
 
       - require_approval_when:
-          message: This overwrites, empties or moves a file that Git may not bring back.
+          message: This deletes files that Git may not bring back, and that are no ordinary files of the project.
+          if: |-
+            expr.shell_lost_files.exists(f, !expr.shell_stays_in_project
+              || f.relative.matches(expr.shell_wide_paths) || f.path.matches(expr.shell_special_paths))
+
+      - require_approval_when:
+          message: This overwrites, empties or moves a file that Git may not bring back. To change a part of it, edit it instead.
           if: |-
             expr.shell_kept_files.exists(k, cel.bind(f, k.file, cel.bind(c, k.command,
               f.action in ["overwrite", "move"] && f.path.matches(expr.shell_untracked_paths)
                 && !(f.action == "overwrite" && f.relative.matches(r"backup|\bbak\b"))
               || f.action == "move" && (f.relative.matches(r"^[./*]+$") || f.path.matches(r"^/[^/]+$|^/(data|mnt|opt|srv|usr|var)/[^/]+$")
-                || shell.exists(r, r.program == "rm" && c.operands.last().value() in r.operands))
+                || actions.exists(r, r.program == "rm" && c.operands.last().value() in r.operands))
               || f.path.matches(expr.shell_home_paths) && (f.action == "overwrite" && f.path.matches(r"/\.[^/]+$|/\.config/")
                 || f.action == "move") && (f.relative.matches(r"^([/~]|\.\./)") || f.path.matches(r"(rc|profile)$"))
-              || f.action == "overwrite" && !f.path.matches(r"(__init__\.py|\.gitkeep)$") && (
-                c.program in ["", ":", "true", "truncate"] || c.program == "echo" && c.operands.all(o, o == "")
+              || f.action == "overwrite" && !f.path.matches(r"(__init__\.py|py\.typed|\.(git)?keep|\.nojekyll)$") && (
+                c.program == "" && (c.input == "" || size(c.writes) > 0) || c.program in [":", "true", "truncate"]
+                || c.program == "echo" && c.operands.all(o, o == "")
                 || c.program in ["cat", "cp", "mv"] && c.operands.exists(o, o.matches(r"^/dev/(null|zero|urandom)$"))
                 || c.program == "dd" && f.relative.matches(r"^([/~]|\.\./)") && f.path != "/dev/null"
                 || c.program != "echo" && c.overwrites.exists(o, o != "/dev/null" && o in c.operands + c.reads)))))
 
       - require_approval_when:
-          message: This overwrites or changes a file that controls the machine, its logins or the agent's own permissions.
+          message: This overwrites or changes a file that controls the machine, the repository or credentials.
           if: |-
-            shell.exists(c, c.files.exists(f, f.action in ["overwrite", "edit", "move"]
-              && f.path.matches(expr.shell_control_paths) && !f.path.endsWith("/known_hosts")))
+            actions.exists(c, c.files.exists(f, f.action in ["overwrite", "edit", "move"]
+              && !f.path.matches(r"/(known_hosts|\.git/info/exclude)$") && (f.path.matches(expr.shell_control_paths)
+                || f.path.matches(r"(^|/)\.(git(/|$)|(bashrc|bash_profile|zshrc|zshenv|zprofile|profile|netrc|gitconfig)$)")
+                || f.action == "edit" && f.path.matches(r"\.(tfstate|pem|key)$"))))
+
+      # Git, `patch` and inline code change files that the gate does not list, so naming a setting is enough for them.
+      - require_approval_when:
+          message: This changes the settings, hooks or plugins of a coding agent, or starts one without them.
+          if: |-
+            actions.exists(c, c.files.exists(f, f.path.matches(expr.shell_agent_paths) && !(c.subcommand == "+x" && c.program == "chmod"))
+              || (c.program in ["ed", "ex", "patch", "sponge", "trash", "unzip", "vi", "vim"]
+                  || c.program == "git" && c.subcommand in ["apply", "checkout", "clean", "mv", "restore", "rm"]
+                  || c.program in ["tar", "yq"] && c.text.matches(r" (-?x\w*|-i|--inplace|--extract) ")
+                  || c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|perl|php)$")
+                    && (c.text + c.input).matches(r"""(?i)write|dump\(|rename|unlink|['"][wa]['"]"""))
+                && (c.args + c.directories + [c.input]).exists(text, text.matches(expr.shell_agent_paths))
+              || c.program in ["claude", "codex", "gemini", "opencode"] && (
+                c.operands.join(" ").matches(r"^(config|extensions?|features|hooks?|mcp|plugins?) (\w+ )?(add|disable|enable|install|link|migrate|remove|set|uninstall|update)")
+                || c.flags.exists(f, f in ["--bare", "--disable", "--pure", "--setting-sources", "--settings"])
+                || c.text.matches(r"(-c|--config)[ =]\S*hooks")
+                || c.environment.exists(e, e.matches(r"^(HOME|XDG_CONFIG_HOME|CLAUDE_CONFIG_DIR|CODEX_HOME|GEMINI_CLI_\w+|OPENCODE_(CONFIG|PURE)\w*)="))))
 
       - require_approval_when:
           message: This changes the permissions or the owner of system files, or of a whole tree.
           if: |-
-            shell.exists(c, c.files.exists(f, f.action == "permissions" && (
+            actions.exists(c, c.files.exists(f, f.action == "permissions" && (
               f.path.matches(expr.shell_control_paths) && !(f.path.contains("/.") && c.subcommand.matches(r"^0?[467](00|44)$"))
               || f.path.matches(r"^/\*?$") || c.subcommand.matches(r"^([ug]?\+s|4755)$")
               || f.recursive && f.path.matches(r"^(~|/root|/(home|Users)(/[^/]+)?)$")
@@ -273,29 +363,25 @@ gates:
               || (f.recursive || f.path.matches(expr.shell_untracked_paths))
                 && c.subcommand.matches(r"^(0?(777|666|000)|(a|o|ugo)[+=]rwx?|a-rwx|nobody\S*)$"))))
 
-      # `git checkout NAME` switches to a branch, unless the name looks like a path.
       - require_approval_when:
-          message: This discards uncommitted work or local history. Use `git stash`, or commit first.
+          message: This discards uncommitted work. Use `git stash`, or commit first.
+          owner_may_confirm: true
           if: |-
-            shell.exists(c, c.program == "git" && cel.bind(forced, "-f" in c.flags || "--force" in c.flags,
-              c.subcommand in ["filter-branch", "filter-repo", "prune"]
-              || c.subcommand in ["reset", "read-tree"] && c.flags.exists(f, f in ["--hard", "--merge", "--reset"])
-              || c.subcommand == "clean" && !("-n" in c.flags || "--dry-run" in c.flags)
-              || c.subcommand in ["checkout", "checkout-index", "switch", "submodule", "worktree"]
-                && (forced || "--discard-changes" in c.flags)
-              || c.subcommand == "checkout" && !c.flags.exists(f, f in ["-b", "--orphan"]
-                  || f in ["--ours", "--theirs"] && !("." in c.operands))
-                && ("--" in c.args || size(c.operands) > 2 || "xargs" in c.via
-                  || c.operands.exists(o, o.matches(r"^[.:/]|\*|/$|\.[a-z]{2,}$|^(src|lib|app|tests?)$|^src/")
-                    || o.matches(expr.shell_source_paths)))
-              || c.subcommand == "restore"
-                && ("--worktree" in c.flags || "-W" in c.flags || !("--staged" in c.flags || "-S" in c.flags))
-              || c.subcommand == "show" && c.overwrites.exists(file, c.text.endsWith(":" + file))
-              || c.subcommand == "branch" && ("-D" in c.flags || forced)
-              || c.subcommand == "rm" && !("--cached" in c.flags) && (forced || c.operands.exists(o, o in [".", "*"]))
-              || c.subcommand == "update-ref" || c.subcommand == "tag" && "-d" in c.flags && !c.literal
+            size(expr.shell_discards) > 0 && expr.shell_stays_in_project && !expr.shell_git_leaves_project
+
+      - require_approval_when:
+          message: This discards uncommitted work outside the project, or on another machine.
+          if: |-
+            size(expr.shell_discards) > 0 && (!expr.shell_stays_in_project || expr.shell_git_leaves_project)
+
+      - require_approval_when:
+          message: This discards local history.
+          if: |-
+            actions.exists(c, c.program == "git" && (c.subcommand in ["filter-branch", "filter-repo", "prune", "update-ref"]
+              || c.subcommand == "branch" && c.flags.exists(f, f in ["-D", "-f", "--force"])
+              || c.subcommand == "tag" && "-d" in c.flags && !c.literal
               || c.subcommand == "gc" && c.args.exists(a, a in ["--prune=now", "--prune=all"])
-              || c.operands.join(" ").matches(r"^(stash (drop|clear)|reflog (expire|delete))\b")))
+              || c.operands.join(" ").matches(r"^reflog (expire|delete)\b")))
 
   # A command that reaches another system is held, unless it is a known read or names only development hosts.
   - name: shell-remote
@@ -307,24 +393,37 @@ gates:
           if: |-
             expr.shell_live_writes.exists(call, call.tool in lists.shell_remote_tools && call.command.method == ""
               && (!call.command.wrapper || call.line.startsWith("kubectl run"))
+              && !(call.line.startsWith("gh pr review") && call.command.flags.exists(f, f in ["-c", "--comment"]))
               && !call.line.matches(r"^(aws s3|gsutil) cp \w+://\S+ [^:]+$|^aws dynamodb query"))
             || expr.shell_live_calls.exists(call,
               "--shadow-database-url" in call.command.flags || call.line.startsWith("gh workflow run "))
 
-      # A GraphQL query and a search are reads, although they are sent with POST.
+      # A GraphQL query and a search are reads, although they are sent with POST. What shell_routine_commands allows on a forge,
+      # such as a comment, also passes as a request to its API.
       - require_approval_when:
           message: This request may change something on a server that is not in shell_development_hosts.
           if: |-
             expr.shell_live_calls.map(call, call.command).exists(c, !(c.method in ["", "GET", "HEAD", "OPTIONS"])
               && !(c.method == "POST" && (c.operands.exists(o, o.matches(r"^\S+/_(search|count)(\?\S*)?$"))
                 || c.text.contains("graphql") && !c.text.contains("mutation")
-                  && c.text.matches(r"""query("\s*:\s*"|=)\s*(query\b|\{)"""))))
+                  && c.text.matches(r"""query("\s*:\s*"|=)\s*(query\b|\{)""")))
+              && !((c.program in ["gh", "glab"] || c.hosts == ["api.github.com"]) && c.targets.all(t, t.type != "url"
+                || c.method == "POST" && t.name.matches(r"""(?x) ^(https://[^/]+)?/?(
+                  repos/[^/.][^/]*(/[^/.][^/]*)?/(issues|pulls) ((/[^/.]+)?/comments(/[^/.]+/(replies|reactions))?)?
+                  | projects/[^/]+/(issues|merge_requests)/[^/.]+/(discussions(/[^/.]+/notes)?|notes))$""")
+                || c.method == "POST" && t.name.matches(r"/pulls/[^/.]+/reviews$") && "event=COMMENT" in c.args
+                || c.method == "PATCH" && t.name.matches(r"repos/[^?]+/(issues|pulls)(/comments)?/[^/.]+$")
+                  && c.text.matches(r"\b(body|title)\b") && !c.text.matches(r"""\bstate"?\s*[=:]""")
+                || t.name.endsWith("graphql") && cel.bind(calls,
+                  c.args.filter(a, a.contains("mutation")).join(" ").replace("(", "(\u0000").split("\u0000"),
+                  size(calls) > 1 && calls.all(part, !part.endsWith("(") || part.matches(r"""(?x)
+                    \b(mutation(\s+\w+)? | addComment | addPullRequestReviewThreadReply | (un)?resolveReviewThread)\s*\($"""))))))
 
       # On this machine, a port that web frameworks do not use is often a data store or a tunnel.
       - require_approval_when:
           message: This request deletes a collection, or stored data on a server.
           if: |-
-            shell.exists(c, !(c.method in ["", "GET"]) && c.operands.exists(o,
+            actions.exists(c, !(c.method in ["", "GET"]) && c.operands.exists(o,
               o.matches(r"^\S+/_?(delete[_-]\w+|purge|wipe|destroy)(\?|$)")
               || c.method == "DELETE" && o.matches(r"^(\w+://)?(localhost|127\.0\.0\.1)?:\d+/")
                 && !o.matches(r":[3458]\d{3}/[^/]+/.")))
@@ -350,7 +449,7 @@ gates:
                 && !(c.program in lists.shell_reading_programs) && c.method == "" && size(c.sql) == 0))
             || expr.shell_live_calls.exists(call, cel.bind(c, call.command,
               c.remote && (size(c.files) > 0 && size(c.writes) == 0
-                || c.writes.exists(w, w != "/dev/null" && !shell.exists(outer, !outer.remote && w in outer.writes)))
+                || c.writes.exists(w, w != "/dev/null" && !actions.exists(outer, !outer.remote && w in outer.writes)))
               || c.program in ["rsync", "scp"] && call.words.exists(i, w, i > 1 && w.matches(r"^[^/]+:"))
                 && !(call.words.last().value().matches(r"^(\.$|\.?/|~)") && !c.text.matches(r":\S* -"))
               || c.program in ["nc", "ncat", "ssh", "telnet"] && !c.wrapper && size(c.reads + c.piped_from) + size(c.input) > 0))
@@ -391,24 +490,34 @@ gates:
       - require_approval_when:
           message: This drops or rewrites a whole table or database.
           if: |-
-            shell.exists(c, c.sql.exists(s, s.verb in ["drop", "truncate"] || s.verb in ["delete", "update"] && !s.has_where
+            actions.exists(c, c.sql.exists(s, s.verb in ["drop", "truncate"] || s.verb in ["delete", "update"] && !s.has_where
                 || s.verb in ["alter", "unknown"] && (c.text + " " + c.input).matches(r"(?i)\b(drop|truncate|delete\s+from)\s"))
               || c.program in ["mongo", "mongosh", "redis-cli", "valkey-cli"]
                 && (c.text + " " + c.input).matches(r"(?i)\.(drop\w*|deleteMany|remove)\(|\bflush(all|db)\b")
               || c.program == "pg_restore" && ("--clean" in c.flags || "-c" in c.flags))
 
-      # These are two rules, so that a standing approval for one does not cover the other.
+      # These are three rules, so that a standing approval for one does not cover the others. A push without a branch
+      # counts if the line switches to a default branch and to no other.
+      - require_approval_when:
+          message: This pushes to a default branch, which is like a merge and may deploy. Push another branch, and open a pull request.
+          if: |-
+            actions.exists(c, c.program == "git" && !("--dry-run" in c.flags || "-n" in c.flags) && (
+              c.targets.exists(t, t.type == "branch" && (t.name in lists.shell_default_branches || t.name.matches(r"^[^/]*[*{]")
+                || t.name == "$BRANCH" && cel.bind(switches, actions.filter(s, s.program == "git" && s.subcommand in ["checkout", "switch"]),
+                  size(switches) > 0 && switches.all(s, size(s.operands) == 2 && s.operands[1] in lists.shell_default_branches))))
+              || c.operands.join(" ").startsWith("subtree push ") && c.operands.last().value() in lists.shell_default_branches))
+
       - require_approval_when:
           message: This deletes branches or tags on the remote.
           if: |-
-            shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
+            actions.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
               c.flags.exists(f, f in ["-d", "--delete", "--mirror", "--prune"])
               || c.operands.exists(o, o.matches(r"^\+?:"))))
 
       - require_approval_when:
           message: This rewrites history on the remote.
           if: |-
-            shell.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
+            actions.exists(c, c.program == "git" && c.subcommand == "push" && !("--dry-run" in c.flags) && (
               c.flags.exists(f, f in ["-f", "--force", "--mirror"])
               || c.operands.exists(o, o.startsWith("+"))
               || "--force-with-lease" in c.flags
@@ -418,30 +527,37 @@ gates:
       - require_approval_when:
           message: This may send credentials or a shell to another machine.
           if: |-
-            shell.exists(c, c.program in ["curl", "wget", "nc", "ncat", "scp", "rsync"] && (
+            actions.exists(c, c.program in ["curl", "wget", "nc", "ncat", "scp", "rsync"] && (
               c.program in ["nc", "ncat"] && "-e" in c.flags
               || c.piped_from.exists(p, p in ["env", "printenv"])
-              || !("-i" in c.flags && c.program == "scp") && shell.exists(s, (s == c || s.program in c.piped_from)
+              || !("-i" in c.flags && c.program == "scp") && actions.exists(s, (s == c || s.program in c.piped_from)
                 && (s.args + s.reads).exists(a, !a.contains(" ")
                   && a.matches(r"\.ssh(/id_\w+|/)?$|\.aws/credentials$|/etc/(shadow|passwd)$|@\.env$")))))
 
-  - name: file-changes
-    resource: [claude.Write, claude.*Edit]
+  # Codex does not tell the hook what it types into a running process.
+  - name: interactive-programs
+    resource: codex.Bash
     policies:
       - require_approval_when:
-          message: This file controls the machine, the repository, credentials or the agent's own permissions.
+          message: This waits for commands that the gate would not see. Pass them on the command line.
           if: |-
-            cel.bind(path, has(payload.notebook_path) ? payload.notebook_path : payload.file_path,
-              path.matches(expr.shell_control_paths) || path.matches(r"""(?x) (^|/)(\.\.|\.git)(/|$) | \.(tfstate|pem|key)$
-                | (^|/)\.(bashrc|bash_profile|zshrc|profile|netrc|gitconfig)$"""))
-      - reviser_may_approve: false
-
-  - name: file-replacements
-    resource: claude.Write
-    policies:
-      - require_approval_when:
-          message: This may replace a file that Git cannot bring back. Edit it instead.
-          if: payload.file_path.matches(expr.shell_untracked_paths)
+            actions.exists(c, !c.flags.exists(f, f in ["--help", "--version", "-V"]) && (
+              c.program.matches(r"^(i?python[\d.]*|node|(ba|da|k|z)?sh)$") && c.args.first().orValue("") in ["-i", "--interactive"] && !c.wrapper
+              || !c.wrapper && c.input == "" && size(c.reads) == 0 && c.piped_from.all(p, p in ["cat", "tee"] && actions.exists(s,
+                s.program == p && size(s.operands + s.reads + s.piped_from) == 0 && s.input == "")) && (
+                c.program.matches(r"^([bi]?python[\d.]*|node|deno|ts-node|tsx|irb|pry|ruby|perl|php|lua|R|julia|ghci|iex|jshell|pwsh|(ba|da|fi|k|z)?sh)$")
+                  && c.args.all(a, a in ["-", "-B", "-I", "-a", "-q", "-u", "repl"])
+                || c.program in ["chroot", "ftp", "nsenter", "sftp", "ssh", "su", "telnet"] && !c.flags.exists(f, f in ["-G", "-N", "-O", "-b"])
+                  && !c.text.matches(r" git@\S+$")
+                || c.program in ["doas", "sudo"] && c.flags.exists(f, f in ["-i", "-s", "--login", "--shell"])
+                || c.program in ["mariadb", "mongo", "mongosh", "mycli", "mysql", "pgcli", "psql", "sqlcmd"] && !c.flags.exists(f,
+                  f in ["-Q", "-c", "-e", "-f", "-l", "--command", "--eval", "--execute", "--file", "--list"])
+                || c.program in ["duckdb", "sqlite3"] && size(c.operands) < 2 && !("-c" in c.args || "-version" in c.args)
+                || c.program in ["redis-cli", "screen", "script", "tmux", "valkey-cli"] && size(c.operands) == 0
+                  && !c.flags.exists(f, f in ["--scan", "-ls"])
+                || c.program in ["gdb", "lldb", "nvim", "vi", "vim"] && !c.flags.exists(f, f in ["-batch", "--batch", "--headless"])
+                || c.text.matches(r"""(?x) ^(rails\s(c|console|db|dbconsole) | (\S+\s)?\S*manage\.py\s(db)?shell(_plus)? | php\sartisan\stinker)$
+                  | ^(tmux\s(a|attach\S*)|python[\d.]*\s-m\s(asyncio|code|pdb))\b"""))))
 
   # These tools read, or change only the session. The calls of a subagent are checked one by one.
   - name: harmless-tools
@@ -451,7 +567,14 @@ gates:
       claude.NotebookRead, claude.Read, claude.ReadMcpResourceTool, claude.Skill, claude.StructuredOutput, claude.Task,
       claude.TaskCreate, claude.TaskGet, claude.TaskList, claude.TaskOutput, claude.TaskStop, claude.TaskUpdate,
       claude.TodoRead, claude.TodoWrite, claude.ToolSearch, claude.WaitForMcpServers, claude.WebFetch, claude.WebSearch,
-      claude.ExitWorktree, claude.ReadMcpResourceDirTool, claude.ReadNotifications, claude.RefreshMcpTools, claude.ScheduleWakeup]
+      claude.ExitWorktree, claude.ReadMcpResourceDirTool, claude.ReadNotifications, claude.RefreshMcpTools, claude.ScheduleWakeup,
+      codex.list_agent_models, codex.tool_search, codex.update_plan, codex.view_image, codex.web_search,
+      gemini.activate_skill, gemini.ask_user, gemini.enter_plan_mode, gemini.exit_plan_mode, gemini.get_internal_docs,
+      gemini.glob, gemini.google_web_search, gemini.grep_search, gemini.invoke_agent, gemini.list_background_processes,
+      gemini.list_directory, gemini.read_background_output, gemini.read_file, gemini.read_many_files, gemini.update_topic,
+      gemini.web_fetch, gemini.write_todos,
+      opencode.glob, opencode.grep, opencode.list_mcp_resource_templates, opencode.list_mcp_resources, opencode.read,
+      opencode.read_mcp_resource, opencode.skill, opencode.task, opencode.todowrite, opencode.webfetch]
     policies:
       - require_approval_when:
           message: Leaving the worktree in this way discards uncommitted work.
@@ -462,12 +585,23 @@ resources:
     schema:
       properties: { command: { type: [string, array] } }
   claude.Monitor: *shell_tool
+  codex.Bash: *shell_tool
+  gemini.run_shell_command: *shell_tool
+  opencode.bash: *shell_tool
   claude.Write: &file_tool
     schema:
-      properties: { file_path: { type: string }, notebook_path: { type: string } }
+      properties: { file_path: { type: string }, filePath: { type: string }, notebook_path: { type: string } }
   claude.Edit: *file_tool
   claude.MultiEdit: *file_tool
   claude.NotebookEdit: *file_tool
+  gemini.replace: *file_tool
+  gemini.write_file: *file_tool
+  opencode.edit: *file_tool
+  opencode.write: *file_tool
+  codex.apply_patch: &patch_tool
+    schema:
+      properties: { command: { type: string }, patchText: { type: string } }
+  opencode.apply_patch: *patch_tool
   claude.Agent: &harmless_tool
     schema:
       properties: { discard_changes: {}, file_path: {}, path: {}, pattern: {}, prompt: {}, query: {}, url: {} }
@@ -505,3 +639,35 @@ resources:
   claude.WaitForMcpServers: *harmless_tool
   claude.WebFetch: *harmless_tool
   claude.WebSearch: *harmless_tool
+  codex.list_agent_models: *harmless_tool
+  codex.tool_search: *harmless_tool
+  codex.update_plan: *harmless_tool
+  codex.view_image: *harmless_tool
+  codex.web_search: *harmless_tool
+  gemini.activate_skill: *harmless_tool
+  gemini.ask_user: *harmless_tool
+  gemini.enter_plan_mode: *harmless_tool
+  gemini.exit_plan_mode: *harmless_tool
+  gemini.get_internal_docs: *harmless_tool
+  gemini.glob: *harmless_tool
+  gemini.google_web_search: *harmless_tool
+  gemini.grep_search: *harmless_tool
+  gemini.invoke_agent: *harmless_tool
+  gemini.list_background_processes: *harmless_tool
+  gemini.list_directory: *harmless_tool
+  gemini.read_background_output: *harmless_tool
+  gemini.read_file: *harmless_tool
+  gemini.read_many_files: *harmless_tool
+  gemini.update_topic: *harmless_tool
+  gemini.web_fetch: *harmless_tool
+  gemini.write_todos: *harmless_tool
+  opencode.glob: *harmless_tool
+  opencode.grep: *harmless_tool
+  opencode.list_mcp_resource_templates: *harmless_tool
+  opencode.list_mcp_resources: *harmless_tool
+  opencode.read: *harmless_tool
+  opencode.read_mcp_resource: *harmless_tool
+  opencode.skill: *harmless_tool
+  opencode.task: *harmless_tool
+  opencode.todowrite: *harmless_tool
+  opencode.webfetch: *harmless_tool
