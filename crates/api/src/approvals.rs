@@ -58,6 +58,10 @@ pub struct DecideAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     pub approved_at: Option<String>,
+    /// Present and true if the agent's owner confirmed the intent, in place of a reviewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub confirmation: Option<bool>,
     /// The number of approvals so far, if more are needed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -177,6 +181,10 @@ pub struct Vote {
     /// The reviewer on whose behalf a delegate approved.
     #[schema(required)]
     pub on_behalf_of: Option<PersonRef>,
+    /// Present and true if the agent's owner confirmed the intent, in place of a reviewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub confirmation: Option<bool>,
     /// How a decision reached the gate.
     #[serde(flatten)]
     pub origin: VoteOrigin,
@@ -277,6 +285,10 @@ pub struct ApprovalProgress {
     pub you_approved: bool,
     /// Whether the caller may approve without using a delegation.
     pub may_approve: bool,
+    /// Present and true if the caller's approval would be the confirmation of the agent's owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub may_confirm: Option<bool>,
     /// Whether a reviewer who revises the payload may also approve it.
     #[serde(default)]
     #[schema(required)]
@@ -290,8 +302,12 @@ pub struct ApprovalProgress {
 /// The approvals of one group.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct GroupProgress {
-    /// The name of the group.
+    /// The name of the group. With `named`, it is only a description of the approvers.
     pub group: String,
+    /// The approvers, if they come from a look-up or a table.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub named: Option<NamedApprovers>,
     /// The number of approvals that the group must give.
     pub count: u32,
     /// The number of approvals so far.
@@ -302,6 +318,29 @@ pub struct GroupProgress {
     /// When the escalation happens.
     #[schema(required, format = DateTime)]
     pub escalates_at: Option<String>,
+}
+
+/// The people and groups whom a look-up or a table names for one approval.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct NamedApprovers {
+    /// The people who may approve.
+    pub people: Vec<PersonRef>,
+    /// The groups whose members may approve.
+    pub groups: Vec<String>,
+    /// Whether the data named too few people who may approve, so that this is the fallback group.
+    pub fallback: bool,
+}
+
+/// An approval that would be required of people whom a look-up or a table names.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct NamedApproval {
+    /// The number of them who must approve.
+    pub count: u32,
+    /// Their names, for people to read.
+    pub label: String,
+    /// Who they are.
+    #[serde(flatten)]
+    pub approvers: NamedApprovers,
 }
 
 /// A signed record of what reviewers decided. Only this cluster can verify it.
@@ -348,6 +387,10 @@ pub struct EvidenceProof {
     /// The names of all reviewers, if there were several.
     #[schema(required)]
     pub voted_by: Option<Vec<String>>,
+    /// Present and true if the agent's owner confirmed the intent, in place of a reviewer.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub confirmation: Option<bool>,
 }
 
 /// The typed profile (metadata schema) of an approved or rejected intent.

@@ -5,7 +5,7 @@ use serde_json::value::RawValue;
 use serde_json::{Map, Number, Value};
 use utoipa::ToSchema;
 
-use crate::approvals::Evidence;
+use crate::approvals::{Evidence, NamedApproval};
 use crate::audit::Redaction;
 use crate::common::Diagnostic;
 use crate::enums::{LookupStatus, Outcome, Phase, Status};
@@ -166,6 +166,14 @@ pub struct Simulation {
     pub block_reason: Option<String>,
     /// The number of approvals that a held intent needs.
     pub required_approvals: u32,
+    /// The approvals whose approvers come from a look-up or a table. Only callers who may read
+    /// all intents get them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub named_approvals: Vec<NamedApproval>,
+    /// Present and true if the policy would let the agent's owner confirm the intent.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub owner_may_confirm: Option<bool>,
     /// Whether any policy covers the intent.
     pub covered: bool,
     /// The number of records, if the gate can count them.

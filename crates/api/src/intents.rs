@@ -107,6 +107,10 @@ pub struct IntentSummary {
     pub profile_fields_hash: Option<String>,
     /// The number of approvals that a held intent needs.
     pub required_approvals: u32,
+    /// Present and true while the intent is held and the policy lets the agent's owner confirm it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub owner_may_confirm: Option<bool>,
     /// The id of the standing approval that allowed the intent.
     #[schema(required)]
     pub standing_approval_id: Option<String>,

@@ -192,6 +192,10 @@ pub struct QueueIntent {
     pub you_approved: bool,
     /// Whether the caller may approve without using a delegation.
     pub may_approve: bool,
+    /// Present and true if the caller's approval would be the confirmation of the agent's owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub may_confirm: Option<bool>,
     /// The reviewers on whose behalf the caller may approve as a delegate.
     pub on_behalf_of: Vec<PersonRef>,
     /// The user for whom the agent acts, if the agent has verified them.

@@ -80,6 +80,10 @@ pub struct ReviewCounts {
     pub approved: u64,
     /// Intents that people approved after a reviewer revised the payload.
     pub revised: u64,
+    /// Intents that their agent's owner confirmed. It is absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub confirmed: Option<u64>,
     /// Intents that a person rejected.
     pub rejected: u64,
     /// Intents that nobody decided in time.

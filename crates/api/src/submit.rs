@@ -187,6 +187,10 @@ pub struct Created {
     #[serde(rename = "standingApprovalId")]
     #[schema(required)]
     pub standing_approval_id: Option<String>,
+    /// Present and true while the intent is held and the policy lets the agent's owner confirm it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub owner_may_confirm: Option<bool>,
     /// The version of the policies that the intent was evaluated against.
     pub policy_version: u64,
     /// The sequence number of the intent's first audit entry.

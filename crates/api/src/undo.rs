@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::{Phase, Selection, UndoState};
+use crate::{NamedApproval, Phase, Selection, UndoState};
 
 /// A request for the plan of an undo.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
@@ -67,8 +67,11 @@ pub struct UndoPlan {
     pub open: u64,
     /// The number of people who must approve.
     pub approvals_required: u32,
-    /// The groups from which approvals are required.
+    /// The groups from which approvals are required, apart from `named_approvals`.
     pub approver_groups: Vec<String>,
+    /// The approvals whose approvers come from a look-up or a table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub named_approvals: Vec<NamedApproval>,
     /// Whether the person who starts the undo may be one of its approvers.
     pub starter_may_approve: bool,
     /// The number of intents that match the selection.

@@ -136,6 +136,8 @@ pub struct Intent {
     remark: String,
     /// Whether the reviewer who rejected it asks for a corrected call.
     changes_requested: bool,
+    /// Whether policy lets the agent's owner confirm it.
+    owner_may_confirm: bool,
     /// What a reviewer said of an equal call. A model that was not waiting learns it only so.
     pub(crate) rejected_before: Option<api::RejectedBefore>,
     /// Whether it has failed without any effect.
@@ -169,6 +171,7 @@ impl Intent {
             rules,
             remark: String::new(),
             changes_requested: false,
+            owner_may_confirm: false,
             rejected_before: None,
             changed_nothing: false,
         }
@@ -192,6 +195,7 @@ impl Intent {
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
             awaits_preview: created.is_some_and(|new| awaits_preview(&new.reasons)),
             expires_at: intent.expires_at,
+            owner_may_confirm: created.is_some_and(|new| new.owner_may_confirm == Some(true)),
             rejected_before: notes.rejected_before,
             ..Self::new(intent.intent_id, tool, phase, rules)
         }
@@ -227,6 +231,7 @@ impl Intent {
             expires_at: summary.expires_at,
             remark: remark(intent.decided.and_then(|decided| decided.reason)),
             changes_requested: summary.changes_requested,
+            owner_may_confirm: summary.owner_may_confirm == Some(true),
             rejected_before: intent.rejected_before,
             changed_nothing: summary.effect == Some(api::Effect::None),
             ..Self::new(summary.id, tool, phase, rules)
@@ -247,10 +252,14 @@ impl Intent {
         // Rules compare the calls of all users, and their reasons may name one.
         let rules = if self.user.is_some() { without_ids(&self.rules) } else { self.rules.clone() };
         let stop = "Nothing was done. Do not repeat the call or work around it; tell the user.";
+        let owner = match self.owner_may_confirm {
+            true => " This agent's owner can confirm it with their own sign-in; tell the user.",
+            false => "",
+        };
         match self.phase {
             Phase::Held => format!(
                 "Held for a person's approval as {id}, until {expires_at}: {rules}. \
-                 Nothing was done.{earlier_rejection}"
+                 Nothing was done.{owner}{earlier_rejection}"
             ),
             Phase::Allowed => {
                 let why = self.held_back.as_ref().map(|why| format!(" ({why})"));

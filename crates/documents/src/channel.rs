@@ -157,7 +157,9 @@ fn read_email(root: &Node, fields: &Fields<'_>, report: &mut Report<'_>) -> Opti
     let from = report.required(root, fields, "from").and_then(|node| read_from(node, report));
     let to = report.required(root, fields, "to").and_then(|node| read_recipients(node, report));
     let Server { host, port, tls, login } = server?;
-    let email = EmailChannel { host, port, tls, login, from: from?, to: to? };
+    let (from, mut to) = (from?, to?);
+    let mails_approvers = to.pop_if(|last| last == EmailChannel::APPROVERS).is_some();
+    let email = EmailChannel { host, port, tls, login, from, to, mails_approvers };
     let settings = Some(ChannelSettings::Email(email));
     Some(Receiver { url: String::new(), secret: None, settings })
 }
@@ -171,6 +173,11 @@ fn read_recipients(node: &Node, report: &mut Report<'_>) -> Option<Vec<String>> 
     for (text, item) in to.iter().zip(node.list().unwrap_or_default()) {
         if url::has_template(text) || secret::is_meant(text) {
             report.error(item, "a recipient must be literal, without template or secret");
+        }
+        if text == EmailChannel::APPROVERS && to.len() > 1 {
+            let message = "`approvers` must be the only recipient; add another channel for fixed \
+                           addresses";
+            report.error(item, message);
         }
     }
     Some(to)

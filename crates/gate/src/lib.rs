@@ -49,7 +49,7 @@ pub use execution::command_batch::{EarlyClaim, FreeSlots};
 pub use execution::execute::{IssuedOrder, ReportRequest, TOKEN_PREFIX};
 pub use execution::judged_fields::JudgedFields;
 pub use execution::notify::{
-    Dispatch, NotifiedIntent, NotifiedValues, Target, TargetChanges, WebhookRequest,
+    Dispatch, NotifiedIntent, NotifiedNeed, NotifiedValues, Target, TargetChanges, WebhookRequest,
 };
 pub use execution::pending::{Obstacle, Pending};
 pub use execution::run::{Claimed, Work, woken};

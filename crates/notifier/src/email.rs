@@ -1,7 +1,7 @@
 //! Mails of a channel: one in plain text for each recipient, with a link that only shows.
 //!
-//! Invariant: sender and recipients are the document's; text of agents is only in the subject, on
-//! one line, and in the body.
+//! Invariant: the recipients are the document's, or people whom all intents of the mail ask by
+//! name. Text of agents is only in the subject, on one line, and in the body.
 
 use std::time::Duration;
 
@@ -33,7 +33,13 @@ pub(crate) async fn send(
     dispatch: &Dispatch,
     others: &[Dispatch],
 ) -> Result<(), Undelivered> {
-    let made = mails(email, dispatch, others, context.page.as_deref());
+    let (to, mut failures) = recipients(email, dispatch);
+    let count = to.len() + failures.len();
+    if to.is_empty() {
+        let why = "not sent: nobody who is asked by name can still decide";
+        return Err(failures.pop().unwrap_or_else(|| Undelivered::for_good(why)));
+    }
+    let made = mails(&email.from, &to, dispatch, others, context.page.as_deref());
     let (hello, mails) = made.map_err(|detail| Undelivered {
         detail: Some(detail),
         ..Undelivered::for_good("the mail cannot be written")
@@ -50,7 +56,6 @@ pub(crate) async fn send(
     // No text of the server is kept here, so there is nothing to redact.
     let session = context.client.mail_session(&server, &mut Redactor::new()).await;
     let mut session = session.map_err(|why| refused(&why))?;
-    let mut failures: Vec<Undelivered> = Vec::new();
     for mail in &mails {
         match session.send(mail, &|| true).await {
             Ok(_) => {}
@@ -62,8 +67,23 @@ pub(crate) async fn send(
     let failed = failures.len();
     // It is tried again as long as one of them may still get it.
     let Some(failure) = failures.into_iter().min_by_key(|one| one.is_final) else { return Ok(()) };
-    let why = format!("{} ({failed} of {} mails)", failure.why, mails.len());
+    let why = format!("{} ({failed} of {count} mails)", failure.why);
     Err(Undelivered { why, ..failure })
+}
+
+/// The addresses to send to, and a failure for each approver who has none.
+fn recipients<'a>(
+    email: &'a EmailChannel,
+    dispatch: &'a Dispatch,
+) -> (Vec<&'a str>, Vec<Undelivered>) {
+    let (mut to, mut failures) = (Vec::from_iter(email.to.iter().map(String::as_str)), Vec::new());
+    for address in dispatch.addresses.iter().flatten() {
+        match address.as_deref().filter(|address| mailbox(address).is_ok()) {
+            Some(address) => to.push(address),
+            None => failures.push(Undelivered::for_good("an approver has no e-mail address")),
+        }
+    }
+    (to, failures)
 }
 
 /// 4xx is for now and 5xx for good (RFC 5321, 4.2.1).
@@ -79,18 +99,19 @@ fn refused(error: &MailError) -> Undelivered {
 
 /// The sender's domain, and the mails.
 fn mails(
-    email: &EmailChannel,
+    from: &str,
+    to: &[&str],
     dispatch: &Dispatch,
     others: &[Dispatch],
     page: Option<&str>,
 ) -> Result<(String, Vec<Mail>), String> {
-    let from = mailbox(&email.from)?;
+    let from = mailbox(from)?;
     let (subject, text) = words(dispatch, others, page);
     check_line(&subject)?;
     let (row, domain) = (&dispatch.row, from.email.domain());
     let events: Vec<u8> = others.iter().flat_map(|other| other.row.id.0.to_be_bytes()).collect();
     let events = types::hex(&types::Digest::of(&events).0[..8]);
-    let mail = |(at, to): (usize, &String)| {
+    let mail = |(at, to): (usize, &str)| {
         let to = mailbox(to)?;
         let address = to.email.to_string();
         // The same at every attempt with the same events, so that mail programs show it once.
@@ -107,7 +128,7 @@ fn mails(
             .map_err(|error| error.to_string())?;
         Ok(Mail::new(from.email.to_string(), address, message.formatted())?)
     };
-    let mails: Result<Vec<Mail>, String> = email.to.iter().enumerate().map(mail).collect();
+    let mails: Result<Vec<Mail>, String> = to.iter().copied().enumerate().map(mail).collect();
     Ok((domain.to_owned(), mails?))
 }
 
@@ -134,7 +155,8 @@ mod tests {
 
     fn channel(to: &str) -> EmailChannel {
         let (host, from) = ("smtp.example".into(), "Gate <gate@example.com>".into());
-        EmailChannel { host, port: 25, tls: SmtpTls::Off, login: None, from, to: vec![to.into()] }
+        let (tls, to) = (SmtpTls::Off, vec![to.into()]);
+        EmailChannel { host, port: 25, tls, login: None, from, to, mails_approvers: false }
     }
 
     #[test]
@@ -153,7 +175,7 @@ mod tests {
         assert_eq!(words(&held, &[], None).0, subject);
         let long = ["x", "😀", "=?", "\n.\n"].map(|sign| longest(Notice::Held, sign));
         for held in long.iter().chain([&held]) {
-            assert_eq!(mails(&channel("a@example.com"), held, &[], None).err(), None);
+            assert_eq!(mails("g@example.com", &["a@example.com"], held, &[], None).err(), None);
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Notifications for the tests of every kind of message.
 
-use gate::{Dispatch, TargetChanges};
+use gate::{Dispatch, NotifiedNeed, TargetChanges};
 use ledger::DiffCounts;
-use types::{Notice, Outcome, Reason, RuleSource, SourceLocation};
+use types::{AgentId, Notice, Outcome, Reason, RuleSource, SourceLocation};
 
 use crate::message::sample;
 
@@ -35,7 +35,9 @@ pub(crate) fn longest(notice: Notice, sign: &str) -> Dispatch {
     (held.destination, held.agent) = (long.clone(), long.clone());
     (held.row.notice, held.row.actor) = (notice, long.clone());
     (held.trigger, held.row.reason) = (Some(long.clone()), Some(long.clone()));
-    held.intent.needs = vec![(1, vec![long.clone()]); 8];
+    let names = vec![long.clone()];
+    held.intent.needs = vec![NotifiedNeed { count: 1, names, ..NotifiedNeed::default() }; 8];
+    held.intent.asked = (0..100).map(|id| (AgentId(id), long.clone())).collect();
     held.intent.approvers = vec![long.clone(); 8];
     held.reasons = vec![held.reasons[0].clone(); 9];
     for (at, reason) in held.reasons.iter_mut().enumerate() {

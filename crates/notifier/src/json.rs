@@ -15,7 +15,7 @@ use templates::template::{self, TemplateKind};
 use types::{Channel, JsonChannel, Notice};
 
 use crate::context::{Context, json_request};
-use crate::message::{Message, REASON_CHARS_MAX, Style, sample};
+use crate::message::{Message, REASON_CHARS_MAX, Style, asked_people, sample};
 use crate::undelivered::{Undelivered, host_of};
 
 /// Bytes of `summary`: PagerDuty takes 1,024 characters.
@@ -123,6 +123,7 @@ fn variables(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> Va
         "actor": Style::Plain.name(&row.actor),
         "reason": Style::Plain.words(reason, REASON_CHARS_MAX),
         "fired_at": iso(row.fired_at),
+        "asked": asked_people(intent),
         "intent": {
             "id": row.intent.to_string(),
             "namespace": dispatch.namespace_name,
@@ -189,7 +190,7 @@ mod tests {
         for others in [vec![], vec![longest(Notice::Held, "😀"); 20]] {
             let all = variables(&longest(Notice::Held, "😀"), &others, PAGE);
             assert!(all["summary"].as_str().unwrap().len() <= 1_024);
-            assert!(all.to_string().len() < 14_000, "{}", all.to_string().len());
+            assert!(all.to_string().len() < 24_000, "{}", all.to_string().len());
         }
     }
 

@@ -5,10 +5,11 @@
 
 use std::cmp::Reverse;
 
-use gate::{Dispatch, NotifiedIntent, TargetChanges};
+use gate::{Dispatch, NotifiedIntent, NotifiedNeed, TargetChanges};
 use ledger::{DeliveryRow, DeliveryStatus, DiffCounts, Receiver};
+use serde_json::{Value, json};
 use types::words::counted;
-use types::{DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Outcome, Phase};
+use types::{AgentId, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Outcome, Phase};
 
 use crate::values::Values;
 
@@ -25,6 +26,8 @@ pub(crate) const NAME_CHARS_MAX: usize = 120;
 pub(crate) const SHORT_NAME_CHARS_MAX: usize = 60;
 /// Events of one message that are named; the others are counted.
 const NAMED_MAX: usize = 10;
+/// People whom one message lists as asked.
+const ASKED_MAX: usize = 32;
 
 /// How a receiver takes text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -64,7 +67,10 @@ impl Message {
             Notice::InDoubt => ("Check the target, then resolve the doubt", "intent resolve"),
             _ => ("What happened", "audit show"),
         };
-        let happened = happened(notice);
+        let happened = match dispatch.intent.is_confirmed {
+            true => "Confirmed by the agent's owner",
+            false => happened(notice),
+        };
         if others.is_empty() {
             return Self {
                 title: format!("{happened}: {}", style.name(&dispatch.destination)),
@@ -190,6 +196,15 @@ fn details(dispatch: &Dispatch, style: Style) -> Vec<String> {
     lines
 }
 
+/// The people whom an intent asks by name, for programs.
+pub(crate) fn asked_people(intent: &NotifiedIntent) -> Value {
+    let person = |(id, name): &(AgentId, String)| {
+        let name = Style::Plain.words(name, SHORT_NAME_CHARS_MAX);
+        json!({ "id": id.to_string(), "name": name })
+    };
+    intent.asked.iter().take(ASKED_MAX).map(person).collect()
+}
+
 /// Who asked for which intent.
 pub(crate) fn asked_by(dispatch: &Dispatch, style: Style) -> String {
     let (by, records) = (style.name(&dispatch.agent), shown_count(dispatch.record_count));
@@ -216,9 +231,20 @@ fn losses(cleared: u64, missing: u64) -> Option<String> {
     (!both.is_empty()).then(|| format!("Warning: {}", both.join("; ")))
 }
 
-/// Who must approve, unless any one reviewer is enough.
+/// Who must approve, unless any one reviewer is enough, and who may confirm instead.
 fn needed(intent: &NotifiedIntent) -> Option<String> {
-    let need = |(count, groups): &(u32, Vec<String>)| format!("{count} of {}", groups.join(" or "));
+    if let Some((_, owner)) = intent.asked.first().filter(|_| intent.owner_may_confirm) {
+        return Some(format!(
+            "A reviewer can approve it, or its agent's owner can confirm it: {owner}"
+        ));
+    }
+    let need = |need: &NotifiedNeed| {
+        let mut names = need.names.clone();
+        if let Some(group) = names.first_mut().filter(|_| need.is_fallback) {
+            group.push_str(" (the fallback group)");
+        }
+        format!("{} of {}", need.count, names.join(" or "))
+    };
     let needs: Vec<String> = intent.needs.iter().map(need).collect();
     let approvals = counted(intent.required, "approval");
     match needs.is_empty() {
@@ -274,12 +300,16 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
             expires_at: at.plus_ms(3_600_000),
             required: 1,
             needs: Vec::new(),
+            asked: Vec::new(),
+            owner_may_confirm: false,
+            is_confirmed: false,
             approvers: Vec::new(),
             changes: if is_full { read } else { TargetChanges::NotRead },
         },
         values: None,
         approval_needs_values: true,
         is_restricted: false,
+        addresses: None,
     }
 }
 
@@ -299,8 +329,11 @@ mod tests {
     fn a_message_says_what_would_be_lost_and_who_is_needed() {
         let mut held = losing(705, 1);
         held.intent.required = 3;
-        held.intent.needs =
-            vec![(1, vec!["sales-ops".into()]), (2, vec!["security".into(), "on-call".into()])];
+        let need = |count, names| NotifiedNeed { count, names, ..NotifiedNeed::default() };
+        held.intent.needs = vec![
+            need(1, vec!["sales-ops".into()]),
+            need(2, vec!["security".into(), "on-call".into()]),
+        ];
         let lines = Message::of(&held, &[], None, Style::Plain).lines;
         let expected = [
             "Warning: 705 fields would be cleared; 1 record not found at the target",

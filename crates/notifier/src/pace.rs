@@ -46,6 +46,13 @@ impl Pace {
     }
 }
 
+/// Whether two events of one channel have the same heading and the same recipients.
+pub(crate) fn may_share_message(one: &Dispatch, other: &Dispatch) -> bool {
+    one.row.notice == other.row.notice
+        && one.intent.is_confirmed == other.intent.is_confirmed
+        && one.addresses == other.addresses
+}
+
 /// Whether it says what is no longer true. Sent late, it would offer buttons that
 /// decide nothing, or open an alert after the event that closes it.
 pub(crate) fn is_outdated(dispatch: &Dispatch) -> bool {

@@ -3,7 +3,7 @@
 //! A receiver that does not answer blocks no other: each has its own share. Hints only wake it;
 //! what is due is always read from the ledger, so a lost hint costs a moment and no notification.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,12 +17,12 @@ use tokio::time::{Instant, timeout_at};
 use types::limits::{
     DELIVERIES_AT_A_TIME_MAX, DELIVERY_ATTEMPTS_MAX, DRAIN_MS_MAX, ERROR_CHARS_MAX,
 };
-use types::{DeliveryId, LogTime, NamespaceId, Notice};
+use types::{DeliveryId, LogTime, NamespaceId};
 
 use crate::context::Context;
 use crate::message::cut;
 use crate::meters::NotifierMeters;
-use crate::pace::{Pace, SLACK_PAUSE, is_outdated};
+use crate::pace::{Pace, SLACK_PAUSE, is_outdated, may_share_message};
 use crate::send;
 use crate::undelivered::Undelivered;
 
@@ -137,8 +137,8 @@ impl Round {
         for to in self.on_its_way.values() {
             shares.entry(to.clone()).or_insert((0, usize::MAX)).0 += 1;
         }
-        // The events of one message, by channel and event.
-        let mut together: Vec<(ReceiverKey, Notice, Vec<Dispatch>)> = Vec::new();
+        // The events of each message, with their channel.
+        let mut together: Vec<(ReceiverKey, Vec<Dispatch>)> = Vec::new();
         let mut outdated = Vec::new();
         let mut rest = REST_MAX;
         let rows = self.rows_of_this_round();
@@ -174,22 +174,28 @@ impl Round {
                 *running += 1;
                 self.begin(to, vec![dispatch]);
             } else {
-                let key = (&to, row.notice);
-                match together.iter_mut().find(|(other, event, _)| (other, *event) == key) {
-                    Some((.., all)) if all.len() >= ROUND_ROWS_MAX => *running = usize::MAX,
-                    Some((.., all)) => all.push(dispatch),
-                    None => together.push((to, row.notice, vec![dispatch])),
+                let mut messages = together.iter_mut().filter(|(other, _)| *other == to);
+                match messages.find(|(_, all)| may_share_message(&all[0], &dispatch)) {
+                    Some((_, all)) if all.len() >= ROUND_ROWS_MAX => *running = usize::MAX,
+                    Some((_, all)) => all.push(dispatch),
+                    None => together.push((to, vec![dispatch])),
                 }
             }
         }
-        for (to, _, all) in together {
-            if !self.rests.contains_key(&to) {
-                self.begin(to, all);
-            }
-        }
+        self.begin_in_turn(together);
         self.give_up(outdated);
         let rested = self.rests.values().map(|until| until.duration_since(Instant::now()));
         Ok(rested.fold(rest, Duration::min))
+    }
+
+    /// Sends the first message of each channel whose readers are not resting.
+    fn begin_in_turn(&mut self, messages: Vec<(ReceiverKey, Vec<Dispatch>)>) {
+        let mut begun = HashSet::new();
+        for (to, all) in messages {
+            if !self.rests.contains_key(&readers(&to, &all[0])) && begun.insert(to.clone()) {
+                self.begin(to, all);
+            }
+        }
     }
 
     fn rows_of_this_round(&mut self) -> usize {
@@ -207,7 +213,7 @@ impl Round {
             all.truncate(1);
         }
         if !pace.pause.is_zero() {
-            self.rests.insert(to.clone(), Instant::now() + pace.pause);
+            self.rests.insert(readers(&to, &all[0]), Instant::now() + pace.pause);
         }
         let ids = self.take(&to, &all);
         let (gate, context) = (self.gate.clone(), self.context.clone());
@@ -263,6 +269,12 @@ fn receiver_name(row: &DeliveryRow) -> String {
         Receiver::Channel(name) => format!("channel {name}"),
         Receiver::Webhook(_) => "webhooks".into(),
     }
+}
+
+/// Who rests after a message. One person's mails do not delay those of another.
+fn readers((namespace, name): &ReceiverKey, dispatch: &Dispatch) -> ReceiverKey {
+    let addresses = dispatch.addresses.as_ref().map(|all| format!(" to {all:?}"));
+    (*namespace, format!("{name}{}", addresses.unwrap_or_default()))
 }
 
 /// Sends one message and reports the result, unless its channel asks to wait: then that is not an

@@ -12,6 +12,8 @@ use serde_json::{Map, Value};
 use sha2::Sha256;
 use types::{Notice, Phase};
 
+use crate::message::asked_people;
+
 /// The body of one attempt.
 pub(crate) fn body(dispatch: &Dispatch, attempt: u32) -> Vec<u8> {
     let row = &dispatch.row;
@@ -41,6 +43,16 @@ pub(crate) fn body(dispatch: &Dispatch, attempt: u32) -> Vec<u8> {
     put("destination", dispatch.destination.clone().into());
     put("agent", dispatch.agent.clone().into());
     put("namespace", dispatch.namespace_name.clone().into());
+    let intent = &dispatch.intent;
+    if !intent.asked.is_empty() {
+        put("asked", asked_people(intent));
+    }
+    if intent.owner_may_confirm {
+        put("ownerMayConfirm", true.into());
+    }
+    if intent.is_confirmed {
+        put("confirmation", true.into());
+    }
     Value::Object(body).to_string().into_bytes()
 }
 
@@ -107,6 +119,21 @@ mod tests {
                 }
             }
         }
+    }
+
+    #[test]
+    fn who_is_asked_and_a_confirmation_are_sent_only_where_they_apply() {
+        let end = |dispatch: &Dispatch| {
+            let text = String::from_utf8(body(dispatch, 1)).unwrap();
+            text.split_once(r#""namespace":"default""#).unwrap().1.to_owned()
+        };
+        let (mut held, mut approved) = (dispatch(Notice::Held), dispatch(Notice::Approved));
+        assert_eq!(end(&held) + &end(&approved), "}}");
+        held.intent.asked = vec![(types::AgentId(7), "ann".into())];
+        (held.intent.owner_may_confirm, approved.intent.is_confirmed) = (true, true);
+        let asked = r#","asked":[{"id":"agt_0000000000000007","name":"ann"}]"#;
+        assert_eq!(end(&held), format!(r#"{asked},"ownerMayConfirm":true}}"#));
+        assert_eq!(end(&approved), r#","confirmation":true}"#);
     }
 
     #[test]

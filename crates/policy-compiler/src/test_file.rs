@@ -32,6 +32,8 @@ const STEP_KEYS: [&str; 11] = [
     "at", "lookups", "submit", "agent", "name", "repeat", "approve", "reject", "report", "intent",
     "expect",
 ];
+const EXPECT_KEYS: [&str; 8] =
+    ["decision", "rule", "gate", "message", "approvals", "approvers", "confirmable", "paths"];
 /// The gate ignores fields that it does not know, which in a test would hide a mistake.
 #[rustfmt::skip]
 const SUBMIT_KEYS: [&str; 30] = [
@@ -210,16 +212,18 @@ impl Reader<'_> {
             let state = self.one_of(node, "expect", State::WORDS)?;
             return Some(Expectation::new(state));
         }
-        let keys = ["decision", "rule", "gate", "message", "approvals", "paths"];
-        let fields = self.report.fields(node, &keys)?;
+        let fields = self.report.fields(node, &EXPECT_KEYS)?;
         let decision = self.report.required(node, &fields, "decision")?;
         let count = |reader: &mut Self, node: &Node| reader.report.whole_number(node, 1_000);
+        let flag = |reader: &mut Self, node: &Node| reader.report.flag(node);
         Some(Expectation {
             state: self.one_of(decision, "decision", State::WORDS)?,
             rule: self.optional(&fields, "rule", Self::text)?,
             gate: self.optional(&fields, "gate", Self::text)?,
             message: self.optional(&fields, "message", Self::text)?,
             approvals: self.optional(&fields, "approvals", count)?,
+            approvers: self.optional(&fields, "approvers", Self::names)?.map(BTreeSet::from_iter),
+            confirmable: self.optional(&fields, "confirmable", flag)?,
             paths: self.paths(&fields)?,
         })
     }

@@ -12,6 +12,7 @@ use qgate_terminal::output::{Column, Output, cell, filled, harmless, json, narro
 use types::IntentId;
 use types::words::counted;
 
+use crate::intent::view::approvers;
 use crate::people::{confirm, id};
 use crate::selection::{SelectionArgs, as_option, as_options};
 
@@ -248,7 +249,10 @@ pub(crate) fn print_plan(output: Output, plan: &api::UndoPlan) {
         return;
     }
     let others = if plan.starter_may_approve { "" } else { ", not counting whoever starts it" };
-    let groups = filled(&plan.approver_groups.join(", ")).map(|names| format!(" ({names})"));
+    let named =
+        plan.named_approvals.iter().map(|one| approvers(&one.label, one.approvers.fallback));
+    let groups: Vec<String> = plan.approver_groups.iter().cloned().chain(named).collect();
+    let groups = filled(&groups.join(", ")).map(|names| format!(" ({names})"));
     let groups = harmless(&groups.unwrap_or_default());
     output.say(&format!("approvals required: {}{groups}{others}\n", plan.approvals_required));
 }

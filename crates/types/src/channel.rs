@@ -59,6 +59,13 @@ impl Channel {
             && (self.resources.is_empty() || self.resources.iter().any(listed))
     }
 
+    /// Whether it sends mails to the people whom an intent asks by name.
+    #[must_use]
+    pub fn mails_approvers(&self) -> bool {
+        let settings = self.settings.as_deref();
+        matches!(settings, Some(ChannelSettings::Email(email)) if email.mails_approvers)
+    }
+
     /// Its settings, if it is a Slack app.
     #[must_use]
     pub fn slack_app(&self) -> Option<&SlackApp> {
@@ -117,7 +124,7 @@ pub struct SlackApp {
     pub users: Vec<(String, AgentId)>,
 }
 
-/// Mails to fixed recipients.
+/// Mails to fixed recipients, or to the approvers of each intent.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct EmailChannel {
     /// A host name or an IP address; an IPv6 address without brackets.
@@ -138,6 +145,15 @@ pub struct EmailChannel {
     /// The recipients, in the same form.
     #[n(5)]
     pub to: Vec<String>,
+    /// Whether the recipients are the people whom an intent asks by name, so that `to` is empty;
+    /// from feature level 17 on.
+    #[cbor(n(6), skip_if = "crate::codec::is_false")]
+    pub mails_approvers: bool,
+}
+
+impl EmailChannel {
+    /// The word in a document's `to` that sets [`EmailChannel::mails_approvers`].
+    pub const APPROVERS: &'static str = "approvers";
 }
 
 /// JSON in the format of its receiver.

@@ -150,6 +150,10 @@ pub struct BacktestChange {
 pub struct BacktestPeople {
     /// The number that people approved.
     pub approved: u64,
+    /// The number that their agent's owner confirmed. It is absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub confirmed: Option<u64>,
     /// The number that a standing approval covered.
     pub standing_approval: u64,
     /// The number that people rejected.

@@ -10,8 +10,8 @@ use ledger::{
 };
 use types::levels::{
     BATCH_WILDCARDS_LEVEL, CONDITIONAL_WRITES_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL,
-    EXPIRY_LEVEL, PARALLEL_WRITES_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL, STATEMENTS_LEVEL,
-    UNREACHABLE_WAITS_LEVEL,
+    EXPIRY_LEVEL, NAMED_APPROVERS_LEVEL, PARALLEL_WRITES_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL,
+    STATEMENTS_LEVEL, UNREACHABLE_WAITS_LEVEL,
 };
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
@@ -382,7 +382,9 @@ impl Setting for Channel {
         let of_level_7 = kind.or(self.groups.as_ref().map(|_| "groups"));
         let of_level_7 = of_level_7.or(event(Notice::Escalated)).map(|word| (word, PEOPLE_LEVEL));
         let of_level_11 = self.shows_values.then_some(("show_values", ledger::REVIEW_LEVEL));
-        of_level_11.or(of_level_7).or(event(Notice::Expiring).map(|word| (word, EXPIRY_LEVEL)))
+        let of_level_17 = self.mails_approvers().then_some(("approvers", NAMED_APPROVERS_LEVEL));
+        let of_level_3 = event(Notice::Expiring).map(|word| (word, EXPIRY_LEVEL));
+        of_level_17.or(of_level_11).or(of_level_7).or(of_level_3)
     }
 
     fn names_people(&self) -> bool {

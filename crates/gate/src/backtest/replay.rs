@@ -22,6 +22,7 @@ use super::report::Report;
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
 use crate::intents::stored::{Material, Reading};
+use crate::people::nominees::Candidates;
 
 /// The state between two leaves.
 pub(super) struct Replay {
@@ -424,6 +425,16 @@ impl Replay {
         if !facts.wanted().is_empty() {
             let answers = query::lookups_until(state, namespace, id, time)?;
             facts = material.facts(&self.candidate, &answers);
+        }
+        if facts.nominations().next().is_some() {
+            // The ledger keeps no earlier state of its people, so today's stand in for them.
+            let (set, agent) = (self.candidate.engine.set(), open.head.agent);
+            Candidates::new(state, namespace)?.complete(
+                set,
+                agent,
+                &material.proposal,
+                &mut facts,
+            )?;
         }
         open.is_gap = !facts.wanted().is_empty();
         Ok(Ok(Examined { material, facts, reasons }))

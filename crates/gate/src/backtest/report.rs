@@ -74,6 +74,8 @@ pub struct Change {
 pub struct PeopleDecided {
     /// People approved them.
     pub approved: u64,
+    /// Their agent's owner confirmed them.
+    pub confirmed: u64,
     /// A standing approval covered them.
     pub standing_approval: u64,
     /// People rejected them.
@@ -165,6 +167,7 @@ impl PeopleDecided {
             Phase::Held => &mut self.waiting,
             Phase::Rejected => &mut self.rejected,
             _ if head.standing.is_some() => &mut self.standing_approval,
+            _ if head.is_confirmed() => &mut self.confirmed,
             _ if head.was_allowed => &mut self.approved,
             _ => &mut self.undecided,
         } += 1;

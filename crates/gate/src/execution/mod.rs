@@ -1,5 +1,6 @@
 //! Execution by the executor and by workers, and notifications.
 
+pub(crate) mod asked;
 pub(crate) mod claim_queues;
 pub(crate) mod collector;
 pub(crate) mod command_batch;

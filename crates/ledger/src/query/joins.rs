@@ -127,6 +127,7 @@ fn role_set_by(body: &LeafBody) -> Option<Role> {
 fn mentioned(body: &LeafBody) -> Vec<AgentId> {
     match (body, people(body)) {
         (_, Some(LeafPeople::GroupSet(row))) => row.members.clone(),
+        (_, Some(LeafPeople::ApproversNamed(named))) => named.approvers.people.clone(),
         (
             LeafBody::AgentRegistered { agent, .. }
             | LeafBody::AgentStatusChanged { agent, .. }

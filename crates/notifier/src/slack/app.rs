@@ -6,6 +6,7 @@
 //! that nobody approves what replaced the text that they have read. From feature level 11 on,
 //! a message has Approve only if it shows the values that matter.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use audit_json::times::iso;
@@ -25,6 +26,8 @@ use crate::undelivered::{Undelivered, host_of};
 const ANSWER_BYTES_MAX: usize = 256 * 1024;
 /// Characters of a code or an id in an answer.
 const WORD_CHARS_MAX: usize = 64;
+/// Users whom one message mentions. With the longest ids they fit a section.
+const MENTIONS_MAX: usize = 40;
 /// Errors that come again however often the request is repeated. Others pass, or are mended by
 /// inviting the app or by changing its token.
 const FINAL: [&str; 9] = [
@@ -56,6 +59,12 @@ pub(crate) async fn send(
                 true => with_buttons(message, &channel.name, dispatch),
                 false => payload(&message, None),
             };
+            if let (Some(mentions), Some(blocks)) =
+                (mentions(app, dispatch, others), body["blocks"].as_array_mut())
+            {
+                // The last block says what to do next.
+                blocks.insert(blocks.len() - 1, mentions);
+            }
             body["channel"] = app.conversation.as_str().into();
             ("chat.postMessage", body)
         }
@@ -71,6 +80,20 @@ pub(crate) async fn send(
     let posted = posted.filter(|_| has_buttons && dispatch.row.updates.is_none());
     let digest = dispatch.intent.digest;
     Ok(posted.map(|(conversation, ts)| PostedMessage { conversation, ts, digest }))
+}
+
+/// A block that notifies the app's users whom these intents ask by name.
+fn mentions(app: &SlackApp, dispatch: &Dispatch, others: &[Dispatch]) -> Option<Value> {
+    let asked = [dispatch].into_iter().chain(others).flat_map(|one| &one.intent.asked);
+    let asked: BTreeSet<_> = asked.map(|(id, _)| id).collect();
+    let users = app.users.iter().filter(|(_, principal)| asked.contains(principal));
+    let users: Vec<String> = users.map(|(user, _)| format!("<@{user}>")).collect();
+    let mut text = format!("Waiting for {}", users[..users.len().min(MENTIONS_MAX)].join(" "));
+    if users.len() > MENTIONS_MAX {
+        text = format!("{text} and {} more", users.len() - MENTIONS_MAX);
+    }
+    let text = json!({ "type": "mrkdwn", "text": text, "verbatim": true });
+    (!users.is_empty()).then(|| json!({ "type": "section", "text": text }))
 }
 
 /// A message that asks for a decision on one intent.

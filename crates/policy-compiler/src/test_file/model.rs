@@ -192,6 +192,10 @@ pub struct Expectation {
     pub message: Option<String>,
     /// How many approvals the intent needs in all.
     pub approvals: Option<u64>,
+    /// All people and groups whose approval the intent asks for.
+    pub approvers: Option<BTreeSet<String>>,
+    /// Whether policy lets the agent's owner confirm the intent.
+    pub confirmable: Option<bool>,
     /// All paths that the step requests, by the name of the look-up.
     pub paths: BTreeMap<String, BTreeSet<String>>,
 }
@@ -204,6 +208,8 @@ impl Expectation {
             gate: None,
             message: None,
             approvals: None,
+            approvers: None,
+            confirmable: None,
             paths: BTreeMap::new(),
         }
     }
@@ -213,6 +219,12 @@ impl fmt::Display for Expectation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.state.word())?;
         self.approvals.iter().try_for_each(|count| write!(f, ", {count} approval(s)"))?;
+        if let Some(names) = &self.approvers {
+            write!(f, ", approvers {:?}", Vec::from_iter(names))?;
+        }
+        if let Some(is_confirmable) = self.confirmable {
+            f.write_str(if is_confirmable { ", confirmable" } else { ", not confirmable" })?;
+        }
         self.gate.iter().try_for_each(|gate| write!(f, ", gate {gate}"))?;
         self.rule.iter().try_for_each(|rule| write!(f, ", rule {rule}"))?;
         self.message.iter().try_for_each(|part| write!(f, ", a message with \"{part}\""))

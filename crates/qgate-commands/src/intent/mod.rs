@@ -53,6 +53,7 @@ mod wait;
 const DECIDED: &[Column<api::DecideAnswer>] = &[
     ("intent", |row| cell(&row.intent_id)),
     ("phase", |row| cell(&row.phase)),
+    ("confirmed", |row| row.confirmation.map(|_| "by the agent's owner".into())),
     ("votes", |row| cell(&row.votes)),
     ("needed", |row| cell(&row.required_approvals)),
     ("voted", |row| cell(&row.voted_by)),
@@ -278,7 +279,8 @@ async fn approve(global: &Global, mut args: ApproveArgs) -> Outcome {
                 print_whole(&client, output, &intent).await?;
                 output.say("");
             }
-            if asks && !agreed("Approve exactly this?", &mut std::io::stdin().lock()) {
+            let verb = if view::may_confirm(&intent.data) { "Confirm" } else { "Approve" };
+            if asks && !agreed(&format!("{verb} exactly this?"), &mut std::io::stdin().lock()) {
                 return Err(Failure::refused("nothing was decided")
                     .next(format!("say y to approve it, or qgate intent reject {id}")));
             }

@@ -13,7 +13,7 @@ use serde_json::{Map, Value};
 use crate::common::{read_json, reasons};
 use crate::intent::batch;
 use crate::intent::held_back::{exit_of_allowed, unless_undone};
-use crate::intent::view::{equal, rejected_before, too_few};
+use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, too_few};
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("joined", |row| {
@@ -30,6 +30,9 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("limit ends", |row| cell(&row.intent.created.as_ref()?.rate_limit_ends_at)),
     ("expires", |row| row.intent.created.as_ref().and(cell(&row.intent.expires_at))),
     ("approvals", |row| Some(format!("{} needed", newly_held(row)?.intent.required_approvals))),
+    ("confirmation", |row| {
+        row.intent.created.as_ref()?.owner_may_confirm.map(|_| OWNER_MAY_CONFIRM.into())
+    }),
     ("equal to", |row| {
         Some(format!("{}; approve one of them", equal(&newly_held(row)?.notes.equal_intents)?))
     }),

@@ -17,6 +17,8 @@ use crate::undo::print_plan;
 /// The records of an undo that are listed.
 const UNDO_ITEMS: u64 = 20;
 
+pub(crate) const OWNER_MAY_CONFIRM: &str = "the agent's owner may confirm it alone";
+
 const ONE: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
     ("phase", |row| cell(&row.summary.phase)),
@@ -51,6 +53,7 @@ const ONE: &[Column<api::Intent>] = &[
     ("traceparent", |row| cell(&row.summary.traceparent)),
     ("payload hash", |row| cell(&row.summary.payload_hash)),
     ("approvals", |row| approvals(row)),
+    ("confirmation", |row| confirmation(row)),
     ("too few", |row| Some(too_few(row.too_few_approvers.as_ref()?, row.approval.as_ref()))),
     ("runs", |row| row.carried_out_by.as_ref().map(runs)),
     ("promise", |row| cell(&row.carried_out_by.as_ref()?.promise)),
@@ -166,9 +169,35 @@ pub(crate) fn too_few(
     approvers: &api::TooFewApprovers,
     progress: Option<&api::ApprovalProgress>,
 ) -> String {
-    let has_groups = progress.is_some_and(|progress| !progress.needs.is_empty());
-    let remedy = if has_groups { "add members to its groups" } else { "register another reviewer" };
+    let needs = progress.map_or(&[][..], |progress| &progress.needs);
+    let mut named = needs.iter().filter_map(|need| need.named.as_ref());
+    let remedy = if named.any(|named| !named.people.is_empty()) {
+        "reject it so that it is submitted again for today's approvers"
+    } else if needs.is_empty() {
+        "register another reviewer"
+    } else {
+        "add members to its groups"
+    };
     format!("{} people may approve it: {remedy}, or it expires", approvers.possible)
+}
+
+/// Whether the caller's approval of an intent would be the confirmation of its agent's owner.
+pub(super) fn may_confirm(intent: &api::Intent) -> bool {
+    intent.approval.as_ref().is_some_and(|progress| progress.may_confirm == Some(true))
+}
+
+/// Who can confirm a held intent.
+fn confirmation(intent: &api::Intent) -> Option<String> {
+    if may_confirm(intent) {
+        let id = &intent.summary.id;
+        return Some(format!("you own its agent, and can confirm it: qgate intent approve {id}"));
+    }
+    intent.summary.owner_may_confirm.map(|_| OWNER_MAY_CONFIRM.into())
+}
+
+/// The label of some approvers, with a note if they are a rule's fallback group.
+pub(crate) fn approvers(label: &str, is_fallback: bool) -> String {
+    if is_fallback { format!("{label} (the fallback group)") } else { label.into() }
 }
 
 /// Votes out of those needed, with names; `None` where policy needs none.
@@ -177,6 +206,9 @@ fn approvals(intent: &api::Intent) -> Option<String> {
     let asked = intent.reasons.iter().any(|reason| reason.outcome == api::Outcome::Hold);
     if votes.is_empty() && !asked && intent.summary.phase != Phase::Held {
         return None;
+    }
+    if let Some(owner) = votes.iter().find(|vote| vote.confirmation == Some(true)) {
+        return Some(format!("confirmed by {}, the agent's owner", owner.name));
     }
     let name =
         |vote: &api::Vote| match vote.on_behalf_of.as_ref().and_then(|other| other.name.as_ref()) {
@@ -196,7 +228,9 @@ fn approvals(intent: &api::Intent) -> Option<String> {
     };
     let open = |need: &api::GroupProgress| {
         let missing = need.count.saturating_sub(need.approved);
-        (missing > 0).then(|| format!("; {missing} more of {}", need.group))
+        let is_fallback = need.named.as_ref().is_some_and(|named| named.fallback);
+        (missing > 0)
+            .then(|| format!("; {missing} more of {}", approvers(&need.group, is_fallback)))
     };
     let needs = intent.approval.iter().flat_map(|progress| &progress.needs);
     let open: String = needs.filter_map(open).collect();

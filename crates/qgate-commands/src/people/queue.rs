@@ -49,7 +49,10 @@ const MEMBERS: &[Column<Member>] = &[
     ("as sent", |row| cell(&row.sent)),
     ("records", |row| cell(&row.intent.impact.records)),
     ("cleared", |row| cell(&row.intent.impact.cleared_fields)),
-    ("approvals", |row| Some(format!("{} of {}", row.intent.votes, row.intent.required_approvals))),
+    ("approvals", |row| {
+        let own = if row.intent.may_confirm == Some(true) { ", you can confirm" } else { "" };
+        Some(format!("{} of {}{own}", row.intent.votes, row.intent.required_approvals))
+    }),
     ("as counted", |row| cell(&row.counted)),
     ("outlier", |row| cell(&row.intent.outliers.iter().map(outlier_words).collect::<Vec<_>>())),
     ("not approved with the rest", |row| cell(&row.left_out)),
@@ -431,8 +434,12 @@ async fn decide(
     }
     let waiting = answer.data.intents.iter().filter(|one| one.phase == api::Phase::Held).count();
     let done = if verb == "reject" { "rejected" } else { "approved" };
+    let own = listed.iter().filter(|one| one.may_confirm == Some(true) && verb != "reject");
+    let own = own.filter(|one| answer.data.intents.iter().any(|decided| decided.id == one.id));
+    let confirmed = own.count();
     let counts = [
-        (count - waiting, done),
+        ((count - waiting).saturating_sub(confirmed), done),
+        (confirmed, "confirmed as the agent's owner"),
         (waiting, "with your approval, still held for more"),
         (left, "left out"),
     ];

@@ -82,6 +82,7 @@ fn print_change(change: &api::BacktestChange, zone: &TimeZone) {
     if let Some(people) = &change.people {
         let decided = counted(&[
             (people.approved, "approved"),
+            (people.confirmed.unwrap_or(0), "confirmed by the agent's owner"),
             (people.standing_approval, "under a standing approval"),
             (people.rejected, "rejected"),
             (people.undecided, "expired or cancelled"),

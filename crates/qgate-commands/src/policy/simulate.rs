@@ -13,7 +13,8 @@ use gate::SubmitRequest;
 use gate::ids::unix_ms;
 use ledger::{Grounds, MapState, Refusal, query};
 use payloads::{AgentView, Inputs, Subject};
-use policy::{Context, LedgerView, OpenWindow};
+use policy::approvers::{NamedApprovers, Nominees};
+use policy::{Context, Facts, Finding, GroupNeed, LedgerView, OpenWindow};
 use policy_compiler::Engine;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
@@ -23,6 +24,7 @@ use service::read_intent;
 use types::{AgentId, Digest, LogTime, NamespaceId, Outcome as PolicyOutcome, Reason, RuleSource};
 
 use crate::common::{read_json, reasons};
+use crate::intent::view::{OWNER_MAY_CONFIRM, approvers};
 use crate::policy::checked;
 use crate::policy::sources::{Sources, shown};
 
@@ -31,6 +33,7 @@ const NOTE: &str = "simulated offline: nothing was stored; dedup windows, rate l
 
 const LOOKUPS_NOTE: &str = "; look-ups were not read, and `qgate policy test` can answer them";
 const ACCOUNTS_NOTE: &str = "; budgets and order rules saw no earlier intents";
+const NAMES_NOTE: &str = "; every name was taken for somebody who may approve";
 
 /// The agent that expressions see offline.
 const AGENT: AgentView<'static> = AgentView {
@@ -48,6 +51,9 @@ struct Decision {
     outcome: api::Outcome,
     status: api::Status,
     required_approvals: u32,
+    #[serde(default)]
+    named_approvals: Vec<NamedApproval>,
+    owner_may_confirm: Option<bool>,
     record_count: Option<u64>,
     counted: Option<String>,
     reasons: Vec<api::Reason>,
@@ -60,12 +66,24 @@ struct OfflineSimulation<'a> {
     outcome: &'a str,
     status: api::Status,
     required_approvals: u32,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    named_approvals: Vec<NamedApproval>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owner_may_confirm: Option<bool>,
     record_count: Option<u64>,
     counted: Option<&'a str>,
     covered: bool,
     reasons: Vec<OfflineReason<'a>>,
     not_consulted: Vec<&'a str>,
     note: String,
+}
+
+/// The part of an [`api::NamedApproval`] that is known without people.
+#[derive(serde::Serialize, serde::Deserialize)]
+struct NamedApproval {
+    count: u32,
+    label: String,
+    fallback: bool,
 }
 
 /// An [`api::Reason`] that omits an unknown `file` and `line`, where the gate sends null.
@@ -90,6 +108,13 @@ const DECISION: &[Column<Decision>] = &[
     ("decision", |row| cell(&row.outcome)),
     ("status", |row| cell(&row.status)),
     ("approvals", |row| cell(&row.required_approvals)),
+    ("approvers", |row| {
+        let need = |one: &NamedApproval| {
+            format!("{} of {}", one.count, approvers(&one.label, one.fallback))
+        };
+        cell(&row.named_approvals.iter().map(need).collect::<Vec<_>>())
+    }),
+    ("confirmation", |row| row.owner_may_confirm.map(|_| OWNER_MAY_CONFIRM.into())),
     ("records", |row| cell(&row.record_count)),
     ("counted", |row| cell(&row.counted)),
 ];
@@ -164,7 +189,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
     proposal.payload_digest = payload.digest();
     proposal.payload_type = payload.payload_type();
     proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
-    let facts = engine.facts(&Subject {
+    let mut facts = engine.facts(&Subject {
         namespace: NamespaceId::DEFAULT,
         proposal: &proposal,
         payload: &payload,
@@ -175,6 +200,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
     if let Some(fault) = &facts.profile_fault {
         return Err(Failure::refused(Refusal::Profile(fault.clone()).to_string()));
     }
+    trust_names(&mut facts);
     let context = Context { now, agent: AGENT.id };
     let Ok(mut judgement) = ::policy::judge(&facts, engine.set(), &context, &EmptyWorld);
     let mut not_consulted = vec!["windows", "rates", "agent_scope", "destinations"];
@@ -191,16 +217,21 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         note.push_str(ACCOUNTS_NOTE);
     }
     let is_held = judgement.outcome == PolicyOutcome::Hold;
-    let status = match judgement.outcome {
-        PolicyOutcome::Allow => api::Status::Approved,
-        PolicyOutcome::Hold => api::Status::PendingApproval,
-        PolicyOutcome::Duplicate => api::Status::DuplicateBlocked,
-        PolicyOutcome::Block => api::Status::Blocked,
-    };
+    // A look-up that was not read names nobody yet.
+    let needs = judgement.approvals.all_of.iter().filter(|_| is_held && facts.wanted().is_empty());
+    let named_approvals: Vec<_> = needs.filter_map(named_approval).collect();
+    if named_approvals.iter().any(|one| !one.fallback) {
+        not_consulted.push("people");
+        note.push_str(NAMES_NOTE);
+    }
+    let is_confirmable = judgement.approvals.owner_may_confirm
+        && judgement.reasons.iter().all(Reason::permits_confirmation);
     Ok(json!(OfflineSimulation {
         outcome: judgement.outcome.name(),
-        status,
+        status: status(judgement.outcome),
         required_approvals: if is_held { judgement.approvals.count.max(1) } else { 0 },
+        named_approvals,
+        owner_may_confirm: is_confirmable.then_some(true),
         record_count: facts.count(),
         counted: facts.counted.as_deref(),
         covered: facts.covered,
@@ -208,6 +239,31 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         not_consulted,
         note,
     }))
+}
+
+fn status(outcome: PolicyOutcome) -> api::Status {
+    match outcome {
+        PolicyOutcome::Allow => api::Status::Approved,
+        PolicyOutcome::Hold => api::Status::PendingApproval,
+        PolicyOutcome::Duplicate => api::Status::DuplicateBlocked,
+        PolicyOutcome::Block => api::Status::Blocked,
+    }
+}
+
+/// There are no people offline, so each name stands for a group of its own.
+fn trust_names(facts: &mut Facts) {
+    for finding in facts.findings.iter_mut().flat_map(|scope| &mut scope.findings) {
+        let Finding::Nominations(all) = finding else { continue };
+        for one in all.iter_mut().filter(|one| !one.names.is_empty()) {
+            let approvers = NamedApprovers { groups: one.names.clone(), ..Default::default() };
+            one.found = Some(Nominees { label: one.names.join(" or "), approvers });
+        }
+    }
+}
+
+fn named_approval(need: &GroupNeed) -> Option<NamedApproval> {
+    let fallback = need.named.as_ref()?.is_fallback;
+    Some(NamedApproval { count: need.count, label: need.group.clone(), fallback })
 }
 
 /// Nothing was ever submitted.

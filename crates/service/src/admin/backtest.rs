@@ -203,6 +203,7 @@ fn change_view((kind, change): (ChangeKind, Change)) -> api::BacktestChange {
         intents,
         people: (before == Outcome::Hold).then_some(api::BacktestPeople {
             approved: people.approved,
+            confirmed: Some(people.confirmed).filter(|count| *count > 0),
             standing_approval: people.standing_approval,
             rejected: people.rejected,
             undecided: people.undecided,

@@ -373,7 +373,8 @@ pub(crate) fn channel_compiled(channel: &Channel) -> api::CompiledChannel {
             shown.server =
                 Some(mail_server(&email.host, email.port, email.tls, email.login.as_ref()));
             shown.from = Some(email.from.clone());
-            shown.to = Some(email.to.clone());
+            let approvers = email.mails_approvers.then(|| types::EmailChannel::APPROVERS.into());
+            shown.to = Some(email.to.iter().cloned().chain(approvers).collect());
         }
         Some(ChannelSettings::Json(json)) => {
             shown.headers = Some(text_map(&json.headers));

@@ -265,9 +265,10 @@ fn decided(reply: &Reply, evidence: Option<api::Evidence>) -> Option<api::Decide
             voted_by: Some(voted_by.clone()),
             ..in_phase(*intent, Phase::Held)
         },
-        Reply::Approved { intent, at, already, .. } => {
+        Reply::Approved { intent, at, already, votes, .. } => {
             let mut body = in_phase(*intent, Phase::Allowed);
             body.approved_at = Some(iso(*at));
+            body.confirmation = votes.iter().flatten().any(Vote::is_confirmation).then_some(true);
             if *already {
                 body.legacy.approval_state = None;
             } else {
@@ -298,6 +299,7 @@ fn in_phase(intent: IntentId, phase: Phase) -> api::DecideAnswer {
         approved_at: None,
         votes: None,
         required_approvals: None,
+        confirmation: None,
         voted_by: None,
         reason: None,
         approval_evidence: None,

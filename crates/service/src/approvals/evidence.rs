@@ -84,6 +84,8 @@ struct Verdict<'a> {
     voted_by: Option<Vec<String>>,
     /// Set if the last approval was given in the place of another person.
     delegation: Option<api::EvidenceDelegation>,
+    /// Whether the agent's owner has confirmed, in place of a reviewer.
+    is_confirmation: bool,
 }
 
 /// The current evidence of an intent, with the order that used it.
@@ -162,6 +164,7 @@ fn signed(
             profile: profile.map(|id| api::EvidenceProfile { id: id.into(), fields_hash }),
             delegation: verdict.delegation.clone(),
             voted_by: verdict.voted_by.clone(),
+            confirmation: verdict.is_confirmation.then_some(true),
         },
         approved_intent_hash: hash,
         consumed_at: order.map(|order| iso(order.issued_at)),
@@ -197,6 +200,7 @@ fn verdict(head: &Head) -> Option<Verdict<'_>> {
             factor: factor(rejected_through(head)),
             voted_by: None,
             delegation: None,
+            is_confirmation: false,
         });
     }
     // Votes are cleared when a policy change holds the intent again, so enough votes in any other
@@ -217,6 +221,7 @@ fn approval(votes: &[Vote]) -> Option<Verdict<'_>> {
         actor: last.shown_name(),
         factor: factor(last.factor),
         voted_by: (votes.len() > 1).then(names),
+        is_confirmation: last.is_confirmation(),
         delegation: last.delegated.as_ref().map(|used| api::EvidenceDelegation {
             delegation_id: used.id.to_string(),
             principal_id: used.agent.to_string(),

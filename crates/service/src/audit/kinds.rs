@@ -65,7 +65,7 @@ const ALIASES: [EventName; 11] = [
     },
     EventName {
         name: "approval_state_changed",
-        kinds: &[SUBMITTED, VOTE, "rejected", "cancelled"],
+        kinds: &[SUBMITTED, VOTE, "confirmation_recorded", "rejected", "cancelled"],
         only: Some(|body| match body {
             LeafBody::Submitted { phase, .. } => *phase == Phase::Held,
             LeafBody::Approved { votes, required, .. } => votes >= required,

@@ -246,10 +246,10 @@ fn approved(body: &LeafBody, actor: &str, detail: &LeafDetail) -> Vec<Line> {
         voted_by = detail.voters.clone()
     );
     let mut lines = Vec::new();
-    if *required > 1 {
+    if *required > 1 || origin.is_some_and(|origin| origin.is_confirmation) {
         let origin = from_leaf(origin.map(|origin| Origin::new(*credential, origin)));
         let metadata = EventDetails { leaf: origin.leaf, ..counts };
-        lines.push(line("approval_vote_recorded", actor, metadata));
+        lines.push(line(body.kind(), actor, metadata));
     }
     if votes >= required {
         if *required > 1 {

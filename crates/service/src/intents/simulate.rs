@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use api::{SimulateRequest, field};
-use gate::{Asker, ErrorCode, SubmitRequest, agent_view};
+use gate::{Asker, Candidates, ErrorCode, SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, Sight, query};
 use payloads::http::twins;
 use payloads::{Inputs, Subject};
@@ -29,6 +29,7 @@ use crate::admin::policy_changes::documents;
 use crate::intents::submit::{Spelling, read};
 use crate::intents::view::{reason_views, score};
 use crate::operation::{Operation, post};
+use crate::people::named::named_approvals;
 use crate::request::body::{JsonBody, LateJson};
 use crate::request::call::Authed;
 use crate::request::fields::{Fields, misspelled, nearest};
@@ -141,7 +142,7 @@ async fn simulate(
     let Trial { agent, request, .. } = &both.0;
     let asker = Asker { intent: IntentId(0), agent: Some(agent), proposal: &request.proposal };
     let is_in_force = both.1.version.is_some();
-    let facts = loop {
+    let mut facts = loop {
         let (own, answers) = (both.clone(), lookups.answers());
         let extract = move || Box::new(facts(&own.0, &own.1, &answers));
         let facts = call.app.gate.pool().run(cost.saturating_add(lookups.bytes()), extract).await?;
@@ -154,27 +155,47 @@ async fn simulate(
     let now = call.app.gate.now().max(applied);
     let mut grounds = Grounds::from_facts(&facts);
     if is_limited && let Some(grounds) = &mut grounds {
-        let stakes = std::mem::take(&mut grounds.stakes);
-        let read = call.read(|state, reader, _| {
-            let (viewer, mut visible) = (reader.viewer(state)?, Vec::new());
-            for stake in &stakes {
-                // The caller's own documents could name the budgets of any gate.
-                if is_in_force && viewer.sees_history(both.1.engine.set(), stake)? {
-                    visible.push(stake.clone());
-                }
-            }
-            Ok(visible)
-        });
-        grounds.stakes = read.await?.0;
+        keep_visible_stakes(&call, &both.1, grounds).await?;
     }
-    let Some(grounds) = grounds else {
+    if grounds.is_none() && facts.nominations().next().is_none() {
         let judge = move || judged(None, now, &both.0, &both.1, &facts).map(|one| Answer::ok(&one));
         return Ok(call.app.gate.pool().run(cost, judge).await??.at(point));
-    };
+    }
     let judged = call.app.gate.read_aside(call.caller.reader(), move |_, state, progress| {
-        Ok(judged(Some((state, grounds)), now.max(progress.time), &both.0, &both.1, &facts))
+        let (trial, rules) = &*both;
+        let (set, proposal) = (rules.engine.set(), &trial.request.proposal);
+        if facts.nominations().next().is_some() {
+            Candidates::new(state, namespace)?.complete(
+                set,
+                trial.agent.id,
+                proposal,
+                &mut facts,
+            )?;
+        }
+        Ok(judged(Some((state, grounds)), now.max(progress.time), trial, rules, &facts))
     });
     Ok(Answer::ok(&judged.await??).at(point))
+}
+
+/// Removes the budgets and order rules that may count intents which the caller cannot see.
+async fn keep_visible_stakes(
+    call: &Authed,
+    rules: &Rules,
+    grounds: &mut Grounds,
+) -> Result<(), Problem> {
+    let stakes = std::mem::take(&mut grounds.stakes);
+    let read = call.read(|state, reader, _| {
+        let (viewer, mut visible) = (reader.viewer(state)?, Vec::new());
+        for stake in &stakes {
+            // The caller's own documents could name the budgets of any gate.
+            if rules.version.is_some() && viewer.sees_history(rules.engine.set(), stake)? {
+                visible.push(stake.clone());
+            }
+        }
+        Ok(visible)
+    });
+    grounds.stakes = read.await?.0;
+    Ok(())
 }
 
 /// Whether such a write by somebody else would be hidden from the caller. If so, it fails for a
@@ -272,6 +293,8 @@ fn out_of_scope(trial: &Trial, rules: &Rules, reasons: &[Reason]) -> api::Simula
         reason_detail: first.clone(),
         block_reason: first,
         required_approvals: 0,
+        named_approvals: Vec::new(),
+        owner_may_confirm: None,
         covered: false,
         record_count,
         counted: None,
@@ -289,9 +312,9 @@ fn out_of_scope(trial: &Trial, rules: &Rules, reasons: &[Reason]) -> api::Simula
 }
 
 /// The answer: what the rules say of the facts, with budgets and order rules as they are now.
-/// Only an intent that has grounds in `accounts` needs the state.
+/// Only an intent that has grounds, or approvers from data, needs the state in `stored`.
 fn judged(
-    accounts: Option<(&dyn Read, Box<Grounds>)>,
+    stored: Option<(&dyn Read, Option<Box<Grounds>>)>,
     now: LogTime,
     trial: &Trial,
     rules: &Rules,
@@ -302,8 +325,8 @@ fn judged(
     }
     let (set, context) = (rules.engine.set(), Context { now, agent: trial.agent.id });
     let Ok(mut judgement) = policy::judge(facts, set, &context, &Nothing);
-    let mut skips_accounts = false;
-    if let Some((state, mut grounds)) = accounts {
+    let (mut skips_accounts, state) = (false, stored.as_ref().map(|(state, _)| *state));
+    if let Some((state, Some(mut grounds))) = stored {
         skips_accounts =
             Grounds::from_facts(facts).is_some_and(|all| all.stakes.len() > grounds.stakes.len());
         let verdict = (&mut judgement.outcome, &mut judgement.reasons);
@@ -325,6 +348,12 @@ fn judged(
     };
     let held = phase == Phase::Held;
     let required = if held { judgement.approvals.count.max(1) } else { 0 };
+    // The names are data of look-ups, which agents do not get. Unread ones name nobody yet.
+    let shows_names = held && trial.agent.role.may_read_all() && facts.wanted().is_empty();
+    let named = state.filter(|_| shows_names);
+    let named = named.map(|state| named_approvals(state, trial.namespace, &judgement.approvals));
+    let is_confirmable = judgement.approvals.owner_may_confirm
+        && judgement.reasons.iter().all(Reason::permits_confirmation);
     let first = judgement.reasons.first().map(|reason| reason.message.as_str());
     Ok(api::Simulation {
         outcome: judgement.outcome.name().into(),
@@ -334,6 +363,8 @@ fn judged(
         reason_detail: first.map(Into::into),
         block_reason: first.filter(|_| phase != Phase::Allowed).map(Into::into),
         required_approvals: required,
+        named_approvals: named.transpose()?.unwrap_or_default(),
+        owner_may_confirm: is_confirmable.then_some(true),
         covered: facts.covered,
         record_count: facts.record_count,
         counted: facts.counted.clone(),

@@ -201,6 +201,7 @@ fn full_answer(head: &Head, content: &Content) -> Box<api::SubmitAnswer> {
         profile: proposal.profile.clone(),
         profile_summary: profile_summary(proposal),
         standing_approval_id: head.standing.map(|id| id.to_string()),
+        owner_may_confirm: head.is_confirmable(decision).then_some(true),
         policy_version: decision.policy_version,
         audit_leaf: head.first_leaf,
         record_count: content.record_count,

@@ -197,6 +197,7 @@ pub(crate) fn summary(
         profile_id: proposal.profile.clone(),
         profile_fields_hash: profile_fields_hash(proposal),
         required_approvals: head.approval.rule.count.max(1),
+        owner_may_confirm: head.is_confirmable(&content.decision).then_some(true),
         standing_approval_id: head.standing.map(|id| id.to_string()),
         has_approval_link: head.link.is_some(),
         phase: head.phase.name().into(),

@@ -6,6 +6,7 @@ pub(crate) mod delegations;
 pub(crate) mod directory;
 pub(crate) mod grants;
 pub(crate) mod groups;
+pub(crate) mod named;
 pub(crate) mod nodes;
 pub(crate) mod progress;
 pub(crate) mod queue;

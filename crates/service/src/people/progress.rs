@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 
 use gate::{Approver, Caller};
-use ledger::{Content, Head, PeopleRefusal, Read, Refusal, RuleCause, query};
+use ledger::{Content, Fault, Head, PeopleRefusal, Read, Refusal, RuleCause, query};
 use types::{AgentId, LogTime, Phase, Role};
 
+use crate::people::named::approvers_view;
 use crate::response::problem::Problem;
 use crate::response::times::iso;
 
@@ -15,6 +16,10 @@ const APPROVED: &str = "You have already approved this intent.";
 const ASKED: &str = "This intent was submitted by you, on your behalf, or by whoever made your \
                      key, so another reviewer must approve it.";
 const NOT_NEEDED: &str = "You are not in a group whose approval is still needed.";
+const NOT_NAMED: &str = "You are not among the people whose approval is still needed.";
+const NOT_OWNER: &str = "Only the agent's owner can confirm this intent, with a key that the agent \
+                         has not used or made, and not after changing the intent or its rule. You \
+                         are involved in it, so ask another reviewer to approve it.";
 
 /// The members `approval` and `why_not` of an intent.
 pub(crate) fn for_reader(
@@ -51,29 +56,38 @@ fn progress(
     let resource = content.proposal.destination.as_str();
     let delegators = approver.delegators(&delegations, (about, resource), now)?;
     let delegator = delegators.keys().next().copied().filter(|_| !part.may_approve);
+    let rule = &head.approval.rule;
+    let names_people = rule.all_of.iter().any(|need| !need.people().is_empty());
+    let not_needed = if names_people { NOT_NAMED } else { NOT_NEEDED };
     let why_not = match approver.objection(about, delegator, now)? {
         _ if part.has_approved => Some(APPROVED.into()),
+        Some(Refusal::People(PeopleRefusal::NotNeeded(_))) => Some(not_needed.into()),
+        Some(Refusal::SelfApproval { .. }) if head.is_confirmable(&content.decision) => {
+            Some(NOT_OWNER.into())
+        }
         Some(refusal) => Some(sentence(&refusal)),
-        None => (!part.may_approve && delegator.is_none()).then(|| NOT_NEEDED.into()),
+        None => (!part.may_approve && delegator.is_none()).then(|| not_needed.into()),
     };
-    let rule = &head.approval.rule;
     let needs = rule.all_of.iter().enumerate().map(|(at, need)| {
         let escalation = need.escalation.as_ref();
-        api::GroupProgress {
+        let named = need.named.as_ref().map(|named| approvers_view(state, namespace, named));
+        Ok(api::GroupProgress {
             group: need.group.clone(),
+            named: named.transpose()?,
             count: need.count,
             approved: need.count.saturating_sub(part.tally.seats.free_in(at)),
             escalates_to: escalation.map(|one| one.to.clone()),
             escalates_at: escalation.map(|one| iso(head.submitted_at.plus_ms(one.after_ms))),
-        }
+        })
     });
     let approval = api::ApprovalProgress {
         required: rule.count.max(1),
         approved: part.tally.seats.taken(),
         you_approved: part.has_approved,
         may_approve: part.may_approve,
+        may_confirm: part.may_confirm.then_some(true),
         reviser_may_approve: !rule.excludes_revisers,
-        needs: needs.collect(),
+        needs: needs.collect::<Result<_, Fault>>()?,
         on_behalf_of: delegators_view(&delegators),
     };
     Ok((approval, why_not))
@@ -83,7 +97,6 @@ fn progress(
 fn sentence(refusal: &Refusal) -> String {
     match refusal {
         Refusal::SelfApproval { .. } => ASKED.into(),
-        Refusal::People(PeopleRefusal::NotNeeded(_)) => NOT_NEEDED.into(),
         Refusal::People(PeopleRefusal::Excluded(_, why)) => {
             format!("You {why}. Another reviewer must approve it.")
         }

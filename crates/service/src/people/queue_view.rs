@@ -24,6 +24,8 @@ const COMPARED_MAX: usize = 32;
 pub(super) struct Entry<'q> {
     pub(super) held: &'q Held,
     may_approve: bool,
+    /// The caller's approval would be the confirmation of the agent's owner.
+    may_confirm: bool,
     /// Those in whose place the caller may approve it.
     delegators: BTreeMap<AgentId, String>,
     agent_name: Option<Rc<str>>,
@@ -169,7 +171,8 @@ impl<'q> Entry<'q> {
         let is_asked = held.summary.impact.preview != "pending" && !held.summary.is_blocked;
         let delegators = if is_asked { delegators } else { BTreeMap::new() };
         let (may_approve, votes) = (part.may_approve && is_asked, part.tally.seats.taken());
-        Self { held, may_approve, delegators, agent_name, votes, has_approved: part.has_approved }
+        let (may_confirm, has_approved) = (may_approve && part.may_confirm, part.has_approved);
+        Self { held, may_approve, may_confirm, delegators, agent_name, votes, has_approved }
     }
 
     /// Whether the caller may approve it, in their own name or a delegator's.
@@ -204,6 +207,7 @@ impl<'q> Entry<'q> {
             required_approvals: head.approval.rule.count.max(1),
             you_approved: self.has_approved,
             may_approve: self.may_approve,
+            may_confirm: self.may_confirm.then_some(true),
             on_behalf_of: delegators_view(&self.delegators),
             verified_user: summary.on_behalf_of.clone().filter(|_| summary.is_user_verified),
             repeats: repeats.map(|id| id.to_string()),

@@ -141,7 +141,10 @@ async fn told(
 ) -> String {
     let id = click.intent;
     let otherwise = match &answer.reply {
-        Reply::Approved { already: false, .. } => return format!("You approved {id}."),
+        Reply::Approved { already: false, votes, .. } => {
+            let is_confirmation = votes.iter().flatten().any(ledger::Vote::is_confirmation);
+            return format!("You {} {id}.", if is_confirmation { "confirmed" } else { "approved" });
+        }
         Reply::Ended { phase: Phase::Rejected, .. } if !click.approves => {
             return format!("You rejected {id}.");
         }
@@ -179,6 +182,7 @@ fn first_decision(head: &Head) -> String {
             format!("was already {} by {decider}", head.phase.name())
         }
         _ if voters.is_empty() => "was already allowed".into(),
+        _ if head.is_confirmed() => format!("was already confirmed by {}", voters.join(", ")),
         _ => format!("was already approved by {}", voters.join(", ")),
     };
     format!("{} {what}.", head.id)

@@ -21,6 +21,7 @@ pub(super) enum Decision {
 pub(super) enum Review {
     Approved,
     Revised,
+    Confirmed,
     Rejected,
     Expired,
     Cancelled,
@@ -44,6 +45,7 @@ impl Review {
         *match self {
             Self::Approved => &mut counts.approved,
             Self::Revised => &mut counts.revised,
+            Self::Confirmed => counts.confirmed.get_or_insert(0),
             Self::Rejected => &mut counts.rejected,
             Self::Expired => &mut counts.expired,
             Self::Cancelled => &mut counts.cancelled,
@@ -52,7 +54,7 @@ impl Review {
     }
 
     pub(super) fn is_by_people(self) -> bool {
-        matches!(self, Self::Approved | Self::Revised | Self::Rejected)
+        matches!(self, Self::Approved | Self::Revised | Self::Confirmed | Self::Rejected)
     }
 }
 

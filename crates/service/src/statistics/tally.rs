@@ -21,11 +21,11 @@ use crate::statistics::counts::{
 
 /// The kinds of the leaves that are counted, the most frequent first.
 #[rustfmt::skip]
-pub(super) const KINDS: [&str; 15] = [
+pub(super) const KINDS: [&str; 16] = [
     "intent_submitted", "approved", "rejected", "expired", "cancelled", "superseded",
     "duplicate_refused", "preview_read", "preview_failed", LeafBody::STANDING_APPLIED,
     "shadow_objected", LeafBody::REVISED, "submission_continued", "policies_applied",
-    "lookups_retried",
+    "lookups_retried", "confirmation_recorded",
 ];
 /// Policy versions whose rules are kept at a time. Leaves use them nearly in order.
 const CATALOGS_MAX: usize = 8;
@@ -359,6 +359,11 @@ impl LaterEvents {
                 (self.more_reasons, self.previewed) = (Vec::new(), None);
                 if let Some((Some(review @ Review::Approved), _)) = &mut self.end {
                     *review = Review::Revised;
+                }
+            }
+            LeafBody::Approved { origin: Some(origin), .. } if origin.is_confirmation => {
+                if let Some((Some(review @ Review::Approved), _)) = &mut self.end {
+                    *review = Review::Confirmed;
                 }
             }
             LeafBody::SubmissionContinued(lists) => self.more_reasons.extend(lists.reasons),

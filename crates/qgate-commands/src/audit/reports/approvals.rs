@@ -1,15 +1,17 @@
 //! The reports `approvals` and `standing`, which list who approved what.
 
-use client::Client;
+use client::{Client, Error};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::Output;
 use qgate_terminal::sheet::{Cell, Sheet};
 use serde::Deserialize;
 
-use crate::audit::entries::{members, name, time};
+use crate::audit::entries::{members, name, search, time};
+use crate::audit::period::Period;
 use crate::audit::reports::{Scope, require_joined};
 
 pub(super) const VOTE: &str = "approval_vote_recorded";
+pub(super) const CONFIRMATION: &str = "confirmation_recorded";
 const STANDING_APPLIED: &str = "standing_approval_applied";
 /// Directly precedes a decision that was made on behalf of someone else.
 const DELEGATION_USED: &str = "delegation_used";
@@ -31,7 +33,8 @@ pub(super) async fn approvals(
     output: Output,
     scope: &Scope,
 ) -> Result<(), Failure> {
-    list(client, output, scope, &[VOTE, STANDING_APPLIED, DELEGATION_USED]).await?;
+    let kinds = with_confirmations(client, &[VOTE, STANDING_APPLIED, DELEGATION_USED]).await?;
+    list(client, output, scope, &kinds).await?;
     output.remark("to see an approved payload: qgate intent show INTENT --revision REVISION");
     output.remark("to see the values that it replaced: qgate intent diff INTENT --preview PREVIEW");
     Ok(())
@@ -43,6 +46,19 @@ pub(super) async fn standing(
     scope: &Scope,
 ) -> Result<(), Failure> {
     list(client, output, scope, &[STANDING_APPLIED]).await
+}
+
+/// Adds the kind of confirmations, unless the gate is too old to have any and would refuse it.
+pub(super) async fn with_confirmations(
+    client: &Client,
+    kinds: &[&'static str],
+) -> Result<Vec<&'static str>, Failure> {
+    let probe = search(&Period::default()).query("kind", CONFIRMATION).query("limit", "1");
+    match client.send(probe).await {
+        Ok(_) => Ok([kinds, &[CONFIRMATION]].concat()),
+        Err(Error::Refused(refusal)) if refusal.status == 400 => Ok(kinds.to_vec()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 async fn list(
@@ -90,6 +106,9 @@ pub(super) fn row(
     let (names, ids) = (names.join(", "), ids.join(", "));
     let via = standing_approval_id.or(channel).map(|via| match delegator {
         Some(delegator) => format!("{via}, on behalf of {delegator}"),
+        None if entry.event_type == CONFIRMATION => {
+            format!("{via}, confirmed as the agent's owner")
+        }
         None => via,
     });
     Ok([

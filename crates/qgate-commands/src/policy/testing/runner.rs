@@ -13,7 +13,7 @@ use ledger::{
     Submit, query,
 };
 use payloads::{Inputs, Subject};
-use policy::{Facts, RuleKind};
+use policy::{Facts, GroupNeed, RuleKind};
 use policy_compiler::Engine;
 use policy_compiler::test_file::{
     Action, Ending, Expectation, LookupTable, State, Step, Submission, Test,
@@ -43,6 +43,9 @@ pub(super) struct Observed {
     pub(super) state: State,
     /// The approvals that it needs in all; 0 unless policy held it.
     pub(super) approvals: u32,
+    /// The people and groups of whom it needs them.
+    approvers: BTreeSet<String>,
+    is_confirmable: bool,
     pub(super) reasons: Vec<Reason>,
     /// The step was refused, or the intent was held again instead.
     was_stopped: bool,
@@ -177,7 +180,9 @@ impl<'a> Runner<'a> {
         request.proposal.metadata = request.metadata.as_ref().map(payloads::json::canonical);
         let agent = self.sandbox.principal(&submission.agent, Role::Agent)?;
         let sent = Sent { request, agent, at: self.sandbox.now() };
-        let (facts, id) = (self.facts(&sent)?, IntentId(self.sandbox.new_id()));
+        let (mut facts, id) = (self.facts(&sent)?, IntentId(self.sandbox.new_id()));
+        let (set, proposal) = (self.engine.set(), &sent.request.proposal);
+        self.sandbox.find_approvers(set, sent.agent.id, proposal, &mut facts)?;
         let command = Command::Submit(Box::new(Submit {
             intent: id,
             request_digest: Digest::of(&id.0.to_be_bytes()),
@@ -243,7 +248,7 @@ impl<'a> Runner<'a> {
         let mut reply = Reply::Done;
         for name in names {
             let (by, head) = (self.sandbox.principal(name, Role::Reviewer)?, self.head(intent)?);
-            let mut groups = head.approval.rule.all_of.iter().map(|need| &need.group);
+            let mut groups = head.approval.rule.all_of.iter().flat_map(GroupNeed::groups);
             if let Some(group) = groups.find(|group| !self.test.cast.groups.contains_key(*group)) {
                 return Err(StepError(format!(
                     "the intent needs an approval from the group `{group}`; list its members, as \
@@ -328,7 +333,9 @@ impl<'a> Runner<'a> {
         if !matches!(reply, Reply::FactsNeeded { .. }) {
             return Ok(reply);
         }
-        let facts = self.facts(self.sent(intent)?)?;
+        let sent = self.sent.get(&intent).ok_or_else(not_stored)?;
+        let (mut facts, proposal) = (self.facts(sent)?, &sent.request.proposal);
+        self.sandbox.find_approvers(self.engine.set(), sent.agent.id, proposal, &mut facts)?;
         self.sandbox.send(Some(by.id), command(Some(facts)))
     }
 
@@ -379,8 +386,11 @@ impl<'a> Runner<'a> {
         let head = self.head(intent)?;
         let content = query::content(&self.sandbox.state, NAMESPACE, intent, head.revision)?;
         let was_held = content.decision.outcome == Outcome::Hold;
+        let needs = head.approval.rule.all_of.iter().filter(|_| was_held);
         Ok(Observed {
             state: State::Phase(head.phase),
+            approvers: needs.flat_map(|need| self.sandbox.names_in(need)).collect(),
+            is_confirmable: head.is_confirmable(&content.decision),
             approvals: if was_held { head.approval.rule.count.max(1) } else { 0 },
             reasons: content.decision.reasons,
             was_stopped: matches!(reply, Reply::PolicyChanged { .. }),
@@ -398,7 +408,8 @@ impl<'a> Runner<'a> {
 
 impl Observed {
     fn new(state: State, reasons: Vec<Reason>) -> Self {
-        Self { state, approvals: 0, reasons, was_stopped: state == State::Refused }
+        let (approvers, was_stopped) = (BTreeSet::new(), state == State::Refused);
+        Self { state, approvals: 0, approvers, is_confirmable: false, reasons, was_stopped }
     }
 
     fn refused(why: String) -> Self {
@@ -407,14 +418,19 @@ impl Observed {
 
     /// The state in the words of an expectation.
     pub(super) fn summary(&self) -> String {
-        match self.state {
-            State::Phase(Phase::Held) => format!("hold, {} approval(s)", self.approvals),
-            state => state.word().into(),
+        let mut parts = vec![self.state.word().to_owned()];
+        if self.state == State::Phase(Phase::Held) {
+            parts.push(format!("{} approval(s)", self.approvals));
+            let names = Vec::from_iter(&self.approvers);
+            parts.extend((!names.is_empty()).then(|| format!("approvers {names:?}")));
+            parts.extend(self.is_confirmable.then(|| "confirmable".into()));
         }
+        parts.join(", ")
     }
 
     fn meets(&self, expect: &Expectation) -> bool {
-        let Expectation { state, rule, gate, message, approvals, paths: _ } = expect;
+        let Expectation { state, rule, gate, message, approvals, approvers, confirmable, .. } =
+            expect;
         let fits = |reason: &Reason| {
             rule.as_ref().is_none_or(|rule| *rule == reason.rule)
                 && gate.as_deref().is_none_or(|gate| Some(gate) == gate_of(reason))
@@ -423,6 +439,8 @@ impl Observed {
         let names_reason = rule.is_some() || gate.is_some() || message.is_some();
         *state == self.state
             && approvals.is_none_or(|count| count == u64::from(self.approvals))
+            && approvers.as_ref().is_none_or(|names| *names == self.approvers)
+            && confirmable.is_none_or(|expected| expected == self.is_confirmable)
             && (!names_reason || self.reasons.iter().any(fits))
     }
 }

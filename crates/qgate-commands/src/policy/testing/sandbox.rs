@@ -5,14 +5,18 @@
 
 use std::collections::BTreeMap;
 
-use gate::Acting;
+use gate::{Acting, Candidates};
 use ledger::{
     AgentRow, ApplyPolicies, BatchHeader, Bootstrap, ChangeGroup, Command, Envelope, FEATURE_LEVEL,
-    Fault, FirstKey, GroupRow, Identities, MapState, PolicySet, RegisterAgent, Reply, Session,
-    encode_batch, encode_command, query,
+    Fault, FirstKey, GroupRow, Identities, MapState, PolicySet, RegisterAgent, Reply, Roster,
+    Session, encode_batch, encode_command, query,
 };
+use payloads::text::person_name;
+use policy::{Facts, GroupNeed};
 use policy_compiler::test_file::{Cast, TestAgent};
-use types::{AgentId, Digest, IntentId, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Role};
+use types::{
+    AgentId, Digest, IntentId, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Proposal, Role,
+};
 
 /// Where every test happens.
 pub(super) const NAMESPACE: NamespaceId = NamespaceId::DEFAULT;
@@ -87,6 +91,33 @@ impl Sandbox {
             Some(known) => Ok(known.clone()),
             None => self.register(name, role, TestAgent::default()),
         }
+    }
+
+    /// Finds the approvers that data names, as a gate does. A name that the test has not given to
+    /// anybody, or to a group, becomes that of a new reviewer.
+    pub(super) fn find_approvers(
+        &mut self,
+        set: &PolicySet,
+        agent: AgentId,
+        proposal: &Proposal,
+        facts: &mut Facts,
+    ) -> Result<(), StepError> {
+        for name in facts.nominations().flat_map(|one| &one.names) {
+            let is_known = Roster::new(&self.state, NAMESPACE).group(name)?.is_some()
+                || self.principals.keys().any(|known| person_name(known) == person_name(name));
+            if !is_known {
+                self.register(name, Role::Reviewer, TestAgent::default())?;
+            }
+        }
+        Candidates::new(&self.state, NAMESPACE)
+            .and_then(|mut all| all.complete(set, agent, proposal, facts))
+            .map_err(|error| StepError(error.to_string()))
+    }
+
+    /// The names of the people and groups who can give an approval.
+    pub(super) fn names_in(&self, need: &GroupNeed) -> Vec<String> {
+        let people = self.principals.iter().filter(|(_, row)| need.people().contains(&row.id));
+        people.map(|(name, _)| name).chain(need.groups()).cloned().collect()
     }
 
     /// What a gate would tell the ledger about a person who approves an intent.

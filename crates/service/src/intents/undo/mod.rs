@@ -19,6 +19,7 @@ use crate::access::permission::{Permission, Scope};
 use crate::access::reader::Reader;
 use crate::intents::read::intent_id;
 use crate::operation::{Operation, get, post};
+use crate::people::named::named_approvals;
 use crate::request::body::Json;
 use crate::request::call::Authed;
 use crate::request::request_key::request_key;
@@ -210,8 +211,12 @@ async fn show_plan(
         let results = call.app.gate.compare_records(call.namespace(), read, deadline).await;
         items.add_records(step, results, None);
     }
+    let (namespace, rule) = (call.namespace(), &planned.rule);
+    let reading = call.read(|state, _, _| Ok(named_approvals(state, namespace, rule)?));
+    let (named_approvals, _) = reading.await?;
     let printing = call.print(usize::MAX, move || {
         let tally = items.tally();
+        let groups = planned.rule.all_of.iter().filter(|need| need.named.is_none());
         Answer::ok(&api::UndoPlan {
             digest: planned.digest.to_string(),
             title: planned.title(),
@@ -219,7 +224,8 @@ async fn show_plan(
             resources: planned.resources(),
             open: planned.plan.withdraws.len() as u64,
             approvals_required: planned.rule.count,
-            approver_groups: planned.rule.all_of.iter().map(|need| need.group.clone()).collect(),
+            approver_groups: groups.map(|need| need.group.clone()).collect(),
+            named_approvals,
             starter_may_approve: !planned.rule.excludes_revisers,
             selected: planned.plan.selected,
             warning: planned.plan.warning.clone(),
