@@ -17,6 +17,7 @@ tests:
         repeat: 2
         submit: {resource: crm}
         expect: {decision: hold, rule: budgets, gate: crm, message: exceeded, approvals: 1, paths: {order: [/orders/7]}}
+      - expect: {decision: hold, approvers: [alice, finance], confirmable: false}
       - {at: +90m, approve: [alice], intent: first, expect: allow}
       - reject: bob
       - report: succeeded

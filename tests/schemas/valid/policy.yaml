@@ -109,3 +109,24 @@ notes: Imported.
 ---
 # A file with declarations only.
 lists: {limits: [1, 2.5]}
+---
+lookups:
+  centre: {destination: shop, id: payload.centre}
+gates:
+  - name: invoices
+    resource: billing.invoice
+    policies:
+      - require_approvals: {from: lookup.centre.owner, fallback: sales, count: 2, escalate: {after: 4h, to: leads}, message: Ask first.}
+  - name: orders
+    resource: billing.order
+    policies:
+      - require_approvals:
+          all_of:
+            - from: {by: payload.centre, table: {CC-1: ann@acme.example, CC-2: [bob@acme.example, sales]}}
+              fallback: sales
+              count: 2
+              escalate: {after: 4h, to: leads}
+  - name: files
+    resource: files.delete
+    policies:
+      - require_approval_when: {if: payload.amount > 5, message: Ask first., owner_may_confirm: true}
