@@ -33,7 +33,7 @@ const EVERY_DETAIL = {
     members: [], claims: [], groups: ["finance"], resources: ["*"], running: [], key_ids: ["key_1"],
     sequences: [1], event: "held", said: "in_doubt", cause: "no_role", change: "promote",
     phase: "held", votes: 1, required: 2, node_id: 1, from: "backup", scope: "all", match: null,
-    route: "GET /v1/agents", rules: [{ gate: "crm", rule: "block_when" }],
+    route: "GET /v1/agents", rules: [{ gate: "crm", rule: "block_when" }], approvers: ["agt_1"],
 };
 
 const signed = (gate) => until("every entry is signed", async () => {

@@ -31,7 +31,8 @@ const BODIES = {
     1: ([phase, destination, policy = null, , , version]) => ["intent_submitted",
         { phase: PHASES[phase], destination, policy, policy_version: version }],
     2: "duplicate_refused",
-    3: ([, votes, required]) => ["approval_vote_recorded", { votes, required }],
+    3: ([, votes, required, , , , origin]) =>
+        [origin?.[2] ? "confirmation_recorded" : "approval_vote_recorded", { votes, required }],
     4: "approved",
     5: ([phase]) => [PHASES[phase] === "blocked" ? "intent_blocked" : PHASES[phase], { phase: PHASES[phase] }],
     6: ([version, , result, , isRetry]) => (isRetry
@@ -119,6 +120,8 @@ const BODIES = {
             ([[route, status, cause]]) => ["action_refused", { route, status, cause }],
             nested(["intent_opened", "receipt_disclosed", "audit_exported"]),
         ]),
+        22: ([[required, [people, groups, fallback = false]]]) =>
+            ["approvers_named", { required, approvers: people.map(agent), groups, fallback }],
     }),
     65: "evidence_recorded",
     66: ([[result]]) => ["shadow_objected", { outcome: OUTCOMES[result] }],

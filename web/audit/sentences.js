@@ -73,6 +73,10 @@ const membership = (m, name) => [
     list(m.members, name), m.claims.length > 0 && t`, and anyone with the claims ${list(m.claims)}`,
     m.claims_max_age_seconds && ` for ${counted(m.claims_max_age_seconds, "second")}`,
 ];
+const namedApprovers = ({ approvers, groups, fallback }, name) => [
+    approvers.length > 0 && [list(approvers, name), groups.length > 0 && " or "],
+    groups.length > 0 && [`the ${fallback ? "fallback " : ""}group${groups.length > 1 ? "s" : ""} `, list(groups)],
+];
 const access = (m) => t`${m.role}${m.groups.length > 0 && t` in ${list(m.groups)}`}`;
 const refusedBecause = ({ cause, role, legal_hold_id: hold }) => {
     if (hold) return t`the legal hold ${code(hold)} covers it`;
@@ -132,6 +136,11 @@ export const TOPICS = {
     "Approvals": {
         approval_vote_recorded: (m, { who, it }) => t`${who} approved ${it}${via(m)}${m.required > 1
             && ` (${m.votes} of ${m.required})`}.`,
+        confirmation_recorded: (m, { who, it }) => t`${who} confirmed ${it}${via(m)}, as the owner
+            of its agent.`,
+        approvers_named: (m, { it, name }) => t`The gate required ${counted(m.required, "approval")}
+            of ${it} from ${namedApprovers(m, name)}${m.fallback
+            && ", because the data named too few people who may approve"}.`,
         approved: (_, { it }) => t`The gate allowed ${it} to run.`,
         rejected: (m, { who, it }) => t`${who}
             ${m.changes_requested ? "requested changes to" : "rejected"} ${it}${via(m)}.`,

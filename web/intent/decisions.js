@@ -9,6 +9,7 @@ import { askPerson, showText } from "../dialog.js";
 import { el, facts, prose } from "../dom.js";
 import { runLimits, terms } from "../people/standing.js";
 import { PHASES, counted, decimal, exact, isPast, localTime, when } from "../words.js";
+import { namedApprovers } from "./approvers.js";
 import { concerns, confirmation, isApprovalInviting } from "./concerns.js";
 import { agentOf, inLocalTime, isBlockedNow } from "./question.js";
 import { revise } from "./revise.js";
@@ -33,13 +34,15 @@ export function decision(shown, me, act) {
     const mayApprove = counts || mayDecide && approval?.on_behalf_of.length > 0;
     const main = mayDecide ? answers(shown, mayApprove || diff.state === "pending")
         : me.decides && phase === "in_doubt" ? [resolve] : [];
+    // An owner confirms only this intent, and only while signed in.
+    const isReviewer = counts && !confirms(intent);
     const mayCover = mayDecide && !undo && diff.state !== "pending" && !intent.rejected_before
-        && (counts || approval?.you_approved);
+        && (isReviewer || approval?.you_approved);
     const others = [
         [mayCover && intent.is_run_coverable && !missing(shown)?.fails, "Approve the rest of this run …", approveRun],
         [mayDecide && intent.undoes === null && !undo, "Revise the payload …", revise],
         [mayDecide && diff.state !== "claimed", "Refresh the preview …", refresh],
-        [counts, "Decide on another device …", makeLink],
+        [isReviewer, "Decide on another device …", makeLink],
         [isMine && isOpen, undo ? "Stop the undo …" : "Cancel the request …", cancel],
         [isMine && isWritten && hasEarlierValues && intent.rolled_back_by === null,
             intent.undoes ? "Reverse this rollback …" : "Roll back …", putBack],
@@ -64,6 +67,10 @@ export function decision(shown, me, act) {
 
 const approvesInOwnName = ({ approval, you_may_approve: may }) => may !== false && approval?.may_approve;
 
+/** Whether the person's approval would be the confirmation of the agent's owner. */
+const confirms = ({ approval }) => approval?.may_confirm === true;
+const verbOf = ({ intent }) => (confirms(intent) ? "Confirm" : "Approve");
+
 /** The answers to a held intent that will succeed, for a person who may approve it or not. */
 export function answers(shown, mayApprove) {
     const { intent } = shown;
@@ -77,7 +84,7 @@ export function answers(shown, mayApprove) {
 export function mainButtons(shown, works, act) {
     const isAdvised = isApprovalInviting(shown);
     const looks = new Map([
-        [approve, ["Approve …", { class: isAdvised && "act", "data-key": "a" }]],
+        [approve, [`${verbOf(shown)} …`, { class: isAdvised && "act", "data-key": "a" }]],
         [requestChanges, ["Request changes …", { class: !isAdvised && !shown.intent.rejected_before && "act" }]],
         [reject, ["Reject …", { class: "bad", "data-key": "r" }]],
         [resolve, ["Resolve …", { class: "act" }]],
@@ -98,9 +105,9 @@ function waiting({ intent, events, pendingRuns }) {
     const { votes, approval, required_approvals: needed } = intent;
     const vote = (one) => el("li", null, "Approved by ", person(one), " ", when(one.at),
         reasonOf(one, events), unnamed(one));
-    const need = ({ group, count, approved, escalates_to: wider, escalates_at: at }) => el("li", null,
+    const need = ({ group, named, count, approved, escalates_to: wider, escalates_at: at }) => el("li", null,
         el("span", { class: `mark ${approved >= count ? "good" : "warn"}` }, `${approved} of ${count}`), " from ",
-        el("strong", null, group), approved < count && wider
+        named ? namedApprovers(named) : el("strong", null, group), approved < count && wider
             && [isPast(at) ? ", or since the escalation from " : [", and ", when(at), " also from "],
                 el("strong", null, wider)]);
     const list = (label, items) =>
@@ -109,6 +116,9 @@ function waiting({ intent, events, pendingRuns }) {
     return [
         el("p", null, votes.length > 0 && `${votes.length} of ${needed} given${own}. `,
             counted(Math.max(needed - votes.length, 1), votes.length > 0 ? "more approval" : "approval"), " required."),
+        intent.owner_may_confirm && el("p", { id: "confirmable" }, confirms(intent)
+            ? "You own this agent, so you can confirm the request instead. That is recorded as your confirmation."
+            : "The agent’s owner can confirm it instead."),
         list("Groups", approval?.needs.map(need)),
         list("Approvals", votes.map(vote)),
         pendingRuns?.length > 0 && el("p", null,
@@ -168,9 +178,9 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
     // The dialog says so.
     const repeat = approved(shown.intent) !== undefined;
     const asking = askPerson({
-        title: "Approve this request?", about: about(shown), isWide: !shown.undo,
+        title: `${verbOf(shown)} this request?`, about: about(shown), isWide: !shown.undo,
         fields: [inWhoseName(shown.intent), confirmation(shown)], reason: `${ON_RECORD} (optional)`,
-        action: "Approve", tone: isApprovalInviting(shown) ? "act" : "wary", endsWith: isOver,
+        action: verbOf(shown), tone: isApprovalInviting(shown) ? "act" : "wary", endsWith: isOver,
         send: ({ reason, principal }, once) => ask("POST", [...path, "approve"], {
             body: { digest, reason, repeat, on_behalf_of_principal: principal }, once, as,
         }),
@@ -185,7 +195,7 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
         return approve({ ...shown, intent: { ...shown.intent, equal_intents: equal } }, { path, as });
     }
     if (answer === undefined) return undefined;
-    if (answer.phase !== "held") return "You approved it.";
+    if (answer.phase !== "held") return answer.confirmation ? "You confirmed it." : "You approved it.";
     const left = answer.requiredApprovals - answer.votes;
     return `Your approval counts; ${counted(left, "more approval")} needed.`;
 }

@@ -58,11 +58,14 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
 }
 
 /** It cannot get enough approvals before it expires. */
-function tooFew(few) {
+function tooFew({ too_few_approvers: few, approval }) {
+    const namesPeople = approval?.needs.some(({ named }) => named?.people.length > 0);
     return few && notice("warn", el("p", null,
         `It needs ${counted(few.needed, "approval")}, but only ${few.possible} can be given now, `,
-        "because the approval of someone who asked for it or changed it may not count. ",
-        "An admin can register another reviewer."));
+        namesPeople ? ["because somebody whom it names can no longer approve. ",
+            "Reject it, so that it can be submitted again for today’s approvers."]
+            : ["because the approval of someone who asked for it or changed it may not count. ",
+                "An admin can register another reviewer."]));
 }
 
 /** Agents retry what was held, and each approval would execute it again. */
@@ -132,7 +135,7 @@ class Page {
         fill(root, heading(shown),
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
-                found.phase === "held" && [same(found.equal_intents), tooFew(found.too_few_approvers)]),
+                found.phase === "held" && [same(found.equal_intents), tooFew(found)]),
             el("div", { class: "columns" },
                 el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found), asked(shown, mails),
                     revised(shown), hasNewLookups && lookups(shown), story(shown)]),

@@ -128,7 +128,8 @@ function approvals({ intent, events, standing }) {
     }
     if (at && undoOf({ events })) return [["good", at, "Allowed by the approval of its undo."]];
     if (votes.length === 0) return at ? [["good", at, "Allowed by policy, without a person."]] : [];
-    return votes.map((vote, place) => ["good", vote.at, "Approved by ", person(vote),
+    return votes.map((vote, place) => ["good", vote.at,
+        vote.confirmation ? "Confirmed by the agent’s owner, " : "Approved by ", person(vote),
         needed > 1 && ` (${place + 1} of ${needed})`, ".", reasonOf(vote, events), unnamed(vote)]);
 }
 

@@ -19,6 +19,10 @@ const OUTLIERS_NAMED_MAX = 3;
 
 const isOutlier = ({ outliers }) => outliers.length > 0;
 
+/** The word for approving some intents: those of a person's own agent are confirmed. */
+export const approvalVerb = (intents) =>
+    (intents.length > 0 && intents.every((one) => one.may_confirm) ? "Confirm" : "Approve");
+
 /** What an approval leaves out unless it is asked for, by the name of its check box. */
 const RISKS = {
     missing: {
@@ -104,7 +108,7 @@ class Question {
         const { isApproval, rest, summary, listing, barred } = this;
         const sort = this.members.length > 1 && el("div", { class: "choice" }, labelled("Sort", this.order));
         const answer = await askPerson({
-            title: isApproval ? "Approve these intents?" : "Reject these intents?", isWide: true,
+            title: `${isApproval ? approvalVerb(this.members) : "Reject"} these intents?`, isWide: true,
             about: [news, el("div", { class: "head" }, summary, sort), this.totals, listing, barred,
                 rest > 0 && el("p", { class: "quiet" }, `At most ${count(AT_ONCE_MAX)} can be decided at once. `,
                     `${counted(rest, "more stays", "more stay")} in the queue.`)],
@@ -167,7 +171,7 @@ class Question {
         fill(this.totals, chosen.length > 1 && amountTable(sumAmounts(chosen)), outlierNotice(chosen));
         fill(this.barred, barredOf(members, open));
         this.barred.hidden = open.length === members.length;
-        fill(go, `${isApproval ? "Approve" : "Reject"} ${counted(chosen.length, "intent")}`);
+        fill(go, `${isApproval ? approvalVerb(chosen) : "Reject"} ${counted(chosen.length, "intent")}`);
         go.disabled = chosen.length === 0;
         const isRisky = (one) => isHarmful(one) || isOutlier(one) || one.rejected_before || isShortened(one);
         if (isApproval) go.classList.toggle("act", !chosen.some(isRisky));
@@ -199,8 +203,11 @@ class Question {
     outcome({ intents }) {
         const waiting = intents.filter(({ phase }) => phase === "held").length;
         const left = this.members.length - intents.length + this.rest;
+        const confirmed = this.isApproval ? this.chosen.filter((one) => one.may_confirm).length : 0;
+        const others = intents.length - confirmed;
         return [
-            `You ${this.isApproval ? "approved" : "rejected"} ${counted(intents.length, "intent")}.`,
+            others > 0 && `You ${this.isApproval ? "approved" : "rejected"} ${counted(others, "intent")}.`,
+            confirmed > 0 && `You confirmed ${counted(confirmed, "intent")}.`,
             waiting > 0 && `${counted(waiting, "still needs", "still need")} the approval of others.`,
             left > 0 && `${counted(left, "was", "were")} left out.`,
         ].filter(Boolean).join(" ");

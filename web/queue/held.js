@@ -12,7 +12,7 @@ import { keepFocus, say, tellProblem } from "../messages.js";
 import { askStanding } from "../people/standing.js";
 import { count, counted } from "../words.js";
 import { OUTLIER_RULE, amountTable, orders } from "./amounts.js";
-import { AT_ONCE_MAX, decideMany } from "./decide.js";
+import { AT_ONCE_MAX, approvalVerb, decideMany } from "./decide.js";
 import { askQueue, filterFields, filtersOf, selectField, textField } from "./filters.js";
 import {
     askerOf, expiry, impactOf, isHarmful, votesOf, votesOfKind, warningsOf, warningsOfKind, why,
@@ -151,11 +151,12 @@ class Held {
         const chosen = Array.from(this.selected.values());
         const mayApprove = size > 0 ? chosen.some(isApprovable) : !isOthers(group);
         const isRisky = (size > 0 ? chosen : [group]).some(isHarmful);
+        const verb = approvalVerb(size > 0 ? chosen : group.sample);
         const whole = !mayApprove ? "You cannot approve these now."
             : total > many ? `Applies to the first ${count(many)}, unless you select some`
             : "Applies to all, unless you select some";
         return [
-            mayApprove && decide("approve", "Approve", !isRisky && "act"), decide("reject", "Reject", "bad"),
+            mayApprove && decide("approve", verb, !isRisky && "act"), decide("reject", "Reject", "bad"),
             el("p", { class: "quiet" }, size > 0 ? `${count(size)} selected${mayApprove ? "" : `. ${whole}`}` : whole),
             size > 0 && button("Clear selection", () => this.unselect(), { id: "unselect", class: "link" }),
             size === 0 && offersStanding(group) && button("Standing approval …",
@@ -204,7 +205,8 @@ function isApprovable(member) {
 }
 
 /** A standing approval is given in one's own name, so the person's own approval of its sample must count. */
-const isSample = (member) => (member.may_approve || member.you_approved) && !member.rejected_before;
+const isSample = (member) =>
+    (member.may_approve || member.you_approved) && !member.may_confirm && !member.rejected_before;
 
 const offersStanding = ({ is_coverable: isCoverable, sample }) => isCoverable && sample.some(isSample);
 

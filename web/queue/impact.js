@@ -33,7 +33,8 @@ export function sum(impacts) {
 }
 
 /** The approvals of one intent, unless it is simply waiting for one. */
-export function votesOf({ votes, required_approvals: needed, you_approved: isMine }) {
+export function votesOf({ votes, required_approvals: needed, you_approved: isMine, may_confirm: mayConfirm }) {
+    if (mayConfirm) return marked("", "You can confirm");
     if (needed <= 1 && votes === 0) return null;
     const words = `${votes} of ${counted(needed, "approval")}`;
     return isMine ? marked("good", `${words}, including yours`) : marked("", words);
@@ -44,6 +45,7 @@ export function votesOfKind({ count: all, you_approved: mine, sample: [first] })
     if (all === 1) return votesOf(first);
     return [
         first.required_approvals > 1 && marked("", `${first.required_approvals} approvals each`),
+        first.may_confirm && marked("", "You can confirm"),
         mine > 0 && marked("good", `You approved ${mine === all ? "all" : count(mine)}`),
     ];
 }

@@ -13,8 +13,8 @@ export const DECISIONS = {
     allowed: "Allowed",
 };
 export const REVIEWS = {
-    approved: "Approved", revised: "Approved after a revision", rejected: "Rejected",
-    expired: "Expired", cancelled: "Cancelled", waiting: "Awaiting approval",
+    approved: "Approved", revised: "Approved after a revision", confirmed: "Confirmed by the owner",
+    rejected: "Rejected", expired: "Expired", cancelled: "Cancelled", waiting: "Awaiting approval",
 };
 const NAME_CHARS = 60;
 /** Rules that have no text in a policy file. */

@@ -9,7 +9,7 @@ import { count, counted, localTime } from "../words.js";
 import { examples, percent, ruleName, statisticsAddress, sum } from "./figures.js";
 import { fileView, history, tabs } from "./history.js";
 import { auditAddress, coverage, periodField, periodOf, readStatistics } from "./period.js";
-import { STOPS, decidedByPeople, isRoutine, ruleTable } from "./rules.js";
+import { STOPS, decidedByPeople, isRoutine, passedUnchanged, ruleTable } from "./rules.js";
 import { unmatchedPanel } from "./unmatched.js";
 
 /** How long the rules wait for their figures before they are shown without them. */
@@ -118,8 +118,8 @@ class RulesView {
         const item = (one) => el("li", null,
             el("a", { href: statisticsAddress(one, period), class: "one-line" },
                 ruleName(one.rule)),
-            el("p", { class: "fine" }, "People approved ",
-                percent(one.reviews.approved, decidedByPeople(one)),
+            el("p", { class: "fine" }, one.reviews.confirmed ? "People approved or confirmed " : "People approved ",
+                percent(passedUnchanged(one), decidedByPeople(one)),
                 ` of ${counted(decidedByPeople(one), "intent")} unchanged. `,
                 "It was the only reason for ",
                 `${count(one.held_alone)} of its ${counted(one.held, "hold")}.`));

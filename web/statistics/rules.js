@@ -12,13 +12,18 @@ const ROUTINE_DECISIONS_MIN = 20, ROUTINE_SHARE = 0.95;
 export const STOPS = ["held", "blocked", "duplicates"];
 
 export function decidedByPeople({ reviews }) {
-    return reviews.approved + reviews.revised + reviews.rejected;
+    return passedUnchanged({ reviews }) + reviews.revised + reviews.rejected;
+}
+
+/** The holds that a reviewer approved as they were, or that the agent's owner confirmed. */
+export function passedUnchanged({ reviews }) {
+    return reviews.approved + (reviews.confirmed ?? 0);
 }
 
 /** Whether people nearly always approve what a rule holds, without changing it. */
 export function isRoutine(counts) {
     const decided = decidedByPeople(counts);
-    return decided >= ROUTINE_DECISIONS_MIN && counts.reviews.approved >= ROUTINE_SHARE * decided;
+    return decided >= ROUTINE_DECISIONS_MIN && passedUnchanged(counts) >= ROUTINE_SHARE * decided;
 }
 
 /** `view` has the statistics as `found`, their `counts` by rule, and the `linked` rule's id. */
@@ -91,7 +96,7 @@ function approvals(counts) {
     const decided = decidedByPeople(counts), { reviews } = counts;
     return el("div", { class: "approvals" },
         el("p", null, decided === 0 ? el("span", { class: "quiet" }, "None decided")
-            : [el("b", null, percent(reviews.approved, decided)),
+            : [el("b", null, percent(passedUnchanged(counts), decided)),
                 el("span", { class: "fine" }, ` of ${count(decided)} decided `)],
         isRoutine(counts) && el("span", { class: "mark warn" }, "Almost always approved")),
         bar(reviews, counts.held, Object.keys(REVIEWS)),

@@ -7,6 +7,7 @@ import { ask, skip } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { button, el, fill, head, notice, problem } from "../dom.js";
 import { selectionOf } from "../find/selection.js";
+import { namedApprovers } from "../intent/approvers.js";
 import { keepFocus } from "../messages.js";
 import { counted, isPast, later } from "../words.js";
 import { Exceptions, exceptParameter } from "./exceptions.js";
@@ -100,12 +101,17 @@ function decision(plan, start) {
 }
 
 /** @param {UndoPlan} plan */
-function terms({ open, approvals_required: needed, approver_groups: groups, starter_may_approve: mayApprove }) {
+function terms(plan) {
+    const { open, approvals_required: needed, starter_may_approve: mayApprove } = plan;
+    const from = [
+        ...plan.approver_groups.map((group) => el("strong", null, group)),
+        ...(plan.named_approvals ?? []).map(namedApprovers),
+    ];
     return [
         open > 0 && el("p", null, "Starting it cancels ", el("strong", null, counted(open, "intent")),
             ` that ${open === 1 ? "has" : "have"} not run yet.`),
         el("p", null, `It runs after ${counted(needed, "approval")}`,
-            groups.length > 0 && [", including from ", el("strong", null, groups.join(" and "))],
+            from.map((approvers, at) => [at === 0 ? ", including from " : " and ", approvers]),
             mayApprove ? ". Your confirmation is your approval." : ". The policy does not count your own."),
     ];
 }

@@ -70,6 +70,7 @@ interface components {
         };
         EvidenceProof: {
             actor: string;
+            confirmation?: boolean;
             delegation: components["schemas"]["EvidenceDelegation"] | null;
             profile: components["schemas"]["EvidenceProfile"] | null;
             voted_by: string[] | null;
@@ -89,6 +90,17 @@ interface components {
             proof: string[];
             root: string;
             size: number;
+        };
+        NamedApproval: {
+            count: number;
+            fallback: boolean;
+            groups: string[];
+            label: string;
+            people: components["schemas"]["PersonRef"][];
+        };
+        PersonRef: {
+            agent_id: string;
+            name: string | null;
         };
         Reason: {
             evaluation_failed?: boolean;
@@ -124,9 +136,11 @@ interface components {
             carried_out: components["schemas"]["SimulatedExecution"] | null;
             counted: string | null;
             covered: boolean;
+            named_approvals?: components["schemas"]["NamedApproval"][];
             not_consulted: string[];
             note: string;
             outcome: string;
+            owner_may_confirm?: boolean;
             phase: string;
             policy_digest: string;
             policy_version: number | null;
@@ -156,6 +170,7 @@ interface components {
             message?: string;
             message_id?: string;
             order?: components["schemas"]["ClaimedOrder"];
+            owner_may_confirm?: boolean;
             phase: string;
             policy_version?: number;
             profile?: string | null;

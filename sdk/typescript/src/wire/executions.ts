@@ -58,6 +58,7 @@ interface components {
         };
         EvidenceProof: {
             actor: string;
+            confirmation?: boolean;
             delegation: components["schemas"]["EvidenceDelegation"] | null;
             profile: components["schemas"]["EvidenceProfile"] | null;
             voted_by: string[] | null;

@@ -9,6 +9,7 @@ interface components {
         ApprovalProgress: {
             approved: number;
             may_approve: boolean;
+            may_confirm?: boolean;
             needs: components["schemas"]["GroupProgress"][];
             on_behalf_of: components["schemas"]["PersonRef"][];
             required: number;
@@ -138,6 +139,7 @@ interface components {
         };
         EvidenceProof: {
             actor: string;
+            confirmation?: boolean;
             delegation: components["schemas"]["EvidenceDelegation"] | null;
             profile: components["schemas"]["EvidenceProfile"] | null;
             voted_by: string[] | null;
@@ -148,6 +150,7 @@ interface components {
             escalates_at: string | null;
             escalates_to: string | null;
             group: string;
+            named?: components["schemas"]["NamedApprovers"];
         };
         Hit: {
             excerpt: string;
@@ -197,6 +200,7 @@ interface components {
             more_fields: number | null;
             on_behalf_of: string | null;
             on_behalf_of_verified?: boolean;
+            owner_may_confirm?: boolean;
             payload: unknown;
             payload_hash: string | null;
             payload_path: string | null;
@@ -268,6 +272,11 @@ interface components {
             end: number;
             kind: string;
             start: number;
+        };
+        NamedApprovers: {
+            fallback: boolean;
+            groups: string[];
+            people: components["schemas"]["PersonRef"][];
         };
         PayloadChange: {
             after: string | null;
@@ -362,6 +371,7 @@ interface components {
             agent_name: string;
             at: string;
             channel: string | null;
+            confirmation?: boolean;
             factor: string;
             key_id: string | null;
             name: string;
