@@ -256,3 +256,67 @@ fn a_duplicate_reaches_the_dedup_rule_that_found_it() {
     let unreached = "No test reached 1 rule(s):\n  policies/p.yaml:5: calls idempotency_key";
     assert!(code == 0 && printed.contains(unreached), "{printed}");
 }
+
+const NAMED: &str = "gates:
+  - name: invoices
+    resource: invoice
+    policies:
+      - require_approval: always
+      - require_approvals:
+          from: { by: payload.c, table: { A: ann, B: [bob, emea], C: carol } }
+          fallback: controllers
+  - name: files
+    resource: files
+    policies:
+      - require_approval_when: { if: 'true', owner_may_confirm: true }
+      - require_approval_when: payload.c == 'shared'";
+
+#[test]
+#[rustfmt::skip]
+fn tests_expect_named_approvers_and_confirmations() {
+    let submit = |resource: &str, value: &str, expect: &str| format!(
+        "agent: bot, submit: {{ resource: {resource}, payload: {{ c: {value} }} }}, \
+         expect: {{ decision: hold, {expect} }}"
+    );
+    let cases: [(String, &[&str], i32, &str); 8] = [
+        (submit("invoice", "[A, B]", "approvals: 2, approvers: [ann, bob, emea]"),
+         &["approve: dan, expect: refused", "approve: [ann, eve], expect: allow"], 0, "1 passed"),
+        (submit("invoice", "C", "approvers: controllers"),
+         &["approve: carol, expect: refused", "approve: dan, expect: allow"], 0, "1 passed"),
+        (submit("invoice", "Z", "approvers: controllers"), &[], 0, "1 passed"),
+        (submit("invoice", "A", "approvers: bob"), &[], 1, r#"1 approval(s), approvers ["ann"]"#),
+        (submit("files", "own", "confirmable: true"),
+         &["approve: carol, expect: allow"], 0, "1 passed"),
+        (submit("files", "shared", "confirmable: false"),
+         &["approve: carol, expect: refused"], 0, "1 passed"),
+        (submit("files", "own", "confirmable: false"), &[], 1, "1 approval(s), confirmable"),
+        (submit("files", "shared", "confirmable: true"), &[], 1, "expected hold, confirmable"),
+    ];
+    for (first, later, code, part) in cases {
+        let steps = [&[first.as_str()], later].concat().join(" }\n      - { ");
+        let test = format!(
+            "agents: {{ bot: {{ owner: carol }} }}\ngroups: {{ controllers: dan, emea: eve }}\n\
+             tests:\n  - name: a\n    steps:\n      - {{ {steps} }}\n"
+        );
+        let files = [("p.yaml", NAMED), ("p.test.yaml", &test)];
+        let found = run(TempDir::new().unwrap().path(), &files, &["test", "policies"]);
+        assert!(found.0 == code && found.1.contains(part), "{first}: {part}\n{}", found.1);
+    }
+}
+
+#[test]
+fn an_offline_simulation_shows_the_names_in_a_table() {
+    let home = TempDir::new().unwrap();
+    let cases = [
+        ("invoice", json!(["A", "B"]), "1 of ann, 1 of bob or emea"),
+        ("invoice", json!("Z"), "1 of controllers (the fallback group)"),
+        ("files", json!("own"), "the agent's owner may confirm it alone"),
+    ];
+    for (resource, value, part) in cases {
+        let intent = json!({ "resource": resource, "payload": { "c": value } });
+        fs::write(home.path().join("intent.json"), intent.to_string()).unwrap();
+        let words = ["simulate", "intent.json", "--policies", "policies"];
+        let (code, printed) = run(home.path(), &[("p.yaml", NAMED)], &words);
+        assert!(code == 0 && printed.contains(part), "{part}: {printed}");
+    }
+}

@@ -409,6 +409,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_model_is_told_if_the_owner_can_confirm() {
+        let held = Intent::new("int_1".into(), "rm".into(), Phase::Held, "local work".into());
+        assert!(!held.described().contains("owner"));
+        let text = Intent { owner_may_confirm: true, ..held }.described();
+        assert!(text.contains("Nothing was done. This agent's owner can confirm it"), "{text}");
+    }
+
+    #[test]
     fn a_model_is_told_every_objection_up_to_a_limit() {
         for (count, last) in [(5, "fix 5 (rule r)"), (23, "fix 20 (rule r); and 3 more")] {
             let reason = |outcome: &str, n| api::Reason {

@@ -168,6 +168,7 @@ fn the_keys_of_a_kind_are_checked() {
         (SLACK_APP, "slack_app", "slackapp",        "1:7: `kind` is webhook, slack, slack_app"),
         (EMAIL, "user:", "tls: off, user:",         "2:52: a password is sent under TLS only"),
         (EMAIL, "ann@example.com", "'{{ agent }}'", "4:6: a recipient must be literal"),
+        (EMAIL, "[ann@", "[approvers, ann@",        "4:6: `approvers` must be the only"),
         (EMAIL, "[ann@example.com]", &many,         "4:5: more than 50 recipients"),
         (JSON, "X-Key", "Content-Type",             "3:10: `Content-Type` is set by the gate"),
         (JSON, "${secret:head}", "{{ title }}",     "3:10: a channel's header is no template"),
@@ -207,4 +208,16 @@ fn names_are_words() {
             "channel.yaml:1:1: a channel's name has letters, digits, `.`, `_` and `-`, at most 64";
         assert_eq!(problems(name, WEBHOOK), [expected], "{name}");
     }
+}
+
+#[test]
+fn approvers_are_stored_in_a_field_that_other_channels_lack() {
+    let stored = |to: &str| {
+        let text = format!("kind: email\nserver: {{host: h}}\nfrom: f\nto: [{to}]\nevents: [held]");
+        let settings = channel("a", text.as_bytes()).expect("a good document").settings;
+        let Some(ChannelSettings::Email(email)) = settings.as_deref() else { panic!("{text}") };
+        types::hex(&types::codec::encode(email))
+    };
+    assert_eq!(stored("t"), "86616819024b00f66166816174");
+    assert_eq!(stored("approvers"), "87616819024b00f6616680f5");
 }

@@ -11,10 +11,10 @@ use super::{PAGE, delivery, flood, node_with};
 use crate::support::node::eventually;
 
 /// The recipients and the contents of the mails that were accepted.
-type Mails = Arc<Mutex<Vec<(String, String)>>>;
+pub(super) type Mails = Arc<Mutex<Vec<(String, String)>>>;
 
 /// Starts a server that has no `gone@`, and greylists `grey@` in its first session.
-async fn server() -> (u16, Mails) {
+pub(super) async fn server() -> (u16, Mails) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let (port, mails) = (listener.local_addr().unwrap().port(), Mails::default());
     let accepted = mails.clone();
@@ -63,7 +63,7 @@ async fn session(stream: TcpStream, is_first: bool, mails: &Mails) -> std::io::R
     Ok(())
 }
 
-fn channel(port: u16, to: &str, resource: &str) -> String {
+pub(super) fn channel(port: u16, to: &str, resource: &str) -> String {
     format!(
         "kind: email\nserver: {{host: 127.0.0.1, port: {port}, tls: off}}\nfrom: gate@example.com\n\
          to: [{to}]\nevents: [held]\nresources: [{resource}]\n"

@@ -345,6 +345,10 @@ async fn what_a_newer_feature_level_brought_waits_until_that_is_in_force() {
         in_force(3);
         put_yaml(&api, path, "", yaml).await.is(201);
     }
+    in_force(16);
+    let mails = "kind: email\nserver: {host: a}\nfrom: a@a\nto: [approvers]\nevents: [held]";
+    let got = put_yaml(&api, "/v1/channels/b", "", mails).await.is(400);
+    assert!(got.text("message").contains("needs feature level 17"), "{}", got.body);
     in_force(6);
     for keys in [
         "kind: slack\nurl: https://a/\nevents: [expiring, escalated]",

@@ -1,5 +1,6 @@
 //! People's decisions.
 
+pub(crate) mod asked;
 pub(crate) mod decisions;
 pub(crate) mod equals;
 pub(crate) mod evidence;
