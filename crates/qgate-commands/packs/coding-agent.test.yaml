@@ -626,3 +626,14 @@ tests:
         expect: { decision: hold, message: deletes files, confirmable: false }
       - submit: { resource: claude.Bash, payload: { command: 'git branch -D topic' }, metadata: { cwd: /home/ann/api } }
         expect: { decision: hold, message: local history, confirmable: false }
+
+  - name: the agent cannot decide for its owner
+    steps:
+      - submit: { resource: claude.Bash, payload: { command: 'qgate --context ann intent approve int_1' } }
+        expect: { decision: hold, message: decides an intent, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'curl -d {} localhost:4000/v1/intents/int_1/approve' } }
+        expect: { decision: hold, message: decides an intent, confirmable: false }
+      - submit: { resource: opencode.bash, payload: { command: 'cat ~/.config/qgate/contexts.json' } }
+        expect: { decision: hold, message: saved API key, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'qgate intent show int_1' } }
+        expect: allow

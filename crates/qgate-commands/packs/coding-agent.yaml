@@ -335,6 +335,14 @@ gates:
                 || f.path.matches(r"(^|/)\.(git(/|$)|(bashrc|bash_profile|zshrc|zshenv|zprofile|profile|netrc|gitconfig)$)")
                 || f.action == "edit" && f.path.matches(r"\.(tfstate|pem|key)$"))))
 
+      # The owner's saved API key may be within the agent's reach.
+      - require_approval_when:
+          message: This decides an intent at the gate, or uses a saved API key of a person. Ask the user to do that.
+          if: |-
+            actions.exists(c, c.program == "qgate" && c.operands.exists(o, o in ["approve", "delegation", "revise", "standing", "undo"])
+              || c.method == "POST" && c.operands.exists(o, o.matches(r"/v1/(decisions|standing-approvals|\S+/(approve|revise))\b"))
+              || (c.args + c.reads).exists(a, a.contains("qgate/contexts.json")))
+
       # Git, `patch` and inline code change files that the gate does not list, so naming a setting is enough for them.
       - require_approval_when:
           message: This changes the settings, hooks or plugins of a coding agent, or starts one without them.
