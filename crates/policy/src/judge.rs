@@ -357,8 +357,8 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
     fn cause(&self, rule: &RuleKind, finding: &Finding) -> Cause {
         match (rule, finding) {
             (RuleKind::Condition(rule), Finding::Found(found)) => {
-                let plain = if rule.owner_may_confirm { Cause::Confirmable } else { Cause::Applies };
-                found.unknown_functions.map_or(plain, Cause::UnknownFunctions)
+                let own = if rule.owner_may_confirm { Cause::Confirmable } else { Cause::Applies };
+                found.unknown_functions.map_or(own, Cause::UnknownFunctions)
             }
             (RuleKind::Condition(_) | RuleKind::Budget(_) | RuleKind::Order(_), _) => {
                 Cause::Unevaluated

@@ -18,7 +18,6 @@ use types::limits::{INLINE_BYTES_MAX, LOG_COMMAND_BYTES_MAX, RECORDS_MAX};
 use types::{Digest, IntentId, LogTime, LookupAnswer, LookupRequest, Proposal, TraceContext};
 
 use crate::errors::GateError;
-use crate::handle::Gate;
 use crate::ids::salt;
 use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
@@ -217,11 +216,10 @@ impl Candidate {
         !self.wanted().is_empty() || self.facts().nominations().next().is_some()
     }
 
-    /// Completes its facts with the approvers that their names stand for.
-    pub(crate) fn find_approvers(&mut self, gate: &Gate) -> Result<(), GateError> {
-        let (namespace, agent) = (self.envelope.namespace, self.agent.id);
+    /// Its facts, to be completed with the approvers that their names stand for.
+    pub(crate) fn proposal_and_facts(&mut self) -> (&Proposal, &mut Facts) {
         let Submit { proposal, facts, .. } = self.submit_mut();
-        gate.find_approvers(namespace, agent, proposal, facts)
+        (proposal, facts)
     }
 
     /// Extracts the facts again, for the active versions and with these look-ups.

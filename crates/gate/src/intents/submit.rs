@@ -219,7 +219,8 @@ impl Gate {
             (candidate, command) = self.pool().run(bytes, again).await?;
         }
         if candidate.facts().nominations().next().is_some() {
-            candidate.find_approvers(self)?;
+            let (proposal, facts) = candidate.proposal_and_facts();
+            self.find_approvers(caller.namespace, caller.agent.id, proposal, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
         Ok((candidate, command))

@@ -1,4 +1,4 @@
-//! Confirmations: an agent's owner releases an intent that only rules with `owner_may_confirm` hold.
+//! Confirmations: an agent's owner releases what only rules with `owner_may_confirm` hold.
 //!
 //! Invariant: a confirmation is the only vote on its intent. It never counts for another rule, for
 //! a standing approval or for an undo, and it never comes through a link or a delegation.

@@ -11,9 +11,9 @@ use yaml_reader::{Node, Report};
 use super::declarations::is_name;
 use super::expressions::{check, read_expression};
 
-const FORMS: &str = "expected a field of a look-up, such as `lookup.centre.owner`, or a table, such \
-                     as `{by: payload.centre, table: {CC-1: ann@acme.example}}`; an agent must not \
-                     name its own approver, so no other expression is allowed";
+const FORMS: &str = "expected a field of a look-up, such as `lookup.centre.owner`, or a table, \
+                     such as `{by: payload.centre, table: {CC-1: ann@acme.example}}`; an agent \
+                     must not name its own approver, so no other expression is allowed";
 
 /// Returns the expression to evaluate, and how its value leads to names.
 pub(crate) fn read_from(node: &Node, report: &mut Report<'_>) -> Option<(String, NamesAt)> {

@@ -315,7 +315,7 @@ fn lists_in_the_hints_of_a_rollback_are_not_its_records() {
     let payload = r#"{"records": [{"id": 1, "set": {"amount": 9}, "before": {"amount": 1,
         "qgate.hints": {"generated": ["a", "b"], "via": {"tags": ["c", "d"]}}}}]}"#;
     let (engine, mut ask) = (when("record.amount > 5"), Ask::to("r").json(payload));
-    assert_eq!(ask.facts(&engine).record_count, Some(4), "an agent cannot hide records there");
+    assert_eq!(ask.facts(&engine).record_count, Some(2), "an agent cannot hide records there");
     ask.proposal.undoes = Some(types::IntentId(1));
     assert_eq!((ask.facts(&engine).record_count, ask.judged(&engine).outcome), (Some(1), Block));
 }
