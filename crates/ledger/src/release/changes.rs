@@ -85,6 +85,14 @@ impl<R: Read> Comparison<'_, R> {
             || bindings(now).any(|new| is_bound(new, &judged.reasons) && lacks(earlier, new))
     }
 
+    /// Whether a standing approval has allowed the intent, and its `from` may have failed since.
+    /// That names the same approvers as an empty value, but no standing approval covers an error.
+    pub(super) fn has_unknown_approvers(&self, judged: &Judged) -> bool {
+        self.head.standing.is_some()
+            && judged.approvals.asked.is_some()
+            && judged.grounds.as_ref().is_some_and(|grounds| grounds.has_failed)
+    }
+
     /// Whether other answers put the intent outside the bounds or the pins of its standing
     /// approval. The bounds of one that is no longer stored cannot be checked.
     pub(super) fn leaves_standing_bounds(&self, facts: &Facts) -> Result<bool, Fault> {

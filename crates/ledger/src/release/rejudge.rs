@@ -127,6 +127,7 @@ fn changes(
         && (comparison.has_new_objection(set, judged, &checked)?
             || comparison.has_other_bound_values(judged)
             || (rules && judged.approvals.asked != review.head.approval.rule.asked)
+            || comparison.has_unknown_approvers(judged)
             || comparison.leaves_standing_bounds(facts)?);
     Ok(Changes { rules, values })
 }
