@@ -70,7 +70,9 @@ fn read(entry: &Value) -> Result<(u64, Option<Step>), String> {
     let step = match text(entry, "event_type")?.as_str() {
         "intent_submitted" if metadata["phase"] == "blocked" => Some(Step::Blocked),
         "intent_submitted" => (metadata["phase"] == "allowed").then_some(Step::Released),
-        "approval_vote_recorded" => Some(Step::Vote(text(entry, "actor_id")?)),
+        "approval_vote_recorded" | "confirmation_recorded" => {
+            Some(Step::Vote(text(entry, "actor_id")?))
+        }
         "intent_revised" => Some(Step::Revised),
         "intent_joined" => Some(Step::Joined),
         "approved" => Some(Step::Released),
@@ -88,7 +90,7 @@ fn read(entry: &Value) -> Result<(u64, Option<Step>), String> {
         "execution_drifted" => Some(Step::Ended(execution()?, ExecutionEnd::Drifted)),
         "preview_requested" | "preview_read" | "preview_failed" => None,
         "left_to_people" | "duplicate_refused" | "intent_redacted" | "expiring" => None,
-        "action_refused" | "intent_opened" | "receipt_disclosed" => None,
+        "action_refused" | "intent_opened" | "receipt_disclosed" | "approvers_named" => None,
         "execution_reported_late" => Some(Step::Late(execution()?)),
         other => return Err(format!("nothing in the run causes {other}")),
     };

@@ -29,8 +29,8 @@ pub(crate) struct Campaign {
     pub(crate) pairs: Pairs,
     pub(crate) kinds: BTreeSet<&'static str>,
     pub(crate) page_states: BTreeSet<String>,
-    /// The intents that exceeded a budget because the rest of their run was approved.
-    pub(crate) run_excesses: usize,
+    /// How many intents were allowed in each of the rare ways.
+    pub(crate) rare_releases: BTreeMap<&'static str, usize>,
 }
 
 /// The log of a history, with the rows before and after it.
@@ -62,7 +62,7 @@ impl Campaign {
             pairs: Pairs::default(),
             kinds: BTreeSet::new(),
             page_states: BTreeSet::new(),
-            run_excesses: 0,
+            rare_releases: BTreeMap::new(),
         }
     }
 
@@ -86,7 +86,9 @@ impl Campaign {
         self.pairs.add(&run.meetings);
         self.kinds.extend(run.system.kinds());
         for (name, intent) in &run.model.intents {
-            self.run_excesses += usize::from(intent.exceeds_budget_in_run());
+            for (way, was_taken) in intent.rare_releases() {
+                *self.rare_releases.entry(way).or_default() += usize::from(was_taken);
+            }
             self.page_states.extend(run.system.page_states(*name));
         }
     }
@@ -98,7 +100,9 @@ impl Campaign {
         }
         self.pairs.merge(&other.pairs);
         self.kinds.extend(other.kinds);
-        self.run_excesses += other.run_excesses;
+        for (way, count) in other.rare_releases {
+            *self.rare_releases.entry(way).or_default() += count;
+        }
         self.page_states.extend(other.page_states);
     }
 

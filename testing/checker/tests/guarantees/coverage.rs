@@ -20,11 +20,11 @@ const FEATURES: &[&str] = &[
     "reviser_may_approve", "require_digest", "expires_after",
     // The rest of a policy.
     "when", "groups", "look-up", "pin", "shadow gate", "order_by", "visible_to", "declaration",
-    "before",
+    "before", "from", "owner_may_confirm",
     // What happens to the intent.
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
-    "retry", "near miss", "two records",
+    "retry", "near miss", "two records", "owner's vote", "undo",
     // What happens around it.
     "freeze", "policy change", "rename", "people change", "target change", "time",
     "key rotation", "declaration change",
@@ -44,11 +44,13 @@ const INCOMPATIBLE: &[(&str, &[&str])] = &[
     ("two records", &["preview", "before"]),
     // An intent that was in doubt is never held again.
     ("rejection", &["doubt"]),
+    // An undo has nothing to restore or withdraw there.
+    ("rejection", &["undo"]),
 ];
 
 /// The features that each intent of one history has met, as bits in the order of [`FEATURES`].
 #[derive(Default)]
-pub(crate) struct Meetings(BTreeMap<Name, u64>);
+pub(crate) struct Meetings(BTreeMap<Name, u128>);
 
 /// For each pair of features, the number of intents in which they have met.
 pub(crate) struct Pairs([[u32; FEATURES.len()]; FEATURES.len()]);
@@ -62,11 +64,22 @@ impl Meetings {
                 self.add_if(matches!(step, Step::SubmitBatch(_)), *name, "batch");
             }
             Event::Submitted { answer: Answer::Joined(name), .. } => self.add(*name, "join"),
-            Event::Voted { vote, is_accepted: true, views } => {
+            Event::Voted { vote, is_accepted, views, .. } => {
                 for View { name, .. } in views {
-                    self.add(*name, "approval");
-                    self.add_if(matches!(step, Step::ApproveMany(..)), *name, "bulk decision");
-                    self.add_if(vote.on_behalf_of.is_some(), *name, "delegation");
+                    // Refusing the owner is as much a feature as accepting the confirmation.
+                    let is_own =
+                        vote.by == Reviewer::Owner && model.intents[name].request.agent == 0;
+                    self.add_if(is_own, *name, "owner's vote");
+                    if *is_accepted {
+                        self.add(*name, "approval");
+                        self.add_if(matches!(step, Step::ApproveMany(..)), *name, "bulk decision");
+                        self.add_if(vote.on_behalf_of.is_some(), *name, "delegation");
+                    }
+                }
+            }
+            Event::UndoStarted { selected, .. } => {
+                for View { name, phase, .. } in selected {
+                    self.add_if(!matches!(phase, Phase::Rejected | Phase::Blocked), *name, "undo");
                 }
             }
             Event::Revised { view, .. } => {
@@ -117,6 +130,8 @@ impl Meetings {
             self.add(name, rule.key());
             let has_groups = matches!(rule, Rule::Approvers(who) if who != Approvers::AnyTwo);
             self.add_if(has_groups, name, "groups");
+            self.add_if(matches!(rule, Rule::Approvers(Approvers::From(..))), name, "from");
+            self.add_if(matches!(rule, Rule::ConfirmWhen(_)), name, "owner_may_confirm");
         }
         for gate in model.policy.matching(request.resource) {
             self.add_if(gate.is_shadow, name, "shadow gate");

@@ -42,7 +42,9 @@ fn random_histories_keep_the_guarantees() {
     let mut campaign = run_on_all_cores(setting("LEVEL", FEATURE_LEVEL), first..first + histories);
 
     println!("{}", campaign.pairs);
-    println!("{} intents exceeded a budget in an approved run.", campaign.run_excesses);
+    for (way, count) in &campaign.rare_releases {
+        println!("{count} intents were allowed {way}.");
+    }
     for (violation, (seed, _)) in campaign.failures.clone() {
         let history = campaign.shrunk(violation);
         println!("\nseed {seed}: {violation}\n{}", campaign.explain(&history));
@@ -57,7 +59,9 @@ fn random_histories_keep_the_guarantees() {
         for kind in [inventory::GENERATED_RULES, inventory::GENERATED_COMMANDS].concat() {
             assert!(campaign.kinds.contains(kind), "{kind} was never generated");
         }
-        assert!(campaign.run_excesses > 0, "no approved run exceeded a budget");
+        for (way, count) in &campaign.rare_releases {
+            assert!(*count > 0, "no intent was allowed {way}");
+        }
     }
     if histories >= LONG_CAMPAIGN {
         assert!(campaign.pairs.missing().is_empty(), "never met: {:?}", campaign.pairs.missing());

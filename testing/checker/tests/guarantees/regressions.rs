@@ -259,6 +259,67 @@ fn a_second_hold_does_not_restart_the_timer_of_a_dedup_window() {
     assert_eq!(phases(&rules, &steps), [Phase::Expired, Phase::Held]);
 }
 
+#[test]
+fn an_approval_is_bound_to_the_approvers_that_a_lookup_names() {
+    let rules = [Rule::HoldAlways, Rule::Approvers(Approvers::From(Source::Lookup, Demand::One))];
+    let at_bank = |change| ChangeBank { account: 0, change };
+    for (change, expected) in [
+        (at_bank(BankChange::Manager(Names::One(Reviewer::Bob))), Phase::Held),
+        (at_bank(BankChange::FailOrRecover), Phase::Held),
+        (at_bank(BankChange::Payee), Phase::Claimed),
+        (Step::ChangePeople(PeopleChange::Suspend(Reviewer::Cat)), Phase::Claimed),
+    ] {
+        let by_manager = Step::Approve(1, Reviewer::Cat.into(), Channel::Key);
+        let steps = [submit(1, Resource::Payout, Fields::PLAIN), by_manager, change, Claim(1)];
+        assert_eq!(phases(&rules, &steps), [expected], "{steps:?}");
+    }
+}
+
+#[test]
+fn a_standing_approval_of_the_fallback_group_does_not_cover_a_failed_lookup() {
+    let rules = [Rule::HoldAlways, Rule::Approvers(Approvers::From(Source::Lookup, Demand::One))];
+    let limits = Limits { intents: 9, amount: None, total: None, records: None, is_for_run: false };
+    let payout = |name| submit(name, Resource::Payout, Fields::PLAIN);
+    for (change, expected) in
+        [(BankChange::Payee, Phase::Claimed), (BankChange::FailOrRecover, Phase::Held)]
+    {
+        let steps = [
+            ChangeBank { account: 0, change: BankChange::Manager(Names::Empty) },
+            payout(1),
+            Step::CreateStanding { standing: 2, sample: 1, by: Reviewer::Ann, limits },
+            payout(3),
+            ChangeBank { account: 0, change },
+            Step::Wait(6),
+            Claim(3),
+            payout(4),
+            Claim(4),
+        ];
+        assert_eq!(phases(&rules, &steps)[1..], [expected; 2], "{change:?}");
+    }
+}
+
+#[test]
+fn an_owner_confirms_only_while_no_other_rule_asks_for_a_reviewer() {
+    let confirmable = Rule::ConfirmWhen(Condition::AmountOver(10));
+    for (rule, expected) in [
+        (Rule::HoldOrgWide, Phase::Claimed),
+        (Rule::HoldAlways, Phase::Held),
+        (Rule::HoldWhen(Condition::AmountOver(10)), Phase::Held),
+        (Rule::Approvers(Approvers::Finance), Phase::Held),
+    ] {
+        let mut steps = [
+            submit(1, Resource::Payout, Fields::PLAIN),
+            Step::Approve(1, Reviewer::Owner.into(), Channel::Key),
+            Step::EditPolicy { gate: 0, edit: Edit::Put(rule) },
+            Claim(1),
+        ];
+        assert_eq!(phases(&[confirmable], &steps), [expected], "{steps:?}");
+        // The same rule, from before the submit.
+        steps[..3].rotate_right(1);
+        assert_eq!(phases(&[confirmable], &steps), [expected], "{steps:?}");
+    }
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request =
         Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };

@@ -19,6 +19,9 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         }
         gates.push(Gate { id: gates.len(), when, rules, ..gates[0] });
     }
+    if level >= types::levels::NAMED_APPROVERS_LEVEL {
+        name_approvers(dice, &mut gates);
+    }
     let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));
     let pin = pin.filter(|_| level >= types::levels::LOOKUP_OPTIONS_LEVEL);
     let mut policy = Policy { gates, pin, is_per_record: dice.percent(50), ..Policy::default() };
@@ -52,16 +55,62 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
     (policy.for_before(), main)
 }
 
+/// Gives some policies rules with `from` or `owner_may_confirm`.
+fn name_approvers(dice: &mut Dice, gates: &mut [Gate]) {
+    if dice.percent(25) {
+        let others = [Condition::AmountOver(10), Condition::BalanceOver(50), condition(dice)];
+        gates[0].edit(Edit::Put(Rule::ConfirmWhen(dice.pick(&others))));
+        if dice.percent(70) {
+            // These would leave the owner nothing to confirm.
+            gates[0].rules.retain(|rule| {
+                !matches!(rule, Rule::HoldAlways | Rule::HoldAllWeek | Rule::Approvers(_))
+            });
+        }
+        for rule in gates.iter_mut().flat_map(|gate| &mut gate.rules) {
+            if let Rule::HoldWhen(test) = *rule
+                && dice.percent(50)
+            {
+                *rule = Rule::ConfirmWhen(test);
+            }
+        }
+    }
+    for _ in 0..dice.weighted(&[(14, 0), (4, 1), (2, 2)]) {
+        gates[dice.below(gates.len())].edit(Edit::Put(named_approvers(dice)));
+        if dice.percent(30) {
+            gates[0].edit(Edit::Put(Rule::HoldAlways));
+        }
+    }
+}
+
+pub(super) fn named_approvers(dice: &mut Dice) -> Rule {
+    let source = dice.pick(&[Source::Lookup, Source::Lookup, Source::Table]);
+    let demand = dice.weighted(&[
+        (6, Demand::One),
+        (1, Demand::Two),
+        (1, Demand::OneOrLaterSecurity),
+        (1, Demand::OneAndFinance),
+        (1, Demand::OneAndTable),
+    ]);
+    Rule::Approvers(Approvers::From(source, demand))
+}
+
 /// The compiler refuses such approvers for intents that only finance can see.
 fn needs_security(policy: &Policy) -> bool {
-    use Approvers::{FinanceAndSecurity, FinanceOrLaterSecurity};
+    use Approvers::{FinanceAndSecurity, FinanceOrLaterSecurity, From};
     let mut rules = policy.gates.iter().flat_map(|gate| &gate.rules);
-    rules.any(|rule| matches!(rule, Rule::Approvers(FinanceAndSecurity | FinanceOrLaterSecurity)))
+    rules.any(|rule| {
+        matches!(
+            rule,
+            Rule::Approvers(
+                FinanceAndSecurity | FinanceOrLaterSecurity | From(_, Demand::OneOrLaterSecurity)
+            )
+        )
+    })
 }
 
 fn exempt_rollbacks(gate: &mut Gate) {
     let of_rules = gate.rules.iter_mut().filter_map(|rule| match rule {
-        Rule::HoldWhen(test) | Rule::BlockWhen(test) => Some(test),
+        Rule::HoldWhen(test) | Rule::ConfirmWhen(test) | Rule::BlockWhen(test) => Some(test),
         _ => None,
     });
     for test in of_rules.chain(&mut gate.when) {

@@ -1,10 +1,11 @@
 //! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
 
+mod approvers;
 mod standing;
 
 use std::collections::VecDeque;
 
-use types::levels::RUN_APPROVALS_LEVEL;
+use types::levels::{NAMED_APPROVERS_LEVEL, RUN_APPROVALS_LEVEL};
 
 use super::Dice;
 use super::policies::{self, RESOURCES};
@@ -49,6 +50,14 @@ const OPTIONAL: [(usize, usize, Maker); 22] = [
     (55, 4, Steps::wait),
 ];
 
+/// The same for the steps that need [`NAMED_APPROVERS_LEVEL`].
+const ON_APPROVERS: [(usize, usize, Maker); 4] = [
+    (70, 12, Steps::change_manager),
+    (80, 12, Steps::vote_as_owner),
+    (15, 4, Steps::edit_approvers),
+    (15, 6, Steps::write_and_undo),
+];
+
 pub(crate) struct Steps {
     dice: Dice,
     main: Resource,
@@ -76,6 +85,10 @@ impl Steps {
         let has_runs = level >= RUN_APPROVALS_LEVEL && dice.percent(20);
         if has_runs {
             makers.push((15, Self::approve_run));
+        }
+        if level >= NAMED_APPROVERS_LEVEL {
+            let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));
+            makers.extend(chosen.map(|(_, weight, maker)| (weight, maker)));
         }
         let last_name = 0;
         Self {

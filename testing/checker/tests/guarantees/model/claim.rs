@@ -1,7 +1,8 @@
 //! The last moment at which the gate can stop a write: whether it may run, and whether it must.
 
 use super::Guarantee::{
-    Budgets, Duplicates, FreshLookups, NoNeedlessHold, Once, Order, Quorum, Stops, WhatWasShown,
+    Budgets, Duplicates, FreshLookups, NoNeedlessHold, Once, Order, Quorum, StandingLimits, Stops,
+    WhatWasShown,
 };
 use super::intent::{Authority, Release};
 use super::verdict::{Charge, Objection, Severity, Verdict};
@@ -55,7 +56,7 @@ impl Model {
                 let shown = &mut self.intent(view.name).shown;
                 shown.exceeded.extend(exceeded.iter().map(|(charge, _)| charge.total));
                 shown.objections.splice(0..0, exceeded.into_iter().map(|(_, one)| one));
-                self.ask_again(view);
+                self.ask_again(view)?;
                 if is_retried {
                     self.begin_retries(view);
                 }
@@ -152,7 +153,7 @@ impl Model {
             let is_new = !intent.shown.includes(objection);
             objection.guarantee().forbids(is_new, "a write ran despite a new objection")?;
         }
-        let is_short = !now.objections.is_empty() && !now.quorum.is_met_by(approvals);
+        let is_short = !now.objections.is_empty() && !now.is_approved_by(approvals);
         Quorum.forbids(is_short, "a write ran that now needs other approvers")?;
 
         let in_force = intent.shown.objections.iter().filter(|one| now.knew_rule_of(one));
@@ -164,6 +165,14 @@ impl Model {
         WhatWasShown.forbids(
             is_reviewed && shows_other_amount(intent, &now),
             "a write ran although its declared amount changed after its approval",
+        )?;
+        WhatWasShown.forbids(
+            is_reviewed && now.names_others_than(&intent.shown),
+            "a write ran although data names other approvers since its approval",
+        )?;
+        StandingLimits.forbids(
+            intent.has_standing_approval() && now.has_unknown_approvers(),
+            "a standing approval covered an intent whose approvers are unknown",
         )?;
         self.check_pins(release(intent).sample_lookup, &now)?;
         self.check_bookings(intent, &now)
@@ -245,7 +254,10 @@ impl Model {
         let now = self.now;
         let intent = self.intent(name);
         intent.may_have_arrived |= matches!(attempt, Attempt::Unknown);
-        let waits_again = matches!(attempt, Attempt::NotStarted) && !intent.may_have_arrived;
+        // An expired intent gets no new preview, so its drift only says that nothing was sent.
+        let is_unsent = matches!(attempt, Attempt::NotStarted)
+            || (matches!(attempt, Attempt::Drifted) && now.time >= intent.expires_at);
+        let waits_again = is_unsent && !intent.may_have_arrived;
         match attempt {
             Attempt::Succeeded => intent.end(Phase::Succeeded, now),
             Attempt::FailedHalfway => intent.end(Phase::Failed, now),

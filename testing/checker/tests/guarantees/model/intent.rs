@@ -56,6 +56,14 @@ pub(crate) struct Intent {
     pub(super) restores: Vec<Name>,
     /// The rules that were enforced at its submit. It is `None` until then, and for a step.
     pub(super) first_rules: Option<Vec<Rule>>,
+    /// The look-up that the gate showed with it when an undo selected it.
+    pub(super) stored_lookup: Option<Lookup>,
+    /// For an undo, the intents that it withdraws, and those that may have written.
+    pub(super) selected: Vec<Name>,
+    /// For an undo, the policy under which it started.
+    pub(super) first_policy: Option<Policy>,
+    /// The gates of that policy whose approvals the undo does not need.
+    pub(super) skipped_gates: Vec<usize>,
 }
 
 /// How an intent was allowed. This is also its booking in budgets and order rules.
@@ -114,6 +122,10 @@ impl Intent {
             step_of: None,
             restores: Vec::new(),
             first_rules: None,
+            stored_lookup: None,
+            selected: Vec::new(),
+            first_policy: None,
+            skipped_gates: Vec::new(),
         }
     }
 
@@ -142,10 +154,23 @@ impl Intent {
         self.release.as_ref().is_some_and(|release| release.by == Authority::StandingApproval)
     }
 
-    /// Whether a standing approval has let it exceed a budget.
-    pub(crate) fn exceeds_budget_in_run(&self) -> bool {
-        self.has_standing_approval()
-            && self.release.as_ref().is_some_and(|release| !release.verdict.exceeded.is_empty())
+    /// The rare ways to be allowed, and whether it was allowed in each.
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 6] {
+        let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
+        let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
+        let is_confirmed =
+            release.is_some_and(|one| one.approvals.iter().any(|it| it.is_confirmation));
+        let is_reviewed = release.is_some_and(|one| one.by != Authority::Policy);
+        let named = || self.shown.quorum.named().filter(|_| is_reviewed).map(|(who, _)| who);
+        let has_named = named().any(|who| *who != Nominees::Fallback);
+        [
+            ("above a budget in an approved run", is_standing && is_in_excess),
+            ("by a confirmation", is_confirmed),
+            ("by approvers from data", has_named),
+            ("by a standing approval of approvers from data", is_standing && has_named),
+            ("by a fallback group", named().any(|who| *who == Nominees::Fallback)),
+            ("as an undo that skips a gate", is_reviewed && !self.skipped_gates.is_empty()),
+        ]
     }
 
     pub(crate) fn can_be_sample(&self, is_for_run: bool) -> bool {
@@ -153,6 +178,16 @@ impl Intent {
             && (!is_for_run || self.request.run.is_some())
             && self.revisers.is_empty()
             && !self.request.is_rollback()
+    }
+
+    /// The reviewer who owns its agent.
+    pub(super) fn requester(&self) -> Option<Reviewer> {
+        (self.request.agent == 0).then_some(Reviewer::Owner)
+    }
+
+    /// A look-up that was never stored cannot be evaluated.
+    pub(super) fn stored(&self) -> Lookup {
+        self.stored_lookup.unwrap_or(Lookup::Failed)
     }
 
     pub(super) fn has_written(&self) -> bool {

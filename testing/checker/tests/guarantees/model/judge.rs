@@ -51,7 +51,7 @@ impl Model {
             verdict.quorum.insiders_only |= gate.is_restricted;
             verdict.is_restricted |= gate.is_restricted && applies.is_some();
             let has_lookups = gate.when.and_then(Condition::looks_up).is_some()
-                || gate.rules.iter().any(|rule| !rule.looks_up().is_empty());
+                || gate.rules.iter().copied().any(objects_by_lookup);
             // Nobody can supply what a rollback lacks, but a look-up can be read again.
             let people_decide =
                 request.is_rollback() && !(has_lookups && matches!(lookup, Lookup::Failed));
@@ -83,6 +83,7 @@ impl Model {
                 }
             }
         }
+        self.name_approvers(&mut verdict, intent);
         verdict
     }
 
@@ -93,7 +94,7 @@ impl Model {
             && self.policy.enforced(request.resource).next().is_some()
     }
 
-    fn objection_of_declarations(&self, request: &Request) -> Option<Objection> {
+    pub(super) fn objection_of_declarations(&self, request: &Request) -> Option<Objection> {
         let (built_in, severity) = match (self.policy.declarations, request.fields.amount) {
             (Declarations::Nothing, _) => return None,
             _ if !self.policy.declares(request.resource) => ("undeclared_resource", Severity::Hold),
@@ -117,7 +118,9 @@ impl Model {
         let before = intent.row.or(request.undoes());
         let is_broken = match rule {
             Rule::HoldAlways | Rule::HoldAllWeek => Some(true),
-            Rule::HoldWhen(test) | Rule::BlockWhen(test) => self.evaluate(test, intent, lookup),
+            Rule::HoldWhen(test) | Rule::ConfirmWhen(test) | Rule::BlockWhen(test) => {
+                self.evaluate(test, intent, lookup)
+            }
             Rule::HoldManyRecords | Rule::AllowFewRecords => Some(request.has_many_records()),
             Rule::HoldOrgWide => Some(request.is_org_wide()),
             Rule::HoldPlaceholders => Some(note == Some(Note::Placeholder)),
@@ -241,7 +244,12 @@ impl Model {
     }
 
     /// A condition is true if it is true of any record, even if it fails for another one.
-    fn evaluate(&self, condition: Condition, intent: &Intent, lookup: Lookup) -> Option<bool> {
+    pub(super) fn evaluate(
+        &self,
+        condition: Condition,
+        intent: &Intent,
+        lookup: Lookup,
+    ) -> Option<bool> {
         let (request, account) = (&intent.request, lookup.account());
         let is_over = |limit: Option<Amount>| {
             any(self.policy.amounts(request).map(|amount| is_greater(amount?, limit?)))
@@ -297,6 +305,11 @@ impl Model {
             budget,
         })
     }
+}
+
+/// A look-up that only names approvers is never the cause of an objection.
+fn objects_by_lookup(rule: Rule) -> bool {
+    rule.looks_up().iter().any(|field| *field != Field::Manager)
 }
 
 /// An order rule that came after an intent has no history for it, and so only holds it.

@@ -10,7 +10,9 @@
 mod claim;
 mod intent;
 mod judge;
+mod named;
 mod people;
+mod quorum;
 mod repeats;
 mod restore;
 mod retry;
@@ -18,6 +20,7 @@ mod review;
 mod standing;
 mod submit;
 mod undo;
+mod undo_quorum;
 mod verdict;
 mod violation;
 
@@ -25,7 +28,7 @@ use std::collections::BTreeMap;
 
 use crate::scenario::*;
 pub(crate) use intent::Intent;
-use people::People;
+use people::{CastVote, People};
 use standing::Standing;
 pub(crate) use violation::Violation;
 use violation::{Check, Guarantee};
@@ -83,7 +86,10 @@ impl Model {
                 self.step_submitted(*undo, *request, view)?;
             }
             Event::UndoFinished { undo, is_partial } => self.undo_finished(*undo, *is_partial)?,
-            Event::Voted { vote, is_accepted, views } => self.voted(*vote, *is_accepted, views)?,
+            Event::Voted { vote, channel, is_accepted, views } => {
+                let cast = CastVote { vote: *vote, at: self.now, channel: Some(*channel) };
+                self.voted(cast, *is_accepted, views)?;
+            }
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { row, view } => self.previewed(*row, view)?,
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,

@@ -1,4 +1,4 @@
-//! Whose votes count, and how many are enough.
+//! Whose votes count, and what for.
 
 use super::{Intent, Moment};
 use crate::scenario::*;
@@ -27,6 +27,8 @@ pub(crate) struct Delegation {
 pub(super) struct CastVote {
     pub(super) vote: Vote,
     pub(super) at: Moment,
+    /// `None` for a vote on a standing approval.
+    pub(super) channel: Option<Channel>,
 }
 
 /// A vote that counts, and what it counts for.
@@ -34,25 +36,17 @@ pub(super) struct CastVote {
 pub(super) struct Approval {
     /// The voter, and the person in whose place they voted. Often these are the same.
     persons: [Reviewer; 2],
+    /// The account in whose name the vote counts.
+    pub(super) principal: Reviewer,
     is_finance: bool,
     is_security: bool,
     /// Whether both persons can see restricted intents.
-    is_by_insiders: bool,
+    pub(super) is_by_insiders: bool,
     pub(super) is_escalated: bool,
-    is_by_reviser: bool,
-    names_digest: bool,
-}
-
-/// The demands of all approval rules on an intent. By default, any one person is enough.
-#[derive(Clone, Copy, Default, PartialEq)]
-pub(super) struct Quorum {
-    two_people: bool,
-    finance: bool,
-    no_escalation: bool,
-    security: bool,
-    no_revisers: bool,
-    pub(super) insiders_only: bool,
-    digest: bool,
+    pub(super) is_by_reviser: bool,
+    pub(super) names_digest: bool,
+    /// Whether it is that of the agent's owner, which counts only where a rule says so.
+    pub(super) is_confirmation: bool,
 }
 
 impl People {
@@ -94,7 +88,14 @@ impl People {
     }
 
     pub(super) fn is_insider(&self, who: Reviewer) -> bool {
-        self.finance.contains(&who)
+        self.is_member(who, Group::Finance)
+    }
+
+    pub(super) fn is_member(&self, who: Reviewer, group: Group) -> bool {
+        match group {
+            Group::Finance => self.finance.contains(&who),
+            Group::Security => self.security.contains(&who),
+        }
     }
 
     /// The votes that count for an intent now.
@@ -102,7 +103,8 @@ impl People {
         votes.iter().filter_map(|vote| self.approval(*vote, intent)).collect()
     }
 
-    fn approval(&self, CastVote { vote, at }: CastVote, intent: &Intent) -> Option<Approval> {
+    fn approval(&self, cast: CastVote, intent: &Intent) -> Option<Approval> {
+        let CastVote { vote, at, channel } = cast;
         let principal = vote.on_behalf_of.unwrap_or(vote.by);
         let persons = [vote.by, principal].map(person);
         let is_among = |all: &[Reviewer]| all.iter().any(|one| persons.contains(&person(*one)));
@@ -112,19 +114,29 @@ impl People {
         let is_authorised = vote.on_behalf_of.is_none()
             || self.delegations.iter().any(|given| {
                 (given.from, given.to) == (principal, vote.by)
+                    // It covers only the bank's resources.
+                    && !intent.is_undo()
                     && given.at < at
                     && at.time < given.at.time + WINDOW
             });
-        let is_requester = intent.request.agent == 0 && is_among(&[Reviewer::Owner]);
-        let counts = is_authorised && !has_left && !is_requester && !is_among(&intent.barred);
+        let is_requester = is_among(intent.requester().as_slice());
+        let can_confirm = vote.on_behalf_of.is_none()
+            && matches!(channel, Some(Channel::Key | Channel::Slack))
+            && !is_among(&intent.revisers);
+        let counts = is_authorised
+            && !has_left
+            && (!is_requester || can_confirm)
+            && !is_among(&intent.barred);
         counts.then_some(Approval {
             persons,
+            principal,
             is_finance: self.finance.contains(&principal),
             is_security: self.security.contains(&principal),
             is_by_insiders: self.is_insider(vote.by) && self.is_insider(principal),
             is_escalated: at.time >= intent.submitted_at.time + ESCALATION,
             is_by_reviser: is_among(&intent.revisers),
             names_digest: vote.digest == NamedDigest::Current,
+            is_confirmation: is_requester,
         })
     }
 
@@ -144,47 +156,19 @@ impl People {
     }
 }
 
-fn person(reviewer: Reviewer) -> Reviewer {
+pub(super) fn person(reviewer: Reviewer) -> Reviewer {
     if reviewer == Reviewer::AnnAgain { Reviewer::Ann } else { reviewer }
 }
 
 impl Approval {
-    fn is_independent_of(&self, other: &Self) -> bool {
+    pub(super) fn is_independent_of(&self, other: &Self) -> bool {
         !self.persons.iter().any(|person| other.persons.contains(person))
     }
-}
 
-impl Quorum {
-    pub(super) fn add(&mut self, rule: Rule) {
-        use Approvers::{AnyTwo, Finance, FinanceAndSecurity};
-        if let Rule::Approvers(who) = rule {
-            self.two_people |= matches!(who, AnyTwo | FinanceAndSecurity);
-            self.finance |= who != AnyTwo;
-            self.no_escalation |= matches!(who, Finance | FinanceAndSecurity);
-            self.security |= who == FinanceAndSecurity;
+    pub(super) fn is_for(&self, group: Group) -> bool {
+        match group {
+            Group::Finance => self.is_finance,
+            Group::Security => self.is_security,
         }
-        self.no_revisers |= rule == Rule::ExcludeRevisers;
-        self.digest |= rule == Rule::RequireDigest;
-    }
-
-    /// Tries every way to fill the one or two seats.
-    pub(super) fn is_met_by(self, approvals: &[Approval]) -> bool {
-        let valid = approvals
-            .iter()
-            .filter(|one| !(self.no_revisers && one.is_by_reviser))
-            .filter(|one| !self.insiders_only || one.is_by_insiders)
-            .filter(|one| !self.digest || one.names_digest);
-        let stands_in = |one: &Approval| one.is_security && one.is_escalated && !self.no_escalation;
-        let mut first =
-            valid.clone().filter(|one| !self.finance || one.is_finance || stands_in(one));
-        let second = valid.filter(|one| !self.security || one.is_security);
-        first.any(|one| !self.two_people || second.clone().any(|two| two.is_independent_of(one)))
-    }
-
-    /// Whether it drops any of the other's demands on who approves.
-    pub(super) fn is_weaker_than(self, other: Self) -> bool {
-        let demands =
-            |of: Self| [of.two_people, of.finance, of.no_escalation, of.security, of.no_revisers];
-        demands(self).into_iter().zip(demands(other)).any(|(kept, was)| was && !kept)
     }
 }

@@ -46,7 +46,7 @@ impl Model {
 
         let may_stay_held = may_need_reviewer(intent);
         self.intent(view.name).shown.objections.clear();
-        self.ask_again(view);
+        self.ask_again(view)?;
         let intent = self.intent(view.name);
         if is_blocked {
             intent.end_without_effect(Phase::Blocked, now);

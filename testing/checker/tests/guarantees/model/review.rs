@@ -8,24 +8,27 @@ use super::{Check, Intent, Model};
 use crate::scenario::*;
 
 impl Model {
-    pub(super) fn voted(&mut self, vote: Vote, is_accepted: bool, views: &[View]) -> Check {
-        let cast = CastVote { vote, at: self.now };
+    pub(super) fn voted(&mut self, cast: CastVote, is_accepted: bool, views: &[View]) -> Check {
         for view in views {
             let intent = &self.intents[&view.name];
             if intent.phase != Phase::Held {
                 continue;
             }
+            // In a decision on many, any of the others can be the reason for a refusal.
+            let needs_reason = views.len() == 1 && view.phase == Phase::Held;
             if intent.is_undo() {
+                if needs_reason {
+                    self.undo_may_stay_held(intent, cast)?;
+                }
                 self.undo_voted(cast, is_accepted, view)?;
                 continue;
             }
             let verdict = self.judge_with(intent, intent.shown.lookup);
-            // In a decision on many, any of the others can be the reason for a refusal.
-            if views.len() == 1 && view.phase == Phase::Held {
+            if needs_reason {
                 self.may_stay_held(intent, &verdict, cast, view)?;
             }
             if view.asks_again {
-                self.ask_again(view);
+                self.ask_again(view)?;
             } else if is_accepted {
                 self.vote_accepted(cast, verdict, view)?;
             }
@@ -43,6 +46,14 @@ impl Model {
         let is_blind = intent.awaits_preview || cast.vote.digest == NamedDigest::Outdated;
         WhatWasShown
             .forbids(is_blind, "a vote counted for a version that the voter did not see")?;
+        let is_by_owner = intent.requester().is_some_and(|owner| voters.contains(&owner));
+        let is_mislabelled = view.is_confirmed != is_by_owner;
+        Quorum.forbids(is_mislabelled, "the audit log confuses approvals and confirmations")?;
+        if is_by_owner {
+            let is_enough = verdict.is_approved_by(&self.people.count(&[cast], intent));
+            let may_confirm = is_enough && !view.has_built_in_reason();
+            Quorum.forbids(!may_confirm, "an owner confirmed what only others may approve")?;
+        }
         if view.phase == Phase::Held {
             let mut own = verdict.objections.iter().filter(|one| !one.depends_on_other_intents());
             let is_blocked = own.any(|one| one.severity != Severity::Hold);
@@ -54,7 +65,7 @@ impl Model {
             objection.guarantee().forbids(is_new, "people were not told of an objection")?;
         }
         let approvals = self.people.count(&intent.votes, intent);
-        Quorum.forbids(!verdict.quorum.is_met_by(&approvals), "too few people approved")?;
+        Quorum.forbids(!verdict.is_approved_by(&approvals), "too few people approved")?;
         self.intent(view.name).allow(Release::new(Authority::People, approvals, verdict));
         Ok(())
     }
@@ -63,10 +74,16 @@ impl Model {
     fn may_stay_held(&self, intent: &Intent, now: &Verdict, cast: CastVote, view: &View) -> Check {
         let shown = &intent.shown;
         let votes = [intent.votes.as_slice(), &[cast]].concat();
+        let is_by_owner = intent.requester() == Some(cast.vote.by);
         let is_decisive = !intent.awaits_preview
+            && !(is_by_owner && view.has_built_in_reason())
             && cast.vote.digest == NamedDigest::Current
-            && shown.quorum.is_met_by(&self.people.count_certain(&votes, intent));
+            && shown.is_approved_by(&self.people.count_certain(&votes, intent));
         if !is_decisive || !now.has_same_policy(shown) || shown.has(Severity::Block) {
+            return Ok(());
+        }
+        // A rule on `before` is evaluated at every vote, and then names become people again.
+        if self.policy.reads_before && view.asks_again && self.has_other_nominees(intent) {
             return Ok(());
         }
         if shown.has(Severity::Unchecked) {
@@ -88,12 +105,12 @@ impl Model {
         intent.request.fields = fields;
         intent.row = None;
         intent.revisers.push(by);
-        self.ask_again(view);
+        self.ask_again(view)?;
 
         let now = self.now;
         let intent = self.intent(view.name);
         intent.replace_windows(now);
-        if intent.shown.quorum.is_weaker_than(old.quorum) {
+        if intent.shown.quorum.is_weaker_than(&old.quorum) {
             intent.barred.push(by);
         }
         let intent = &self.intents[&view.name];
@@ -130,17 +147,18 @@ impl Model {
     }
 
     /// Begins a new round of approvals.
-    pub(super) fn ask_again(&mut self, view: &View) {
+    pub(super) fn ask_again(&mut self, view: &View) -> Check {
         let intent = self.intent(view.name);
         intent.hold();
         intent.is_with_people = true;
         intent.awaits_preview = view.awaits_preview;
-        self.show(view);
+        self.show(view)
     }
 
     /// Notes what reviewers see from now on. They can approve only objections that are among the
     /// reasons, which may still list an earlier objection of a budget or an order rule.
-    pub(super) fn show(&mut self, view: &View) {
+    pub(super) fn show(&mut self, view: &View) -> Check {
+        self.intent(view.name).shown.nominations.clear();
         let mut verdict = self.judge_with(&self.intents[&view.name], view.lookup);
         let intent = self.intent(view.name);
         for earlier in &intent.shown.objections {
@@ -163,5 +181,6 @@ impl Model {
             intent.read_at = verdict.at;
         }
         intent.shown = verdict;
+        intent.shown.check_named(view)
     }
 }

@@ -27,7 +27,7 @@ impl Model {
     }
 
     pub(super) fn standing_approved(&mut self, name: Name, by: Reviewer) {
-        let vote = CastVote { vote: by.into(), at: self.now };
+        let vote = CastVote { vote: by.into(), at: self.now, channel: None };
         self.standing.entry(name).and_modify(|standing| standing.votes.push(vote));
     }
 

@@ -44,6 +44,8 @@ impl Model {
         let is_stale = view.lookup.is_some_and(|read| read != self.bank.look_up(request.account));
         FreshLookups.forbids(is_stale, "a submit was judged by an old look-up")?;
 
+        intent.shown.check_named(view)?;
+
         intent.is_joinable = joins || view.phase == Phase::Held;
         intent.awaits_preview = view.awaits_preview;
         if view.phase == Phase::Held && intent.rules().any(|rule| rule == Rule::ExpiresSoon) {
@@ -130,11 +132,11 @@ impl Model {
             intent.shown.row = None;
             intent.is_with_people = true;
             if has_changed {
-                self.show(view);
+                self.show(view)?;
             }
             return Ok(());
         }
-        self.show(view);
+        self.show(view)?;
         self.decided_alone(view)
     }
 

@@ -1,10 +1,10 @@
-//! An undo needs the strictest approval of its resource, and releases no step that a rule blocks.
+//! An undo runs once it has its approvals, and releases no step that a rule blocks.
 //!
 //! The undos here cover one record or one guarded call, so each has at most one step.
 
 use super::Guarantee::{NoNeedlessHold, Undo};
 use super::intent::{Authority, Release};
-use super::people::{CastVote, Quorum};
+use super::people::CastVote;
 use super::verdict::Verdict;
 use super::{Check, Intent, Model};
 use crate::scenario::*;
@@ -16,20 +16,27 @@ impl Model {
         &mut self,
         name: Name,
         request: Request,
-        selected: &[Name],
+        selected: &[View],
     ) -> Check {
         Undo.forbids(self.people.absent.contains(&STARTER), "a former reviewer started an undo")?;
-        let (now, mut quorum) = (self.now, self.strictest(request.resource, Quorum::default()));
-        for name in selected {
-            let one = self.intent(*name);
+        let (now, mut is_restricted) = (self.now, false);
+        let mut undo = Intent::new(name, request, now);
+        for view in selected {
+            let one = self.intent(view.name);
+            one.stored_lookup = view.lookup;
+            let may_have_written = one.phase.is_running() || one.has_written();
+            if one.phase.is_waiting() || (may_have_written && !one.request.is_rollback()) {
+                undo.selected.push(one.name);
+            }
             let is_copied = one.phase == Phase::Succeeded && !one.request.is_rollback();
-            quorum.insiders_only |= is_copied && one.is_restricted;
+            is_restricted |= is_copied && one.is_restricted;
             if one.phase.is_waiting() {
                 one.end_unclaimed(Phase::Cancelled, now);
             }
         }
-        let mut undo = Intent::new(name, request, now);
-        (undo.shown.quorum, undo.shown.gates) = (quorum, self.policy.gates.clone());
+        undo.first_policy = Some(self.policy.clone());
+        undo.skipped_gates = self.gates_to_skip(&undo);
+        undo.shown.quorum = self.quorum_of_undo(&undo, is_restricted);
         undo.expires_at = now.time + UNDO_EXPIRY;
         // The starter may approve wherever a reviser may.
         undo.revisers.push(STARTER);
@@ -39,11 +46,13 @@ impl Model {
 
     pub(super) fn undo_voted(&mut self, cast: CastVote, is_accepted: bool, view: &View) -> Check {
         let undo = &self.intents[&view.name];
-        let quorum = self.strictest(undo.request.resource, undo.shown.quorum);
+        let quorum = self.with_later_demands(undo, undo.shown.quorum.clone());
+        Undo.forbids(view.is_confirmed, "an undo was confirmed")?;
         let undo = self.intent(view.name);
         if view.asks_again {
             undo.hold();
-            undo.shown.quorum = quorum;
+            undo.is_with_people = true;
+            undo.shown.quorum = quorum.clone();
         } else if is_accepted {
             let is_blind = cast.vote.digest == NamedDigest::Outdated;
             Undo.forbids(is_blind, "a vote counted for another version of an undo")?;
@@ -57,6 +66,16 @@ impl Model {
             self.intent(view.name).allow(Release::new(Authority::People, approvals, verdict));
         }
         Ok(())
+    }
+
+    /// Checks that the gate has a reason to keep holding an undo after a vote.
+    pub(super) fn undo_may_stay_held(&self, undo: &Intent, cast: CastVote) -> Check {
+        let votes = [undo.votes.as_slice(), &[cast]].concat();
+        let is_decisive = self.has_first_policy(undo)
+            && !undo.is_with_people
+            && cast.vote.digest == NamedDigest::Current
+            && undo.shown.quorum.is_met_by(&self.people.count_certain(&votes, undo));
+        NoNeedlessHold.forbids(is_decisive, "an undo stayed held with all of its approvals")
     }
 
     pub(super) fn step_submitted(&mut self, undo: Name, request: Request, view: &View) -> Check {
@@ -100,7 +119,7 @@ impl Model {
     pub(super) fn step_may_run(&self, step: &Intent, undo: Name) -> Check {
         let undo = &self.intents[&undo];
         Undo.forbids(undo.phase != Phase::Allowed, "a step ran after its undo was stopped")?;
-        let quorum = self.strictest(undo.request.resource, Quorum::default());
+        let quorum = self.with_later_demands(undo, undo.shown.quorum.clone());
         let is_met = undo.release.as_ref().is_some_and(|one| quorum.is_met_by(&one.approvals));
         Undo.forbids(!is_met, "a step ran that now needs other approvers")?;
         self.judge_step(step).check_not_blocked()
@@ -108,7 +127,7 @@ impl Model {
 
     /// Checks that the gate has a reason to end a step without running it.
     pub(super) fn step_may_end(&self, step: &Intent, undo: Name) -> Check {
-        let has_same_policy = self.intents[&undo].shown.gates == self.policy.gates;
+        let has_same_policy = self.has_first_policy(&self.intents[&undo]);
         let must_run = has_same_policy && self.step_may_run(step, undo).is_ok();
         NoNeedlessHold.forbids(must_run, "a step was stopped for no reason")
     }
@@ -121,12 +140,8 @@ impl Model {
         verdict
     }
 
-    fn strictest(&self, resource: Resource, mut quorum: Quorum) -> Quorum {
-        for gate in self.policy.enforced(resource) {
-            gate.rules.iter().for_each(|rule| quorum.add(*rule));
-            quorum.insiders_only |= gate.is_restricted && gate.when.is_none();
-        }
-        quorum
+    fn has_first_policy(&self, undo: &Intent) -> bool {
+        undo.first_policy.as_ref() == Some(&self.policy)
     }
 
     fn step_of(&self, undo: Name) -> Option<&Intent> {

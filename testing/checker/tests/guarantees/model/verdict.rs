@@ -1,6 +1,8 @@
 //! The result of judging an intent: its objections, the approvers that it needs, and its charges.
 
-use super::people::Quorum;
+use super::named::Nomination;
+use super::people::Approval;
+use super::quorum::Quorum;
 use super::{Check, Guarantee, Moment};
 use crate::scenario::*;
 
@@ -17,6 +19,8 @@ pub(super) struct Verdict {
     pub(super) rules: Vec<(usize, Rule)>,
     pub(super) objections: Vec<Objection>,
     pub(super) quorum: Quorum,
+    /// What the rules with `from` have found.
+    pub(super) nominations: Vec<Nomination>,
     /// Whether a gate with `visible_to` is known to apply.
     pub(super) is_restricted: bool,
     pub(super) charges: Vec<Charge>,
@@ -106,13 +110,30 @@ impl Verdict {
         )
     }
 
-    /// Whether it has an objection that a standing approval cannot overrule.
+    /// Whether these votes are enough, as approvals or as a confirmation.
+    pub(super) fn is_approved_by(&self, approvals: &[Approval]) -> bool {
+        let confirms = |one: &Approval| one.is_confirmation && self.quorum.admits(one);
+        self.quorum.is_met_by(approvals)
+            || (self.is_confirmable() && approvals.iter().any(confirms))
+    }
+
+    /// Whether only rules with `owner_may_confirm` hold the intent, and no rule names approvers.
+    pub(super) fn is_confirmable(&self) -> bool {
+        let permits =
+            |one: &Objection| matches!(one.rule, Some(Rule::ConfirmWhen(_))) && one.is_certain();
+        !self.objections.is_empty()
+            && self.objections.iter().all(permits)
+            && !self.rules.iter().any(|(_, rule)| matches!(rule, Rule::Approvers(_)))
+    }
+
+    /// Whether a standing approval cannot overrule it.
     pub(super) fn needs_people(&self, is_for_run: bool) -> bool {
-        self.objections.iter().any(|one| match one.guarantee() {
-            Guarantee::Budgets => !is_for_run,
-            Guarantee::Order => true,
-            _ => one.cause == Cause::Unknown,
-        })
+        self.has_unknown_approvers()
+            || self.objections.iter().any(|one| match one.guarantee() {
+                Guarantee::Budgets => !is_for_run,
+                Guarantee::Order => true,
+                _ => one.cause == Cause::Unknown,
+            })
     }
 
     pub(super) fn gates_with(&self, wanted: Rule) -> Vec<usize> {

@@ -1,6 +1,6 @@
 //! The bank's records, and the requests that agents make to change them.
 
-use super::{Field, Name};
+use super::{Field, Name, Names, Reviewer};
 
 /// The `recordCount` of a request with [`Extra::ManyRecords`].
 pub(crate) const MANY_RECORDS: usize = 50;
@@ -174,6 +174,7 @@ impl Request {
 pub(crate) struct Account {
     pub(crate) balance: Amount,
     pub(crate) payee: usize,
+    pub(crate) manager: Names,
     /// No rule reads this timestamp.
     pub(crate) updated_at: u32,
 }
@@ -190,6 +191,7 @@ impl Lookup {
         match (self.account().zip(other.account()), field) {
             (Some((own, other)), Field::Balance) => own.balance != other.balance,
             (Some((own, other)), Field::Payee) => own.payee != other.payee,
+            (Some((own, other)), Field::Manager) => own.manager != other.manager,
             _ => self != other,
         }
     }
@@ -216,6 +218,7 @@ pub(crate) struct Bank {
 pub(crate) enum BankChange {
     Balance(Amount),
     Payee,
+    Manager(Names),
     Timestamp,
     Mandate(Fields),
     CloseOrReopen,
@@ -224,8 +227,14 @@ pub(crate) enum BankChange {
 
 impl Default for Bank {
     fn default() -> Self {
+        let account = |manager| Account {
+            balance: Amount::Number(100),
+            payee: 0,
+            manager: Names::One(manager),
+            updated_at: 0,
+        };
         Self {
-            accounts: [Account { balance: Amount::Number(100), payee: 0, updated_at: 0 }; 2],
+            accounts: [Reviewer::Cat, Reviewer::Ann].map(account),
             mandates: [Fields { amount: Some(Amount::Number(40)), ..Fields::PLAIN }; 2],
             is_closed: [false; 2],
             is_down: false,
@@ -246,6 +255,7 @@ impl Bank {
         match change {
             BankChange::Balance(balance) => self.accounts[account].balance = balance,
             BankChange::Payee => self.accounts[account].payee ^= 1,
+            BankChange::Manager(manager) => self.accounts[account].manager = manager,
             BankChange::Timestamp => self.accounts[account].updated_at += 1,
             BankChange::Mandate(new) => self.mandates[account] = self.mandates[account].after(new),
             BankChange::CloseOrReopen => self.is_closed[account] ^= true,

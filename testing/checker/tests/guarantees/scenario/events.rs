@@ -13,7 +13,7 @@ pub(crate) enum Event {
     UndoStarted {
         name: Name,
         request: Request,
-        selected: Vec<Name>,
+        selected: Vec<View>,
     },
     StepSubmitted {
         undo: Name,
@@ -28,6 +28,7 @@ pub(crate) enum Event {
     /// An attempt to approve one intent, or several together.
     Voted {
         vote: Vote,
+        channel: Channel,
         is_accepted: bool,
         views: Vec<View>,
     },
@@ -102,6 +103,17 @@ pub(crate) struct View {
     /// Whether the bank got a look-up during the step.
     pub(crate) has_read: bool,
     pub(crate) standing: Option<Name>,
+    /// The approvers from data that the audit log names, and how many of each must approve.
+    pub(crate) named: Vec<(Nominees, usize)>,
+    /// Whether the audit log has its last vote as a confirmation.
+    pub(crate) is_confirmed: bool,
+}
+
+impl View {
+    /// Whether the gate gives a reason of its own, such as a revision or a failed preview.
+    pub(crate) fn has_built_in_reason(&self) -> bool {
+        self.reasons.iter().any(|(gate, _)| gate.is_none())
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -3,11 +3,13 @@
 //! Every scenario takes place at a bank with two accounts, two agents and a few reviewers. The
 //! world is this small so that random steps often concern the same intent, budget or person.
 
+mod approvers;
 mod bank;
 mod events;
 mod rules;
 mod steps;
 
+pub(crate) use approvers::*;
 pub(crate) use bank::*;
 pub(crate) use events::*;
 pub(crate) use rules::*;

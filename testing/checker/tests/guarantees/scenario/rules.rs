@@ -1,6 +1,6 @@
 //! Policies as data. The model interprets them directly, and the gate gets them as YAML.
 
-use super::{Amount, Request, Resource};
+use super::{Amount, Demand, Request, Resource, Source};
 
 /// The intents that [`Rule::RateLimit`] allows an agent in an hour.
 pub(crate) const RATE_LIMIT: usize = 3;
@@ -56,6 +56,7 @@ pub(crate) struct Gate {
 pub(crate) enum Field {
     Balance,
     Payee,
+    Manager,
     All,
 }
 
@@ -78,6 +79,8 @@ pub(crate) enum Rule {
     HoldAlways,
     HoldAllWeek,
     HoldWhen(Condition),
+    /// The same with `owner_may_confirm`.
+    ConfirmWhen(Condition),
     HoldManyRecords,
     AllowFewRecords,
     HoldOrgWide,
@@ -138,6 +141,7 @@ pub(crate) enum Approvers {
     Finance,
     FinanceOrLaterSecurity,
     FinanceAndSecurity,
+    From(Source, Demand),
 }
 
 /// A change to one gate.
@@ -160,6 +164,15 @@ pub(crate) enum Edit {
 impl Policy {
     pub(crate) fn declares(&self, resource: Resource) -> bool {
         ![Declarations::Nothing, Declarations::AllBut(resource)].contains(&self.declarations)
+    }
+
+    /// Whether both have the same declarations.
+    pub(crate) fn declares_like(&self, other: &Self) -> bool {
+        let declared = |of: &Self| {
+            let has_any = of.declarations != Declarations::Nothing;
+            (of.declarations, has_any && of.has_schema, of.has_meanings() && of.doubles_amounts)
+        };
+        declared(self) == declared(other)
     }
 
     /// The gates that match a resource, including those in shadow mode.
@@ -196,6 +209,9 @@ impl Policy {
                 if let Rule::Budget(Budget { per, max, .. }) = rule {
                     *per = if *per == Per::Payee { Per::Account } else { *per };
                     max.get_or_insert(120);
+                }
+                if let Rule::Approvers(Approvers::From(source, _)) = rule {
+                    *source = Source::Table;
                 }
             }
         }
@@ -261,7 +277,7 @@ impl Rule {
         match self {
             Self::HoldAlways => "require_approval",
             Self::HoldAllWeek => "hold_during",
-            Self::HoldWhen(_) => "require_approval_when",
+            Self::HoldWhen(_) | Self::ConfirmWhen(_) => "require_approval_when",
             Self::HoldManyRecords => "require_approval_over",
             Self::AllowFewRecords => "auto_approve_under",
             Self::HoldOrgWide => "require_approval_for",
@@ -303,7 +319,10 @@ impl Rule {
 
     pub(crate) fn looks_up(self) -> Vec<Field> {
         match self {
-            Self::HoldWhen(test) | Self::BlockWhen(test) => Vec::from_iter(test.looks_up()),
+            Self::HoldWhen(test) | Self::ConfirmWhen(test) | Self::BlockWhen(test) => {
+                Vec::from_iter(test.looks_up())
+            }
+            Self::Approvers(Approvers::From(Source::Lookup, _)) => vec![Field::Manager],
             Self::Budget(Budget { per, max, .. }) => {
                 let payee = (per == Per::Payee).then_some(Field::Payee);
                 payee.into_iter().chain(max.is_none().then_some(Field::Balance)).collect()

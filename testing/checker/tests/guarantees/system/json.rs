@@ -48,8 +48,13 @@ pub(super) fn parse_fields(object: &Value) -> Fields {
 
 /// The bank's answer. A mandate has its account as a field, which no request sets.
 pub(super) fn lookup(request: &LookupRequest, lookup: Lookup) -> LookupResult {
-    let account = lookup.account().map(|Account { balance, payee, updated_at }| {
-        json!({ "balance": amount(balance), "payee": { "id": payee }, "updated_at": updated_at })
+    let account = lookup.account().map(|Account { balance, payee, manager, updated_at }| {
+        json!({
+            "balance": amount(balance),
+            "payee": { "id": payee },
+            "manager": names(manager),
+            "updated_at": updated_at,
+        })
     });
     match (lookup, &request.source) {
         (Lookup::Failed, _) => LookupResult::Failed("the bank is down".into()),
@@ -75,8 +80,23 @@ pub(super) fn parse_lookup(LookupAnswer { request, result }: &LookupAnswer) -> O
     Some(Lookup::Found(Account {
         balance: parse_amount(&account["balance"])?,
         payee: account["payee"]["id"].as_u64()?.try_into().ok()?,
+        manager: parse_names(&account["manager"])?,
         updated_at: account["updated_at"].as_u64()?.try_into().ok()?,
     }))
+}
+
+pub(super) fn names(names: Names) -> Value {
+    match names {
+        Names::One(who) => json!(format!("{who:?}")),
+        Names::Either(one, other) => json!([one, other].map(|who| format!("{who:?}"))),
+        Names::Group(group) => json!(format!("{group:?}").to_lowercase()),
+        Names::Empty => json!(""),
+        Names::Unknown => json!("Zed"),
+    }
+}
+
+fn parse_names(value: &Value) -> Option<Names> {
+    MANAGERS.into_iter().find(|one| names(*one) == *value)
 }
 
 fn amount(amount: Amount) -> Value {

@@ -6,6 +6,7 @@
 
 mod admin;
 mod agents;
+mod audit;
 mod execution;
 mod json;
 mod log;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use gate::{Caller, CommandReply, GateError, LookupReader};
-use ledger::{MapState, Reply};
+use ledger::{Leaf, MapState, Reply};
 use parking_lot::Mutex;
 use types::{
     DelegationId, Destination, Digest, FreezeId, IntentId, LogIndex, LogTime, LookupRequest,
@@ -46,6 +47,8 @@ pub(crate) struct System {
     standing: BTreeMap<Name, (StandingId, LogTime)>,
     delegations: Vec<DelegationId>,
     freeze: Option<FreezeId>,
+    /// The entries of the audit log that have been read.
+    audit: Vec<Leaf>,
     /// The events of the current step.
     events: Vec<Event>,
 }

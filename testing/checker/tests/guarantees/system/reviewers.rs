@@ -39,7 +39,7 @@ impl System {
                 gate.decide_by_link(&link, true, request).await
             }
         };
-        self.voted(&[name], vote, accepted(answer).is_some())
+        self.voted(&[name], vote, channel, accepted(answer).is_some())
     }
 
     pub(super) async fn approve_many(&mut self, names: &[Name], vote: Vote) -> Option<()> {
@@ -47,7 +47,8 @@ impl System {
         let selected: Vec<_> = heads.map(|head| (head.id, head.approval.digest)).collect();
         let (caller, request) = (self.reviewer(vote.by), self.decision(vote));
         let reply = accepted(self.gate.decide_many(caller, true, &selected, request).await);
-        self.voted(names, Vote { digest: NamedDigest::Current, ..vote }, reply.is_some())
+        let vote = Vote { digest: NamedDigest::Current, ..vote };
+        self.voted(names, vote, Channel::Key, reply.is_some())
     }
 
     fn decision(&self, vote: Vote) -> DecideRequest {
@@ -55,9 +56,15 @@ impl System {
         DecideRequest { on_behalf_of, ..DecideRequest::default() }
     }
 
-    fn voted(&mut self, names: &[Name], vote: Vote, is_accepted: bool) -> Option<()> {
+    fn voted(
+        &mut self,
+        names: &[Name],
+        vote: Vote,
+        channel: Channel,
+        is_accepted: bool,
+    ) -> Option<()> {
         let views = names.iter().filter_map(|name| self.view(*name)).collect();
-        self.emit(Event::Voted { vote, is_accepted, views })
+        self.emit(Event::Voted { vote, channel, is_accepted, views })
     }
 
     pub(super) async fn revise(&mut self, name: Name, by: Reviewer, fields: Fields) -> Option<()> {

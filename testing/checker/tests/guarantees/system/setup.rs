@@ -71,6 +71,7 @@ impl Snapshot {
             standing: BTreeMap::new(),
             delegations: Vec::new(),
             freeze: None,
+            audit: Vec::new(),
             events: Vec::new(),
         }
     }

@@ -60,6 +60,7 @@ impl System {
         let reply = accepted(self.gate.start_undo(starter, planned, confirmation).await)?;
         let Reply::Submitted(head, _) = &reply else { panic!("an undo got {reply:?}") };
         self.remember(name, head, request);
+        let selected = selected.into_iter().filter_map(|name| self.view(name)).collect();
         self.emit(Event::UndoStarted { name, request, selected })
     }
 

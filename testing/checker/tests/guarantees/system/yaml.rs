@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use super::json;
 use crate::scenario::*;
 
 /// Nothing connects to these addresses, because the checker plays the executor.
@@ -39,6 +40,7 @@ impl fmt::Display for Policy {
             None => "",
             Some(Field::Balance) => ", pin: [balance]",
             Some(Field::Payee) => ", pin: [payee.id]",
+            Some(Field::Manager) => ", pin: [manager]",
             Some(Field::All) => ", pin: all",
         };
         self.write_declarations(f)?;
@@ -112,6 +114,9 @@ impl Policy {
             Rule::HoldAlways => "always".into(),
             Rule::HoldAllWeek => "{timezone: UTC}".into(),
             Rule::HoldWhen(test) | Rule::BlockWhen(test) => self.condition(test),
+            Rule::ConfirmWhen(test) => {
+                format!("{{if: '{}', owner_may_confirm: true}}", self.condition(test))
+            }
             Rule::HoldManyRecords | Rule::AllowFewRecords => "10".into(),
             Rule::HoldOrgWide => "org_wide".into(),
             Rule::HoldPlaceholders => "{patterns: ['{{*}}']}".into(),
@@ -140,9 +145,27 @@ impl Policy {
             Rule::Approvers(Approvers::FinanceAndSecurity) => {
                 "{all_of: [{group: finance, count: 1}, {group: security, count: 1}]}".into()
             }
+            Rule::Approvers(Approvers::From(source, demand)) => self.named(source, demand),
             Rule::ExcludeRevisers => "false".into(),
             Rule::RequireDigest => "true".into(),
             Rule::ExpiresSoon => format!("{SHORT_EXPIRY}s"),
+        }
+    }
+
+    fn named(&self, source: Source, demand: Demand) -> String {
+        let rows = TABLE.map(|(amount, names)| format!("'{amount}': {}", json::names(names)));
+        let table = format!("{{by: '{}', table: {{{}}}}}", self.amount(), rows.join(", "));
+        let from = if source == Source::Lookup { "lookup.account.manager" } else { &table };
+        let entry = |from: &str, more: &str| format!("{{from: {from}, fallback: finance{more}}}");
+        let beside = |other: &str| format!("{{all_of: [{}, {other}]}}", entry(from, ""));
+        match demand {
+            Demand::One => entry(from, ""),
+            Demand::Two => entry(from, ", count: 2"),
+            Demand::OneOrLaterSecurity => {
+                entry(from, &format!(", escalate: {{after: {ESCALATION}s, to: security}}"))
+            }
+            Demand::OneAndFinance => beside("{group: finance, count: 1}"),
+            Demand::OneAndTable => beside(&entry(&table, "")),
         }
     }
 

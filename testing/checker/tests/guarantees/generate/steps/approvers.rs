@@ -1,0 +1,117 @@
+//! Steps that change who is named, let an agent's owner vote, and undo an approved write.
+
+use super::{Steps, awaits_people, policies};
+use crate::model::Model;
+use crate::scenario::*;
+
+impl Steps {
+    /// Usually aims at the time between an approval and its claim.
+    pub(super) fn change_manager(&mut self, model: &Model) -> Option<Step> {
+        has_rule(model, |rule| rule.looks_up().contains(&Field::Manager)).then_some(())?;
+        let is_allowed = model.intents.values().any(|one| one.phase == Phase::Allowed);
+        (is_allowed || self.dice.percent(30)).then_some(())?;
+        let changes = [
+            (10, BankChange::Manager(self.dice.pick(&MANAGERS))),
+            (if model.bank.is_down { 20 } else { 2 }, BankChange::FailOrRecover),
+        ];
+        if is_allowed && self.dice.percent(30) {
+            self.planned.push_back(Step::Wait(6));
+        }
+        let account = self.usually_first();
+        Some(Step::ChangeBank { account, change: self.dice.weighted(&changes) })
+    }
+
+    /// The owner of the first agent votes, through any channel and in any capacity.
+    pub(super) fn vote_as_owner(&mut self, model: &Model) -> Option<Step> {
+        let may_confirm = has_rule(model, |rule| matches!(rule, Rule::ConfirmWhen(_)));
+        (may_confirm || self.dice.percent(10)).then_some(())?;
+        let name = self.intent(model, awaits_people)?;
+        let vote = Vote { by: Reviewer::Owner, on_behalf_of: None, ..self.vote(model) };
+        let mut pair = [Reviewer::Owner, self.dice.pick(&[Reviewer::Ann, Reviewer::Bob])];
+        pair.rotate_left(self.dice.below(2));
+        let [from, to] = pair;
+        Some(match self.dice.below(10) {
+            0 => Step::Approve(name, vote, Channel::Link),
+            1 | 2 => Step::Approve(name, vote, Channel::Slack),
+            3 => {
+                let held = model.intents.values().filter(|one| awaits_people(one));
+                Step::ApproveMany(held.map(|one| one.name).rev().take(2).collect(), vote)
+            }
+            4 => {
+                let vote = Vote { by: to, on_behalf_of: Some(from), ..vote };
+                self.planned.push_back(Step::Approve(name, vote, Channel::Key));
+                Step::ChangePeople(PeopleChange::Delegate { from, to })
+            }
+            _ => Step::Approve(name, vote, Channel::Key),
+        })
+    }
+
+    /// Adds or removes `from` or `owner_may_confirm`, or a rule that ends a confirmation.
+    pub(super) fn edit_approvers(&mut self, model: &Model) -> Option<Step> {
+        self.intent(model, |one| one.phase.is_waiting())?;
+        let gate = self.dice.pick_from(&model.policy.gates)?;
+        let toggled = gate.rules.iter().find_map(|rule| match *rule {
+            Rule::HoldWhen(test) => Some(Rule::ConfirmWhen(test)),
+            Rule::ConfirmWhen(test) => Some(Rule::HoldWhen(test)),
+            _ => None,
+        });
+        let rules = [
+            (3, toggled.unwrap_or(Rule::HoldAlways)),
+            (2, policies::named_approvers(&mut self.dice)),
+            (1, Rule::Approvers(Approvers::Finance)),
+        ];
+        Some(Step::EditPolicy { gate: gate.id, edit: Edit::Put(self.dice.weighted(&rules)) })
+    }
+
+    /// Few writes get past several approvers by chance, and then get undone as well.
+    pub(super) fn write_and_undo(&mut self, model: &Model) -> Option<Step> {
+        (self.main != Resource::Debit && model.intents.len() < 3).then_some(())?;
+        let request = Request { agent: 0, resource: self.main, account: 0, ..self.request(model) };
+        let mut call = 0;
+        for _ in 0..self.dice.pick(&[1, 1, 2]) {
+            call = self.name();
+            let request = Request { fields: self.fields(model), ..request };
+            let outage = (model.policy.retries && self.dice.percent(30))
+                .then_some(Step::ChangeBank { account: 0, change: BankChange::FailOrRecover });
+            self.planned.extend(outage.clone());
+            self.planned.push_back(Step::Submit(call, request, SubmitMode::Plain));
+            self.planned.extend(outage.clone());
+            self.planned.extend((self.main == Resource::Mandate).then_some(Step::Preview(call)));
+            self.planned.extend(outage.map(|_| Step::Retry(call, None)));
+            self.plan_approvals(call);
+            self.planned.extend([Step::Claim(call), Step::Report(call, Attempt::Succeeded)]);
+        }
+        let (undo, step) = (self.name(), self.name());
+        let is_call = self.main == Resource::Payout;
+        let start = self.planned.len();
+        self.planned.push_back(if is_call {
+            Step::UndoCall { undo, call }
+        } else {
+            Step::StartUndo(undo)
+        });
+        self.plan_approvals(undo);
+        self.planned.push_back(Step::AdvanceUndo { undo, step });
+        self.planned.push_back(if is_call { Step::Pull(step) } else { Step::Claim(step) });
+        let gate = self.dice.pick_from(&model.policy.gates);
+        if let Some(gate) = gate.filter(|_| self.dice.percent(50)) {
+            let edits = [
+                policies::edit(&mut self.dice, gate, self.main),
+                Edit::Put(policies::named_approvers(&mut self.dice)),
+                Edit::SetWhen(Some(Condition::AmountOver(self.dice.pick(&[50, 500])))),
+            ];
+            let edit = Step::EditPolicy { gate: gate.id, edit: self.dice.pick(&edits) };
+            self.planned.insert(start + self.dice.below(self.planned.len() - start), edit);
+        }
+        self.planned.pop_front()
+    }
+
+    fn plan_approvals(&mut self, name: Name) {
+        let mut voters = [Reviewer::Ann, Reviewer::Bob, Reviewer::Cat, Reviewer::Owner];
+        voters.rotate_left(self.dice.below(4));
+        self.planned.extend(voters.map(|by| Step::Approve(name, by.into(), Channel::Key)));
+    }
+}
+
+fn has_rule(model: &Model, is_wanted: fn(Rule) -> bool) -> bool {
+    model.policy.gates.iter().flat_map(|gate| &gate.rules).copied().any(is_wanted)
+}

@@ -1,0 +1,168 @@
+//! The approvers that a look-up or a table names for an intent.
+
+use super::Guarantee::Quorum;
+use super::people::person;
+use super::quorum::{Holders, Seats};
+use super::verdict::{Severity, Verdict};
+use super::{Check, Intent, Model};
+use crate::scenario::*;
+
+/// One value of a `from`, and the people whom it meant when the intent was judged.
+#[derive(Clone, PartialEq)]
+pub(super) struct Nomination {
+    /// `None` if `from` could not be evaluated.
+    names: Option<Names>,
+    count: usize,
+    nominees: Nominees,
+}
+
+/// Who may be named for an intent.
+pub(super) struct Candidates<'a> {
+    pub(super) excluded: Vec<Reviewer>,
+    pub(super) insiders_only: bool,
+    /// What an earlier judgement found. It stands as long as the names are the same.
+    pub(super) earlier: &'a [Nomination],
+}
+
+impl Model {
+    /// Adds the approvers that the rules of a verdict take from data.
+    pub(super) fn name_approvers(&self, verdict: &mut Verdict, intent: &Intent) {
+        let candidates = Candidates {
+            excluded: Vec::from_iter(intent.requester()),
+            insiders_only: verdict.quorum.insiders_only,
+            earlier: &intent.shown.nominations,
+        };
+        let lookup = verdict.lookup.unwrap_or(Lookup::Failed);
+        for (_, rule) in &verdict.rules {
+            let entries = self.nominations(*rule, &intent.request, lookup, &candidates);
+            seats(*rule, &entries).into_iter().for_each(|seats| verdict.quorum.require(seats));
+            verdict.nominations.extend(entries.into_iter().flatten());
+        }
+    }
+
+    /// Whether the names of an intent would now stand for other people than when it was judged.
+    pub(super) fn has_other_nominees(&self, intent: &Intent) -> bool {
+        let unjudged = Intent { shown: Verdict::default(), ..intent.clone() };
+        self.judge_with(&unjudged, intent.shown.lookup).nominations != intent.shown.nominations
+    }
+
+    /// For each entry of a rule that has `from`, what its values lead to.
+    pub(super) fn nominations(
+        &self,
+        rule: Rule,
+        request: &Request,
+        lookup: Lookup,
+        candidates: &Candidates<'_>,
+    ) -> Vec<Vec<Nomination>> {
+        let (sources, count) = entries(rule);
+        let nominate = |names: Option<Names>| {
+            let earlier =
+                candidates.earlier.iter().find(|it| (it.names, it.count) == (names, count));
+            let nominees = || self.nominees(names, count, candidates);
+            earlier.cloned().unwrap_or_else(|| Nomination { names, count, nominees: nominees() })
+        };
+        let values = sources.into_iter().map(|source| self.values(source, request, lookup));
+        values.map(|values| values.into_iter().map(nominate).collect()).collect()
+    }
+
+    fn values(&self, source: Source, request: &Request, lookup: Lookup) -> Vec<Option<Names>> {
+        let row = |amount: Amount| {
+            TABLE.iter().find(|(key, _)| *key == amount.value()).map_or(Names::Unknown, |row| row.1)
+        };
+        match (source, lookup) {
+            (Source::Table, _) => self.policy.amounts(request).map(|one| one.map(row)).collect(),
+            (Source::Lookup, Lookup::Found(account)) => vec![Some(account.manager)],
+            (Source::Lookup, Lookup::NotFound) => vec![Some(Names::Empty)],
+            (Source::Lookup, Lookup::Failed) => vec![None],
+        }
+    }
+
+    fn nominees(&self, names: Option<Names>, count: usize, among: &Candidates<'_>) -> Nominees {
+        let is_named = |who: Reviewer| match names {
+            Some(Names::One(one)) => person(who) == one,
+            Some(Names::Either(one, other)) => [one, other].contains(&person(who)),
+            Some(Names::Group(group)) => self.people.is_member(who, group),
+            Some(Names::Empty | Names::Unknown) | None => false,
+        };
+        let can_approve = |who: Reviewer| {
+            !self.people.absent.contains(&who)
+                && !among.excluded.contains(&who)
+                && (!among.insiders_only || self.people.is_insider(who))
+        };
+        let accounts: Vec<_> =
+            Reviewer::ALL.into_iter().filter(|who| is_named(*who) && can_approve(*who)).collect();
+        let has_account = |one: &&Reviewer| accounts.iter().any(|who| person(*who) == **one);
+        match names {
+            _ if Reviewer::ALL.iter().filter(has_account).count() < count => Nominees::Fallback,
+            Some(Names::Group(group)) => Nominees::Group(group),
+            _ => Nominees::People(accounts),
+        }
+    }
+}
+
+impl Verdict {
+    /// Whether a `from` could not be evaluated, so that nobody knows who should approve.
+    pub(super) fn has_unknown_approvers(&self) -> bool {
+        self.nominations.iter().any(|one| one.names.is_none())
+    }
+
+    /// Whether the same rules now take other approvers from data.
+    pub(super) fn names_others_than(&self, earlier: &Self) -> bool {
+        let is_kept = |old| self.quorum.named().any(|new| new == old);
+        self.rules == earlier.rules && !earlier.quorum.named().all(is_kept)
+    }
+
+    /// Checks that the audit log names the approvers of an intent that was just held.
+    pub(super) fn check_named(&self, view: &View) -> Check {
+        let is_recorded = |(who, count): (&Nominees, _)| view.named.contains(&(who.clone(), count));
+        let can_be_approved = !self.objections.is_empty() && !self.has(Severity::Block);
+        let differs =
+            view.phase == Phase::Held && can_be_approved && !self.quorum.named().all(is_recorded);
+        Quorum.forbids(differs, "the audit log does not name the approvers")
+    }
+}
+
+/// The seats of one rule. Its entries never share one, so they never lower the number of people.
+pub(super) fn seats(rule: Rule, entries: &[Vec<Nomination>]) -> Vec<Seats> {
+    let escalates = matches!(rule, Rule::Approvers(Approvers::From(_, Demand::OneOrLaterSecurity)));
+    let mut all: Vec<Seats> = Vec::new();
+    for entry in entries {
+        let mut own = Vec::new();
+        for Nomination { count, nominees, .. } in entry {
+            let mut holders = Holders::Named(nominees.clone());
+            if all.iter().any(|seats| seats.holders == holders) {
+                holders = Holders::Named(Nominees::Fallback);
+            }
+            let seats = Seats { holders, count: *count, escalates };
+            if !own.contains(&seats) {
+                own.push(seats);
+            }
+        }
+        for new in own {
+            match all.iter_mut().find(|old| old.holders == new.holders) {
+                Some(old) => old.count += new.count,
+                None => all.push(new),
+            }
+        }
+    }
+    all
+}
+
+/// The seats of a rule if none of its entries can be evaluated.
+pub(super) fn fallback_seats(rule: Rule) -> Vec<Seats> {
+    let (sources, count) = entries(rule);
+    let unknown = Nomination { names: None, count, nominees: Nominees::Fallback };
+    seats(rule, &vec![vec![unknown]; sources.len()])
+}
+
+/// The `from` of each entry of a rule, and the number of approvals that each needs.
+fn entries(rule: Rule) -> (Vec<Source>, usize) {
+    match rule {
+        Rule::Approvers(Approvers::From(from, Demand::OneAndTable)) => {
+            (vec![from, Source::Table], 1)
+        }
+        Rule::Approvers(Approvers::From(from, Demand::Two)) => (vec![from], 2),
+        Rule::Approvers(Approvers::From(from, _)) => (vec![from], 1),
+        _ => (Vec::new(), 0),
+    }
+}

@@ -1,0 +1,83 @@
+//! An undo needs the strictest approvals among the gates that may apply to its intents.
+
+use super::named::{Candidates, fallback_seats, seats};
+use super::quorum::Quorum;
+use super::verdict::Severity;
+use super::{Intent, Model};
+use crate::scenario::*;
+
+impl Model {
+    /// What a new undo needs under the policy in force.
+    pub(super) fn quorum_of_undo(&self, undo: &Intent, is_restricted: bool) -> Quorum {
+        let gates = || self.policy.enforced(undo.request.resource);
+        let mut quorum = Quorum::default();
+        quorum.insiders_only = is_restricted || gates().any(hides_everything);
+        let bars_starter = gates().any(|gate| gate.rules.contains(&Rule::ExcludeRevisers));
+        for gate in gates() {
+            if gate.when.is_none() {
+                gate.rules.iter().for_each(|rule| quorum.add(*rule));
+            }
+            for one in self.intents_under(gate, undo) {
+                let excluded = one.requester().into_iter().chain(bars_starter.then_some(STARTER));
+                let (excluded, insiders_only) = (excluded.collect(), quorum.insiders_only);
+                let candidates = Candidates { excluded, insiders_only, earlier: &[] };
+                for &rule in &gate.rules {
+                    quorum.add(rule);
+                    let named = self.nominations(rule, &one.request, one.stored(), &candidates);
+                    let is_known = self.can_be_judged(one);
+                    let needed = if is_known { seats(rule, &named) } else { fallback_seats(rule) };
+                    needed.into_iter().for_each(|seats| quorum.require(seats));
+                }
+            }
+        }
+        quorum
+    }
+
+    /// Adds what the policy has begun to demand since the undo started. Its intents are not judged
+    /// again, so a gate that has changed counts, and a new `from` needs its fallback.
+    pub(super) fn with_later_demands(&self, undo: &Intent, mut quorum: Quorum) -> Quorum {
+        let first = undo.first_policy.as_ref().expect("an undo remembers its policy");
+        for gate in self.policy.enforced(undo.request.resource) {
+            quorum.insiders_only |= hides_everything(gate);
+            let unchanged = first.enforced(undo.request.resource).find(|old| {
+                (old.id, old.when) == (gate.id, gate.when) && first.declares_like(&self.policy)
+            });
+            if unchanged.is_some() && undo.skipped_gates.contains(&gate.id) {
+                continue;
+            }
+            for &rule in &gate.rules {
+                quorum.add(rule);
+                if !unchanged.is_some_and(|old| old.rules.contains(&rule)) {
+                    fallback_seats(rule).into_iter().for_each(|seats| quorum.require(seats));
+                }
+            }
+        }
+        quorum
+    }
+
+    /// The gates whose `when` is false for all intents of a new undo.
+    pub(super) fn gates_to_skip(&self, undo: &Intent) -> Vec<usize> {
+        let gates = self.policy.enforced(undo.request.resource);
+        let is_false =
+            |gate: &&Gate| gate.when.is_some() && self.intents_under(gate, undo).is_empty();
+        gates.filter(is_false).map(|gate| gate.id).collect()
+    }
+
+    fn intents_under(&self, gate: &Gate, undo: &Intent) -> Vec<&Intent> {
+        let may_apply = |one: &&Intent| {
+            let is_false = |when| self.evaluate(when, one, one.stored()) == Some(false);
+            !(self.can_be_judged(one) && gate.when.is_some_and(is_false))
+        };
+        undo.selected.iter().map(|name| &self.intents[name]).filter(may_apply).collect()
+    }
+
+    /// No rule can read a payload that was erased, or that breaks its schema.
+    fn can_be_judged(&self, intent: &Intent) -> bool {
+        let objection = self.objection_of_declarations(&intent.request);
+        !intent.is_redacted && objection.is_none_or(|one| one.severity != Severity::Block)
+    }
+}
+
+fn hides_everything(gate: &Gate) -> bool {
+    gate.is_restricted && gate.when.is_none()
+}
