@@ -164,7 +164,7 @@ async fn commands_and_reports_call_a_confirmation_one() {
         assert!(printed.contains(part), "{part}: {printed}");
     }
     let times = scene.printed(&scene.ann_key, &["audit", "report", "decision-times", "-o", "csv"]);
-    assert!(times.trim_end().ends_with(",1"), "{times}");
+    assert!(times.trim_end().ends_with(",1,UTC"), "{times}");
     let conflicts = scene.printed(&scene.ann_key, &["audit", "report", "conflicts"]);
     assert!(!conflicts.contains(&id), "{conflicts}");
 }
