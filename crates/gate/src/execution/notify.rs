@@ -266,7 +266,8 @@ impl Gate {
             let mut asked = Asked::read(state, namespace, &head, &content.decision)?;
             if row.notice.asks_for_approval() {
                 asked.keep_undecided(&head);
-                intent.asked = asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
+                intent.asked =
+                    asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
                 intent.owner_may_confirm = asked.is_owner && !asked.accounts.is_empty();
             }
             let mails_approvers =
