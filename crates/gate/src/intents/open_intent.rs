@@ -155,7 +155,8 @@ impl Gate {
             {
                 if let Some(agent) = material.asker().agent {
                     let (namespace, proposal) = (material.namespace, &material.proposal);
-                    self.find_approvers(namespace, agent.id, proposal, &mut facts)?;
+                    let stored = Some(material.asker().intent);
+                    self.find_approvers(namespace, agent.id, stored, proposal, &mut facts)?;
                 }
                 // Dropping a large payload takes time too.
                 self.pool().run(payload_bytes, move || drop(material)).await?;

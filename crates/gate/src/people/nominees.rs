@@ -8,9 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::{AgentRow, Read, Roster, Viewer, query};
 use payloads::text::{excerpt, person_name};
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
+use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};
 use types::group::is_group_name;
-use types::{AgentId, LogTime, NamespaceId, Proposal};
+use types::{AgentId, IntentId, LogTime, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -30,14 +31,18 @@ pub struct Candidates<'l> {
     by_name: BTreeMap<String, BTreeSet<AgentId>>,
     /// Somebody besides the requester who cannot approve, such as the starter of an undo.
     pub(crate) excluded: Option<AgentId>,
+    /// The restrictions that the intent keeps, even if no gate imposes them any more.
+    pub(crate) kept: Vec<Restriction>,
 }
 
 impl Gate {
     /// Completes the facts of an agent's intent with the approvers that their names stand for.
+    /// `stored` is its id, unless it is being submitted.
     pub(crate) fn find_approvers(
         &self,
         namespace: NamespaceId,
         agent: AgentId,
+        stored: Option<IntentId>,
         proposal: &Proposal,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
@@ -46,7 +51,14 @@ impl Gate {
         }
         self.look(|state, _| {
             let set = state.compiled(namespace, facts.policy_version)?;
-            Candidates::new(state, namespace)?.complete(&set, agent, proposal, facts)
+            let mut candidates = Candidates::new(state, namespace)?;
+            if let Some(id) = stored
+                && let Some(head) = query::head(state, namespace, id)?
+            {
+                let restrictions = head.approval.rule.restrictions.into_iter();
+                candidates.kept = restrictions.filter(|one| !one.is_provisional).collect();
+            }
+            candidates.complete(&set, agent, proposal, facts)
         })?;
         Ok(())
     }
@@ -68,7 +80,16 @@ impl<'l> Candidates<'l> {
             deciders.insert(row.id, row);
         }
         let roster = Roster::new(state, namespace);
-        Ok(Self { state, namespace, roster, persons, deciders, by_name, excluded: None })
+        Ok(Self {
+            state,
+            namespace,
+            roster,
+            persons,
+            deciders,
+            by_name,
+            excluded: None,
+            kept: Vec::new(),
+        })
     }
 
     /// Fills in whom the nominations in the facts of an agent's intent stand for.
@@ -113,8 +134,8 @@ impl<'l> Candidates<'l> {
     ) -> Result<BTreeSet<AgentId>, GateError> {
         let asker = Asker::new(agent, proposal.on_behalf_of.as_deref());
         let applying = facts.findings.iter().filter(|scope| scope.applies != Some(Applies::No));
-        let restrictions: Vec<_> =
-            applying.filter_map(|scope| set.gate(scope.scope)?.restriction()).collect();
+        let mut restrictions = self.kept.clone();
+        restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
         let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
         let mut eligible = BTreeSet::new();
         for (id, person) in &self.deciders {

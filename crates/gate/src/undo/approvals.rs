@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use ledger::{Head, Read, UndoRow, UndoScopes, UndoTarget, query};
+use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, PolicySet, RuleKind, ScopeRef};
 use types::levels::NAMED_APPROVERS_LEVEL;
 use types::{IntentId, NamespaceId};
@@ -23,6 +24,7 @@ pub(super) fn evaluate(
     starter: &Caller,
     in_force: &InForce,
     intents: &[IntentId],
+    restrictions: &[Restriction],
     row: &mut UndoRow,
 ) -> Result<(), GateError> {
     let (namespace, set) = (starter.namespace, in_force.engine.set());
@@ -35,6 +37,8 @@ pub(super) fn evaluate(
     let mut candidates = Candidates::new(state, namespace)?;
     let excludes_starter = row.strictest_rule(set, ApprovalRule::default()).excludes_revisers;
     candidates.excluded = excludes_starter.then_some(starter.agent.id);
+    // Whoever cannot see one of the intents cannot see the undo.
+    candidates.kept = restrictions.to_vec();
     let (mut applying, mut named) = (BTreeSet::new(), ApprovalRule::default());
     for id in intents {
         let Some(head) = query::head(state, namespace, *id)? else { continue };

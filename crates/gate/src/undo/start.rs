@@ -117,7 +117,14 @@ impl Gate {
             };
             cutter.cut(&changes)?;
             let Draft { plan, mut row, rule, intents, leaves_seen, .. } = draft;
-            approvals::evaluate(state, &starter, &in_force, &intents, &mut row)?;
+            approvals::evaluate(
+                state,
+                &starter,
+                &in_force,
+                &intents,
+                &rule.restrictions,
+                &mut row,
+            )?;
             row.steps = plan.steps.len() as u64;
             let rule = row.strictest_rule(in_force.engine.set(), rule);
             let digest = digest_of_steps(&plan, &row);

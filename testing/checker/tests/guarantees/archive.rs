@@ -22,7 +22,7 @@ use crate::{SHORT_CAMPAIGN, inventory, setting};
 
 const NS: NamespaceId = NamespaceId::DEFAULT;
 /// These histories are longer than those of the model, so only one in this many is run.
-const SHARE: u64 = 20;
+const SHARE: u64 = 16;
 const INTENTS_PER_SEGMENT: usize = 3;
 /// The first bytes of the search terms for gates and for labels.
 const GATE: u8 = 3;

@@ -299,6 +299,27 @@ fn a_standing_approval_of_the_fallback_group_does_not_cover_a_failed_lookup() {
 }
 
 #[test]
+fn nobody_is_named_who_cannot_see_an_intent_that_stays_restricted() {
+    let rules = [Rule::HoldAlways, Rule::Approvers(Approvers::From(Source::Lookup, Demand::One))];
+    let mut policy = policy(None, &rules);
+    policy.gates[0].is_restricted = true;
+    let manager = BankChange::Manager(Names::One(Reviewer::Bob));
+    let without_bob = PeopleChange::SetMembers(Group::Finance, vec![Reviewer::Ann, STARTER]);
+    let steps = [
+        ChangeBank { account: 0, change: manager },
+        Step::ChangePeople(without_bob),
+        submit(1, Resource::Payout, Fields::PLAIN),
+        Step::EditPolicy { gate: 0, edit: Edit::ToggleRestriction },
+        approve(1),
+        Claim(1),
+        Report(1, Attempt::Succeeded),
+        Step::UndoCall { undo: 2, call: 1 },
+        approve(2),
+    ];
+    assert_eq!(phases_under(policy, &steps), [Phase::Succeeded, Phase::Allowed]);
+}
+
+#[test]
 fn an_owner_confirms_only_while_no_other_rule_asks_for_a_reviewer() {
     let confirmable = Rule::ConfirmWhen(Condition::AmountOver(10));
     for (rule, expected) in [

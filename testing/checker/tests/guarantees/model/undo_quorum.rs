@@ -13,13 +13,20 @@ impl Model {
         let mut quorum = Quorum::default();
         quorum.insiders_only = is_restricted || gates().any(hides_everything);
         let bars_starter = gates().any(|gate| gate.rules.contains(&Rule::ExcludeRevisers));
+        let mut intents = undo.selected.iter().map(|name| &self.intents[name]);
+        let was_hidden = intents.any(|one| one.is_restricted || one.shown.quorum.insiders_only);
+        let is_hidden = |one: &Intent| {
+            let restricted = gates().filter(|gate| gate.is_restricted);
+            let mut hidden = restricted.flat_map(|gate| self.intents_under(gate, undo));
+            was_hidden || hidden.any(|other| other.name == one.name)
+        };
         for gate in gates() {
             if gate.when.is_none() {
                 gate.rules.iter().for_each(|rule| quorum.add(*rule));
             }
             for one in self.intents_under(gate, undo) {
                 let excluded = one.requester().into_iter().chain(bars_starter.then_some(STARTER));
-                let (excluded, insiders_only) = (excluded.collect(), quorum.insiders_only);
+                let (excluded, insiders_only) = (excluded.collect(), is_hidden(one));
                 let candidates = Candidates { excluded, insiders_only, earlier: &[] };
                 for &rule in &gate.rules {
                     quorum.add(rule);

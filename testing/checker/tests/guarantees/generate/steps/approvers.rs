@@ -102,6 +102,8 @@ impl Steps {
             let edit = Step::EditPolicy { gate: gate.id, edit: self.dice.pick(&edits) };
             self.planned.insert(start + self.dice.below(self.planned.len() - start), edit);
         }
+        let finish = Step::AdvanceUndo { undo, step: self.name() };
+        self.planned.extend([Step::Report(step, Attempt::Succeeded), finish]);
         self.planned.pop_front()
     }
 
