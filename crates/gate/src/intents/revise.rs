@@ -62,7 +62,9 @@ impl Gate {
                 let content = query::content(state, namespace, id, head.revision)?;
                 let is_recorded = query::feature_level(state)? >= ledger::REVIEW_LEVEL;
                 let old = is_recorded.then_some(OldPayload { records: content.record_count });
-                let material = Material::read_open(state, (namespace, self.now()), &head, content)?;
+                let mut material =
+                    Material::read_open(state, (namespace, self.now()), &head, content)?;
+                material.judged_under = None;
                 Ok(Some((head.revision, old, material)))
             });
             let (stored, point) = stored.await?;

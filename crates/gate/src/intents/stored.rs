@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use ledger::{AgentRow, Content, Head, LeafBody, Read, StandingRow, TargetRow, query};
 use payloads::{Inputs, Payload, Subject};
+use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
@@ -45,6 +46,9 @@ pub(crate) struct Material {
     standing: Option<StandingRow>,
     /// Whether the stated count is that of a statement's preview, and not the agent's.
     is_count_measured: bool,
+    restrictions: Vec<Restriction>,
+    /// The policy version under which this payload was last judged. A revision has none.
+    pub(super) judged_under: Option<u64>,
     /// Look-ups that are read again belong to the trace of the submit.
     pub(super) trace: Option<TraceContext>,
 }
@@ -110,6 +114,8 @@ impl Material {
             is_held: head.phase == Phase::Held,
             is_retried: false,
             is_count_measured: false,
+            restrictions: head.approval.rule.restrictions.clone(),
+            judged_under: Some(content.decision.policy_version),
             trace: content.trace,
             proposal: content.proposal,
         })
@@ -153,6 +159,14 @@ impl Material {
         self.has_rows = true;
         self.submitted = self.payload.canonical_bytes().map(Cow::into_owned);
         self.payload = with_rows(std::mem::replace(&mut self.payload, Payload::Absent), rows);
+    }
+
+    /// The restrictions that outlast a judgement under a policy version. Only the same policy, on
+    /// the same payload, can lift a provisional one.
+    pub(super) fn kept_restrictions(&self, version: u64) -> Vec<Restriction> {
+        let is_kept =
+            |one: &&Restriction| !one.is_provisional || self.judged_under != Some(version);
+        self.restrictions.iter().filter(is_kept).cloned().collect()
     }
 
     /// The name of its agent.

@@ -220,7 +220,7 @@ impl Gate {
         }
         if candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
-            self.find_approvers(caller.namespace, caller.agent.id, None, proposal, facts)?;
+            self.find_approvers(caller.namespace, caller.agent.id, &[], proposal, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
         Ok((candidate, command))

@@ -11,7 +11,7 @@ use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
 use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};
 use types::group::is_group_name;
-use types::{AgentId, IntentId, LogTime, NamespaceId, Proposal};
+use types::{AgentId, LogTime, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -37,12 +37,11 @@ pub struct Candidates<'l> {
 
 impl Gate {
     /// Completes the facts of an agent's intent with the approvers that their names stand for.
-    /// `stored` is its id, unless it is being submitted.
     pub(crate) fn find_approvers(
         &self,
         namespace: NamespaceId,
         agent: AgentId,
-        stored: Option<IntentId>,
+        kept: &[Restriction],
         proposal: &Proposal,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
@@ -52,12 +51,7 @@ impl Gate {
         self.look(|state, _| {
             let set = state.compiled(namespace, facts.policy_version)?;
             let mut candidates = Candidates::new(state, namespace)?;
-            if let Some(id) = stored
-                && let Some(head) = query::head(state, namespace, id)?
-            {
-                let restrictions = head.approval.rule.restrictions.into_iter();
-                candidates.kept = restrictions.filter(|one| !one.is_provisional).collect();
-            }
+            candidates.kept = kept.to_vec();
             candidates.complete(&set, agent, proposal, facts)
         })?;
         Ok(())

@@ -320,6 +320,20 @@ fn nobody_is_named_who_cannot_see_an_intent_that_stays_restricted() {
 }
 
 #[test]
+fn a_revision_names_nobody_whom_a_gate_that_might_have_applied_keeps_out() {
+    let rules = [Rule::HoldAlways, Rule::Approvers(Approvers::From(Source::Lookup, Demand::One))];
+    let mut policy = policy(None, &rules);
+    let when = Some(Condition::AmountOver(100));
+    policy.gates.push(Gate { id: 1, when, is_restricted: true, ..policy.gates[0].clone() });
+    let steps = [
+        submit(1, Resource::Payout, Fields { amount: Some(Amount::Text(60)), ..Fields::PLAIN }),
+        Step::Revise(1, Reviewer::Bob, Fields::PLAIN),
+        approve(1),
+    ];
+    assert_eq!(phases_under(policy, &steps), [Phase::Allowed]);
+}
+
+#[test]
 fn an_owner_confirms_only_while_no_other_rule_asks_for_a_reviewer() {
     let confirmable = Rule::ConfirmWhen(Condition::AmountOver(10));
     for (rule, expected) in [

@@ -49,6 +49,8 @@ pub(crate) struct Intent {
     pub(super) is_joinable: bool,
     /// Whether a gate with `visible_to` has applied to it. No edit or revision undoes that.
     pub(super) is_restricted: bool,
+    /// Whether such a gate might have applied to an earlier payload, or under an earlier policy.
+    pub(super) stays_hidden: bool,
     pub(super) is_redacted: bool,
     pub(super) has_states: bool,
     pub(super) step_of: Option<Name>,
@@ -117,6 +119,7 @@ impl Intent {
             may_have_arrived: false,
             is_joinable: false,
             is_restricted: false,
+            stays_hidden: false,
             is_redacted: false,
             has_states: false,
             step_of: None,

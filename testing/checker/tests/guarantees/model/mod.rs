@@ -42,6 +42,7 @@ pub(crate) struct Model {
     pub(crate) people: People,
     pub(crate) freeze: Option<FreezeScope>,
     pub(crate) bank: Bank,
+    policy_changed_at: Moment,
     now: Moment,
 }
 
@@ -62,6 +63,7 @@ impl Model {
             people: People::new(),
             freeze: None,
             bank: Bank::default(),
+            policy_changed_at: Moment::default(),
             now: Moment::default(),
         }
     }
@@ -114,7 +116,10 @@ impl Model {
             Event::StandingRevoked(name) => _ = self.standing.remove(name),
             Event::PeopleChanged(change) => self.people.change(change, self.now),
             Event::BankChanged(bank) => self.bank = *bank,
-            Event::PolicyChanged(policy) => self.policy = policy.clone(),
+            Event::PolicyChanged(policy) if *policy == self.policy => {}
+            Event::PolicyChanged(policy) => {
+                (self.policy, self.policy_changed_at) = (policy.clone(), self.now);
+            }
             Event::FreezeChanged(scope) => self.freeze = *scope,
             Event::ExecutorReplaced => self.intents.values_mut().for_each(Intent::lose_executor),
             Event::Waited(seconds) => self.now.time += seconds,

@@ -29,7 +29,7 @@ impl Model {
     pub(super) fn name_approvers(&self, verdict: &mut Verdict, intent: &Intent) {
         let candidates = Candidates {
             excluded: Vec::from_iter(intent.requester()),
-            insiders_only: verdict.quorum.insiders_only,
+            insiders_only: verdict.quorum.insiders_only || self.stays_hidden(intent),
             earlier: &intent.shown.nominations,
         };
         let lookup = verdict.lookup.unwrap_or(Lookup::Failed);
@@ -40,9 +40,16 @@ impl Model {
         }
     }
 
+    /// Only the same policy, on the same payload, can find that `visible_to` does not apply.
+    pub(super) fn stays_hidden(&self, intent: &Intent) -> bool {
+        let Verdict { at, quorum, .. } = &intent.shown;
+        intent.stays_hidden || (quorum.insiders_only && *at < self.policy_changed_at)
+    }
+
     /// Whether the names of an intent would now stand for other people than when it was judged.
     pub(super) fn has_other_nominees(&self, intent: &Intent) -> bool {
-        let unjudged = Intent { shown: Verdict::default(), ..intent.clone() };
+        let mut unjudged = intent.clone();
+        unjudged.shown.nominations.clear();
         self.judge_with(&unjudged, intent.shown.lookup).nominations != intent.shown.nominations
     }
 

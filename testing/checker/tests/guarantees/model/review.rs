@@ -102,6 +102,7 @@ impl Model {
         let intent = self.intent(view.name);
         Stops.forbids(intent.phase != Phase::Held, "an intent that is not held was revised")?;
         let old = std::mem::take(&mut intent.shown);
+        intent.stays_hidden |= old.quorum.insiders_only;
         intent.request.fields = fields;
         intent.row = None;
         intent.revisers.push(by);
@@ -158,6 +159,7 @@ impl Model {
     /// Notes what reviewers see from now on. They can approve only objections that are among the
     /// reasons, which may still list an earlier objection of a budget or an order rule.
     pub(super) fn show(&mut self, view: &View) -> Check {
+        self.intent(view.name).stays_hidden = self.stays_hidden(&self.intents[&view.name]);
         self.intent(view.name).shown.nominations.clear();
         let mut verdict = self.judge_with(&self.intents[&view.name], view.lookup);
         let intent = self.intent(view.name);

@@ -14,7 +14,8 @@ impl Model {
         quorum.insiders_only = is_restricted || gates().any(hides_everything);
         let bars_starter = gates().any(|gate| gate.rules.contains(&Rule::ExcludeRevisers));
         let mut intents = undo.selected.iter().map(|name| &self.intents[name]);
-        let was_hidden = intents.any(|one| one.is_restricted || one.shown.quorum.insiders_only);
+        let was_hidden = intents
+            .any(|one| one.is_restricted || one.stays_hidden || one.shown.quorum.insiders_only);
         let is_hidden = |one: &Intent| {
             let restricted = gates().filter(|gate| gate.is_restricted);
             let mut hidden = restricted.flat_map(|gate| self.intents_under(gate, undo));
