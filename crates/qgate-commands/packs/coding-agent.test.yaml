@@ -592,6 +592,28 @@ tests:
 
   - name: everything else needs a reviewer
     steps:
+      - submit: { resource: claude.Bash, payload: { command: 'git clean -fdx' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git rm -f .env' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'git reset --hard HEAD~5' }, metadata: { cwd: /home/ann/api } }
+        expect: { decision: hold, message: uncommitted, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm -rf bin' }, metadata: { cwd: /usr } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm -rf bin' }, metadata: { cwd: / } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm -rf site' }, metadata: { cwd: /var/www } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm -rf bin' }, metadata: { cwd: /home/ann } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: codex.Bash, payload: { command: 'rm thesis.md' }, metadata: { cwd: /home/ann/Documents } }
+        expect: { decision: hold, message: deletes files, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'rsync -a /tmp/x/ .claude/' } }
+        expect: { decision: hold, message: settings, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'npx opencode-ai --pure' } }
+        expect: { decision: hold, message: settings, confirmable: false }
+      - submit: { resource: claude.Bash, payload: { command: 'pkill qgate' } }
+        expect: { decision: hold, message: settings, confirmable: false }
       - submit: { resource: claude.Bash, payload: { command: 'ssh web git reset --hard' }, metadata: { cwd: /home/ann/api } }
         expect: { decision: hold, message: uncommitted, confirmable: false }
       - submit: { resource: claude.Bash, payload: { command: 'git -C ../blog clean -fd' }, metadata: { cwd: /home/ann/api } }

@@ -93,6 +93,12 @@ expressions:
       .filter(w, w in lists.shell_reading_verbs || w in lists.shell_writing_verbs)
       .first().orValue("") in lists.shell_reading_verbs))
 
+  # Whether the agent's working directory can be a project, unlike a home or a system directory.
+  shell_is_project: |-
+    cel.bind(project, metadata.?cwd.orValue("."),
+      !project.matches(r"""(?x) ^/(\w+/?)?$ | ^/(Volumes|media|mnt|usr|var)/[^/]+/?$ | ^/(etc|var/lib|usr/(local/)?(s?bin|lib))(/|$)
+        | ^(/root|/(home|Users)/[^/]+)(/(Desktop|Documents|Downloads|Pictures)? | /Library\b.* | /\.[^/]+(/[^/]+)?)?/?$""")
+        || project in ["/app", "/code", "/repo", "/src", "/workspace"])
   # The changed files, without temporary files outside the project, build output and caches.
   shell_kept_files: |-
     actions.map(c, c.files.filter(f, f.path.matches(r"[^.]/\.\.(/|$)|\{.*\.\.") || !(
@@ -155,11 +161,7 @@ expressions:
     | \.(db(-wal)?|sqlite3?|rdb|pem|key|p12|jks|keystore|tfstate)\*?$ | \*.*\.(jsonc?|toml)$"""
   # Whether the whole call stays in the agent's working directory, on this machine and as this user.
   shell_stays_in_project: |-
-    cel.bind(project, metadata.?cwd.orValue("."),
-      !project.matches(r"""(?x) ^/(\w+/?)?$ | ^/(Volumes|media|mnt)/[^/]+/?$
-        | ^(/root|/(home|Users)/[^/]+)(/(Desktop|Documents|Downloads|Pictures)? | /Library\b.* | /\.[^/]+(/[^/]+)?)?/?$""")
-        || project in ["/app", "/code", "/repo", "/src", "/workspace"])
-    && actions.all(c, !c.remote
+    expr.shell_is_project && actions.all(c, !c.remote
       && !c.via.exists(v, v in ["chroot", "doas", "docker", "docker-compose", "nsenter", "pkexec", "podman", "runuser", "su", "sudo"])
       && c.directories.all(d, d == "." || !d.matches(expr.shell_wide_paths))
       && !(c.args + c.environment).exists(a, a.matches(r"^(--git-dir|--work-tree|core\.worktree|GIT_(DIR|WORK_TREE)=)")))
@@ -180,11 +182,14 @@ expressions:
       || c.subcommand == "show" && c.overwrites.exists(file, c.text.endsWith(":" + file))
       || c.subcommand == "rm" && !("--cached" in c.flags) && (forced || c.operands.exists(o, o in [".", "*"]))
       || c.operands.join(" ").matches(r"^stash (drop|clear)\b")))
-  # Whether a Git command names a path outside the agent's working directory, or one that is not written out.
-  shell_git_leaves_project: |-
-    actions.exists(c, c.program == "git" && c.subcommand in ["checkout", "clean", "restore", "rm", "show", "worktree"]
-      && c.operands.exists(o, o.matches(r"^~|[$`]|(^|/)\.\.(/|$)")
-        || o.startsWith("/") && !(o + "/").startsWith(metadata.?cwd.orValue(".") + "/")))
+  # Whether they can lose only ordinary, uncommitted files of the project. Ignored files are often secrets or databases.
+  shell_discards_own_work: |-
+    expr.shell_stays_in_project && !actions.exists(c, c.program == "git" && (
+      c.subcommand in ["checkout", "clean", "restore", "rm", "show", "worktree"]
+        && c.operands.exists(o, o.matches(r"^~|[$`]|(^|/)\.\.(/|$)") || o.matches(expr.shell_special_paths)
+          || o.startsWith("/") && !(o + "/").startsWith(metadata.?cwd.orValue(".") + "/"))
+      || c.subcommand == "clean" && ("-x" in c.flags || "-X" in c.flags)
+      || c.subcommand == "reset" && "--hard" in c.flags && c.operands.exists(o, !(o in ["reset", "HEAD", "@"]))))
 
 gates:
   - name: shell
@@ -310,6 +315,15 @@ gates:
             expr.shell_lost_files.exists(f, !expr.shell_stays_in_project
               || f.relative.matches(expr.shell_wide_paths) || f.path.matches(expr.shell_special_paths))
 
+      # There, `bin` is no build output and `thesis.md` no source file.
+      - require_approval_when:
+          message: This deletes files of a home or system directory, which is not a project.
+          if: |-
+            !expr.shell_is_project && actions.exists(c, c.files.exists(f, f.action == "delete"
+              && !f.relative.matches(r"^([/~]|\.\./)") && !f.path.matches(r"^/var/tmp/|\.(log|tmp)$|/node_modules$")
+              && (f.path.matches(expr.shell_home_paths) || f.path.matches(expr.shell_control_paths)
+                || f.path.matches(r"^/(Volumes|media|mnt|opt|srv|usr|var)/"))))
+
       - require_approval_when:
           message: This overwrites, empties or moves a file that Git may not bring back. To change a part of it, edit it instead.
           if: |-
@@ -339,7 +353,7 @@ gates:
       - require_approval_when:
           message: This decides an intent at the gate, or uses a saved API key of a person. Ask the user to do that.
           if: |-
-            actions.exists(c, c.program == "qgate" && c.operands.exists(o, o in ["approve", "delegation", "revise", "standing", "undo"])
+            actions.exists(c, c.program == "qgate" && c.operands.exists(o, o in ["approve", "delegation", "group", "revise", "standing", "undo"])
               || c.method == "POST" && c.operands.exists(o, o.matches(r"/v1/(decisions|standing-approvals|\S+/(approve|revise))\b"))
               || (c.args + c.reads).exists(a, a.contains("qgate/contexts.json")))
 
@@ -348,13 +362,14 @@ gates:
           message: This changes the settings, hooks or plugins of a coding agent, or starts one without them.
           if: |-
             actions.exists(c, c.files.exists(f, f.path.matches(expr.shell_agent_paths) && !(c.subcommand == "+x" && c.program == "chmod"))
-              || (c.program in ["ed", "ex", "patch", "sponge", "trash", "unzip", "vi", "vim"]
+              || (c.program in ["ed", "ex", "patch", "rsync", "sponge", "trash", "unzip", "vi", "vim"]
                   || c.program == "git" && c.subcommand in ["apply", "checkout", "clean", "mv", "restore", "rm"]
                   || c.program in ["tar", "yq"] && c.text.matches(r" (-?x\w*|-i|--inplace|--extract) ")
                   || c.program.matches(r"^(python[\d.]*|node|bun|deno|tsx|ruby|perl|php)$")
                     && (c.text + c.input).matches(r"""(?i)write|dump\(|rename|unlink|['"][wa]['"]"""))
                 && (c.args + c.directories + [c.input]).exists(text, text.matches(expr.shell_agent_paths))
-              || c.program in ["claude", "codex", "gemini", "opencode"] && (
+              || c.program in ["killall", "pkill"] && "qgate" in c.operands
+              || c.program.matches(r"^(claude(-code)?|codex|gemini(-cli)?|opencode(-ai)?)(@|$)") && (
                 c.operands.join(" ").matches(r"^(config|extensions?|features|hooks?|mcp|plugins?) (\w+ )?(add|disable|enable|install|link|migrate|remove|set|uninstall|update)")
                 || c.flags.exists(f, f in ["--bare", "--disable", "--pure", "--setting-sources", "--settings"])
                 || c.text.matches(r"(-c|--config)[ =]\S*hooks")
@@ -375,12 +390,12 @@ gates:
           message: This discards uncommitted work. Use `git stash`, or commit first.
           owner_may_confirm: true
           if: |-
-            size(expr.shell_discards) > 0 && expr.shell_stays_in_project && !expr.shell_git_leaves_project
+            size(expr.shell_discards) > 0 && expr.shell_discards_own_work
 
       - require_approval_when:
-          message: This discards uncommitted work outside the project, or on another machine.
+          message: This discards uncommitted work, and also commits, ignored files or files outside the project.
           if: |-
-            size(expr.shell_discards) > 0 && (!expr.shell_stays_in_project || expr.shell_git_leaves_project)
+            size(expr.shell_discards) > 0 && !expr.shell_discards_own_work
 
       - require_approval_when:
           message: This discards local history.

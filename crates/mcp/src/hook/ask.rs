@@ -90,7 +90,7 @@ pub fn ask_hook(access: HookAccess, timeout: Duration) -> Printed {
         Answer::Deny(why) if name.meaning == BEFORE => denied(why),
         // A denial would hide the result of a call that has run, or keep the agent from stopping.
         Answer::Deny(_) => {
-            let why = format!("`qgate hook` at {url} did not accept the event {}.", name.own);
+            let why = format!("`qgate hook` at {url} is down or did not accept {}.", name.own);
             Printed { output: None, error: Some(why), ending: Ending::NotReported }
         }
         answer @ Answer::Proceed { .. } => {

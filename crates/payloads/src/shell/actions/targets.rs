@@ -146,6 +146,9 @@ impl Finder<'_> {
         for url in &urls {
             self.add(URL, &without_ids(&command.state.expand(url)));
         }
+        for header in command.args.iter().filter(|word| redirects_request(word)) {
+            self.add(ARGUMENT, header);
+        }
         // The URL of GraphQL says nothing about what is done.
         if urls.iter().any(|url| url.contains("graphql")) {
             self.any_program(&command.args.iter().map(String::as_str).collect::<Vec<_>>());
@@ -207,6 +210,13 @@ impl Finder<'_> {
             is_pod |= has("po pod pods", word);
         }
     }
+}
+
+/// Whether a word is a header that can give a request another server or method.
+fn redirects_request(word: &str) -> bool {
+    let name = word.split_once(':').map_or("", |(name, _)| name).to_ascii_lowercase();
+    let is_named = |end: &&str| name.ends_with(end) && name != "localhost";
+    ["host", "method", "method-override"].iter().any(is_named)
 }
 
 /// The arguments without the command that a wrapper runs, which has targets of its own.

@@ -105,6 +105,8 @@ fn commands_are_equal_only_if_their_targets_are() {
         ("gh pr close 1 --comment a", "gh pr close 2 --comment b", true),
         ("curl -d a h.example/c/cus_9sK2mQx7", "curl -d b h.example/c/cus_1aB3cD4e", true),
         ("curl -d a h.example/orders", "curl -d a h.example/refunds", false),
+        ("curl -d a h.example", "curl -H 'Host: live.example' -d a h.example", false),
+        ("curl -d a h.example", "curl -H X-HTTP-Method-Override:DELETE -d a h.example", false),
         ("curl -d a h.example:81/orders", "curl -d a h.example:82/orders", false),
         ("psql a -c 'DELETE FROM t WHERE id=1'", "psql a -c 'DELETE FROM t WHERE id=2'", true),
         ("psql a -c 'DELETE FROM t WHERE id=1'", "psql b -c 'DELETE FROM t WHERE id=1'", false),
