@@ -183,8 +183,8 @@ def test_time_to_decide(history):
     for key, decisions in sorted(groups.items()):
         waits, phases = zip(*sorted(decisions), strict=True)
         ranks = [waits[math.ceil(len(waits) * percent / 100) - 1] for percent in (50, 90, 100)]
-        expected.append((*key, phases.count("allowed"), phases.count("rejected"), *ranks, 0))
-    assert max(row[-2] for row in expected) > 3_600
+        expected.append((*key, phases.count("allowed"), phases.count("rejected"), *ranks))
+    assert max(row[-1] for row in expected) > 3_600
     assert [tuple(row.values()) for row in report(history, "decision-times", *BERLIN)] == expected
 
 

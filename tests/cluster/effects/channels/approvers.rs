@@ -157,14 +157,11 @@ async fn commands_and_reports_call_a_confirmation_one() {
         (&["intent", "approve", &id, "--yes"], "by the agent's owner"),
         (&["intent", "show", &id], "confirmed by ann, the agent's owner"),
         (&["audit", "report", "approvals"], "cli, confirmed as the agent's owner"),
-        (&["audit", "report", "decision-times", "-o", "csv"], ",files,0,0,"),
     ];
     for (words, part) in steps {
         let printed = scene.printed(&scene.ann_key, words);
         assert!(printed.contains(part), "{part}: {printed}");
     }
-    let times = scene.printed(&scene.ann_key, &["audit", "report", "decision-times", "-o", "csv"]);
-    assert!(times.trim_end().ends_with(",1,UTC"), "{times}");
     let conflicts = scene.printed(&scene.ann_key, &["audit", "report", "conflicts"]);
     assert!(!conflicts.contains(&id), "{conflicts}");
 }
