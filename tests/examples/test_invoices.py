@@ -36,6 +36,6 @@ def test_only_the_owner_of_each_cost_centre_can_approve_and_the_log_verifies(tmp
             assert people[centre][1].request("POST", f"{path}/approve", {})["phase"] == "allowed"
 
         env = os.environ | dev.env | {"QGATE_API_KEY": dev.keys["admin"]}
-        for command in ("keys --out keys.txt", "verify --keys keys.txt"):
+        for command in ("keys --out keys", "export --out log", "verify log --keys keys"):
             argv = [os.environ["QGATE_BIN"], "audit", *command.split()]
             subprocess.run(argv, env=env, cwd=tmp_path, check=True)

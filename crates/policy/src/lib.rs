@@ -11,8 +11,8 @@ extern crate alloc;
 extern crate std;
 
 mod approvals;
-mod audiences;
 pub mod approvers;
+mod audiences;
 pub mod bindings;
 pub mod budgets;
 pub mod coverage;

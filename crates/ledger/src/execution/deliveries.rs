@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use types::codec::decode;
 use types::levels::EXPIRY_LEVEL;
 use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS, SETTINGS_MAX};
-use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Notice, Phase, Reason, Stamp};
+use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::command::Envelope;
 use crate::command::outward::{RegisterWebhook, ReportDelivery};
@@ -26,7 +26,7 @@ use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::outward::{
     DeliveryOutcome, DeliveryRow, DeliveryStatus, PostedMessage, Receiver, WebhookRow,
 };
-use crate::rows::{Content, Decided, Decision, Head};
+use crate::rows::{Content, Decided, Head};
 use crate::table;
 use crate::table::DueKind;
 use crate::table::outward::posted_messages;
@@ -119,16 +119,6 @@ pub(crate) fn report_delivery(
 pub(crate) fn of_leaf(leaf: u64) -> (DeliveryId, DeliveryId) {
     let first = |leaf: u64| DeliveryId(leaf << RECEIVERS_BITS);
     (first(leaf), first(leaf.saturating_add(1)))
-}
-
-impl Head {
-    /// Whether its agent's owner has confirmed it, or could do so while it was held.
-    #[must_use]
-    pub fn asks_owner(&self, decision: &Decision) -> bool {
-        self.is_confirmed()
-            || (self.approval.rule.owner_may_confirm
-                && decision.reasons.iter().all(Reason::permits_confirmation))
-    }
 }
 
 /// Messages whose buttons decide an intent, each with the name of its channel.

@@ -14,13 +14,19 @@ use crate::rows::link::Factor;
 use crate::rows::{Decision, Head};
 
 impl Head {
-    /// Whether its agent's owner may confirm it now. The ledger can add reasons to a decision, such
-    /// as an exceeded budget, which the approval rule does not show.
+    /// Whether its agent's owner may confirm it now.
     #[must_use]
     pub fn is_confirmable(&self, decision: &Decision) -> bool {
-        self.phase == Phase::Held
-            && self.approval.rule.owner_may_confirm
-            && decision.reasons.iter().all(Reason::permits_confirmation)
+        self.phase == Phase::Held && self.asks_owner(decision)
+    }
+
+    /// Whether its agent's owner has confirmed it, or could do so while it was held. The ledger can
+    /// add reasons to a decision, such as an exceeded budget, which the rule does not show.
+    #[must_use]
+    pub fn asks_owner(&self, decision: &Decision) -> bool {
+        let is_permitted = self.approval.rule.owner_may_confirm
+            && decision.reasons.iter().all(Reason::permits_confirmation);
+        is_permitted || (self.phase != Phase::Held && self.is_confirmed())
     }
 
     /// Whether it was allowed by the confirmation of its agent's owner.

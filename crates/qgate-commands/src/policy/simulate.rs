@@ -112,7 +112,8 @@ const DECISION: &[Column<Decision>] = &[
         let need = |one: &NamedApproval| {
             format!("{} of {}", one.count, approvers(&one.label, one.fallback))
         };
-        cell(&row.named_approvals.iter().map(need).collect::<Vec<_>>())
+        let needs: Vec<_> = row.named_approvals.iter().map(need).collect();
+        (!needs.is_empty()).then(|| needs.join(", "))
     }),
     ("confirmation", |row| row.owner_may_confirm.map(|_| OWNER_MAY_CONFIRM.into())),
     ("records", |row| cell(&row.record_count)),

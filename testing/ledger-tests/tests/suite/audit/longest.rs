@@ -317,9 +317,9 @@ fn of_people() -> Vec<LeafBody> {
         LeafPeople::DelegationRevoked(delegation, SOME),
         LeafPeople::DelegationUsed(delegation, AGENT),
         LeafPeople::SlackUsed,
-        LeafPeople::ApproversNamed(ledger::LeafApprovers {
+        LeafPeople::ApproversNamed(LeafApprovers {
             count: u32::MAX,
-            approvers: ledger::NamedApprovers {
+            approvers: NamedApprovers {
                 people: vec![AGENT; policy::approvers::NAMES_MAX.pow(2)],
                 groups: texts(policy::approvers::NAMES_MAX, 64),
                 is_fallback: true,

@@ -80,7 +80,7 @@ fn the_new_stored_forms_keep_their_bytes() {
     };
     let confirmable = ApprovalRule { owner_may_confirm: true, ..ApprovalRule::default() };
     let (people, groups) = (vec![AgentId(4)], vec!["b".into()]);
-    let named = Some(ledger::NamedApprovers { people, groups, is_fallback: false });
+    let named = Some(NamedApprovers { people, groups, is_fallback: false });
     let need = policy::GroupNeed { group: "a".into(), count: 1, escalation: None, named };
     let cases = [
         (encode(&origin), "8202f5"),
