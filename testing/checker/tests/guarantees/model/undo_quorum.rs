@@ -32,7 +32,7 @@ impl Model {
                 for &rule in &gate.rules {
                     quorum.add(rule);
                     let named = self.nominations(rule, &one.request, one.stored(), &candidates);
-                    let is_known = self.can_be_judged(one);
+                    let is_known = self.can_be_judged(one) && !self.lacks_lookup(gate, one);
                     let needed = if is_known { seats(rule, &named) } else { fallback_seats(rule) };
                     needed.into_iter().for_each(|seats| quorum.require(seats));
                 }
@@ -77,6 +77,14 @@ impl Model {
             !(self.can_be_judged(one) && gate.when.is_some_and(is_false))
         };
         undo.selected.iter().map(|name| &self.intents[name]).filter(may_apply).collect()
+    }
+
+    /// Whether a gate's `when` needs a look-up that was not stored. Its rules are then not read.
+    fn lacks_lookup(&self, gate: &Gate, intent: &Intent) -> bool {
+        let fails = |when: Condition| {
+            when.looks_up().is_some() && self.evaluate(when, intent, Lookup::Failed).is_none()
+        };
+        intent.stored_lookup.is_none() && gate.when.is_some_and(fails)
     }
 
     /// No rule can read a payload that was erased, or that breaks its schema.
