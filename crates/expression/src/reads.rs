@@ -23,4 +23,18 @@ impl Reads {
     pub fn insert(&mut self, value: &Json) -> bool {
         self.addresses.insert(std::ptr::from_ref(value).addr())
     }
+
+    /// Removes a value and all of its parts. Do this before it is dropped, or another value that
+    /// gets one of its addresses would count as read.
+    pub fn forget(&mut self, value: &Json) {
+        if self.addresses.is_empty() {
+            return;
+        }
+        self.addresses.remove(&std::ptr::from_ref(value).addr());
+        match value {
+            Json::Array(items) => items.iter().for_each(|item| self.forget(item)),
+            Json::Object(members) => members.values().for_each(|member| self.forget(member)),
+            _ => {}
+        }
+    }
 }

@@ -168,7 +168,11 @@ impl<'a> Evaluator<'a> {
             Some(fields) => {
                 records::visit(self.variables.view.get(), fields, &mut |record, path| {
                     let index = before::position(path);
-                    run(Position { record: Some(record), index, item: None }, path, &mut steps)
+                    let position = Position { record: Some(record), index, item: None };
+                    let result = run(position, path, &mut steps);
+                    // The record may be a temporary copy.
+                    self.trace.borrow_mut().reads.forget(record);
+                    result
                 })
             }
             None => run(Position::default(), &Path::Root, &mut steps),

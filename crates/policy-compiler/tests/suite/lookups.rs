@@ -1,6 +1,7 @@
 //! Look-ups: which reads an intent wants, round by round, and what rules make of the answers.
 
 use policy_compiler::Engine;
+use serde_json::{Value, json};
 use types::Outcome::{Allow, Block, Hold};
 use types::{Incomplete, LookupAnswer, LookupOptions, LookupResult, Outcome};
 
@@ -15,7 +16,7 @@ lookups:
 "#;
 
 fn blocking(expression: &str) -> Engine {
-    let gate = serde_json::json!({ "gates": [
+    let gate = json!({ "gates": [
         { "name": "g", "resource": "r", "policies": [{ "block_when": expression }] },
     ] });
     engine(&[("gates.yaml", &gate.to_string()), ("lookups.yaml", LOOKUPS)])
@@ -81,6 +82,29 @@ fn a_gate_that_does_not_apply_reads_nothing_for_its_rules() {
         let found = run(&engine, &format!(r#"{{"order": "{order}", "codes": [7]}}"#));
         assert_eq!((found.0.as_str(), found.1), (rounds, outcome));
     }
+}
+
+/// A record with `set` is evaluated as a copy, whose memory the next record's `before` may reuse.
+#[test]
+fn an_approval_is_bound_only_to_the_fields_that_a_rule_has_read() {
+    let engine = blocking("record.order.amount > before.account.balance");
+    let bound = |note: u32| {
+        let ids = || (0..50).map(|id| id.to_string());
+        let record = |id| json!({ "id": id, "set": { "order": { "amount": 2 } } });
+        let records: Vec<_> = ids().map(record).collect();
+        let mut ask = Ask::to("r").json(&json!({ "records": records }).to_string());
+        let facts = |ask: &Ask| {
+            let mut subject = ask.subject();
+            subject.inputs.target = Some("shop");
+            engine.facts(&subject)
+        };
+        let row = |id| (id, json!({ "account": { "a_note": note, "balance": 1, "note": note } }));
+        let result = LookupResult::Found(Value::Object(ids().map(row).collect()).to_string());
+        ask.answers.push(LookupAnswer { request: facts(&ask).wanted()[0].clone(), result });
+        facts(&ask).evidence.unwrap().bindings
+    };
+    assert_eq!(bound(0).len(), 1);
+    assert!((1..10).all(|note| bound(note) == bound(0)), "{:?}", bound(0));
 }
 
 #[test]
