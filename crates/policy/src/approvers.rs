@@ -80,6 +80,18 @@ pub struct NamedApprovers {
     pub is_fallback: bool,
 }
 
+impl NamedApprovers {
+    /// Whether these are some, but not all, of the others. Their approval then serves for both.
+    #[must_use]
+    pub fn are_part_of(&self, others: &Self) -> bool {
+        self != others
+            && !self.is_fallback
+            && !others.is_fallback
+            && self.people.iter().all(|person| others.people.contains(person))
+            && self.groups.iter().all(|group| others.groups.contains(group))
+    }
+}
+
 impl ApproversFrom {
     /// The approvals that are required of these nominees, or else of the fallback group.
     #[must_use]

@@ -65,6 +65,7 @@ impl Gate {
                 let mut material =
                     Material::read_open(state, (namespace, self.now()), &head, content)?;
                 material.judged_under = None;
+                material.revisers.push(caller.agent.id);
                 Ok(Some((head.revision, old, material)))
             });
             let (stored, point) = stored.await?;

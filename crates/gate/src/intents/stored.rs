@@ -9,7 +9,7 @@ use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
-    IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal, TraceContext,
+    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal, TraceContext,
 };
 
 use crate::errors::GateError;
@@ -18,6 +18,7 @@ use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::lookup_reader::Asker;
 use crate::intents::rows_in_payload::with_rows;
+use crate::people::nominees::History;
 
 /// All that the facts of a stored intent are made from, apart from its look-ups.
 pub(crate) struct Material {
@@ -47,6 +48,7 @@ pub(crate) struct Material {
     /// Whether the stated count is that of a statement's preview, and not the agent's.
     is_count_measured: bool,
     restrictions: Vec<Restriction>,
+    pub(super) revisers: Vec<AgentId>,
     /// The policy version under which this payload was last judged. A revision has none.
     pub(super) judged_under: Option<u64>,
     /// Look-ups that are read again belong to the trace of the submit.
@@ -115,6 +117,7 @@ impl Material {
             is_retried: false,
             is_count_measured: false,
             restrictions: head.approval.rule.restrictions.clone(),
+            revisers: head.approval.involved.iter().flat_map(|by| &by.revisers).copied().collect(),
             judged_under: Some(content.decision.policy_version),
             trace: content.trace,
             proposal: content.proposal,
@@ -161,12 +164,13 @@ impl Material {
         self.payload = with_rows(std::mem::replace(&mut self.payload, Payload::Absent), rows);
     }
 
-    /// The restrictions that outlast a judgement under a policy version. Only the same policy, on
-    /// the same payload, can lift a provisional one.
-    pub(super) fn kept_restrictions(&self, version: u64) -> Vec<Restriction> {
+    /// What outlasts a judgement under a policy version. Only the same policy, on the same payload,
+    /// can lift a provisional restriction.
+    pub(super) fn history(&self, version: u64) -> History {
         let is_kept =
             |one: &&Restriction| !one.is_provisional || self.judged_under != Some(version);
-        self.restrictions.iter().filter(is_kept).cloned().collect()
+        let restrictions = self.restrictions.iter().filter(is_kept).cloned().collect();
+        History { restrictions, revisers: self.revisers.clone() }
     }
 
     /// The name of its agent.

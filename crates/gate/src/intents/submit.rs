@@ -13,6 +13,7 @@ use types::{Digest, IntentId, NamespaceId, TraceContext};
 use crate::errors::GateError;
 use crate::fleet::turns;
 use crate::handle::Gate;
+use crate::people::nominees::History;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::open_intent::Answers;
 use crate::people::caller::{Caller, CommandReply, Queued};
@@ -220,7 +221,8 @@ impl Gate {
         }
         if candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
-            self.find_approvers(caller.namespace, caller.agent.id, &[], proposal, facts)?;
+            let history = History::default();
+            self.find_approvers(caller.namespace, caller.agent.id, history, proposal, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
         Ok((candidate, command))

@@ -31,8 +31,15 @@ pub struct Candidates<'l> {
     by_name: BTreeMap<String, BTreeSet<AgentId>>,
     /// Somebody besides the requester who cannot approve, such as the starter of an undo.
     pub(crate) excluded: Option<AgentId>,
+    pub(crate) history: History,
+}
+
+/// What an intent's past means for who can approve it.
+#[derive(Default)]
+pub(crate) struct History {
     /// The restrictions that the intent keeps, even if no gate imposes them any more.
-    pub(crate) kept: Vec<Restriction>,
+    pub(crate) restrictions: Vec<Restriction>,
+    pub(crate) revisers: Vec<AgentId>,
 }
 
 impl Gate {
@@ -41,7 +48,7 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         agent: AgentId,
-        kept: &[Restriction],
+        history: History,
         proposal: &Proposal,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
@@ -51,7 +58,7 @@ impl Gate {
         self.look(|state, _| {
             let set = state.compiled(namespace, facts.policy_version)?;
             let mut candidates = Candidates::new(state, namespace)?;
-            candidates.kept = kept.to_vec();
+            candidates.history = history;
             candidates.complete(&set, agent, proposal, facts)
         })?;
         Ok(())
@@ -82,7 +89,7 @@ impl<'l> Candidates<'l> {
             deciders,
             by_name,
             excluded: None,
-            kept: Vec::new(),
+            history: History::default(),
         })
     }
 
@@ -118,7 +125,7 @@ impl<'l> Candidates<'l> {
         Ok(())
     }
 
-    /// Those who have not requested an intent, and can see it.
+    /// Those who can see an intent, and whose approval would count.
     fn eligible(
         &self,
         set: &PolicySet,
@@ -128,7 +135,14 @@ impl<'l> Candidates<'l> {
     ) -> Result<BTreeSet<AgentId>, GateError> {
         let asker = Asker::new(agent, proposal.on_behalf_of.as_deref());
         let applying = facts.findings.iter().filter(|scope| scope.applies != Some(Applies::No));
-        let mut restrictions = self.kept.clone();
+        let excludes_revisers = applying
+            .clone()
+            .filter_map(|scope| set.list(scope.scope)?.in_force(scope.environment))
+            .flatten()
+            .any(|rule| rule.kind == RuleKind::ReviserMayApprove(false));
+        let revisers = self.history.revisers.iter().filter(|_| excludes_revisers);
+        let excluded: Vec<_> = revisers.copied().chain(self.excluded).collect();
+        let mut restrictions = self.history.restrictions.clone();
         restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
         let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
         let mut eligible = BTreeSet::new();
@@ -136,7 +150,7 @@ impl<'l> Candidates<'l> {
             // Old group claims count here, since the person can renew them by signing in.
             let viewer = Viewer::new(self.state, self.namespace, person, LogTime(0))?;
             if !asker.is(&self.persons, *id)
-                && !self.excluded.is_some_and(|other| self.persons.are_same(*id, other))
+                && !excluded.iter().any(|other| self.persons.are_same(*id, *other))
                 && viewer.sight_of_write(&restrictions, resource, trigger)?.has_content()
             {
                 eligible.insert(*id);

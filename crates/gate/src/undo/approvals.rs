@@ -3,9 +3,11 @@
 //! Each intent is judged by the policy in force, with the look-ups and the preview that are stored
 //! with it. Invariant: a gate that cannot be evaluated that way counts, with its fallback groups.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{Head, Read, UndoRow, UndoScopes, UndoTarget, query};
+use policy::approvers::Nomination;
+use policy::rules::RequireApprovals;
 use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, PolicySet, RuleKind, ScopeRef};
 use types::levels::NAMED_APPROVERS_LEVEL;
@@ -17,6 +19,9 @@ use crate::intents::open_intent::standing_chunks;
 use crate::intents::stored::{Material, Reading};
 use crate::people::caller::Caller;
 use crate::people::nominees::Candidates;
+
+/// For each rule of a scope that has `from`, what the intents nominate.
+type Nominated = Vec<Vec<Nomination>>;
 
 /// Fills in [`UndoRow::evaluated`] and [`UndoRow::approvers`] for an undo of these intents.
 pub(super) fn evaluate(
@@ -38,22 +43,25 @@ pub(super) fn evaluate(
     let excludes_starter = row.strictest_rule(set, ApprovalRule::default()).excludes_revisers;
     candidates.excluded = excludes_starter.then_some(starter.agent.id);
     // Whoever cannot see one of the intents cannot see the undo.
-    candidates.kept = restrictions.to_vec();
-    let (mut applying, mut named) = (BTreeSet::new(), ApprovalRule::default());
+    candidates.history.restrictions = restrictions.to_vec();
+    let mut applying = BTreeMap::<ScopeRef, Nominated>::new();
     for id in intents {
         let Some(head) = query::head(state, namespace, *id)? else { continue };
         let (target, facts) = judge(state, namespace, in_force, &head, &mut candidates)?;
         for scope in target.scopes(set).filter(|scope| may_apply(set, *scope, facts.as_ref())) {
-            applying.insert(scope);
-            add_approvers(set, scope, facts.as_ref(), &mut named);
+            add_nominations(set, scope, facts.as_ref(), applying.entry(scope).or_default());
         }
     }
     let ids = UndoScopes::new(set);
-    let unmatched = scopes.difference(&applying).filter(|scope| set.when(**scope).is_some());
+    let unmatched = 
+        scopes.iter().filter(|scope| !applying.contains_key(scope) && set.when(**scope).is_some());
     let mut evaluated: BTreeSet<_> = unmatched.map(|scope| ids.id(*scope, None)).collect();
-    for scope in applying {
-        let rules = set.rules_of(scope).filter(|rule| has_from(&rule.kind));
-        evaluated.extend(rules.map(|rule| ids.id(scope, Some(&rule.kind))));
+    let mut named = ApprovalRule::default();
+    for (scope, nominated) in applying {
+        for ((kind, rule), nominations) in rules_with_from(set, scope).zip(nominated) {
+            evaluated.insert(ids.id(scope, Some(kind)));
+            named.add(1, &rule.needs(&nominations));
+        }
     }
     (row.evaluated, row.approvers) = (Vec::from_iter(evaluated), named.all_of);
     Ok(())
@@ -62,16 +70,12 @@ pub(super) fn evaluate(
 /// Whether what a scope asks of approvers differs from one intent to another.
 fn depends_on_intents(set: &PolicySet, scope: ScopeRef) -> bool {
     set.rules_of(scope).any(|rule| match &rule.kind {
-        kind if has_from(kind) => true,
+        RuleKind::RequireApprovals(needed) if !needed.from.is_empty() => true,
         RuleKind::RequireApprovals(_)
         | RuleKind::ReviserMayApprove(_)
         | RuleKind::RequireDigest(_) => set.when(scope).is_some(),
         _ => false,
     })
-}
-
-fn has_from(kind: &RuleKind) -> bool {
-    matches!(kind, RuleKind::RequireApprovals(rule) if !rule.from.is_empty())
 }
 
 /// The resource of a stored intent, and its facts unless no rule can be evaluated for it.
@@ -110,15 +114,34 @@ fn may_apply(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>) -> bool {
     facts.findings.iter().any(|one| one.scope == scope && one.applies != Some(Applies::No))
 }
 
-/// Adds what the rules with `from` require. One of another trigger or environment has no finding,
-/// and so requires its fallback group.
-fn add_approvers(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>, all: &mut ApprovalRule) {
+/// Adds an intent's nominations, so that the intents count like the records of one. A rule of
+/// another trigger or environment has no finding, and so requires its fallback groups.
+fn add_nominations(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>, all: &mut Nominated) {
     let own = facts.and_then(|facts| facts.findings.iter().find(|one| one.scope == scope));
     let in_force = own.and_then(|own| set.list(scope)?.in_force(own.environment));
-    for kind in set.rules_of(scope).map(|rule| &rule.kind).filter(|kind| has_from(kind)) {
-        let RuleKind::RequireApprovals(rule) = kind else { continue };
+    all.resize(rules_with_from(set, scope).count(), Vec::new());
+    for ((kind, rule), known) in rules_with_from(set, scope).zip(all) {
         let position = in_force.unwrap_or_default().iter().position(|one| one.kind == *kind);
         let finding = position.and_then(|position| own?.findings.get(position));
-        all.add(1, &rule.needs(finding.map_or(&[], |finding| finding.nominations())));
+        let found = finding.map_or(&[][..], |finding| finding.nominations());
+        let entries = (0..).zip(&rule.from).map(|(entry, _)| entry);
+        let unknown = entries
+            .filter(|entry| found.iter().all(|one| one.entry != *entry))
+            .map(|entry| Nomination { entry, names: Vec::new(), found: None });
+        for new in found.iter().cloned().chain(unknown) {
+            if !known.iter().any(|old| (old.entry, &old.found) == (new.entry, &new.found)) {
+                known.push(new);
+            }
+        }
     }
+}
+
+fn rules_with_from(
+    set: &PolicySet,
+    scope: ScopeRef,
+) -> impl Iterator<Item = (&RuleKind, &RequireApprovals)> {
+    set.rules_of(scope).filter_map(|rule| match &rule.kind {
+        RuleKind::RequireApprovals(needed) if !needed.from.is_empty() => Some((&rule.kind, needed)),
+        _ => None,
+    })
 }

@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 
 use crate::approvals::GroupNeed;
-use crate::approvers::{ApproversFrom, Nomination};
+use crate::approvers::{ApproversFrom, NamedApprovers, Nomination};
 
 /// The key that says whether a person who revised an intent may approve it.
 pub const REVISER_MAY_APPROVE: &str = "reviser_may_approve";
@@ -53,6 +53,9 @@ impl RequireApprovals {
             }
             own.sort_by(|one, other| one.key().cmp(&other.key()));
             own.dedup();
+            let named: Vec<_> = own.iter().filter_map(|need| need.named.clone()).collect();
+            let is_implied = |wide: &NamedApprovers| named.iter().any(|one| one.are_part_of(wide));
+            own.retain(|need| !need.named.as_ref().is_some_and(is_implied));
             for need in own {
                 match needs.iter_mut().find(|known| known.key() == need.key()) {
                     Some(known) => {

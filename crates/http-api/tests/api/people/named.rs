@@ -83,6 +83,36 @@ async fn each_centre_needs_its_owner_and_the_audit_log_has_their_ids() {
 }
 
 #[tokio::test]
+async fn an_owner_also_approves_for_a_centre_that_they_share() {
+    let office = Office::open(&policy(BY_OWNER)).await;
+    for (centre, owner) in [("a", json!("ann")), ("b", json!("bob")), ("c", json!(["ann", "cora"]))] {
+        office.set_owner(centre, owner);
+        office.run(&office.submit(json!({ "centre": centre, "amount": 1 })).await).await;
+    }
+    let undo = office.undo("carl").await;
+    let id = office.submit(json!({ "records": [invoice("a"), invoice("b"), invoice("c")] })).await;
+    for id in [undo, id] {
+        assert_eq!(office.read("ann", &id).await["required_approvals"], 2);
+        assert_eq!(office.approvers(&id).await, "ann bob");
+    }
+}
+
+#[tokio::test]
+async fn an_owner_who_may_not_approve_their_revision_is_replaced() {
+    for (option, expected) in [("", "ann"), ("  - reviser_may_approve: false\n", "carl cora")] {
+        let office = Office::open(&(policy(BY_OWNER) + option)).await;
+        office.set_owner("c", json!("ann"));
+        let id = office.submit(invoice("c")).await;
+        for (reviser, amount) in [("ann", 600), ("bob", 700)] {
+            let digest = office.read(reviser, &id).await["approval_digest"].take();
+            let body = json!({ "digest": digest, "payload": { "centre": "c", "amount": amount } });
+            office.post(reviser, &format!("/v1/intents/{id}/revise"), body).await.is(200);
+            assert_eq!(office.approvers(&id).await, expected, "{reviser}");
+        }
+    }
+}
+
+#[tokio::test]
 async fn a_fallback_never_lowers_the_number_of_people() {
     let rules = [
         (format!("{{all_of: [{BY_OWNER}, {{group: controllers}}]}}"), "nobody", "carl cora"),

@@ -27,8 +27,9 @@ pub(super) struct Candidates<'a> {
 impl Model {
     /// Adds the approvers that the rules of a verdict take from data.
     pub(super) fn name_approvers(&self, verdict: &mut Verdict, intent: &Intent) {
+        let revisers = intent.revisers.iter().filter(|_| verdict.quorum.no_revisers);
         let candidates = Candidates {
-            excluded: Vec::from_iter(intent.requester()),
+            excluded: revisers.copied().chain(intent.requester()).collect(),
             insiders_only: verdict.quorum.insiders_only || self.stays_hidden(intent),
             earlier: &intent.shown.nominations,
         };
@@ -93,7 +94,7 @@ impl Model {
         };
         let can_approve = |who: Reviewer| {
             !self.people.absent.contains(&who)
-                && !among.excluded.contains(&who)
+                && !among.excluded.iter().any(|other| person(*other) == person(who))
                 && (!among.insiders_only || self.people.is_insider(who))
         };
         let accounts: Vec<_> =
@@ -145,6 +146,8 @@ pub(super) fn seats(rule: Rule, entries: &[Vec<Nomination>]) -> Vec<Seats> {
                 own.push(seats);
             }
         }
+        let holders: Vec<_> = own.iter().map(|seats| seats.holders.clone()).collect();
+        own.retain(|seats| !holders.iter().any(|fewer| is_part_of(fewer, &seats.holders)));
         for new in own {
             match all.iter_mut().find(|old| old.holders == new.holders) {
                 Some(old) => old.count += new.count,
@@ -155,11 +158,19 @@ pub(super) fn seats(rule: Rule, entries: &[Vec<Nomination>]) -> Vec<Seats> {
     all
 }
 
-/// The seats of a rule if none of its entries can be evaluated.
-pub(super) fn fallback_seats(rule: Rule) -> Vec<Seats> {
+fn is_part_of(fewer: &Holders, more: &Holders) -> bool {
+    match (fewer, more) {
+        (Holders::Named(Nominees::People(fewer)), Holders::Named(Nominees::People(more))) => {
+            fewer.len() < more.len() && fewer.iter().all(|who| more.contains(who))
+        }
+        _ => false,
+    }
+}
+
+/// What the entries of a rule lead to if none of them can be evaluated.
+pub(super) fn unknown_nominations(rule: Rule) -> Vec<Vec<Nomination>> {
     let (sources, count) = entries(rule);
-    let unknown = Nomination { names: None, count, nominees: Nominees::Fallback };
-    seats(rule, &vec![vec![unknown]; sources.len()])
+    vec![vec![Nomination { names: None, count, nominees: Nominees::Fallback }]; sources.len()]
 }
 
 /// The `from` of each entry of a rule, and the number of approvals that each needs.

@@ -74,9 +74,9 @@ impl Model {
     fn may_stay_held(&self, intent: &Intent, now: &Verdict, cast: CastVote, view: &View) -> Check {
         let shown = &intent.shown;
         let votes = [intent.votes.as_slice(), &[cast]].concat();
-        let is_by_owner = intent.requester() == Some(cast.vote.by);
+        let is_void = intent.requester() == Some(cast.vote.by) && view.has_built_in_reason();
         let is_decisive = !intent.awaits_preview
-            && !(is_by_owner && view.has_built_in_reason())
+            && !is_void
             && cast.vote.digest == NamedDigest::Current
             && shown.is_approved_by(&self.people.count_certain(&votes, intent));
         if !is_decisive || !now.has_same_policy(shown) || shown.has(Severity::Block) {

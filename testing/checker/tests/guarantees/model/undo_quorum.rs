@@ -1,6 +1,6 @@
 //! An undo needs the strictest approvals among the gates that may apply to its intents.
 
-use super::named::{Candidates, fallback_seats, seats};
+use super::named::{Candidates, seats, unknown_nominations};
 use super::quorum::Quorum;
 use super::verdict::Severity;
 use super::{Intent, Model};
@@ -25,17 +25,22 @@ impl Model {
             if gate.when.is_none() {
                 gate.rules.iter().for_each(|rule| quorum.add(*rule));
             }
-            for one in self.intents_under(gate, undo) {
-                let excluded = one.requester().into_iter().chain(bars_starter.then_some(STARTER));
-                let (excluded, insiders_only) = (excluded.collect(), is_hidden(one));
-                let candidates = Candidates { excluded, insiders_only, earlier: &[] };
-                for &rule in &gate.rules {
+            for &rule in &gate.rules {
+                // The intents count like the records of one intent.
+                let mut entries = vec![Vec::new(); unknown_nominations(rule).len()];
+                for one in self.intents_under(gate, undo) {
                     quorum.add(rule);
-                    let named = self.nominations(rule, &one.request, one.stored(), &candidates);
-                    let is_known = self.can_be_judged(one) && !self.lacks_lookup(gate, one);
-                    let needed = if is_known { seats(rule, &named) } else { fallback_seats(rule) };
-                    needed.into_iter().for_each(|seats| quorum.require(seats));
+                    let starter = bars_starter.then_some(STARTER);
+                    let excluded = one.requester().into_iter().chain(starter).collect();
+                    let among = Candidates { excluded, insiders_only: is_hidden(one), earlier: &[] };
+                    let named = if self.can_be_judged(one) && !self.lacks_lookup(gate, one) {
+                        self.nominations(rule, &one.request, one.stored(), &among)
+                    } else {
+                        unknown_nominations(rule)
+                    };
+                    entries.iter_mut().zip(named).for_each(|(all, own)| all.extend(own));
                 }
+                seats(rule, &entries).into_iter().for_each(|seats| quorum.require(seats));
             }
         }
         quorum
@@ -56,7 +61,8 @@ impl Model {
             for &rule in &gate.rules {
                 quorum.add(rule);
                 if !unchanged.is_some_and(|old| old.rules.contains(&rule)) {
-                    fallback_seats(rule).into_iter().for_each(|seats| quorum.require(seats));
+                    let needed = seats(rule, &unknown_nominations(rule));
+                    needed.into_iter().for_each(|seats| quorum.require(seats));
                 }
             }
         }
