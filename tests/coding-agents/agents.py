@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import gettempdir
 from typing import Any
 
 from model import Call, Json, Model, serving
@@ -71,14 +72,14 @@ class Agent(ABC):
 
     def isolated(self, command: list[str], *, has_qgate: bool = True) -> list[str]:
         words = ["bwrap", "--die-with-parent", "--unshare-pid", "--dev", "/dev", "--proc", "/proc"]
-        words += ["--tmpfs", "/tmp", "--bind", str(self.etc), "/etc"]
+        words += ["--tmpfs", gettempdir(), "--bind", str(self.etc), "/etc"]
         for path in [*SYSTEM, str(NODE), str(MODULES)]:
             words += ["--ro-bind-try", path, path]
         for path in [str(self.home), str(self.project)]:
             words += ["--bind", path, path]
         words += ["--ro-bind", QGATE, PROGRAM] if has_qgate else []
         words += ["--chdir", str(self.project), "env", "-i", f"HOME={self.home}"]
-        return [*words, f"PATH={NODE.parent}:/usr/bin:/bin", *command]
+        return [*words, f"TMPDIR={gettempdir()}", f"PATH={NODE.parent}:/usr/bin:/bin", *command]
 
     @contextmanager
     def session(self, *, has_qgate: bool = True) -> Iterator["Session"]:
