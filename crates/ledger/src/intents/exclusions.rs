@@ -143,6 +143,8 @@ pub(crate) fn replace_rule(
         involved.revisers.extend(revisions.filter_map(|leaf| leaf.actor));
     }
     involved.revisers.extend(reviser);
+    // A revised payload always needs a reviewer.
+    rule.owner_may_confirm &= involved.revisers.is_empty();
     let before = &head.approval.rule;
     let versions = new.policy_version.saturating_sub(standing.policy_version);
     // Only the same policy, on the same payload, can find that a gate does not apply after all.

@@ -355,6 +355,18 @@ fn an_owner_confirms_only_while_no_other_rule_asks_for_a_reviewer() {
     }
 }
 
+#[test]
+fn a_revision_that_makes_a_confirmable_condition_true_does_not_bar_its_reviser() {
+    let with = |amount| Fields { amount: Some(amount), ..Fields::PLAIN };
+    let steps = [
+        submit(1, Resource::Payout, with(Amount::Text(60))),
+        Step::Revise(1, Reviewer::Ann, with(Amount::Number(60))),
+        approve(1),
+        Claim(1),
+    ];
+    assert_eq!(phases(&[Rule::ConfirmWhen(Condition::AmountOver(50))], &steps), [Phase::Claimed]);
+}
+
 fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request =
         Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };

@@ -151,7 +151,7 @@ async fn commands_and_reports_call_a_confirmation_one() {
     let home = TempDir::new().unwrap();
     let scene = Scene::start(&home).await;
     let (id, fallback) = (scene.own_files(), scene.invoice("unknown").await);
-    let steps: [(&[&str], &str); 6] = [
+    let steps: [(&[&str], &str); 5] = [
         (&["intent", "show", &fallback], "1 more of controllers (the fallback group)"),
         (&["intent", "show", &id], "you own its agent, and can confirm it"),
         (&["intent", "approve", &id, "--yes"], "by the agent's owner"),

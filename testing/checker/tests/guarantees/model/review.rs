@@ -49,8 +49,11 @@ impl Model {
         let is_by_owner = intent.requester().is_some_and(|owner| voters.contains(&owner));
         let is_mislabelled = view.is_confirmed != is_by_owner;
         Quorum.forbids(is_mislabelled, "the audit log confuses approvals and confirmations")?;
+        // If no rule holds the intent any more, the owner answers those that did.
+        let asking =
+            if is_by_owner && verdict.objections.is_empty() { &intent.shown } else { &verdict };
         if is_by_owner {
-            let is_enough = verdict.is_approved_by(&self.people.count(&[cast], intent));
+            let is_enough = asking.is_approved_by(&self.people.count(&[cast], intent));
             let may_confirm = is_enough && !view.has_built_in_reason();
             Quorum.forbids(!may_confirm, "an owner confirmed what only others may approve")?;
         }
@@ -65,7 +68,7 @@ impl Model {
             objection.guarantee().forbids(is_new, "people were not told of an objection")?;
         }
         let approvals = self.people.count(&intent.votes, intent);
-        Quorum.forbids(!verdict.is_approved_by(&approvals), "too few people approved")?;
+        Quorum.forbids(!asking.is_approved_by(&approvals), "too few people approved")?;
         self.intent(view.name).allow(Release::new(Authority::People, approvals, verdict));
         Ok(())
     }
