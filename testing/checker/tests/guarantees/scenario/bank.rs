@@ -120,6 +120,11 @@ impl Request {
         Self { extra: Some(Extra::Restores { call, has_many_records, is_org_wide }), ..self }
     }
 
+    /// The same request for another resource.
+    pub(crate) fn sent_to(self, resource: Resource) -> Self {
+        Self { resource, second: self.second.filter(|_| resource != Resource::Mandate), ..self }
+    }
+
     /// Whether one repeats the other, which it may do in another run.
     pub(crate) fn is_same_call(self, other: Self) -> bool {
         Self { run: other.run, ..self } == other

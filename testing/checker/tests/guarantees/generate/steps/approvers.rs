@@ -66,7 +66,7 @@ impl Steps {
     /// Few writes get past several approvers by chance, and then get undone as well.
     pub(super) fn write_and_undo(&mut self, model: &Model) -> Option<Step> {
         (self.main != Resource::Debit && model.intents.len() < 3).then_some(())?;
-        let request = Request { agent: 0, resource: self.main, account: 0, ..self.request(model) };
+        let request = Request { agent: 0, account: 0, ..self.request(model).sent_to(self.main) };
         let mut call = 0;
         for _ in 0..self.dice.pick(&[1, 1, 2]) {
             call = self.name();

@@ -43,7 +43,7 @@ impl Steps {
             let edit = Edit::Put(Rule::Budget(Budget { blocks, ..budget }));
             self.planned.push_back(Step::EditPolicy { gate, edit });
             let request = self.request(model);
-            let request = Request { resource: self.main, extra: None, ..request };
+            let request = Request { extra: None, ..request.sent_to(self.main) };
             self.plan_submits(request, &[150]);
             (self.last_name, request)
         };
