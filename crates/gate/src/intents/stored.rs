@@ -9,7 +9,8 @@ use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
-    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal, TraceContext,
+    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal,
+    TraceContext,
 };
 
 use crate::errors::GateError;
@@ -18,7 +19,6 @@ use crate::intents::engines::InForce;
 use crate::intents::guarded_rollback::judged_payload;
 use crate::intents::lookup_reader::Asker;
 use crate::intents::rows_in_payload::with_rows;
-use crate::people::nominees::History;
 
 /// All that the facts of a stored intent are made from, apart from its look-ups.
 pub(crate) struct Material {
@@ -53,6 +53,14 @@ pub(crate) struct Material {
     pub(super) judged_under: Option<u64>,
     /// Look-ups that are read again belong to the trace of the submit.
     pub(super) trace: Option<TraceContext>,
+}
+
+/// What an intent's past means for who can approve it.
+#[derive(Default)]
+pub(crate) struct History {
+    /// The restrictions that the intent keeps, even if no gate imposes them any more.
+    pub(crate) restrictions: Vec<Restriction>,
+    pub(crate) revisers: Vec<AgentId>,
 }
 
 /// A reading's number, and its number of chunks.

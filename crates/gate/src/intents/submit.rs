@@ -13,9 +13,9 @@ use types::{Digest, IntentId, NamespaceId, TraceContext};
 use crate::errors::GateError;
 use crate::fleet::turns;
 use crate::handle::Gate;
-use crate::people::nominees::History;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::open_intent::Answers;
+use crate::intents::stored::History;
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Attempts per request before it fails.

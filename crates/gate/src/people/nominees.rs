@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use ledger::{AgentRow, Read, Roster, Viewer, query};
 use payloads::text::{excerpt, person_name};
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
-use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};
 use types::group::is_group_name;
 use types::{AgentId, LogTime, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::stored::History;
 use crate::people::count::best_case;
 use crate::people::persons::{Asker, Persons, official_names};
 
@@ -32,14 +32,6 @@ pub struct Candidates<'l> {
     /// Somebody besides the requester who cannot approve, such as the starter of an undo.
     pub(crate) excluded: Option<AgentId>,
     pub(crate) history: History,
-}
-
-/// What an intent's past means for who can approve it.
-#[derive(Default)]
-pub(crate) struct History {
-    /// The restrictions that the intent keeps, even if no gate imposes them any more.
-    pub(crate) restrictions: Vec<Restriction>,
-    pub(crate) revisers: Vec<AgentId>,
 }
 
 impl Gate {

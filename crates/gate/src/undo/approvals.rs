@@ -53,7 +53,7 @@ pub(super) fn evaluate(
         }
     }
     let ids = UndoScopes::new(set);
-    let unmatched = 
+    let unmatched =
         scopes.iter().filter(|scope| !applying.contains_key(scope) && set.when(**scope).is_some());
     let mut evaluated: BTreeSet<_> = unmatched.map(|scope| ids.id(*scope, None)).collect();
     let mut named = ApprovalRule::default();

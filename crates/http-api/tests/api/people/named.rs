@@ -85,7 +85,8 @@ async fn each_centre_needs_its_owner_and_the_audit_log_has_their_ids() {
 #[tokio::test]
 async fn an_owner_also_approves_for_a_centre_that_they_share() {
     let office = Office::open(&policy(BY_OWNER)).await;
-    for (centre, owner) in [("a", json!("ann")), ("b", json!("bob")), ("c", json!(["ann", "cora"]))] {
+    for (centre, owner) in [("a", json!("ann")), ("b", json!("bob")), ("c", json!(["ann", "cora"]))]
+    {
         office.set_owner(centre, owner);
         office.run(&office.submit(json!({ "centre": centre, "amount": 1 })).await).await;
     }

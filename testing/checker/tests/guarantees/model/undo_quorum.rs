@@ -32,7 +32,8 @@ impl Model {
                     quorum.add(rule);
                     let starter = bars_starter.then_some(STARTER);
                     let excluded = one.requester().into_iter().chain(starter).collect();
-                    let among = Candidates { excluded, insiders_only: is_hidden(one), earlier: &[] };
+                    let among =
+                        Candidates { excluded, insiders_only: is_hidden(one), earlier: &[] };
                     let named = if self.can_be_judged(one) && !self.lacks_lookup(gate, one) {
                         self.nominations(rule, &one.request, one.stored(), &among)
                     } else {
