@@ -22,5 +22,6 @@ def test_a_standing_approval_of_another_push_does_not_cover_a_forced_one(process
     subprocess.run(create, env=gate.env(), check=True, timeout=DEADLINE)
     assert push("origin :old")["phase"] == "allowed"
     assert push("origin :older")["phase"] == "held"
-    for forced in ["--force", "--force origin old", "-uf origin main", "origin :old +main", "--mirror"]:
+    pushes = ["--force", "--force origin old", "-uf origin main", "origin :old +main", "--mirror"]
+    for forced in pushes:
         assert push(forced)["phase"] == "held", forced
