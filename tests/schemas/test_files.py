@@ -22,6 +22,7 @@ PATTERNS = {
     "node/*": "node",
     "policies/*": "policy",
     "packs/*": "policy",
+    "examples/invoices/*": "policy",
     "destinations/*": "destination",
     "channels/*": "channel",
     "sinks/*": "sink",
