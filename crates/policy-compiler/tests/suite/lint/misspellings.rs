@@ -94,7 +94,8 @@ fn find_names(value: &Value, pointer: &str, seen: &mut BTreeSet<String>, names: 
     let pattern = if NAMING.contains(&key) { &WORD } else { &SELECTION };
     for found in pattern.captures_iter(text).filter_map(|groups| groups.get(1)) {
         let path = text[..found.end()].rsplit([' ', '(', '[', '!']).next().unwrap();
-        if seen.insert(path.to_owned()) {
+        // Metadata has no declaration, so only the pack's own tests can check its names.
+        if !path.starts_with("metadata.") && seen.insert(path.to_owned()) {
             names.push(Name { pointer: pointer.to_owned(), bytes: found.range() });
         }
     }

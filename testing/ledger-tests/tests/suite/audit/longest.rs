@@ -35,6 +35,15 @@ fn of_decisions() -> Vec<LeafBody> {
     let ended = [Phase::Rejected, Phase::Cancelled, Phase::Expired, Phase::Blocked];
     let rejection = Some(Rejection { credential: KEY, origin: ORIGIN, requests_changes: true });
     let ended = ended.map(|phase| LeafBody::Ended { phase, reason: SOME, rejection });
+    let vote = |origin| LeafBody::Approved {
+        digest: DIGEST,
+        votes: u32::MAX,
+        required: u32::MAX,
+        credential: KEY,
+        reason: SOME,
+        owner: SOME,
+        origin: Some(origin),
+    };
     let others = [
         LeafBody::Submitted {
             phase: Phase::Held,
@@ -68,15 +77,8 @@ fn of_decisions() -> Vec<LeafBody> {
         })),
         LeafBody::SubmissionContinued(Box::new(lists)),
         LeafBody::DuplicateRefused { gate: Some(name()), fingerprint: DIGEST, payload: SOME },
-        LeafBody::Approved {
-            digest: DIGEST,
-            votes: u32::MAX,
-            required: u32::MAX,
-            credential: KEY,
-            reason: SOME,
-            owner: SOME,
-            origin: Some(ORIGIN),
-        },
+        vote(ORIGIN),
+        vote(VoteOrigin { is_confirmation: true, ..ORIGIN }),
         LeafBody::Allowed,
         LeafBody::PolicyChanged {
             policy_version: u64::MAX,
