@@ -23,7 +23,7 @@ mod world;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::env;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
@@ -65,6 +65,27 @@ async fn every_fault_befalls_three_nodes() {
     }
 }
 
+/// The high-water mark is synced after an entry is durable, so Raft does not see this failure.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs root: creates namespaces and mounts FUSE file systems"]
+async fn a_leader_exits_if_its_high_water_mark_cannot_be_synced() {
+    if ground::entered("a_leader_exits_if_its_high_water_mark_cannot_be_synced") {
+        let home = TempDir::new().expect("a directory");
+        let target = format!("http://{}", ground::HUB);
+        let mut world = World::make(&gate(), home.path(), 1, BTreeMap::new(), &target).await;
+        world.machine(1).disk.fail_syncs(1, |path| path == "data/hwm");
+        let client = client_of(&[world.machine(1).http()], &world.keys.agent, DEADLINE);
+        // It gets no answer if the mark of an earlier entry has already failed.
+        let submit = tokio::spawn(async move {
+            _ = client.submit(&json!({ "resource": "files.large", "payload": {} }), None).await;
+        });
+        let machine = world.machine_mut(1);
+        assert_eq!(machine.gone().code(), Some(1));
+        assert!(machine.said("hwm") > 0, "{}", machine.last_words());
+        submit.abort();
+    }
+}
+
 /// One run of the campaign.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "a piece of the campaign, which scripts/faults/campaign-cluster runs"]
@@ -85,6 +106,10 @@ async fn campaign() {
         let kinds = kinds();
         run(nodes, (0..faults).map(|_| drawn(&kinds)).collect(), rates).await;
     }
+}
+
+fn gate() -> PathBuf {
+    env::var_os("QGATE_FAULTS_GATE").unwrap_or(env!("CARGO_BIN_EXE_qgate").into()).into()
 }
 
 /// The faults that a run may have, with their weights.
@@ -118,14 +143,12 @@ async fn run(nodes: u64, faults: Vec<Fault>, rates: BTreeMap<u64, u32>) {
     // The logs are kept if a run fails.
     home.disable_cleanup(true);
     shown(&format!("logs below {}", home.path().display()));
-    let gate = env::var_os("QGATE_FAULTS_GATE").unwrap_or(env!("CARGO_BIN_EXE_qgate").into());
-    let gate = Path::new(&gate);
     let target = Target::new(now);
     let listener = TcpListener::bind((ground::HUB, 0)).await.expect("a port");
     let address = format!("http://{}", listener.local_addr().expect("an address"));
     tokio::spawn(target.clone().serve(listener));
     shown(&format!("{nodes} nodes, rates of clocks in percent {rates:?}"));
-    let mut world = World::make(gate, home.path(), nodes, rates, &address).await;
+    let mut world = World::make(&gate(), home.path(), nodes, rates, &address).await;
     let fillers = fill(&world).await;
     shown(&format!("{:5.1} s: the cluster is ready", line.seconds()));
     let crowd = Crowd::start(world.keys.clone(), world.endpoints(), target.clone());

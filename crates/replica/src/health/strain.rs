@@ -87,6 +87,12 @@ pub(crate) async fn run(core: Arc<Core>) {
         let votes = core.voters().contains(&core.config.node.0);
         let majority_is_full = is_majority_full(votes.then(|| core.disk.has_room()), &voters);
         strain.majority_is_full.store(majority_is_full, Ordering::Relaxed);
+        // Raft hears only of failures in its own writes. After another one, such as that of the
+        // high-water mark, a leader would refuse every command and still send heartbeats.
+        if let Some(why) = core.log.poisoned() {
+            core.fail(format!("a write to its Raft log has failed: {why}; check the disk"));
+            break;
+        }
         let stalled = core.log.stalled();
         if stalled >= HANGS_FOR_EVER {
             let seconds = HANGS_FOR_EVER.as_secs();
