@@ -46,10 +46,14 @@ impl Call {
                 return self.ask(held_until).await;
             }
             Step::Failure(id) => {
-                return self.fail_again(&id).await.unwrap_or_else(|_| {
+                let Ok(answer) = self.failed_answer(&id).await else {
                     let why = format!("its failed write {id} cannot be read; resume it again");
                     attempt.lock().stop(&why);
-                    Err(cannot_resume(&why))
+                    return Err(cannot_resume(&why));
+                };
+                return answer.ok_or_else(|| {
+                    let why = "had failed, and the script went on, so it is not sent again";
+                    Refusal::new("not_sent", format!("{id} {why}.")).about(&id)
                 });
             }
             Step::Repeat(id) if self.had_no_effect(&id).await? => {
@@ -104,14 +108,13 @@ impl Call {
         Ok(Earlier::Stops(format!("its write {id} has not ended yet")))
     }
 
-    /// The outer error is that of the gate.
-    async fn fail_again(&self, id: &str) -> Result<Result<Next, Refusal>, Refusal> {
+    /// The service's answer to a write that has failed, if one is stored.
+    async fn failed_answer(&self, id: &str) -> Result<Option<Next>, Refusal> {
         let intent = self.read(id).await?.ok_or_else(|| cannot_resume("a write was erased"))?;
-        if let Earlier::Next(next) = self.stored_answer(&intent).await? {
-            return Ok(Ok(next));
-        }
-        let message = format!("{id} had failed, and the script went on, so it is not sent again.");
-        Ok(Err(Refusal::new("not_sent", message).about(id)))
+        Ok(match self.stored_answer(&intent).await? {
+            Earlier::Next(next) => Some(next),
+            Earlier::Nothing | Earlier::Stops(_) => None,
+        })
     }
 
     async fn stored_answer(&self, intent: &Intent) -> Result<Earlier, Refusal> {
