@@ -12,6 +12,7 @@ mod archiver;
 mod audit;
 mod execution;
 mod intents;
+mod lookup_answers;
 mod people;
 mod server;
 mod statistics;

@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use futures::future::BoxFuture;
 use serde_json::{Value, json};
+use types::LookupResult;
 use types::levels::AGENT_SCOPE_LEVEL;
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use crate::support::TestApi;
 
@@ -23,30 +22,18 @@ gates:
   - {name: trial, resource: pay, mode: shadow, policies: [require_approval: always]}
 ";
 
-#[derive(Default)]
-struct CountedReads(AtomicUsize);
-
-impl gate::LookupReader for CountedReads {
-    fn read<'a>(
-        &'a self,
-        _: NamespaceId,
-        _: &'a Destination,
-        _: &'a LookupRequest,
-        _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        self.0.fetch_add(1, Ordering::Relaxed);
-        Box::pin(async { LookupResult::Found(r#"{"has_left":false}"#.into()) })
-    }
-}
-
 /// A gate that has allowed one payment, and the key of an agent that may not pay.
-async fn after_a_payment(level: u32) -> (TestApi, String, Arc<CountedReads>) {
-    let (api, reads) = (TestApi::at_level(level, false).await, Arc::new(CountedReads::default()));
+async fn after_a_payment(level: u32) -> (TestApi, String, Arc<AtomicUsize>) {
+    let (api, reads) = (TestApi::at_level(level, false).await, Arc::new(AtomicUsize::new(0)));
     let (member, _) = api.register("hana", "reviewer").await;
     api.put("/v1/groups/hr", &api.admin, json!({ "members": [member] })).await.is(200);
     let files = json!({ "files": "{kind: http, url: 'https://files.example', read_only: true}" });
     api.put("/v1/destinations", &api.admin, json!({ "destinations": files })).await.is(200);
-    api.gate.read_lookups_with(reads.clone());
+    let counted = reads.clone();
+    api.answer_lookups(move |_| {
+        counted.fetch_add(1, Ordering::Relaxed);
+        LookupResult::Found(r#"{"has_left":false}"#.into())
+    });
     api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": POLICY } })).await.is(200);
     api.submit(payment("ann", 7531.25)).await;
     let agent = json!({ "name": "narrow", "role": "agent", "allowed_destinations": ["crm"] });
@@ -68,7 +55,7 @@ async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
         assert_eq!(rules, ["destination_not_allowed"], "{route}");
         assert_eq!(answer["phase"], "blocked", "{route}");
     }
-    assert_eq!(reads.0.load(Ordering::Relaxed), 1, "only the allowed payment reads a file");
+    assert_eq!(reads.load(Ordering::Relaxed), 1, "only the allowed payment reads a file");
 }
 
 #[tokio::test]

@@ -4,7 +4,6 @@
 //! must get the status in that table, so a request that misses its subject fails the test.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
 use axum::body::Body;
 use axum::http::Request;
@@ -12,12 +11,11 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use futures::StreamExt as _;
-use futures::future::BoxFuture;
 use ledger::{DiffCounts, RowsRead, TargetRow, TargetRows};
 use serde_json::{Value, json};
 use service::Scope;
 use tower::ServiceExt as _;
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+use types::{LookupRequest, LookupResult, NamespaceId};
 
 use super::roles::{Row, rows};
 use super::scene::Scene;
@@ -67,18 +65,8 @@ const MORE: [&str; 14] = [
     "/v1/totals?group_by=run",
 ];
 
-pub(super) struct Files;
-
-impl gate::LookupReader for Files {
-    fn read<'a>(
-        &'a self,
-        _: NamespaceId,
-        _: &'a Destination,
-        _: &'a LookupRequest,
-        _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        Box::pin(async { LookupResult::Found(r#"{"note":"zebulon-lookup"}"#.into()) })
-    }
+pub(super) fn marked_file(_: &LookupRequest) -> LookupResult {
+    LookupResult::Found(r#"{"note":"zebulon-lookup"}"#.into())
 }
 
 #[tokio::test]
@@ -217,7 +205,7 @@ async fn planted() -> Scene {
     let files = json!({ "files": "{kind: http, url: 'https://files.example', read_only: true}" });
     api.put("/v1/destinations", &api.admin, json!({ "destinations": files })).await.is(200);
     api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": POLICY } })).await.is(200);
-    api.gate.read_lookups_with(Arc::new(Files));
+    api.answer_lookups(marked_file);
 
     scene.fill("<succeeded.intent_id>").await;
     let revoke = json!({ "reason": "zebulon-standing" });

@@ -1,6 +1,5 @@
 //! Where restricted intents meet revisions, notifications, simulations and the audit log.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use gate::Target;
@@ -8,7 +7,7 @@ use serde_json::{Value, json};
 use types::levels::PRIVACY_LEVEL;
 use types::{LogTime, NamespaceId};
 
-use super::markers::Files;
+use super::markers::marked_file;
 use crate::audit::signed::sign;
 use crate::support::TestApi;
 
@@ -200,7 +199,7 @@ async fn simulations_by_agents_and_outsiders_read_nothing_restricted() {
     let (api, hana) = restricted().await;
     let files = json!({ "files": "{kind: http, url: 'https://files.example', read_only: true}" });
     api.put("/v1/destinations", &api.admin, json!({ "destinations": files })).await.is(200);
-    api.gate.read_lookups_with(Arc::new(Files));
+    api.answer_lookups(marked_file);
     apply(&api, REMEMBERING).await;
     submit(&api, "staff").await;
     let contact = json!({ "resource": "crm", "payload": payment("staff")["payload"] });

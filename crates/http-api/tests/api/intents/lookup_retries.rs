@@ -6,9 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use futures::future::{BoxFuture, ready};
 use serde_json::{Value, json};
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+use types::LookupResult;
 
 use crate::support::TestApi;
 
@@ -29,30 +28,21 @@ struct Shop {
     reads: AtomicU64,
 }
 
-impl gate::LookupReader for Shop {
-    fn read<'a>(
-        &'a self,
-        _: NamespaceId,
-        _: &'a Destination,
-        request: &'a LookupRequest,
-        _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        self.reads.fetch_add(1, Ordering::SeqCst);
-        Box::pin(ready(if self.is_up.load(Ordering::SeqCst) && request.keys[0] != "broken" {
-            LookupResult::Found(json!({ "total": 100 }).to_string())
-        } else {
-            LookupResult::Failed("status 503".into())
-        }))
-    }
-}
-
 async fn open(policy: &str) -> (TestApi, Arc<Shop>) {
     let (api, shop) = (TestApi::policed(&[("refunds", policy)]).await, Arc::new(Shop::default()));
     let yaml = "{kind: http, url: 'https://shop.example', read_only: true}";
     api.put("/v1/destinations", &api.admin, json!({ "destinations": { "shop": yaml } }))
         .await
         .is(200);
-    api.gate.read_lookups_with(shop.clone());
+    let read = shop.clone();
+    api.answer_lookups(move |request| {
+        read.reads.fetch_add(1, Ordering::SeqCst);
+        if read.is_up.load(Ordering::SeqCst) && request.keys[0] != "broken" {
+            LookupResult::Found(json!({ "total": 100 }).to_string())
+        } else {
+            LookupResult::Failed("status 503".into())
+        }
+    });
     (api, shop)
 }
 

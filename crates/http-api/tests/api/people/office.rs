@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures::future::{BoxFuture, ready};
 use parking_lot::Mutex;
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+use types::LookupResult;
 
 use super::*;
 
@@ -14,35 +13,21 @@ pub(super) struct Office {
     /// The id and the API key of each account. `olga` owns `bot`, and `carl` and `cora` are the
     /// group `controllers`.
     pub(super) accounts: BTreeMap<&'static str, (String, String)>,
-    centres: Arc<Centres>,
-}
-
-/// The owner of each cost centre. Reading any other centre fails.
-#[derive(Default)]
-struct Centres(Mutex<BTreeMap<String, Value>>);
-
-impl gate::LookupReader for Centres {
-    fn read<'a>(
-        &'a self,
-        _: NamespaceId,
-        _: &'a Destination,
-        request: &'a LookupRequest,
-        _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        Box::pin(ready(match self.0.lock().get(&request.keys[0]) {
-            Some(owner) => LookupResult::Found(json!({ "owner": owner }).to_string()),
-            None => LookupResult::Failed("status 503".into()),
-        }))
-    }
+    /// The owner of each cost centre. Reading any other centre fails.
+    centres: Arc<Mutex<BTreeMap<String, Value>>>,
 }
 
 impl Office {
     pub(super) async fn open(policy: &str) -> Self {
-        let (api, centres) = (TestApi::open().await, Arc::new(Centres::default()));
+        let (api, centres) = (TestApi::open().await, Arc::new(Mutex::new(BTreeMap::new())));
         let erp = "{kind: http, url: 'https://erp.example', read_only: true}";
         let destinations = json!({ "destinations": { "erp": erp } });
         api.put("/v1/destinations", &api.admin, destinations).await.is(200);
-        api.gate.read_lookups_with(centres.clone());
+        let owners = centres.clone();
+        api.answer_lookups(move |request| match owners.lock().get(&request.keys[0]) {
+            Some(owner) => LookupResult::Found(json!({ "owner": owner }).to_string()),
+            None => LookupResult::Failed("status 503".into()),
+        });
         let mut office = Self { api, accounts: BTreeMap::new(), centres };
         for name in ["ann", "bob", "carl", "cora", "olga"] {
             office.add(name, "reviewer", &format!("{name}@acme.example")).await;
@@ -70,7 +55,7 @@ impl Office {
     }
 
     pub(super) fn set_owner(&self, centre: &str, owner: Value) {
-        self.centres.0.lock().insert(centre.into(), owner);
+        self.centres.lock().insert(centre.into(), owner);
     }
 
     pub(super) async fn post(&self, who: &str, path: &str, body: Value) -> TestResponse {

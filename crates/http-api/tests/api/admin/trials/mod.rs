@@ -7,9 +7,8 @@ mod shadow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use futures::future::BoxFuture;
 use serde_json::{Value, json};
-use types::{Destination, Digest, LookupRequest, LookupResult, NamespaceId};
+use types::{Digest, LookupResult};
 
 use crate::support::TestApi;
 
@@ -158,25 +157,6 @@ struct Crm {
     reads: AtomicU64,
 }
 
-impl gate::LookupReader for Crm {
-    fn read<'a>(
-        &'a self,
-        _: NamespaceId,
-        _: &'a Destination,
-        request: &'a LookupRequest,
-        _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
-        self.reads.fetch_add(1, Ordering::SeqCst);
-        let record = json!({ "limit": self.limit.load(Ordering::SeqCst) });
-        Box::pin(async move {
-            match request.keys[0].as_str() {
-                "0" => LookupResult::Failed("it is down".into()),
-                _ => LookupResult::Found(record.to_string()),
-            }
-        })
-    }
-}
-
 async fn with_crm(documents: &[(&str, &str)]) -> (TestApi, Arc<Crm>) {
     let api = TestApi::policed(documents).await;
     let crm = "kind: http\nrequest: {url: 'https://crm.example/customers'}\n";
@@ -184,7 +164,15 @@ async fn with_crm(documents: &[(&str, &str)]) -> (TestApi, Arc<Crm>) {
         .await
         .is(200);
     let crm = Arc::new(Crm { limit: AtomicU64::new(50), ..Crm::default() });
-    api.gate.read_lookups_with(crm.clone());
+    let read = crm.clone();
+    api.answer_lookups(move |request| {
+        read.reads.fetch_add(1, Ordering::SeqCst);
+        let record = json!({ "limit": read.limit.load(Ordering::SeqCst) });
+        match request.keys[0].as_str() {
+            "0" => LookupResult::Failed("it is down".into()),
+            _ => LookupResult::Found(record.to_string()),
+        }
+    });
     (api, crm)
 }
 
