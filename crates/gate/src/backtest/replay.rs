@@ -21,13 +21,15 @@ use super::past::{Past, Preview};
 use super::report::Report;
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
-use crate::intents::stored::{Material, Reading};
-use crate::people::nominees::Candidates;
+use crate::intents::stored::{History, Material, Reading};
+use crate::people::nominees::{Candidates, Nominator};
 
 /// The state between two leaves.
 pub(super) struct Replay {
     namespace: NamespaceId,
     candidate: InForce,
+    /// The ledger keeps no earlier state of its people, so today's stand in for them.
+    people: Candidates,
     /// The leaves whose submits are compared. Earlier ones only fill the counters.
     pub(super) period: Range<u64>,
     /// Whether the candidate has rules that depend on earlier intents.
@@ -94,6 +96,7 @@ impl Replay {
             namespace,
             traffic: Traffic::new(candidate.engine.set()),
             candidate,
+            people: Candidates::new(namespace),
             period,
             has_counters,
             open,
@@ -426,16 +429,9 @@ impl Replay {
             let answers = query::lookups_until(state, namespace, id, time)?;
             facts = material.facts(&self.candidate, &answers);
         }
-        if facts.nominations().next().is_some() {
-            // The ledger keeps no earlier state of its people, so today's stand in for them.
-            let (set, agent) = (self.candidate.engine.set(), open.head.agent);
-            Candidates::new(state, namespace)?.complete(
-                set,
-                agent,
-                &material.proposal,
-                &mut facts,
-            )?;
-        }
+        let (proposal, history) = (&material.proposal, &History::default());
+        let intent = Nominator { agent: open.head.agent, proposal, history };
+        self.people.complete(state, self.candidate.engine.set(), intent, &mut facts)?;
         open.is_gap = !facts.wanted().is_empty();
         Ok(Ok(Examined { material, facts, reasons }))
     }

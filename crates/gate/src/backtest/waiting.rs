@@ -13,7 +13,7 @@ use types::{LogTime, NamespaceId, Phase};
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
 use crate::intents::open_intent::{Answers, OpenIntent, Restored, standing_chunks};
-use crate::people::nominees::Candidates;
+use crate::people::nominees::{Candidates, Nominator};
 
 /// What other policies would do to the intents that are held, or allowed and not started.
 #[derive(Debug, Default, Clone, Copy)]
@@ -42,7 +42,7 @@ pub fn waiting(
         query::settings_head(state, namespace)?.destinations.map(|head| head.version);
     let candidate = InForce::trying(Arc::new(engine), state, namespace, destinations)?;
     let (mut counts, mut bytes) = (Waiting::default(), 0);
-    let mut people = Candidates::new(state, namespace)?;
+    let mut people = Candidates::new(namespace);
     for phase in [Phase::Allowed, Phase::Held] {
         let (heads, more) = rehearsal.open_intents(phase, REHEARSED_INTENTS_MAX)?;
         counts.not_judged += more;
@@ -57,8 +57,9 @@ pub fn waiting(
             let Restored { material, known, has_other_meanings, .. } = stored.restore(&candidate);
             let mut facts = Facts { has_other_meanings, ..material.facts(&candidate, &known) };
             if facts.wanted().is_empty() {
-                let set = candidate.engine.set();
-                people.complete(set, head.agent, &material.proposal, &mut facts)?;
+                let history = &material.history(facts.policy_version);
+                let intent = Nominator { agent: head.agent, proposal: &material.proposal, history };
+                people.complete(state, candidate.engine.set(), intent, &mut facts)?;
                 counts.judged += 1;
                 counts.stopped += u64::from(rehearsal.stops(&head, &facts)?);
             } else {

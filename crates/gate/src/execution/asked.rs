@@ -6,12 +6,13 @@ use std::collections::BTreeSet;
 
 use ledger::{AgentRow, Decision, Head, Read, Viewer, query};
 use policy::GroupNeed;
-use types::{AgentId, AgentStatus, LogTime, NamespaceId};
+use types::{AgentId, LogTime, NamespaceId};
 
 use crate::errors::GateError;
 use crate::people::persons::{Persons, owns};
 
 /// The accounts of those people.
+#[derive(Default)]
 pub(super) struct Asked {
     pub(super) accounts: Vec<AgentRow>,
     /// Whether they are those of the agent's owner. No rule names approvers then.
@@ -33,10 +34,7 @@ impl Asked {
         let mut accounts = Vec::new();
         for row in found {
             // Old group claims count here, since the person can renew them by signing in.
-            if row.role.may_decide()
-                && row.status == AgentStatus::Active
-                && Viewer::new(state, namespace, &row, LogTime(0))?.sees(head.id)?
-            {
+            if row.may_decide() && Viewer::new(state, namespace, &row, LogTime(0))?.sees(head.id)? {
                 accounts.push(row);
             }
         }

@@ -263,15 +263,18 @@ impl Gate {
             };
             let mut intent = notified_intent(state, namespace, &head, progress.time)?;
             intent.is_confirmed = row.notice == Notice::Approved && head.is_confirmed();
-            let mut asked = Asked::read(state, namespace, &head, &content.decision)?;
+            let mails_approvers =
+                matches!(&to, Some(Target::Channel(channel)) if channel.mails_approvers());
+            let mut asked = Asked::default();
+            if mails_approvers || row.notice.asks_for_approval() {
+                asked = Asked::read(state, namespace, &head, &content.decision)?;
+            }
             if row.notice.asks_for_approval() {
                 asked.keep_undecided(&head);
                 intent.asked =
                     asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
                 intent.owner_may_confirm = asked.is_owner && !asked.accounts.is_empty();
             }
-            let mails_approvers =
-                matches!(&to, Some(Target::Channel(channel)) if channel.mails_approvers());
             // Only its preview says how many rows a statement affects.
             let previewed = match intent.changes {
                 TargetChanges::Read(counts) => Some(counts.records),

@@ -156,7 +156,7 @@ impl Gate {
                 if let Some(agent) = material.asker().agent {
                     let (namespace, proposal) = (material.namespace, &material.proposal);
                     let history = material.history(facts.policy_version);
-                    self.find_approvers(namespace, agent.id, history, proposal, &mut facts)?;
+                    self.find_approvers(namespace, agent.id, &history, proposal, &mut facts)?;
                 }
                 // Dropping a large payload takes time too.
                 self.pool().run(payload_bytes, move || drop(material)).await?;

@@ -57,10 +57,12 @@ pub(crate) struct Material {
 
 /// What an intent's past means for who can approve it.
 #[derive(Default)]
-pub(crate) struct History {
+pub struct History {
     /// The restrictions that the intent keeps, even if no gate imposes them any more.
     pub(crate) restrictions: Vec<Restriction>,
     pub(crate) revisers: Vec<AgentId>,
+    /// Somebody besides the requester who cannot approve, such as the starter of an undo.
+    pub(crate) excluded: Option<AgentId>,
 }
 
 /// A reading's number, and its number of chunks.
@@ -174,11 +176,11 @@ impl Material {
 
     /// What outlasts a judgement under a policy version. Only the same policy, on the same payload,
     /// can lift a provisional restriction.
-    pub(super) fn history(&self, version: u64) -> History {
+    pub(crate) fn history(&self, version: u64) -> History {
         let is_kept =
             |one: &&Restriction| !one.is_provisional || self.judged_under != Some(version);
         let restrictions = self.restrictions.iter().filter(is_kept).cloned().collect();
-        History { restrictions, revisers: self.revisers.clone() }
+        History { restrictions, revisers: self.revisers.clone(), excluded: None }
     }
 
     /// The name of its agent.

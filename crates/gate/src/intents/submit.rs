@@ -221,7 +221,7 @@ impl Gate {
         }
         if candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
-            let history = History::default();
+            let history = &History::default();
             self.find_approvers(caller.namespace, caller.agent.id, history, proposal, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }

@@ -225,10 +225,11 @@ impl<'l> Approver<'l> {
         let agent_holds_key = self.key.as_ref().is_some_and(|key| {
             key.id == head.credential || [key.made_by, key.through].contains(&Some(head.agent))
         });
+        if !is_owner || agent_holds_key {
+            return Ok(false);
+        }
         let content = query::content(self.state, self.namespace, head.id, head.revision)?;
-        Ok(is_owner
-            && !agent_holds_key
-            && head.is_confirmable(&content.decision)
+        Ok(head.is_confirmable(&content.decision)
             && !self.is_excluded(head, None, self.key_holders(head))?)
     }
 

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use ledger::{AgentRow, Ballot, Content, Head, Read, Roster, Viewer, query};
 use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
 use policy_compiler::{beyond_groups, beyond_people, people_needed};
-use types::{AgentId, AgentStatus, LogTime, NamespaceId};
+use types::{AgentId, LogTime, NamespaceId};
 use yaml_reader::Problem;
 
 use crate::errors::GateError;
@@ -87,11 +87,10 @@ fn people(state: &dyn Read, namespace: NamespaceId) -> Result<Option<u32>, GateE
     if all.len() > PRINCIPALS_MAX {
         return Ok(None);
     }
-    let decides = |one: &&AgentRow| one.role.may_decide() && one.status == AgentStatus::Active;
     let who = |one: &AgentRow| {
         one.owner.as_deref().map_or_else(|| one.id.to_string(), payloads::text::person_name)
     };
-    let people: BTreeSet<String> = all.iter().filter(decides).map(who).collect();
+    let people: BTreeSet<String> = all.iter().filter(|one| one.may_decide()).map(who).collect();
     Ok(u32::try_from(people.len()).ok())
 }
 

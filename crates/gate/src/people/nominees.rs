@@ -21,17 +21,28 @@ use crate::people::persons::{Asker, Persons, official_names};
 /// The names that a label lists.
 const LABEL_NAMES_MAX: usize = 3;
 
-/// The people who may decide, in one view of a namespace.
-pub struct Candidates<'l> {
-    state: &'l dyn Read,
+/// The people who may decide in a namespace. They are read once, when an intent first names any.
+pub struct Candidates {
     namespace: NamespaceId,
-    roster: Roster<'l, dyn Read + 'l>,
+    directory: Option<Directory>,
+}
+
+/// An intent whose data may name approvers.
+#[derive(Clone, Copy)]
+pub struct Nominator<'a> {
+    /// Who submitted it.
+    pub agent: AgentId,
+    /// What it asks for.
+    pub proposal: &'a Proposal,
+    /// What its past means for who can approve it.
+    pub history: &'a History,
+}
+
+struct Directory {
+    namespace: NamespaceId,
     persons: Persons,
     deciders: BTreeMap<AgentId, AgentRow>,
     by_name: BTreeMap<String, BTreeSet<AgentId>>,
-    /// Somebody besides the requester who cannot approve, such as the starter of an undo.
-    pub(crate) excluded: Option<AgentId>,
-    pub(crate) history: History,
 }
 
 impl Gate {
@@ -40,66 +51,49 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         agent: AgentId,
-        history: History,
+        history: &History,
         proposal: &Proposal,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
+        let intent = Nominator { agent, proposal, history };
         self.look(|state, _| {
             let set = state.compiled(namespace, facts.policy_version)?;
-            let mut candidates = Candidates::new(state, namespace)?;
-            candidates.history = history;
-            candidates.complete(&set, agent, proposal, facts)
+            Candidates::new(namespace).complete(state, &set, intent, facts)
         })?;
         Ok(())
     }
 }
 
-impl<'l> Candidates<'l> {
-    /// Reads the principals of the namespace.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`]; so for every function here.
-    pub fn new(state: &'l dyn Read, namespace: NamespaceId) -> Result<Self, GateError> {
-        let all = query::agents(state, namespace, None, usize::MAX)?;
-        let persons = Persons::of(&all);
-        let (mut deciders, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        for row in all.into_iter().filter(|row| persons.decides(row.id)) {
-            for name in official_names(&row) {
-                by_name.entry(name).or_default().insert(row.id);
-            }
-            deciders.insert(row.id, row);
-        }
-        let roster = Roster::new(state, namespace);
-        Ok(Self {
-            state,
-            namespace,
-            roster,
-            persons,
-            deciders,
-            by_name,
-            excluded: None,
-            history: History::default(),
-        })
+impl Candidates {
+    /// Nothing is read yet.
+    #[must_use]
+    pub fn new(namespace: NamespaceId) -> Self {
+        Self { namespace, directory: None }
     }
 
-    /// Fills in whom the nominations in the facts of an agent's intent stand for.
+    /// Fills in whom the nominations in the facts of an intent stand for.
     ///
     /// # Errors
-    /// See [`Candidates::new`].
+    /// [`GateError::Fault`].
     pub fn complete(
         &mut self,
+        state: &dyn Read,
         set: &PolicySet,
-        agent: AgentId,
-        proposal: &Proposal,
+        intent: Nominator<'_>,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
-        let eligible = self.eligible(set, agent, proposal, facts)?;
+        let directory = match &mut self.directory {
+            Some(directory) => directory,
+            unread => unread.insert(Directory::read(state, self.namespace)?),
+        };
+        let eligible = directory.eligible(state, set, intent, facts)?;
+        let mut roster = Roster::new(state, self.namespace);
         for scope in &mut facts.findings {
             let rules = set.list(scope.scope).and_then(|list| list.in_force(scope.environment));
             for (rule, finding) in rules.unwrap_or_default().iter().zip(&mut scope.findings) {
@@ -110,19 +104,35 @@ impl<'l> Candidates<'l> {
                 };
                 for nomination in all {
                     let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
-                    nomination.found = self.nominees(from, &nomination.names, &eligible)?;
+                    nomination.found =
+                        directory.nominees(&mut roster, from, &nomination.names, &eligible)?;
                 }
             }
         }
         Ok(())
     }
+}
+
+impl Directory {
+    fn read(state: &dyn Read, namespace: NamespaceId) -> Result<Self, GateError> {
+        let all = query::agents(state, namespace, None, usize::MAX)?;
+        let persons = Persons::of(&all);
+        let (mut deciders, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        for row in all.into_iter().filter(AgentRow::may_decide) {
+            for name in official_names(&row) {
+                by_name.entry(name).or_default().insert(row.id);
+            }
+            deciders.insert(row.id, row);
+        }
+        Ok(Self { namespace, persons, deciders, by_name })
+    }
 
     /// Those who can see an intent, and whose approval would count.
     fn eligible(
         &self,
+        state: &dyn Read,
         set: &PolicySet,
-        agent: AgentId,
-        proposal: &Proposal,
+        Nominator { agent, proposal, history }: Nominator<'_>,
         facts: &Facts,
     ) -> Result<BTreeSet<AgentId>, GateError> {
         let asker = Asker::new(agent, proposal.on_behalf_of.as_deref());
@@ -132,15 +142,15 @@ impl<'l> Candidates<'l> {
             .filter_map(|scope| set.list(scope.scope)?.in_force(scope.environment))
             .flatten()
             .any(|rule| rule.kind == RuleKind::ReviserMayApprove(false));
-        let revisers = self.history.revisers.iter().filter(|_| excludes_revisers);
-        let excluded: Vec<_> = revisers.copied().chain(self.excluded).collect();
-        let mut restrictions = self.history.restrictions.clone();
+        let revisers = history.revisers.iter().filter(|_| excludes_revisers);
+        let excluded: Vec<_> = revisers.copied().chain(history.excluded).collect();
+        let mut restrictions = history.restrictions.clone();
         restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
         let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
         let mut eligible = BTreeSet::new();
         for (id, person) in &self.deciders {
             // Old group claims count here, since the person can renew them by signing in.
-            let viewer = Viewer::new(self.state, self.namespace, person, LogTime(0))?;
+            let viewer = Viewer::new(state, self.namespace, person, LogTime(0))?;
             if !asker.is(&self.persons, *id)
                 && !excluded.iter().any(|other| self.persons.are_same(*id, *other))
                 && viewer.sight_of_write(&restrictions, resource, trigger)?.has_content()
@@ -153,14 +163,15 @@ impl<'l> Candidates<'l> {
 
     /// Whom some names stand for, if those can give the approvals that an entry requires.
     fn nominees(
-        &mut self,
+        &self,
+        roster: &mut Roster<'_, dyn Read + '_>,
         from: &ApproversFrom,
         names: &[String],
         eligible: &BTreeSet<AgentId>,
     ) -> Result<Option<Nominees>, GateError> {
         let (mut people, mut groups, mut labels) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
         for name in names {
-            let is_group = is_group_name(name) && self.roster.group(name)?.is_some();
+            let is_group = is_group_name(name) && roster.group(name)?.is_some();
             let called = self.by_name.get(&person_name(name)).cloned().unwrap_or_default();
             let is_one_person = |first: &AgentId| {
                 !is_group && called.iter().all(|other| self.persons.are_same(*first, *other))
@@ -179,7 +190,7 @@ impl<'l> Candidates<'l> {
         let nominees = Nominees { label: label(&labels), approvers };
         let mut rule = ApprovalRule::default();
         rule.add(1, &[GroupNeed { escalation: None, ..from.need(Some(&nominees)) }]);
-        let seats = best_case(&mut self.roster, &self.persons, &rule, |id| eligible.contains(&id))?;
+        let seats = best_case(roster, &self.persons, &rule, |id| eligible.contains(&id))?;
         Ok(seats.are_full().then_some(nominees))
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use ledger::{AgentRow, Head};
-use types::{AgentId, AgentStatus};
+use types::AgentId;
 
 /// Who requested an intent, and on whose behalf.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,7 +70,7 @@ impl Persons {
                 [&row.name].into_iter().chain(former.into_iter().flat_map(|all| &all.names));
             let owners = row.owner.iter().chain(former.into_iter().flat_map(|all| &all.addresses));
             let person = Person {
-                decides: row.role.may_decide() && row.status == AgentStatus::Active,
+                decides: row.may_decide(),
                 names: names
                     .map(|name| payloads::text::person_name(name))
                     .chain([row.id.to_string()])

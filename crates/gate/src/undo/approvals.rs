@@ -16,9 +16,9 @@ use types::{IntentId, NamespaceId};
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
 use crate::intents::open_intent::standing_chunks;
-use crate::intents::stored::{Material, Reading};
+use crate::intents::stored::{History, Material, Reading};
 use crate::people::caller::Caller;
-use crate::people::nominees::Candidates;
+use crate::people::nominees::{Candidates, Nominator};
 
 /// For each rule of a scope that has `from`, what the intents nominate.
 type Nominated = Vec<Vec<Nomination>>;
@@ -39,15 +39,18 @@ pub(super) fn evaluate(
     {
         return Ok(());
     }
-    let mut candidates = Candidates::new(state, namespace)?;
     let excludes_starter = row.strictest_rule(set, ApprovalRule::default()).excludes_revisers;
-    candidates.excluded = excludes_starter.then_some(starter.agent.id);
-    // Whoever cannot see one of the intents cannot see the undo.
-    candidates.history.restrictions = restrictions.to_vec();
+    let history = History {
+        // Whoever cannot see one of the intents cannot see the undo.
+        restrictions: restrictions.to_vec(),
+        revisers: Vec::new(),
+        excluded: excludes_starter.then_some(starter.agent.id),
+    };
+    let mut candidates = Candidates::new(namespace);
     let mut applying = BTreeMap::<ScopeRef, Nominated>::new();
     for id in intents {
         let Some(head) = query::head(state, namespace, *id)? else { continue };
-        let (target, facts) = judge(state, namespace, in_force, &head, &mut candidates)?;
+        let (target, facts) = judge(state, namespace, in_force, &head, &history, &mut candidates)?;
         for scope in target.scopes(set).filter(|scope| may_apply(set, *scope, facts.as_ref())) {
             add_nominations(set, scope, facts.as_ref(), applying.entry(scope).or_default());
         }
@@ -84,7 +87,8 @@ fn judge(
     namespace: NamespaceId,
     in_force: &InForce,
     head: &Head,
-    candidates: &mut Candidates<'_>,
+    history: &History,
+    candidates: &mut Candidates,
 ) -> Result<(UndoTarget, Option<Facts>), GateError> {
     let (content, payload) = query::content_and_payload(state, namespace, head.id, head.revision)?;
     let (resource, policy) = (&content.proposal.destination, &content.proposal.policy);
@@ -103,7 +107,8 @@ fn judge(
         material.add_reading(Reading::read(state, namespace, head.id, chunks)?);
     }
     let mut facts = material.facts(in_force, &answers.map(|row| row.answers).unwrap_or_default());
-    candidates.complete(in_force.engine.set(), head.agent, &material.proposal, &mut facts)?;
+    let intent = Nominator { agent: head.agent, proposal: &material.proposal, history };
+    candidates.complete(state, in_force.engine.set(), intent, &mut facts)?;
     let is_usable = !facts.breaks_schema() && facts.payload_fault.is_none();
     Ok((target, is_usable.then_some(facts)))
 }

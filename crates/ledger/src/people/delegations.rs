@@ -8,7 +8,7 @@ use alloc::format;
 use alloc::string::String;
 
 use types::limits::{DELEGATED_PATTERN_BYTES_MAX, DELEGATED_PATTERNS_MAX};
-use types::{AgentStatus, LogTime, NamespaceId, Role, Stamp};
+use types::{LogTime, NamespaceId, Role, Stamp};
 
 use crate::command::Envelope;
 use crate::credential::{agent, principal_who};
@@ -74,7 +74,7 @@ fn create(
     );
     PeopleRefusal::unless(count && new.resources.iter().all(fits), "resources", &expected)?;
     let to = agent(ledger, namespace, new.to)?.ok_or(Refusal::UnknownAgent { id: new.to })?;
-    let decides = to.id != from.id && to.role.may_decide() && to.status == AgentStatus::Active;
+    let decides = to.id != from.id && to.may_decide();
     PeopleRefusal::unless(decides, "to", "expected another reviewer or admin who is active")?;
     let grant = |row: &DelegationRow| {
         let ends_at = row.revoked_at.map_or(row.until, |at| at.min(row.until));

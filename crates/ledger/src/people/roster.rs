@@ -9,7 +9,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::{ApprovalRule, Seats};
-use types::{AgentId, AgentStatus, LogTime, NamespaceId, glob};
+use types::{AgentId, LogTime, NamespaceId, glob};
 
 use crate::identities::Vote;
 use crate::intents::judge::policy_set;
@@ -151,11 +151,7 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     /// # Errors
     /// See [`Roster::tally`].
     pub fn is_in_force(&mut self, row: &DelegationRow) -> Result<bool, Fault> {
-        let decides = |from: &AgentRow| {
-            from.changes == row.changes
-                && from.role.may_decide()
-                && from.status == AgentStatus::Active
-        };
+        let decides = |from: &AgentRow| from.changes == row.changes && from.may_decide();
         Ok(row.revoked_at.is_none() && self.person(row.from)?.is_some_and(decides))
     }
 

@@ -138,6 +138,12 @@ impl AgentRow {
     pub fn is_active_admin(&self) -> bool {
         self.role.may_administer() && self.status == AgentStatus::Active
     }
+
+    /// Whether it is an active reviewer or admin.
+    #[must_use]
+    pub fn may_decide(&self) -> bool {
+        self.role.may_decide() && self.status == AgentStatus::Active
+    }
 }
 
 /// An intent: the part that changes.

@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use api::{SimulateRequest, field};
-use gate::{Asker, Candidates, ErrorCode, SubmitRequest, agent_view};
+use gate::{Asker, Candidates, ErrorCode, History, Nominator, SubmitRequest, agent_view};
 use ledger::{AgentRow, Grounds, Read, Refusal, Sight, query};
 use payloads::http::twins;
 use payloads::{Inputs, Subject};
@@ -164,14 +164,8 @@ async fn simulate(
     let judged = call.app.gate.read_aside(call.caller.reader(), move |_, state, progress| {
         let (trial, rules) = &*both;
         let (set, proposal) = (rules.engine.set(), &trial.request.proposal);
-        if facts.nominations().next().is_some() {
-            Candidates::new(state, namespace)?.complete(
-                set,
-                trial.agent.id,
-                proposal,
-                &mut facts,
-            )?;
-        }
+        let intent = Nominator { agent: trial.agent.id, proposal, history: &History::default() };
+        Candidates::new(namespace).complete(state, set, intent, &mut facts)?;
         Ok(judged(Some((state, grounds)), now.max(progress.time), trial, rules, &facts))
     });
     Ok(Answer::ok(&judged.await??).at(point))

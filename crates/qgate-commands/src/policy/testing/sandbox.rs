@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use gate::{Acting, Candidates};
+use gate::{Acting, Candidates, History, Nominator};
 use ledger::{
     AgentRow, ApplyPolicies, BatchHeader, Bootstrap, ChangeGroup, Command, Envelope, FEATURE_LEVEL,
     Fault, FirstKey, GroupRow, Identities, MapState, PolicySet, RegisterAgent, Reply, Roster,
@@ -109,8 +109,9 @@ impl Sandbox {
                 self.register(name, Role::Reviewer, TestAgent::default())?;
             }
         }
-        Candidates::new(&self.state, NAMESPACE)
-            .and_then(|mut all| all.complete(set, agent, proposal, facts))
+        let intent = Nominator { agent, proposal, history: &History::default() };
+        Candidates::new(NAMESPACE)
+            .complete(&self.state, set, intent, facts)
             .map_err(|error| StepError(error.to_string()))
     }
 
