@@ -80,7 +80,6 @@ async fn assert_archived(sample: &Sample, admin: &Client) {
     assert!(live.is_empty(), "{live:?} are not archived");
     assert_eq!(listed(admin, list().query("archived", "true")).await, ids);
 
-    sample.run(&["audit", "keys", "--out", "keys.txt"]);
     for id in ids {
         for path in [format!("/v1/intents/{id}"), format!("/v1/intents/{id}/audit")] {
             assert_has(&get(admin, &path).await, &sample.expected["answers"][&path], &path);
@@ -88,6 +87,8 @@ async fn assert_archived(sample: &Sample, admin: &Client) {
     }
     for id in ids {
         sample.run(&["intent", "receipt", id, "--disclose", "--out", "receipt.txt"]);
+        // The node's new key may be accepted at any time, so the keys are read after the receipt.
+        sample.run(&["audit", "keys", "--out", "keys.txt"]);
         sample.run(&["audit", "verify", "receipt.txt", "--keys", "keys.txt"]);
     }
 }
