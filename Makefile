@@ -145,7 +145,7 @@ test-frameworks: tools-agents build ## test each adapter with its oldest and its
 
 .PHONY: build-releases test-old-upgrades
 build-releases: tools-build
-	@for release in a23f655 7f6b8c5 ed34ae8; do \
+	@for release in a23f655 7f6b8c5 ed34ae8 f03a59e; do \
 		$(STAGE) build-$$release scripts/build-commit $$release || exit; \
 	done
 
@@ -153,8 +153,8 @@ test-old-upgrades: tools-test-rust tools-agents build build-releases
 	@$(STAGE) old-upgrades $(NEXTEST) --profile release --run-ignored all --test upgrade
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) old-mcp scripts/test-mcp --released -k 'released or upgrade'
 
-.PHONY: lint tidy clippy lint-python lint-javascript alerts
-lint: tidy clippy lint-python lint-javascript alerts docs ## run all linters and type checkers
+.PHONY: lint tidy clippy rustdoc lint-python lint-javascript lint-shell alerts
+lint: tidy clippy rustdoc lint-python lint-javascript lint-shell alerts docs ## run all linters and type checkers
 
 tidy: ## check the repository's structure and the formatting of Rust
 	@# This package has no dependencies, so it can be built alone.
@@ -169,12 +169,21 @@ clippy: tools-build
 	@$(STAGE) clippy-client $(CLIPPY) --bin qgate --no-default-features -- -D warnings
 	@$(STAGE) clippy-simulator $(CLIPPY) $(SIMULATOR) --bin qgate-sim -- -D warnings
 
+# With --examples, dependencies get the features that they have in clippy's --all-targets, so
+# Cargo reuses what it checked there.
+rustdoc: tools-build
+	@RUSTDOCFLAGS='-D warnings' $(STAGE) rustdoc cargo doc $(CARGO_FLAGS) --keep-going \
+		--target-dir $(TARGET)/clippy --no-deps --workspace --lib --bins --examples
+
 lint-python: tools-python
 	@$(STAGE) lint-python scripts/lint-python
 
 lint-javascript: tools-node
 	@$(STAGE) lint-typescript scripts/test-typescript --lint
 	@$(STAGE) lint-page scripts/test-browser --lint
+
+lint-shell: tools-shellcheck
+	@$(STAGE) lint-shell scripts/lint-shell
 
 alerts: tools-alerts ## check alert rules, their tests and the dashboard with promtool
 	@$(STAGE) alerts scripts/check-alerts
