@@ -55,6 +55,9 @@ jobs:
           curl -fsSL https://github.com/seaweedfs/seaweedfs/releases/download/4.18/linux_amd64.tar.gz |
             tar -xz -C /usr/local/bin weed
       - run: .ci/run
+      # This downloads the RustSec database, so it is not part of .ci/run, which installs the tool.
+      - name: Check the dependencies for security advisories
+        run: ~/.cache/quorum-gate/tools/bin/cargo-deny --locked check advisories
       - if: inputs.release
         uses: actions/setup-go@d35c59abb061a4a6fb18e82ac0862c26744d6ab5 # v5.5.0
         with:
