@@ -16,18 +16,23 @@ from quorum_gate.testing import DevGate
 
 from . import wire
 from .drivers import ENTRANCES
-from .drivers.base import World
+from .drivers.base import World, tool_of
 from .group import Result, play_group
 from .relay import Relay
 from .staff import Staff
-from .story import HELD_ABOVE, Story, generate
+from .story import HELD_ABOVE, Destination, Story, generate
 from .target import Target
 
 _POLICY = f"""
 gates:
   - name: all
     resource: "*"
-    policies: [require_approval_when: payload.amount > {HELD_ABOVE}]
+    policies:
+      - require_approval_when: has(payload.amount) && payload.amount > {HELD_ABOVE}
+  - name: previewed
+    resource: "*.credit_*"
+    policies:
+      - require_approval_when: record.amount > before.amount + {HELD_ABOVE}
 """
 _STORIES, _STORIES_LONG = 10, 30
 _GROUP_STORIES_MAX = 100
@@ -68,6 +73,12 @@ async def _play_all(gate: DevGate, options: argparse.Namespace) -> int:
         target_port=wire.port_of(servers[0]),
         relay_port=wire.port_of(servers[1]),
     )
+    record = {"url": f"http://{wire.HOST}:{world.target_port}/records/{{{{ record.id }}}}"}
+    for destination in Destination:
+        # A blocked read takes up one of the destination's slots.
+        document = {"kind": "rest", "read": record, "write": record, "concurrency": 256}
+        document["execute"] = destination.value
+        await world.staff.put_destination(f"*.{tool_of(destination)}", document)
     return sum([await _play(world, name, options) for name in options.entrances or ENTRANCES])
 
 

@@ -31,10 +31,13 @@ class Told:
     is_earlier: bool = False
     """Whether the caller was told that the result is an earlier call's."""
     detail: str = ""
+    asks_for_repeat: bool = False
+    """Whether the caller was told to come back, because the write would not run otherwise."""
 
     def __str__(self) -> str:
         earlier = "as an earlier call's result" if self.is_earlier else None
-        parts = (self.answer.value, self.receipt, earlier, self.intent, self.detail[:300])
+        repeat = "with the advice to repeat" if self.asks_for_repeat else None
+        parts = (self.answer.value, self.receipt, earlier, repeat, self.intent, self.detail[:500])
         return ", ".join(part for part in parts if part)
 
 
@@ -53,6 +56,7 @@ class Write:
     amount: int
     at: int
     is_answer_lost: bool = False
+    is_by_gate: bool = False
     undone_at: float = math.inf
 
 
@@ -87,11 +91,14 @@ class History:
         attempt.told = told
         attempt.ended = self.note(f"call {attempt.call.number} is told: {told}")
 
-    def write(self, place: str, amount: int, is_answer_lost: bool = False) -> Write:
+    def write(
+        self, place: str, amount: int, is_answer_lost: bool = False, is_by_gate: bool = False
+    ) -> Write:
         receipt = f"receipt-{len(self.writes) + 1}"
         lost = ", but its answer is lost" if is_answer_lost else ""
-        at = self.note(f"the target writes {amount} in {place} as {receipt}{lost}")
-        self.writes.append(Write(receipt, place, amount, at, is_answer_lost))
+        maker = " for the gate" if is_by_gate else ""
+        at = self.note(f"the target writes {amount} in {place}{maker} as {receipt}{lost}")
+        self.writes.append(Write(receipt, place, amount, at, is_answer_lost, is_by_gate))
         return self.writes[-1]
 
     def undo(self, write: Write) -> None:

@@ -1,4 +1,4 @@
-"""The five properties that every history must have, whatever its entrance.
+"""The six properties that every history must have, whatever its entrance.
 
 The target cannot see who made a write. Where several calls could have made it, a history passes if
 any choice explains it.
@@ -11,7 +11,7 @@ from collections.abc import Hashable, Iterator
 from dataclasses import dataclass
 
 from .history import Answer, Attempt, History, Review, Write
-from .story import HELD_ABOVE, Call, IfEqual
+from .story import HELD_ABOVE, Call, Destination, IfEqual
 
 
 @dataclass(frozen=True)
@@ -21,6 +21,8 @@ class Violation:
 
 
 def judge(history: History) -> list[Violation]:
+    if any(attempt.call.destination for attempt in history.attempts):
+        return [*_gate_writes_once(history), *_answers_about_the_gate_are_true(history)]
     return [
         *_successes_are_true(history),
         *_nothing_is_written_twice(history),
@@ -178,6 +180,48 @@ def _resumes_repeat_nothing(history: History) -> Iterator[Violation]:
             yield Violation("resume held an allowed call", str(call))
 
 
+def _gate_writes_once(history: History) -> Iterator[Violation]:
+    """2 to 4, for calls with a destination. The gate may write after the call has ended, but no two
+    calls of such a story are equal, so the call of each write is known.
+    """
+    calls = list(dict.fromkeys(attempt.call for attempt in history.attempts))
+    for write in history.writes:
+        is_asked_for = any(_asks_for(history, call, write) for call in calls)
+        if not (_approvals_for(history, write) if write.amount > HELD_ABOVE else is_asked_for):
+            yield Violation("write not allowed", f"nobody allowed {write.amount} in {write.place}")
+        if not write.is_by_gate:
+            yield Violation("caller wrote instead of the gate", write.receipt)
+    approved = {one.call for one in history.reviews if one.approved_amount is not None}
+    for call in calls:
+        writes = _writes_of(history, call)
+        if len(writes) > 1:
+            yield Violation("call wrote twice", f"{call} made {writes[1].receipt}")
+        if not writes and call in approved:
+            yield Violation("approved call not completed", str(call))
+        if not writes and call.amount <= HELD_ABOVE and _answered(history, call):
+            yield Violation("allowed call not completed", str(call))
+
+
+def _answers_about_the_gate_are_true(history: History) -> Iterator[Violation]:
+    """6. A caller who is told that nothing was written, or that a person must decide, has no write
+    yet, and gets none without an approval. If the gate writes by itself, nobody is asked to repeat.
+    """
+    for call in dict.fromkeys(attempt.call for attempt in history.attempts):
+        writes, attempts = _writes_of(history, call), _answered(history, call)
+        if attempts and call.amount > HELD_ABOVE and attempts[0].told.answer is not Answer.HELD:
+            yield Violation("hold not reported", f"{call} got {attempts[0].told}")
+        for attempt in attempts:
+            told, detail = attempt.told, f"{call} got {attempt.told}"
+            if told.answer is Answer.SUCCESS and not any(one.at < attempt.ended for one in writes):
+                yield Violation("success without its write", detail)
+            if told.answer in (Answer.HELD, Answer.REFUSED) and any(
+                one.at < attempt.began or not _approvals_for(history, one) for one in writes
+            ):
+                yield Violation("told that nothing was written", detail)
+            if told.asks_for_repeat and call.destination is Destination.ON_APPROVAL:
+                yield Violation("asked to repeat the gate's write", detail)
+
+
 def _is_stopped_by_guarantee(history: History, retry: Attempt, review: Review) -> bool:
     """An equal write may be running or in doubt, or the call waits its turn behind a held one."""
     if retry.told.answer is Answer.UNKNOWN:
@@ -218,6 +262,14 @@ def _in_flight(history: History, write: Write) -> list[Attempt]:
 
 def _attempts_of(history: History, call: Call) -> list[Attempt]:
     return [attempt for attempt in history.attempts if attempt.call == call]
+
+
+def _answered(history: History, call: Call) -> list[Attempt]:
+    return [one for one in _attempts_of(history, call) if one.told.answer is not Answer.NOTHING]
+
+
+def _writes_of(history: History, call: Call) -> list[Write]:
+    return [write for write in history.writes if _asks_for(history, call, write)]
 
 
 def _is_same(one: Call | Write, other: Call | Write) -> bool:

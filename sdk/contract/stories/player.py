@@ -4,11 +4,25 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Coroutine
+from dataclasses import replace
 from typing import Any
 
 from .drivers.base import Driver, Request
 from .history import Answer, Attempt, Told
-from .story import Call, Decide, Decision, Event, Send, Start, Step, Story, Trouble, Undo
+from .story import (
+    Call,
+    Decide,
+    Decision,
+    Destination,
+    Event,
+    Follow,
+    Send,
+    Start,
+    Step,
+    Story,
+    Trouble,
+    Undo,
+)
 from .target import Account
 
 _REVISION = 100
@@ -31,6 +45,9 @@ class Player:
     async def play(self, act: int) -> None:
         for step in self.story.acts[act]:
             await self._take(step)
+        if self.story.has_destination:
+            # Its callers come back only if they were told to.
+            return
         is_last = act == self.story.last_act
         if self.story.abilities.runs_on_approval:
             # Approved calls wait behind held ones, and must not be half done at a restart.
@@ -57,6 +74,8 @@ class Player:
             await self._decide(step)
         elif isinstance(step, Undo):
             await self._undo(step.call)
+        elif isinstance(step, Follow):
+            await self._follow(step.call)
         elif step is Event.CANCEL and self._running:
             task = self._running.pop(0)
             task.cancel()
@@ -83,11 +102,14 @@ class Player:
             account.trouble = step.trouble
         task = asyncio.create_task(self._attempt(step.call))
         self._running.append(task)
+        submitted = relay.submitted[name] = asyncio.Event()
         if account.is_blocked.is_set():
-            submitted = relay.submitted[name] = asyncio.Event()
             await _first_of(task, submitted.wait(), _OVERLAP_SECONDS)
         else:
             await _first_of(task, account.is_blocked.wait())
+            if step.call.destination:
+                # The preview stays blocked until the gate has answered without it.
+                await _first_of(task, submitted.wait())
         relay.losing.discard(name)
         account.trouble = None
         if task.done():
@@ -107,16 +129,35 @@ class Player:
         if intent is None or any(review.intent == intent for review in self.history.reviews):
             return
         staff, amount = self._world.staff, step.call.amount
+        # A reviewer goes by what the gate shows, whatever the caller was told.
+        if step.call.destination and (await staff.wait(intent))["phase"] != "held":
+            return
         # The review is noted first, because the write may come before the gate's answer.
         if step.decision is Decision.APPROVE:
             self.history.review(intent, amount)
             await staff.approve(intent)
         elif step.decision is Decision.REVISE:
             self.history.review(intent, amount + _REVISION)
-            await staff.approve(intent, {"story": self.story.name, "amount": amount + _REVISION})
+            revised = replace(step.call, amount=amount + _REVISION)
+            await staff.approve(intent, Request(self.story, revised, intent, self._starts).payload)
         else:
             self.history.review(intent, None)
             await staff.refuse(intent, step.decision.value)
+
+    async def _follow(self, call: Call) -> None:
+        phase = await self._wait_for_gate(call)
+        if self._last_told(call).asks_for_repeat and phase in ("allowed", "succeeded"):
+            await self._send(Send(call))
+            await self._wait_for_gate(call)
+
+    async def _wait_for_gate(self, call: Call) -> str | None:
+        """Returns the phase of the call's intent, once it has ended or needs somebody to act."""
+        told = self._last_told(call)
+        if told.intent is None:
+            return None
+        needs_caller = told.asks_for_repeat and call.destination is Destination.ON_REQUEST
+        phases = ("claimed",) if needs_caller else ("allowed", "claimed")
+        return str((await self._world.staff.wait(told.intent, *phases))["phase"])
 
     async def _undo(self, call: Call) -> None:
         told = self._last_told(call)

@@ -2,13 +2,20 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
-from collections.abc import Mapping
+import time
+from collections.abc import Awaitable, Callable, Mapping
 from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
 from . import wire
+
+Document = dict[str, Any]
+
+_POLL_SECONDS = 0.05
+_WAIT_SECONDS_MAX = 30
 
 
 class RefusedError(Exception):
@@ -34,12 +41,19 @@ class Staff:
         path = f"/v1/agents/{agent.id}/rotate-key"
         agent.key = (await self._ask(self._admin, path, {"overlap_seconds": 0}))["apiKey"]
 
+    async def put_destination(self, name: str, document: Document) -> None:
+        await self._ask(self._admin, f"/v1/destinations/{name}", document, method="PUT")
+
+    async def wait(self, intent: str, *phases: str) -> Document:
+        """Returns the intent once it has its preview, and is in none of these phases."""
+        return await wait_while(lambda: self._ask(self._admin, f"/v1/intents/{intent}"), *phases)
+
     async def approve(self, intent: str, revised: Mapping[str, Any] | None = None) -> None:
         path = f"/v1/intents/{intent}"
         body: dict[str, object] = {"repeat": True}
         if revised is not None:
-            answer = await self._ask(self._reviewer, f"{path}/revise", {"payload": revised})
-            body["digest"] = answer["approval_digest"]
+            await self._ask(self._reviewer, f"{path}/revise", {"payload": revised})
+            body["digest"] = (await self.wait(intent))["approval_digest"]
         await self._ask(self._reviewer, f"{path}/approve", body)
 
     async def refuse(self, intent: str, verb: str) -> None:
@@ -69,9 +83,25 @@ class Staff:
     async def _report(self, execution: str, status: str) -> None:
         await self._ask(self._admin, f"/v1/executions/{execution}/report", {"status": status})
 
-    async def _ask(self, key: str, path: str, body: object = None) -> Any:
-        line, data = (f"GET {path}", "") if body is None else (f"POST {path}", json.dumps(body))
+    async def _ask(self, key: str, path: str, body: object = None, method: str = "POST") -> Any:
+        line, data = (f"GET {path}", "") if body is None else (f"{method} {path}", json.dumps(body))
         answer = await wire.request(self._port, line, data.encode(), wire.bearer(key))
         if answer.status not in (200, 201):
             raise RefusedError(f"{line}: {answer.status} {answer.body.decode()}")
         return answer.json()
+
+
+async def wait_while(read: Callable[[], Awaitable[Document]], *phases: str) -> Document:
+    """Reads an intent while it awaits its preview or is in one of these phases.
+
+    After a deadline it returns the intent as it is, and the judge reports what is missing.
+    """
+    deadline = time.monotonic() + _WAIT_SECONDS_MAX
+    while True:
+        intent = await read()
+        rules = [reason["rule"] for reason in intent["reasons"] if intent["phase"] == "held"]
+        is_pending = "preview_pending" in rules or intent["phase"] in phases
+        if not is_pending or time.monotonic() > deadline:
+            return intent
+        # The parameter `wait` waits only for a decision, and neither for a preview nor a write.
+        await asyncio.sleep(_POLL_SECONDS)

@@ -13,6 +13,15 @@ HELD_ABOVE = 10
 """The policy holds a call with a larger amount, and allows the others."""
 PLACES = ("east", "west")
 CLIENTS = ("ann", "bob")
+_DESTINATION_EVERY = 5
+"""A seed that is a multiple of this gives a story in which the gate makes the writes."""
+
+
+class Destination(Enum):
+    """When the gate makes a write that it has previewed. The values are those of `execute`."""
+
+    ON_APPROVAL = "on_approval"
+    ON_REQUEST = "on_request"
 
 
 class IfEqual(Enum):
@@ -27,6 +36,7 @@ class Trouble(Enum):
     GATE_ANSWER_LOST = "the gate's answer is lost"
     TARGET_ANSWER_LOST = "the target's answer is lost"
     SLOW = "the target blocks"
+    """It blocks the write, or the preview's read if the call has a destination."""
 
 
 class Decision(Enum):
@@ -75,10 +85,13 @@ class Call:
     if_equal: IfEqual = IfEqual.WAIT
     is_in_script: bool = False
     """Whether each retry belongs to a resumed run."""
+    destination: Destination | None = None
+    """Without one, the caller or its proxy makes the write."""
 
     def __str__(self) -> str:
         key = f"key {self.key}" if self.key else "no key"
         what = f"{self.client} writes {self.amount} in {self.place}"
+        what += f" through a destination {self.destination.value}" if self.destination else ""
         return f"call {self.number} ({what}, {key}, {self.if_equal.value})"
 
 
@@ -122,7 +135,17 @@ class Undo:
         return f"undo call {self.call.number}"
 
 
-Step = Send | Start | Decide | Undo | Event
+@dataclass(frozen=True)
+class Follow:
+    """Waits for the gate to finish its work, and repeats the call if its answer asked for that."""
+
+    call: Call
+
+    def __str__(self) -> str:
+        return f"the caller of call {self.call.number} does what it was told"
+
+
+Step = Send | Start | Decide | Undo | Follow | Event
 
 
 @dataclass(frozen=True)
@@ -139,6 +162,10 @@ class Story:
         return f"story_{self.entrance.replace('-', '_')}_{self.seed}"
 
     @property
+    def has_destination(self) -> bool:
+        return any(isinstance(step, Send) and step.call.destination for step in self.acts[0])
+
+    @property
     def last_act(self) -> int:
         return max(number for number, act in enumerate(self.acts) if act)
 
@@ -151,9 +178,15 @@ class Story:
 
 def generate(entrance: str, seed: int, variants: tuple[Abilities, ...]) -> Story:
     chance = random.Random(f"{entrance} {seed}")
+    acts: list[tuple[Step, ...]] = [()] * (len(INTERLUDES) + 1)
+    if seed % _DESTINATION_EVERY == 0:
+        # The variants take turns, so that a short run has more than one of them.
+        usable = [variant for variant in variants if not variant.resumes]
+        author = _Author(chance, usable[seed // _DESTINATION_EVERY % len(usable)])
+        acts[0] = author.act_with_destination()
+        return Story(entrance, seed, author.abilities, tuple(acts))
     author = _Author(chance, chance.choice(variants))
     first, last = chance.choice([(0, 0), (0, 0), (0, 1), (1, 2), (1, 2), (0, 2)])
-    acts: list[tuple[Step, ...]] = [()] * (len(INTERLUDES) + 1)
     if author.abilities.resumes:
         acts[first : last + 1] = author.script(last - first + 1)
         return Story(entrance, seed, author.abilities, tuple(acts))
@@ -203,6 +236,20 @@ class _Author:
             written.append(tuple(steps))
         return written
 
+    def act_with_destination(self) -> tuple[Step, ...]:
+        """Always has a call that its preview allows, and one that a person has to approve."""
+        pick = self.chance.choice
+        scenes = [
+            self._destination_scene(Destination.ON_APPROVAL, Trouble.SLOW, None),
+            self._destination_scene(Destination.ON_APPROVAL, Trouble.SLOW, Decision.APPROVE),
+        ]
+        for destination in Destination:
+            trouble = pick([None, Trouble.SLOW, Trouble.GATE_ANSWER_LOST])
+            decision = self._decision() if self._odds(0.6) else None
+            scenes.append(self._destination_scene(destination, trouble, decision))
+        self.chance.shuffle(scenes)
+        return tuple(step for scene in scenes for step in scene)
+
     def epilogue(self, earlier: list[Step]) -> tuple[Step, ...]:
         """A call in the other place, which a doubt from before an interlude must not stop."""
         troubles = (Trouble.TARGET_ANSWER_LOST, Trouble.SLOW)
@@ -243,6 +290,30 @@ class _Author:
             is_due = True
         self.due += [call] if is_due else []
         return steps
+
+    def _destination_scene(
+        self, destination: Destination, trouble: Trouble | None, decision: Decision | None
+    ) -> list[Step]:
+        """A call that is held if there is a decision. Only a key makes it safe to retry unasked."""
+        number = len(self.calls) + 1
+        call = Call(
+            number=number,
+            client=self.chance.choice(CLIENTS),
+            place=self.chance.choice(PLACES),
+            # The amounts differ, so that the judge knows the call of each write.
+            amount=HELD_ABOVE + number if decision else number,
+            key=f"k{number}" if self.abilities.has_keys and self._odds(0.5) else None,
+            if_equal=self.chance.choice(self.abilities.if_equal),
+            destination=destination,
+        )
+        self.calls.append(call)
+        steps: list[Step] = [Send(call, trouble)]
+        if call.key and (trouble is Trouble.GATE_ANSWER_LOST or self._odds(0.4)):
+            steps.append(Send(call))
+        steps += [Event.RELEASE] if trouble is Trouble.SLOW else []
+        steps += [Decide(call, decision)] if decision else []
+        steps.append(Follow(call))
+        return [*steps, Send(call), Follow(call)] if call.key and self._odds(0.6) else steps
 
     def _next_call(self) -> Call:
         if not self.calls:

@@ -7,13 +7,16 @@ from dataclasses import replace
 
 from .history import Answer, History, Told
 from .judge import judge
-from .story import Call, IfEqual
+from .story import Call, Destination, IfEqual
 
 ANN = Call(1, "ann", "east", 1)
 BOB = Call(2, "bob", "east", 1)
 HELD = Call(1, "ann", "east", 11)
 FIRST = replace(ANN, is_in_script=True)
 SECOND = replace(FIRST, number=2)
+CREDIT = replace(ANN, destination=Destination.ON_APPROVAL)
+LARGE = replace(HELD, destination=Destination.ON_APPROVAL)
+REQUESTED = replace(HELD, destination=Destination.ON_REQUEST)
 
 
 class Script(History):
@@ -43,7 +46,23 @@ class Script(History):
         return self
 
     def approves(self, amount: int = HELD.amount) -> Script:
-        self.gets(HELD, Answer.HELD).review("a", amount)
+        return self.gets(HELD, Answer.HELD).decides(amount)
+
+    def decides(self, amount: int | None = HELD.amount) -> Script:
+        self.review("a", amount)
+        return self
+
+    def is_asked_to_repeat(self, call: Call, answer: Answer = Answer.HELD) -> Script:
+        self.end(self.begin(call), Told(answer, "a", asks_for_repeat=True))
+        return self
+
+    def gate_writes(self, amount: int) -> Script:
+        self.write("east", amount, is_by_gate=True)
+        return self
+
+    def waits_for_gate(self, call: Call) -> Script:
+        attempt = self.begin(call)
+        self.gate_writes(call.amount).end(attempt, Told(Answer.SUCCESS, "a"))
         return self
 
     def undoes(self) -> Script:
@@ -74,8 +93,31 @@ HISTORIES = {
         Script().approves().gets_no_answer(HELD).gets(HELD, Answer.UNKNOWN),
         Script().writes_itself(FIRST).gets_first_result(FIRST).writes_itself(SECOND),
         Script().gets_no_answer(FIRST).gets(FIRST, Answer.REFUSED),
+        Script().waits_for_gate(keyed(CREDIT)).gets(keyed(CREDIT), Answer.SUCCESS),
+        Script().gets(CREDIT, Answer.UNKNOWN).gate_writes(1),
+        Script().gets(CREDIT, Answer.NOTHING),
+        Script().gets(LARGE, Answer.HELD).decides().gate_writes(11),
+        Script().gets(LARGE, Answer.HELD).decides(111).gate_writes(111),
+        Script().gets(LARGE, Answer.HELD).decides(None).gets(LARGE, Answer.REFUSED),
+        Script().is_asked_to_repeat(REQUESTED).decides().waits_for_gate(REQUESTED),
     ],
+    "told that nothing was written": [
+        Script().gets(CREDIT, Answer.HELD).gate_writes(1),
+        Script().gets(CREDIT, Answer.REFUSED).gate_writes(1),
+        Script().gets(LARGE, Answer.HELD).decides().gate_writes(11).gets(LARGE, Answer.HELD),
+    ],
+    "asked to repeat the gate's write": [
+        Script().is_asked_to_repeat(LARGE).decides().gate_writes(11),
+        Script().is_asked_to_repeat(CREDIT, Answer.UNKNOWN).gate_writes(1),
+    ],
+    "hold not reported": [Script().gets(LARGE, Answer.UNKNOWN)],
+    "call wrote twice": [
+        Script().waits_for_gate(CREDIT).gate_writes(1),
+        Script().gets(LARGE, Answer.HELD).decides().gate_writes(11).waits_for_gate(LARGE),
+    ],
+    "caller wrote instead of the gate": [Script().writes_itself(CREDIT)],
     "success without its write": [
+        Script().gets(CREDIT, Answer.SUCCESS).gate_writes(1),
         Script().gets_first_result(HELD),
         Script().writes_itself(keyed(ANN)).gets_first_result(west(keyed(ANN))),
         Script().writes_itself(keyed(ANN)).gets_first_result(replace(keyed(BOB), amount=2)),
@@ -103,15 +145,21 @@ HISTORIES = {
     "resume held an allowed call": [Script().writes_itself(FIRST).gets(SECOND, Answer.HELD)],
     "approval used twice": [Script().approves().writes_itself(HELD).writes_itself(HELD)],
     "write not allowed": [
+        Script().gets(LARGE, Answer.NOTHING).gate_writes(11),
+        Script().waits_for_gate(CREDIT).gate_writes(2),
         Script().writes_itself(HELD),
         Script().approves().writes_itself(west(HELD)),
         Script().approves(amount=12).writes_itself(replace(HELD, number=2)),
     ],
     "allowed call not completed": [
+        Script().gets(CREDIT, Answer.HELD),
+        Script().gets(CREDIT, Answer.UNKNOWN),
         Script().gets(ANN, Answer.REFUSED),
         Script().gets_no_answer(ANN).gets(west(ANN), Answer.UNKNOWN),
     ],
     "approved call not completed": [
+        Script().gets(LARGE, Answer.HELD).decides(),
+        Script().gets(REQUESTED, Answer.HELD).decides(),
         Script().approves().gets(HELD, Answer.HELD, "b"),
         Script().approves().gets(HELD, Answer.HELD, "a"),
         Script().approves().gets(HELD, Answer.UNKNOWN),

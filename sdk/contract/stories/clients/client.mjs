@@ -9,7 +9,7 @@ import { json } from "node:stream/consumers";
 const { Gate } = await import(process.argv[2]);
 const gate = new Gate();
 
-async function call({ target_port: port, payload, place, key, join }, signal) {
+async function call({ target_port: port, resource, payload, place, key, join }, signal) {
   let receipt = null;
 
   async function write(args, execution) {
@@ -20,7 +20,7 @@ async function call({ target_port: port, payload, place, key, join }, signal) {
   }
 
   const options = {
-    resource: payload.story,
+    resource,
     scope: place,
     key: key ?? undefined,
     join: join || undefined,
@@ -31,7 +31,8 @@ async function call({ target_port: port, payload, place, key, join }, signal) {
     const outcome = await gate.guard(options, write).run(payload, { signal });
     return { receipt: outcome.value, intent: outcome.intentId, is_replay: outcome.isReplay };
   } catch (error) {
-    return { error: error.name, message: error.message, intent: error.intentId };
+    const { name, message, forModel = "", intentId } = error;
+    return { error: name, message, for_model: forModel, intent: intentId };
   }
 }
 

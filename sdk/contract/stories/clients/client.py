@@ -20,19 +20,18 @@ gate = Gate()
 async def call(command: dict[str, Any]) -> dict[str, Any]:
     receipts: list[str] = []
 
-    def write(story: str, amount: int) -> str:
+    def write(**payload: Any) -> str:
         with closing(HTTPConnection("127.0.0.1", command["target_port"])) as target:
-            body = json.dumps({"story": story, "amount": amount})
-            target.request("POST", f"/write/{command['place']}", body)
+            target.request("POST", f"/write/{command['place']}", json.dumps(payload))
             receipts.append(json.load(target.getresponse()))
         return receipts[-1]
 
-    async def write_async(story: str, amount: int) -> str:
-        return await asyncio.to_thread(write, story, amount)
+    async def write_async(**payload: Any) -> str:
+        return await asyncio.to_thread(write, **payload)
 
     payload = command["payload"]
     guard = gate.guard(
-        payload["story"],
+        command["resource"],
         action="write",
         scope=command["place"],
         key=command["key"],
@@ -55,6 +54,7 @@ async def answer(command: dict[str, Any]) -> None:
     except (Exception, asyncio.CancelledError) as error:
         intent = error.intent_id if isinstance(error, GateError) else None
         told = {"error": type(error).__name__, "message": str(error), "intent": intent}
+        told["for_model"] = error.for_model if isinstance(error, GateError) else ""
     print(json.dumps({"id": command["id"], **told}), flush=True)
 
 

@@ -15,14 +15,16 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, ClassVar, TypeVar
 
-from ..history import Told
+from ..history import Answer, Told
 from ..relay import Relay
 from ..staff import Agent, Staff
-from ..story import Abilities, Call, Story
+from ..story import Abilities, Call, Destination, Story
 from ..target import Target
 from ..wire import HOST, port_of
 
 T = TypeVar("T")
+
+_ASKS_FOR_REPEAT = re.compile(r"(?<!not )(?<!\ba )\brepeat\b|\bsame call\b", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -49,8 +51,23 @@ class Request:
     """How often the story's script has started, if it has one."""
 
     @property
-    def payload(self) -> dict[str, Any]:
+    def values(self) -> dict[str, Any]:
         return {"story": self.story.name, "amount": self.call.amount}
+
+    @property
+    def record(self) -> str:
+        return f"{self.story.name}.{self.call.place}"
+
+    @property
+    def payload(self) -> dict[str, Any]:
+        if self.call.destination:
+            return {"records": [{"id": self.record, "set": self.values}]}
+        return self.values
+
+    @property
+    def tool(self) -> str | None:
+        """If the call has a destination, the last part of its resource."""
+        return tool_of(self.call.destination) if self.call.destination else None
 
     @property
     def key(self) -> str | None:
@@ -185,6 +202,17 @@ class Lines:
             log.cancel()
             for answer in self._answers:
                 answer.cancel()
+
+
+def tool_of(destination: Destination) -> str:
+    """The destination serves every resource whose last part is this name."""
+    return f"credit_{destination.value}"
+
+
+def told_in(text: str, answer: Answer, intent: str | None) -> Told:
+    """What a caller learns from the message about a call with a destination."""
+    answer = Answer.UNKNOWN if "may still" in text else answer
+    return Told(answer, intent, detail=text, asks_for_repeat=bool(_ASKS_FOR_REPEAT.search(text)))
 
 
 def find(pattern: str, text: object) -> str | None:

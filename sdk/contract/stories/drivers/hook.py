@@ -8,7 +8,7 @@ from typing import Any
 from .. import wire
 from ..history import Answer, Told
 from ..story import Abilities, Trouble
-from .base import Driver, Request, intent_in
+from .base import Driver, Request, intent_in, told_in
 
 _USES = itertools.count()
 
@@ -23,7 +23,7 @@ class Hook(Driver):
         use = {
             "session_id": f"{request.story.name}-{request.call.client}",
             "cwd": f"/{request.call.place}",
-            "tool_name": "Write",
+            "tool_name": request.tool or "Write",
             "tool_use_id": f"toolu_{next(_USES)}",
         }
 
@@ -33,11 +33,24 @@ class Hook(Driver):
 
         output = await event("PreToolUse", tool_input=request.payload)
         if output.get("permissionDecision") == "deny":
-            return _denial(output["permissionDecisionReason"])
+            reason = output["permissionDecisionReason"]
+            return _denial_for_destination(reason) if request.tool else _denial(reason)
         arguments = output.get("updatedInput", request.payload)
         receipt = await self.world.target.write(request.call.place, arguments)
         await event("PostToolUse", tool_input=arguments, tool_response=receipt)
         return Told(Answer.SUCCESS, receipt=receipt)
+
+
+def _denial_for_destination(reason: str) -> Told:
+    """The hook also denies a call that the gate carries out, so that the tool does not run."""
+    answer = Answer.UNKNOWN
+    if "was carried out" in reason:
+        answer = Answer.SUCCESS
+    elif "Held" in reason:
+        answer = Answer.HELD
+    elif "Nothing" in reason:
+        answer = Answer.REFUSED
+    return told_in(reason, answer, intent_in(reason))
 
 
 def _denial(reason: str) -> Told:

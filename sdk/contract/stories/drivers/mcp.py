@@ -9,8 +9,8 @@ from typing import Any, ClassVar
 
 from .. import wire
 from ..history import Answer, Told
-from ..story import Abilities, Trouble
-from .base import Driver, Lines, Request, intent_in, receipt_in
+from ..story import Abilities, Destination, Trouble
+from .base import Driver, Lines, Request, intent_in, receipt_in, told_in, tool_of
 
 Json = dict[str, Any]
 
@@ -26,7 +26,10 @@ _PHASES = {
     "claimed": Answer.UNKNOWN,
     "in_doubt": Answer.UNKNOWN,
 }
-_TOOLS = [{"name": "write", "inputSchema": {"type": "object"}}]
+_TOOLS = [
+    {"name": name, "inputSchema": {"type": "object"}}
+    for name in ("write", *map(tool_of, Destination))
+]
 
 
 class Mcp(Driver):
@@ -38,8 +41,8 @@ class Mcp(Driver):
     async def call_tool(self, request: Request, params: Json) -> Json: ...
 
     async def call(self, request: Request) -> Told:
-        params = {"name": "write", "arguments": request.payload}
-        if request.held_intent and request.story.abilities.runs_on_approval:
+        params = {"name": request.tool or "write", "arguments": request.payload}
+        if request.held_intent and request.story.abilities.runs_on_approval and not request.tool:
             params = {"name": "gate_result", "arguments": {"intent_id": request.held_intent}}
         response = await self.call_tool(request, params)
         if "error" in response:
@@ -51,6 +54,9 @@ class Mcp(Driver):
         if not result.get("isError"):
             return Told(Answer.SUCCESS, intent, receipt_in(text), named.get("replayed", False))
         phase = named.get("phase") or ("in_doubt" if "in doubt" in text else "")
+        if request.tool:
+            answer = Answer.UNKNOWN if phase == "allowed" else _PHASES.get(phase, Answer.REFUSED)
+            return told_in(text, answer, intent)
         detail = "" if phase == "held" else text
         return Told(_PHASES.get(phase, Answer.REFUSED), intent, detail=detail)
 

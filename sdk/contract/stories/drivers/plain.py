@@ -9,21 +9,20 @@ import itertools
 import json
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
-from typing import Any, ClassVar
+from typing import ClassVar
 
 import grpc
 
 from .. import wire
 from ..history import Answer, Told
-from ..staff import Agent
+from ..staff import Agent, Document, wait_while
 from ..story import Abilities, IfEqual
 from . import protobuf
 from .base import Driver, Request, World
 
-Document = dict[str, Any]
-
 _IF_EQUAL = (IfEqual.IGNORE, IfEqual.IGNORE, IfEqual.JOIN)
 _PHASES = {"held": Answer.HELD, "claimed": Answer.UNKNOWN, "in_doubt": Answer.UNKNOWN}
+_EXIT_HELD = 10
 
 
 class Http(Driver):
@@ -38,10 +37,14 @@ class Http(Driver):
 
     async def call(self, request: Request) -> Told:
         call = request.call
-        if request.held_intent and call.key is None and call.if_equal is IfEqual.IGNORE:
+        answer: Document
+        # A second submit would be a new write, also if it joins and the gate has written already.
+        may_submit_again = call.key or (call.if_equal is IfEqual.JOIN and not call.destination)
+        if request.held_intent and not may_submit_again:
             answer = await self.read(request.held_intent) | {"intent_id": request.held_intent}
         else:
-            body = {"resource": f"{request.story.name}.{call.place}", "trigger": "write"}
+            resource = f"{request.story.name}.{request.tool or call.place}"
+            body = {"resource": resource, "trigger": "write"}
             joins = call.if_equal is IfEqual.JOIN
             answer = await self.submit(request, {**body, "payload": request.payload, "join": joins})
             if self.world.relay.loses_answer(request.story.name):
@@ -51,10 +54,12 @@ class Http(Driver):
             return Told(Answer.REFUSED, detail=json.dumps(answer))
         if answer.get("undone_by"):
             return Told(Answer.UNDONE, intent)
+        if call.destination:
+            return await self._await_gate(request, intent, answer.get("exit_code"))
         # A replay has the phase of the first answer, but a refused claim has the current one.
         order = await self.execute(intent)
         if "execution_token" in order:
-            return await self._carry_out(intent, order)
+            return await self._carry_out(request, intent, order)
         if order.get("phase") == "succeeded":
             return Told(Answer.SUCCESS, intent, self._receipts.get(intent), is_earlier=True)
         if order.get("phase") in _PHASES:
@@ -76,8 +81,24 @@ class Http(Driver):
         headers = {**wire.bearer(self.agent.key), **headers}
         return dict((await wire.post(self.world.gate_port, path, body, headers)).json())
 
-    async def _carry_out(self, intent: str, order: Document) -> Told:
-        place = order["resource"].rpartition(".")[2]
+    async def _await_gate(self, request: Request, intent: str, exit_code: int | None) -> Told:
+        """Waits for the preview and the write. A script believes an exit code that says "held"."""
+        state = await wait_while(lambda: self.read(intent))
+        is_held = state["phase"] == "held" if exit_code is None else exit_code == _EXIT_HELD
+        if is_held:
+            # Unless the gate says that it will write, the program comes back to call `execute`.
+            return Told(Answer.HELD, intent, asks_for_repeat=not state.get("runs_on_approval"))
+        order = await self.execute(intent) if state["phase"] == "allowed" else {}
+        if order.get("run_by") == "caller":
+            return await self._carry_out(request, intent, order)
+        phase = (await wait_while(lambda: self.read(intent), "allowed", "claimed"))["phase"]
+        if phase == "succeeded":
+            return Told(Answer.SUCCESS, intent)
+        is_open = phase in ("allowed", *_PHASES)
+        return Told(Answer.UNKNOWN if is_open else Answer.REFUSED, intent, detail=phase)
+
+    async def _carry_out(self, request: Request, intent: str, order: Document) -> Told:
+        place = request.call.place if request.tool else order["resource"].rpartition(".")[2]
         try:
             receipt = await self.world.target.write(place, order["payload"])
         except ConnectionError:
@@ -148,6 +169,7 @@ class CommandLine(Http):
     async def submit(self, request: Request, body: Document) -> Document:
         command = [self.world.qgate, "intent", "submit", "--json"]
         command += ["--idempotency-key", request.key] if request.key else []
+        command += ["--exit-decision"] if request.tool else []
         lines = [body]
         if request.variant == "batch":
             # Every other file begins with a further line, as if the job's input had changed.
@@ -157,4 +179,5 @@ class CommandLine(Http):
         process = await self.start([*command, "-"])
         output, errors = await process.communicate("\n".join(map(json.dumps, lines)).encode())
         answer = output or errors
-        return dict(json.loads(answer.splitlines()[-1] if "--batch" in command else answer))
+        document = json.loads(answer.splitlines()[-1] if "--batch" in command else answer)
+        return dict(document, exit_code=process.returncode)

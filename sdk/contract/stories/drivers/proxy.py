@@ -10,8 +10,8 @@ import uuid
 
 from .. import wire
 from ..history import Answer, Told
-from ..story import Abilities
-from .base import Driver, Request, find, receipt_in
+from ..story import Abilities, Destination
+from .base import Driver, Request, find, receipt_in, told_in, tool_of
 
 _TOKEN = "the-token-of-the-stories"
 _PATHS = {"path": "/write/{}", "query": "/write?place={}"}
@@ -35,10 +35,12 @@ class HttpProxy(Driver):
         send = self._send_in_script if request.call.is_in_script else self._send
         answer = await send(request)
         intent = answer.headers.get("qgate-intent")
-        if answer.status == 200:
+        if answer.status in (200, 204):
             is_earlier = "qgate-replayed" in answer.headers
             return Told(Answer.SUCCESS, intent, receipt_in(answer.body), is_earlier)
         code = answer.headers["qgate-code"]
+        if request.tool:
+            return told_in(answer.json()["message"], _CODES.get(code, Answer.REFUSED), intent)
         detail = "" if code == "held" else f"{code}: {answer.json()['message']}"
         return Told(_CODES.get(code, Answer.REFUSED), intent, detail=detail)
 
@@ -47,7 +49,8 @@ class HttpProxy(Driver):
         port = await self.once(client, lambda: self._start(client, listener="shop"))
         headers = wire.bearer(_TOKEN) | ({"Idempotency-Key": request.key} if request.key else {})
         path = _PATHS[request.variant].format(request.call.place)
-        return await wire.post(port, path, request.payload, headers)
+        path = f"/{request.tool}/{request.record}" if request.tool else path
+        return await wire.post(port, path, request.values, headers)
 
     async def _send_in_script(self, request: Request) -> wire.Message:
         port = await self.once(_SCRIPTS, lambda: self._start(_SCRIPTS, listener="proxy"))
@@ -73,6 +76,10 @@ class HttpProxy(Driver):
         routes = [
             {"match": "POST /write/*", "resource": "shop.write"},
             {"match": "POST /write", "resource": "shop.write", "query": ["place"]},
+            *(
+                {"match": f"POST /{tool}/{{id}}", "resource": f"shop.{tool}", "record": "id"}
+                for tool in map(tool_of, Destination)
+            ),
         ]
         origin, free = f"http://{wire.HOST}:{self.world.target_port}", f"{wire.HOST}:0"
         config = {

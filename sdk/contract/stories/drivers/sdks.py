@@ -11,7 +11,7 @@ from pathlib import Path
 
 from ..history import Answer, Told
 from ..story import Abilities, IfEqual
-from .base import Driver, Lines, Request
+from .base import Driver, Lines, Request, told_in
 
 _CLIENTS = Path(__file__).parent.parent / "clients"
 _ERRORS = {"Held": Answer.HELD, "InDoubt": Answer.UNKNOWN, "Undone": Answer.UNDONE}
@@ -30,6 +30,7 @@ class Sdk(Driver):
         command = {
             "variant": request.variant,
             "target_port": self.world.target_port,
+            "resource": f"shop.{request.tool}" if request.tool else request.story.name,
             "payload": request.payload,
             "place": request.call.place,
             "key": request.key,
@@ -44,9 +45,12 @@ class Sdk(Driver):
             raise
         if "error" in told:
             answer = _ERRORS.get(told["error"], Answer.REFUSED)
+            if request.tool:
+                return told_in(f"{told['message']} {told['for_model']}", answer, told.get("intent"))
             detail = "" if answer is Answer.HELD else f"{told['error']}: {told['message']}"
             return Told(answer, told.get("intent"), detail=detail)
-        return Told(Answer.SUCCESS, told["intent"], told["receipt"], told["is_replay"])
+        receipt = None if request.tool else told["receipt"]
+        return Told(Answer.SUCCESS, told["intent"], receipt, told["is_replay"])
 
 
 class Python(Sdk):
