@@ -55,7 +55,8 @@ markdown_extensions:
 nav:
   - Contents: README.md
   - Start:
-      - Overview and installation: repository/README.md
+      - Overview: repository/README.md
+      - start/install.md
       - start/tutorial.md
       - start/command-line.md
   - Concepts:

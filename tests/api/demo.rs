@@ -60,6 +60,10 @@ fn it_stops_the_three_incidents_and_leaves_nothing_behind() {
     for shown in SHOWN {
         assert!(told.contains(shown), "{shown:?} is not in\n{told}");
     }
+    let (_, quoted) = include_str!("../../README.md").split_once("```text\n").unwrap();
+    for line in quoted.lines().take_while(|line| *line != "```").filter(|line| *line != "…") {
+        assert!(told.contains(line), "the README quotes {line:?}, which is not in\n{told}");
+    }
     assert!(!told.contains("FAILED"), "{told}");
     assert!(is_empty(temporary.path()));
 }

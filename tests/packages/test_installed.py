@@ -1,4 +1,4 @@
-"""Each package is installed on a clean system, by the commands of the README, and decides."""
+"""Each package is installed on a clean system, as docs/start/install.md says, and decides."""
 
 import json
 import re

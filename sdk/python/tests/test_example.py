@@ -1,4 +1,4 @@
-"""examples/agents/script, the README's first example."""
+"""examples/agents/script, the README's agent."""
 
 import difflib
 import sqlite3
