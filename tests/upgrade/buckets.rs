@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::samples::{FOLDER, Sample, assert_has, get, listed};
 
 /// The samples that have a continuous backup and an archive.
-const SAMPLES: &[&str] = &["ed34ae8.tar.xz"];
+const SAMPLES: &[&str] = &["ed34ae8.tar.xz", "f03a59e.tar.xz"];
 
 /// The intents of the run `archived`, newest first.
 const ARCHIVED: [&str; 2] = ["/intents/archived_blocked", "/intents/archived_succeeded"];

@@ -1,11 +1,11 @@
 """Has a released build write a sample of its data, for these tests. Run it once for each release:
 
-    python3 tests/upgrade/make_sample.py "$(scripts/build-commit ed34ae8)" \\
-        tests/fixtures/released/data/ed34ae8.tar.xz
+    python3 tests/upgrade/make_sample.py "$(scripts/build-commit f03a59e)" \\
+        tests/fixtures/released/data/f03a59e.tar.xz
 
 The sample has the data of a node that was killed (snapshot, state, and its whole log), a backup,
 a continuous backup, an archive, and the node's answers. It has no secrets: the data key and the
-admin's key are all zeros. The build must have feature level 16 or a later one.
+admin's key are all zeros. The build must have feature level 17 or a later one.
 """
 
 import contextlib
@@ -75,6 +75,14 @@ gates:
   - {name: payouts, resource: payouts, policies: [block_when: amount > 200]}
   - {name: salaries, resource: salaries, visible_to: [leads], policies: [require_approval: always]}
   - {name: scores, resource: scores, policies: [block_when: payload.score < 0]}
+"""
+NAMED = """\
+gates:
+  - name: invoices
+    resource: invoices
+    policies:
+      - require_approval: always
+      - require_approvals: {from: {by: payload.centre, table: {north: deputy}}, fallback: leads}
 """
 # Audit entries move to the archive only in whole tiles.
 TILE_LEAVES = 256
@@ -278,6 +286,18 @@ def intents_in_review(node: Node, agent: str, reviewer: str) -> dict[str, str]:
     return {name: answer["intentId"] for name, answer in made.items()}
 
 
+def intents_in_approved_run(node: Node, agent: str, reviewer: str) -> dict[str, str]:
+    """Approvers from a table, keys that last 90 days, and an approval for the rest of a run."""
+    node.ask("/v1/policies/named", NAMED, method="PUT")
+    body = {"resource": "invoices", "run": "invoices", "payload": {"centre": "north"}}
+    path = "/v1/intents?key_lifetime=90d"
+    first = node.ask(path, body, agent, **{"Idempotency-Key": "first-invoice"})
+    approve_like(node, first, reviewer, rest_of_run=True, max_records=5)
+    second = node.ask(path, body, agent, **{"Idempotency-Key": "second-invoice"})
+    assert second["standingApprovalId"]
+    return {"first_of_run": first["intentId"], "rest_of_run": second["intentId"]}
+
+
 def intents_claimed_by_submit(node: Node, agent: str) -> dict[str, str]:
     """An intent that its submit has claimed, in the index of twins."""
     body, claim = call("claimed") | {"join": True}, {"Gate-Claim": "nonce-of-the-sample"}
@@ -413,6 +433,7 @@ def fill(node: Node) -> dict[str, Any]:
     ids |= intents_with_undo(node, agent["apiKey"])
     ids |= intents_in_repeat_window(node)
     ids |= intents_in_review(node, agent["apiKey"], people["deputy"]["apiKey"])
+    ids |= intents_in_approved_run(node, agent["apiKey"], people["deputy"]["apiKey"])
     ids |= intents_claimed_by_submit(node, agent["apiKey"])
     ids |= intents_in_shadow(node, agent["apiKey"])
     ids |= intents_in_every_phase(node, agent["apiKey"])
