@@ -108,7 +108,7 @@ def users_key(gate):
     return gate.ask("/v1/agents/register", agent, key=gate.admin_key)["apiKey"]
 
 
-@pytest.fixture(scope="session", params=["a23f655", "ed34ae8"])
+@pytest.fixture(scope="session", params=["a23f655", "ed34ae8", "f03a59e"])
 def released(request):
     """The `qgate` of an earlier release, whose open calls an upgrade finds."""
     if not request.config.getoption("--released"):

@@ -45,6 +45,12 @@ async fn commands_read_the_answers_of_the_released_gate() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs git history: builds an older release"]
+async fn commands_read_the_answers_of_the_older_release_with_level_16() {
+    run_commands(Build::Level16).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn commands_read_the_answers_of_the_older_release_with_level_15() {
     run_commands(Build::Level15).await;
 }

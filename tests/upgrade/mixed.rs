@@ -23,6 +23,12 @@ pub(crate) struct Release {
 }
 
 static LATEST: Release = Release {
+    commit: "f03a59e",
+    feature_level: 17,
+    refusal: "this build knows 17; run a newer one",
+};
+
+static LEVEL_16: Release = Release {
     commit: "ed34ae8",
     feature_level: 16,
     refusal: "this build knows 16; run a newer one",
@@ -52,6 +58,8 @@ pub(crate) enum Build {
     Older,
     /// The release with feature level 15. Only nextest's `release` profile runs it.
     Level15,
+    /// The release with feature level 16. Only nextest's `release` profile runs it.
+    Level16,
     /// The latest release.
     Released,
     Current,
@@ -78,6 +86,7 @@ impl Build {
         match self {
             Self::Older => Some(older_release()),
             Self::Level15 => Some(&LEVEL_15),
+            Self::Level16 => Some(&LEVEL_16),
             Self::Released => Some(&LATEST),
             Self::Current => None,
         }

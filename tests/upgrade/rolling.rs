@@ -41,6 +41,12 @@ async fn a_cluster_is_upgraded_under_load_and_can_go_back_until_its_level_is_rai
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs git history: builds an older release"]
+async fn a_cluster_of_the_older_release_with_level_16_is_upgraded_under_load() {
+    upgrade_from(Build::Level16).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn a_cluster_of_the_older_release_with_level_15_is_upgraded_under_load() {
     upgrade_from(Build::Level15).await;
 }

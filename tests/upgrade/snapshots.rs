@@ -25,6 +25,12 @@ async fn each_build_installs_a_snapshot_of_the_other() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs git history: builds an older release"]
+async fn snapshots_are_exchanged_with_the_older_release_with_level_16() {
+    exchange_snapshots(Build::Level16).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
 async fn snapshots_are_exchanged_with_the_older_release_with_level_15() {
     exchange_snapshots(Build::Level15).await;
 }

@@ -1,7 +1,7 @@
 //! Undoing what the released build wrote.
 
 use client::{Method, Request};
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::mixed::{Build, start_as};
@@ -24,11 +24,27 @@ const POLICY: &str = "gates: [{name: all, resource: '*', one_record: true, \
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs git history: builds the latest release"]
-async fn records_that_the_release_wrote_are_restored_and_its_statements_are_counted() {
+async fn records_and_statements_that_the_release_wrote_are_restored() {
+    let (undo, scores) = write_upgrade_and_undo(Build::Released).await;
+    assert_eq!(undo["counts"], json!({ "restored": 5 }), "{undo}");
+    assert_eq!(scores, "1:70 2:70 3:70 4:70 5:70");
+}
+
+/// The gate keeps the images of statements only from feature level 17 on.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds an older release"]
+async fn records_of_an_older_release_are_restored_and_its_statements_are_counted() {
+    let (undo, scores) = write_upgrade_and_undo(Build::Level16).await;
+    assert_eq!(undo["counts"], json!({ "restored": 3, "irreversible": 2 }), "{undo}");
+    assert_eq!(scores, "1:70 2:70 3:70 4:0 5:0");
+}
+
+/// Returns the finished undo, and the ids and scores that the table has afterwards.
+async fn write_upgrade_and_undo(old: Build) -> (Value, String) {
     let (home, server) = (TempDir::new().unwrap(), Postgres::start("", &[]));
     let database = server.admin("postgres").await;
     database.batch_execute(TABLE).await.unwrap();
-    let released = Build::Released.binary();
+    let released = old.binary();
     let mut cluster = Cluster::start(&released, home.path(), &fixture(""), 1, base_port());
     let [admin, agent, reviewer] =
         ["/admin_key", "/agent_key", "/reviewer_keys/0"].map(|key| cluster.client(key, 0));
@@ -82,9 +98,8 @@ async fn records_that_the_release_wrote_are_restored_and_its_statements_are_coun
             .filter(|body| body["done"] == true)
     })
     .await;
-    assert_eq!(result["counts"], json!({ "restored": 3, "irreversible": 2 }), "{result}");
     let scores = "SELECT string_agg(id || ':' || score, ' ' ORDER BY id) FROM leads";
     let scores: String = database.query_one(scores, &[]).await.unwrap().get(0);
-    assert_eq!(scores, "1:70 2:70 3:70 4:0 5:0");
     cluster.stop(&[1]);
+    (result, scores)
 }
