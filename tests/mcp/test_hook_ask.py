@@ -299,6 +299,7 @@ def test_gemini_is_denied_if_the_command_is_killed(tmp_path: Path) -> None:
 
 
 @each_agent
+@pytest.mark.parametrize("released", ["a23f655", "ed34ae8"], indirect=True)
 def test_a_released_hook_denies_and_submits_nothing(
     kind: Kind, processes: Processes, gate: Gate, released: str
 ) -> None:

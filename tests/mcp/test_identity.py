@@ -84,6 +84,7 @@ def test_calls_of_the_released_proxy_are_recognised(shop, gate, released):
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
+@pytest.mark.parametrize("released", ["a23f655", "ed34ae8"], indirect=True)
 def test_a_released_call_runs_in_roots_only_if_it_is_repeated_there(
     shop: Any, gate: Gate, released: str
 ) -> None:
