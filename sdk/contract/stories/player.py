@@ -104,7 +104,9 @@ class Player:
         self._running.append(task)
         submitted = relay.submitted[name] = asyncio.Event()
         if account.is_blocked.is_set():
-            await _first_of(task, submitted.wait(), _OVERLAP_SECONDS)
+            # If this retry came after the gate's write, it would rightly be a second write.
+            must_overlap = step.call.destination and step.call.key is None
+            await _first_of(task, submitted.wait(), None if must_overlap else _OVERLAP_SECONDS)
         else:
             await _first_of(task, account.is_blocked.wait())
             if step.call.destination:

@@ -67,6 +67,8 @@ class Abilities:
     troubles: tuple[Trouble, ...] = tuple(Trouble)
     has_keys: bool = False
     has_undo: bool = False
+    joins_retries: bool = False
+    """Whether a client's equal call without a key counts as a retry while the first is held."""
     runs_on_approval: bool = False
     """Whether an approved call runs without being repeated."""
     resumes: bool = False
@@ -294,7 +296,7 @@ class _Author:
     def _destination_scene(
         self, destination: Destination, trouble: Trouble | None, decision: Decision | None
     ) -> list[Step]:
-        """A call that is held if there is a decision. Only a key makes it safe to retry unasked."""
+        """A call that is held if there is a decision. Its client retries only if that is safe."""
         number = len(self.calls) + 1
         call = Call(
             number=number,
@@ -308,7 +310,9 @@ class _Author:
         )
         self.calls.append(call)
         steps: list[Step] = [Send(call, trouble)]
-        if call.key and (trouble is Trouble.GATE_ANSWER_LOST or self._odds(0.4)):
+        joins = call.if_equal is IfEqual.JOIN or self.abilities.joins_retries
+        may_retry = call.key or (joins and trouble is Trouble.SLOW)
+        if may_retry and (trouble is Trouble.GATE_ANSWER_LOST or self._odds(0.4)):
             steps.append(Send(call))
         steps += [Event.RELEASE] if trouble is Trouble.SLOW else []
         steps += [Decide(call, decision)] if decision else []

@@ -15,7 +15,7 @@ _USES = itertools.count()
 
 class Hook(Driver):
     # Claude Code reports a tool that got no answer as failed, not as in doubt.
-    variants = (Abilities(troubles=(Trouble.GATE_ANSWER_LOST, Trouble.SLOW)),)
+    variants = (Abilities(troubles=(Trouble.GATE_ANSWER_LOST, Trouble.SLOW), joins_retries=True),)
 
     async def call(self, request: Request) -> Told:
         listen = ("hook", "--listen", f"{wire.HOST}:0")

@@ -14,10 +14,11 @@ from .base import Driver, Lines, Request, intent_in, receipt_in, told_in, tool_o
 
 Json = dict[str, Any]
 
-_ON_REPEAT = Abilities("repeat")
+_ON_REPEAT = Abilities("repeat", joins_retries=True)
 _ON_APPROVAL = Abilities(
     "approval",
     troubles=(Trouble.GATE_ANSWER_LOST, Trouble.TARGET_ANSWER_LOST),
+    joins_retries=True,
     runs_on_approval=True,
 )
 _PHASES = {

@@ -27,7 +27,7 @@ _CODES = {
 
 class HttpProxy(Driver):
     variants = (
-        *(Abilities(variant, has_keys=True) for variant in _PATHS),
+        *(Abilities(variant, has_keys=True, joins_retries=True) for variant in _PATHS),
         *(Abilities(variant, resumes=True) for variant in (_RANDOM_KEYS, "script without keys")),
     )
 
@@ -39,6 +39,9 @@ class HttpProxy(Driver):
             is_earlier = "qgate-replayed" in answer.headers
             return Told(Answer.SUCCESS, intent, receipt_in(answer.body), is_earlier)
         code = answer.headers["qgate-code"]
+        if request.tool and code == "duplicate" and not request.key:
+            # A retry without a key learns only that an equal request has run.
+            return told_in(answer.json()["message"], Answer.UNKNOWN, intent)
         if request.tool:
             return told_in(answer.json()["message"], _CODES.get(code, Answer.REFUSED), intent)
         detail = "" if code == "held" else f"{code}: {answer.json()['message']}"
