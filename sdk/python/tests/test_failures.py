@@ -138,6 +138,12 @@ def test_a_result_test_that_raises_leaves_a_doubt(fake, error):
     assert outcomes(fake) == [("in_doubt", None)]
 
 
+def test_a_result_test_that_raises_on_none_does_not_lose_the_write(fake):
+    call = qg.Call("allow.cards", {}, not_done_if=lambda text: text.startswith("Error"))
+    assert fake.agent.run(call, lambda _: None) is None
+    assert outcomes(fake) == [("succeeded", None)]
+
+
 def test_a_call_that_joined_a_declared_failure_runs_itself(fake):
     started, joined = threading.Event(), threading.Event()
 

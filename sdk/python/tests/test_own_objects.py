@@ -141,5 +141,5 @@ def test_a_change_that_cannot_reach_the_caller_is_not_silent(fake, caplog, outco
     fake.rules["r"] = lambda _: debit(own) or outcome
     (told,) = asyncio.run(main())
     assert own.balance == 90
-    assert isinstance(told, qg.InDoubt) is (outcome == "hold")
-    assert "lack its changes" in (str(told) if told else caplog.text)
+    assert told is None and result_of(fake)[0] == "succeeded"
+    assert "lack its changes" in caplog.text

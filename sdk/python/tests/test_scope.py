@@ -10,6 +10,7 @@ from types import SimpleNamespace
 import pytest
 from sqlalchemy import create_engine, text
 from sqlalchemy.orm import Session
+from support import rotate_key
 
 import quorum_gate as qg
 
@@ -39,6 +40,10 @@ def by_method(client):
 
 def by_helper(client):
     return lambda: tenant_of(client)
+
+
+def by_id(client):
+    return lambda: bool(client.connection_id)
 
 
 def as_a_whole(value):
@@ -81,6 +86,8 @@ OTHER_PLACES = {
     "assignments": lambda n: filling_rows(Client(n)),
     "own connection": lambda n: by_method(Connected(n)),
     "whole connection": lambda n: as_a_whole(Connected(f"tenant {n}")),
+    "id of a tenant": lambda n: as_a_whole(Connected(tenant_id=str(n))),
+    "id in no connection": lambda n: as_a_whole(Client(connection_id=str(n))),
     "part of a connection": lambda n: as_a_whole(Connected(SimpleNamespace(name=f"tenant {n}"))),
     "key": lambda n: by_key({"db": {"host": n}}),
     "get": lambda n: by_key({"db": {"host": 1}, "zone": n}),
@@ -97,6 +104,8 @@ SAME_PLACE = {
     "unread key": lambda n: by_key({"db": {"host": 1}, "user": n}),
     "counter": lambda n: by_method(Client(sent=n)),
     "connection": lambda n: as_a_whole(Connected(pid=n)),
+    "id of a connection": lambda n: as_a_whole(Connected(connection_id=str(n))),
+    "id that is read": lambda n: by_id(Connected(connection_id=str(n))),
     "session": lambda _: with_session(Session(create_engine("sqlite://"))),
 }
 
@@ -114,6 +123,31 @@ def test_a_key_of_a_release_that_read_fewer_settings_is_found(fake, released):
     write = OTHER_PLACES["whole connection"](1)
     assert keyed(SimpleNamespace(agent=released.Gate()), write) == keyed(fake, write)
     assert len(list(fake.agent.intents())) == 1
+
+
+@pytest.mark.filterwarnings("ignore:.*scope=")
+@pytest.mark.parametrize("build", [as_a_whole, by_id])
+@pytest.mark.parametrize(
+    ("released", "later_id", "rotates"),
+    [
+        ("ed34ae8a", "b", False),
+        ("f03a59ee", "a", False),
+        ("f03a59ee", "b", False),
+        ("f03a59ee", "a", True),
+    ],
+    indirect=["released"],
+)
+def test_a_released_call_with_a_connection_id_is_found(real, released, build, later_id, rotates):
+    def call(client, connection_id):
+        write = build(Connected(connection_id=connection_id))
+        return client.guard("hold.r", key="k", action="write", hold="raise")(write)()
+
+    with pytest.raises(released.Held) as held:
+        call(released.Gate(real.endpoints, real.keys["agent"]), "a")
+    real.reviewer.approve(held.value.intent_id)
+    client = qg.Gate(real.endpoints, rotate_key(real, real.agent)) if rotates else real.agent
+    assert call(client, later_id) is call(client, later_id) is True
+    assert [intent.phase for intent in client.intents()] == ["succeeded"]
 
 
 def test_a_key_does_not_return_the_result_of_another_database_file(real, tmp_path):
@@ -153,7 +187,8 @@ def test_a_retry_for_the_same_place_gets_the_recorded_result(fake, kind, recwarn
     assert keyed(fake, SAME_PLACE[kind](2)) == first
     assert len(list(fake.agent.intents())) == 1
     warned = [one.filename for one in recwarn if "scope=" in str(one.message)]
-    assert warned == [__file__] * (kind in ("token", "password in a URL", "connection"))
+    warns = kind in ("token", "password in a URL", "connection", "id that is read")
+    assert warned == [__file__] * warns
 
 
 def test_another_credential_gets_the_approval_with_a_warning(fake):

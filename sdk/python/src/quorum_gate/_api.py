@@ -69,6 +69,7 @@ class Api:
         """By intent: the call that got the outcome of a connector or a worker."""
         self.was_returned: Recent[str, bool] = Recent()
         """For the intents of this client: whether a call has returned their result."""
+        self.slow_previews: Recent[str, bool] = Recent()
         self._own_id: str | None = None
 
     async def submit(
@@ -132,7 +133,8 @@ class Api:
             )
         except Refused as error:
             raise self._specific(error) from None
-        return (await self.intent(intent.id) if is_earlier else intent), is_earlier, has_joined
+        with intent.advising():
+            return (await self.intent(intent.id) if is_earlier else intent), is_earlier, has_joined
 
     async def batch(
         self, intents: Sequence[Mapping[str, Any]], *, key_lifetime: str | None = None
@@ -183,7 +185,7 @@ class Api:
 
     async def intent(self, intent_id: str) -> Intent:
         """The intent as it is now, with its payload."""
-        return await self._read_intent(Request("GET", intent_path(intent_id)), intent_id)
+        return await self.read_intent(Request("GET", intent_path(intent_id)), intent_id)
 
     async def intents(
         self, /, *, phase: str | None = None, **filters: str
@@ -233,7 +235,7 @@ class Api:
             wait = min(left, _POLL_SECONDS)
             query = {"wait": duration(wait), "until": "done" if until == "done" else None}
             request = Request("GET", intent_path(intent_id), None, query, wait=wait)
-            intent = await self._read_intent(request, intent_id)
+            intent = await self.read_intent(request, intent_id)
         return intent
 
     async def approve(
@@ -438,7 +440,7 @@ class Api:
         """Closes idle connections now instead of in a few seconds. The client stays usable."""
         self.transport.close_idle()
 
-    async def _read_intent(self, request: Request, intent_id: str) -> Intent:
+    async def read_intent(self, request: Request, intent_id: str) -> Intent:
         def read(response: Response) -> Intent:
             intent = read_intent(response.json(), response.endpoint)
             if intent.id != intent_id:

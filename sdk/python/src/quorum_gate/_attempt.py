@@ -17,7 +17,7 @@ from typing import Any
 
 from . import _io
 from ._api import Api
-from ._calls import kept, ownership
+from ._calls import kept, ownership, previews
 from ._calls.claims import Claim
 from ._calls.settling import settled
 from ._calls.submit import submit
@@ -159,7 +159,25 @@ class Attempt:
                 claiming.cancel()
             raise
         assert self.intent is not None, "the submit was answered"
-        return lease or await self._proceed(api, await self._withdraw_if_denied(api, self.intent))
+        if lease:
+            return lease
+        with self.intent.advising():
+            intent = await self._withdraw_if_denied(api, self.intent)
+            self.intent = intent = await self._after_preview(api, intent)
+        with intent.advising():
+            return await self._proceed(api, intent)
+
+    async def _after_preview(self, api: Api, intent: Intent) -> Intent:
+        if not intent.awaits_preview:
+            return intent
+        waits = self._call.hold in WAITING
+        outage = api.transport.settings.max_outage if waits else 0
+        if not api.slow_previews.pop(intent.id, False):
+            intent = await previews.previewed(api, intent, previews.patience(self._left()), outage)
+        if waits and intent.awaits_preview:
+            log.warning("%s", intent.error())
+            intent = await previews.previewed(api, intent, self._left(), outage)
+        return intent
 
     async def _withdraw_if_denied(self, api: Api, intent: Intent) -> Intent:
         # A withdrawn call reads its denial again, so that no later call takes it for its own.
@@ -172,7 +190,7 @@ class Attempt:
         intent = await api.intent(intent.id)
         if intent.phase in ("held", "allowed"):
             # The withdrawal has failed, but this call still must not write.
-            raise Cancelled(DENIED)
+            raise intent.explain(Cancelled, DENIED)
         return intent
 
     async def _submit(self, api: Api, claim: Claim) -> Lease | None:
@@ -205,8 +223,8 @@ class Attempt:
         # Changed look-ups hold an intent again under a new digest, as often as people approve it.
         while claims[intent.approval_digest] < _CLAIMS_MAX:
             claims[intent.approval_digest] += 1
-            self.was_held = self.was_held or intent.was_held
-            if intent.awaits_approval and self._call.hold in WAITING:
+            self.was_held = self.was_held or (intent.was_held and not intent.awaits_preview)
+            if intent.awaits_approval and not intent.awaits_preview and self._call.hold in WAITING:
                 held = intent.error()
                 assert isinstance(held, Held), "the phase is held"
                 log.warning("%s Waiting for a decision at %s", held.summary, intent.url)
@@ -239,6 +257,7 @@ class Attempt:
                     intent = await self._wait_while(api, intent, "allowed", "claimed")
                 if intent.phase != "held":
                     return await self._outcome(api, intent)
+            intent = await self._after_preview(api, intent)
         raise Unavailable("it shows the intent as allowed, but refuses to hand it out")
 
     async def _claim(self, api: Api, intent: Intent) -> Lease | None:
@@ -265,7 +284,8 @@ class Attempt:
             intent = await settled(api, intent, self._left())
         self.phase = intent.phase
         if intent.phase in ("allowed", "claimed"):
-            raise intent.explain(InDoubt, "it is still being carried out; a repeat waits for that")
+            advice = "" if intent.runs_on_approval else "; a repeat waits for that"
+            raise intent.explain(InDoubt, f"it is still being carried out{advice}")
         may_submit = self._call.origin.intent_id is None
         if may_submit and was_abandoned(intent):
             raise _SubmitAgain

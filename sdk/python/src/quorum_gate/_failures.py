@@ -108,10 +108,14 @@ class Failures:
         return (bool(self.atomic) and is_failure) or isinstance(error, named)
 
     def covers_result(self, value: object) -> bool:
-        """Raises `InDoubt` if the test raises, since the result may be a failure or not."""
+        """Raises `InDoubt` if the test raises on a result, which may be a failure or not."""
         try:
             return self.result_test is not None and bool(self.result_test(value))
         except Exception as error:
+            # LangChain makes this text of None.
+            if value is None or (isinstance(value, str) and value == "null"):
+                log.exception("not_done_if raised on None, so the write counts as carried out")
+                return False
             raise InDoubt(
                 f"the write returned, but not_done_if raised {_with_class(error)}"
             ) from error

@@ -44,6 +44,8 @@ class Origin:
     """The plain values around the function that its code reads."""
     newer_settings: frozenset[str] = frozenset()
     """The names of those that release ed34ae8 did not read."""
+    ignored_settings: Mapping[str, Any] = dataclasses.field(default_factory=dict, compare=False)
+    """The ids of runs and connections, which release f03a59e counted among the settings."""
     uncompared: Mapping[str, str] = dataclasses.field(default_factory=dict, compare=False)
     """Digests of such values that may differ in a retry. They never leave the process."""
     fields: frozenset[str] = frozenset()

@@ -173,9 +173,9 @@ class _Run:
 
     def __init__(self, api: Callable[[], Api], call: Call, write: Write) -> None:
         self._call = snapshot(call)
-        self._step, self._steps_before = steps.take_step(self._call)
-        if self._step is not None:
-            origin = changed(self._call.origin, step=self._step.name)
+        self._position = steps.take_position(self._call)
+        if self._position is not None and self._position.step is not None:
+            origin = changed(self._call.origin, step=self._position.step.name)
             self._call = changed(self._call, origin=origin)
         self._api = api
         self._write = write
@@ -190,7 +190,7 @@ class _Run:
 
     @contextmanager
     def as_step(self) -> Iterator[None]:
-        """Leaves the call's step to a retry, unless the write has been made."""
+        """Tells the call's LangGraph task, if it has one, how the call has ended."""
         is_made = False
         try:
             yield
@@ -201,10 +201,12 @@ class _Run:
             is_made = True
             raise
         finally:
-            if self._step is not None:
-                self._step.is_taken = self._step.is_made = is_made
-            if self._steps_before and self._may_have_written():
-                steps.note_followed(self._steps_before)
+            if (position := self._position) is not None:
+                intent = self.attempt.intent
+                intent_id, was_held = (intent.id, intent.was_held) if intent else (None, False)
+                position.note_end(intent_id, is_made=is_made, was_held=was_held)
+                if self._may_have_written():
+                    position.note_write(intent_id)
 
     def _may_have_written(self) -> bool:
         """Whether this call has written, itself or through a connector."""
@@ -214,8 +216,9 @@ class _Run:
         return is_new and self.attempt.phase in ("claimed", "succeeded", "in_doubt")
 
     def _refuse_stale_replay(self) -> None:
-        if self._step is not None and self.attempt.intent and self.attempt.is_earlier:
-            steps.refuse_stale_replay(self._step, self._call, self.attempt.intent)
+        step = self._call.origin.step
+        if step is not None and self.attempt.intent and self.attempt.is_earlier:
+            steps.refuse_stale_replay(step, self._call, self.attempt.intent)
 
     def warn_if_unconfirmed(self) -> None:
         if self.attempt.unconfirmed:

@@ -47,6 +47,8 @@ class Call:
             Then it raises `Held` or `InDoubt`, and a repeat continues it.
         join: by default, a call without a key uses the approval of an equal call but never its
             result. With True it shares the result too. With False it ignores equal calls.
+        replay: whether a call that a LangGraph node repeats returns its recorded result even if a
+            later write may have reversed it.
         keep_result: whether the gate stores the result. If not, a repeat raises `AlreadyDone`.
         dry_run: returns a `Simulation`, and writes nothing.
         expires_in: how long people may take, at most `30d`.
@@ -75,6 +77,7 @@ class Call:
     hold: Hold = "wait"
     timeout: float | None = None
     join: bool | None = None
+    replay: bool = False
     keep_result: bool = True
     dry_run: bool = False
     expires_in: str = "3d"

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, TypedDic
 
 from . import _io, _run
 from ._api import Api
+from ._calls import previews
 from ._calls.resumed import resumed_call
-from ._calls.submit import submit as submit_call
 from ._context import ContextSource
 from ._failures import ErrorTypes, Failures, ResultTest
 from ._runs import keeping_run
@@ -51,6 +51,7 @@ class _GuardOptions(TypedDict, total=False):
     action: str | None
     timeout: float | None
     join: bool | None
+    replay: bool
     keep_result: bool
     expires_in: str
     lease: float
@@ -167,6 +168,7 @@ class BaseGate:
         action: str | None = None,
         timeout: float | None = None,
         join: bool | None = None,
+        replay: bool = False,
         keep_result: bool = True,
         dry_run: bool = False,
         expires_in: str = "3d",
@@ -216,6 +218,7 @@ class BaseGate:
             hold=hold,
             timeout=timeout,
             join=join,
+            replay=replay,
             keep_result=keep_result,
             dry_run=dry_run,
             expires_in=expires_in,
@@ -256,7 +259,7 @@ class BaseGate:
             raise
 
     def check(self, call: Call) -> Intent:
-        """Submits the call, or finds it by its key, and returns its intent without claiming it.
+        """Submits the call or finds it by its key, awaits its preview, and claims nothing.
 
         `intent.awaits_approval` answers a framework's "needs approval?"; `run` with the same call
         continues it. Raises `Duplicate`, `Refused` and `Unavailable`, and `InDoubt` if it may be
@@ -310,7 +313,7 @@ class BaseGate:
     async def _check(self, call: Call) -> Intent:
         if call.dry_run:
             raise Misconfigured("a dry run has no intent to check: use run or simulate")
-        return (await submit_call(self._api(), call)).intent
+        return await previews.check(self._api(), call)
 
     def _resolved(self) -> Settings:
         if not self._settings.api_key:

@@ -11,6 +11,8 @@ _DETAIL_CHARS_MAX = 1_000
 MESSAGES_CHARS_MAX = 32_000
 # The rule of a reason for which nobody can approve an intent.
 BLOCK_UNCHECKED = "block_unchecked"
+# The rule of a reason that holds an intent only until the gate has read its target.
+PREVIEW_PENDING = "preview_pending"
 
 
 def one_line(text: str, chars_max: int = _DETAIL_CHARS_MAX) -> str:
@@ -85,7 +87,7 @@ class GateError(Exception):
 
 
 class Held(GateError):
-    """People have to decide first. The intent stays open."""
+    """People have to decide first, or the gate is still reading the target. It stays open."""
 
     _what = "Held for a person's approval"
     _detail_chars_max = MESSAGES_CHARS_MAX

@@ -262,7 +262,8 @@ class _Invocation:
             origin = changed(
                 origin, owner=(), run=(), settings={}, uncompared={}, fields=frozenset()
             )
-            origin = changed(origin, stated_scope=text or origin.stated_scope or "")
+            stated_scope = text or origin.stated_scope or ""
+            origin = changed(origin, ignored_settings={}, stated_scope=stated_scope)
             self.call = replace(call, scope=text, origin=origin)
         return self.call
 

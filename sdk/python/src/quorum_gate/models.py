@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import re
 import threading
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from . import errors
+from ._advice import advise_during_preview, advise_of_gates_write
 from ._http import Malformed
 from .errors import GateError, Reason
 
@@ -48,6 +50,16 @@ class Intent:
         return self.phase == "held" and all(reason.outcome != "block" for reason in self.reasons)
 
     @property
+    def awaits_preview(self) -> bool:
+        """Whether it is held while the gate reads its target. Policy then judges it again."""
+        return self.awaits_approval and any(r.rule == errors.PREVIEW_PENDING for r in self.reasons)
+
+    @property
+    def runs_on_approval(self) -> bool:
+        """Whether the gate carries it out by itself. Answers of `submit` and `intents` omit it."""
+        return self.raw.get("runs_on_approval") is True
+
+    @property
     def was_held(self) -> bool:
         """Whether a rule has asked for an approval."""
         return any(reason.outcome == "hold" for reason in self.reasons)
@@ -76,7 +88,28 @@ class Intent:
 
     def explain(self, kind: type[GateError], detail: str) -> GateError:
         """An error of this kind that points to the intent."""
-        return kind(detail, intent_id=self.id, url=self.url, reasons=self.reasons)
+        error = kind(detail, intent_id=self.id, url=self.url, reasons=self.reasons)
+        self._advise(error)
+        return error
+
+    @contextmanager
+    def advising(self) -> Iterator[None]:
+        """Makes the error of a request about this intent say whether the gate may still write."""
+        try:
+            yield
+        except (errors.Frozen, errors.Refused, errors.Unavailable) as error:
+            # An error that names its intent was made from a newer reading, except for a freeze.
+            is_new = error.intent_id is None or isinstance(error, errors.Frozen)
+            if is_new and (self.awaits_preview or self.runs_on_approval):
+                error.intent_id, error.url = self.id, self.url
+                self._advise(error)
+            raise
+
+    def _advise(self, error: GateError) -> None:
+        if self.awaits_preview:
+            advise_during_preview(error, self.runs_on_approval)
+        elif self.runs_on_approval and self.phase in ("held", "allowed", "claimed"):
+            advise_of_gates_write(error)
 
 
 def _earlier_rejection(before: Mapping[str, Any] | None) -> str:

@@ -9,7 +9,7 @@ import pytest
 
 ROOT = Path(__file__).parents[4]
 sys.path.append(str(ROOT / "tests" / "agents"))
-pytest.register_assert_rewrite("adapter_scenarios", "scope_scenarios")
+pytest.register_assert_rewrite("adapter_scenarios", "preview_scenarios", "scope_scenarios")
 
 # Before any framework is imported, and inherited by the processes of tests.
 os.environ.update(
@@ -42,6 +42,7 @@ gates:
       - require_approval_over: 2
       - block_if_terms: [confidential]
       - block_when: {if: has(context.test), message: Tests do not write.}
+  - {name: rest, resource: "rest.*", policies: [require_approval_if_clears: {over: 0}]}
 """
 
 

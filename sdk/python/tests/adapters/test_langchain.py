@@ -36,6 +36,7 @@ from langgraph.graph import START, MessagesState, StateGraph, add_messages
 from langgraph.prebuilt import ToolNode, tools_condition
 from langgraph.runtime import get_runtime
 from langgraph.types import Command
+from preview_scenarios import PreviewScenarios
 from pydantic import BaseModel, Field
 from scope_scenarios import ScopeScenarios
 
@@ -151,7 +152,7 @@ class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessSce
     driver, example = Sync, "langchain"
 
 
-class TestAsync(SuspendScenarios):
+class TestAsync(SuspendScenarios, PreviewScenarios):
     driver = Async
 
 

@@ -1,6 +1,7 @@
 """Guarded functions and tools that a node calls itself."""
 
 import asyncio
+import importlib
 import types
 from contextlib import nullcontext, suppress
 
@@ -11,6 +12,7 @@ from langchain_core.tools import tool
 from langgraph.checkpoint.memory import InMemorySaver
 from langgraph.checkpoint.sqlite.aio import AsyncSqliteSaver
 from langgraph.graph import START, MessagesState, StateGraph
+from langgraph.pregel._runner import PregelRunner
 from langgraph.types import Command, interrupt
 from support import rotate_key
 from test_langchain import NAME, agent_of, intent_ids, thread
@@ -57,22 +59,84 @@ def test_a_resume_does_not_repeat_a_guarded_function(crm, is_async):
         assert len(crm.writes) == writes
 
 
-def seat_tools(crm):
-    def write(step):
-        if step == "declined":
+class Crash(BaseException):
+    """Like a killed process, it leaves no error in the checkpoint."""
+
+
+class Seats:
+    """A node that reserves a seat, and then takes the steps of its attempt."""
+
+    def __init__(self, crm):
+        self.crm, self.gate = crm, crm.dev.agent
+        self.options, self.attempt, self.config = {}, "", thread()
+        self.graph = graph_of_node(self.node)
+
+    def write(self, step, action="book", resource="", count=0, **options):
+        def write(step, records):
+            if step == "declined":
+                raise ValueError(step)
+            return self.crm.write(step=step)
+
+        options |= {"action": action, "scope": "", "atomic": True, "hold": "raise"}
+        guard = self.gate.guard(self.crm.resource + resource, **options)
+        return guard(write)(step, **contacts(count))
+
+    def node(self, _):
+        self.write("reserve", **self.options)
+        for step in self.attempt.split():
+            self.take(step)
+
+    def take(self, step):
+        if step == "fail":
             raise ValueError(step)
-        return crm.write(step=step)
+        if step == "crash":
+            raise Crash
+        if step == "pause":
+            interrupt(step)
+        elif step == "handle":
+            try:
+                raise ValueError(step)
+            except ValueError:
+                self.write(step)
+        elif step in ("held", "caught"):
+            with suppress(Held) if step == "caught" else nullcontext():
+                self.write("charge", "charge", ".cards", count=3)
+        else:
+            action = "release" if step in ("release", "other", "declined") else "book"
+            self.write(step, action, ".other" if step == "other" else "")
 
-    guard = crm.dev.agent.guard
-    return guard(crm.resource, atomic=True)(write), guard(f"{crm.resource}.other")(write)
+    def run(self, attempts):
+        """All attempts but the last end with an exception or a pause."""
+        given = ask()
+        for self.attempt in attempts[:-1]:
+            with pytest.MonkeyPatch.context() as patch, suppress(ValueError, Held, Crash):
+                if self.attempt.endswith("crash"):
+                    patch.setattr(PregelRunner, "commit", lambda *_: None)
+                self.graph.invoke(given, self.config)
+            given = RESUME if self.attempt.endswith("pause") else None
+        self.attempt = attempts[-1]
+        self.graph.invoke(given, self.config)
+
+    @property
+    def reservations(self):
+        return self.crm.writes.count({"step": "reserve"})
 
 
-# Each attempt lists what the node does after "reserve". All but the last end with an exception.
+# "release" is another function's write to the same resource, and "more" is the same function's.
 @pytest.mark.parametrize(
     ("attempts", "is_refused"),
     [
         (["release fail", ""], True),
         (["pause", "pause release fail", ""], True),
+        (["handle fail", ""], True),
+        (["handle crash", ""], True),
+        (["caught more fail", ""], True),
+        (["caught more crash", ""], True),
+        (["more fail", ""], False),
+        (["more held", ""], False),
+        (["more caught fail", ""], False),
+        (["release held", ""], False),
+        (["release crash", ""], False),
         (["fail", ""], False),
         (["other fail", ""], False),
         (["declined", ""], False),
@@ -82,33 +146,59 @@ def seat_tools(crm):
     ],
 )
 def test_a_call_that_a_failed_attempt_may_have_reversed_is_not_replayed(crm, attempts, is_refused):
-    (write, other), config = seat_tools(crm), thread()
+    seats = Seats(crm)
+    with pytest.raises(Misconfigured, match="reversed") if is_refused else nullcontext():
+        seats.run(attempts)
+    assert seats.reservations == 1
+
+
+@pytest.mark.parametrize(("options", "reservations"), [({"replay": True}, 1), ({"key": "new"}, 2)])
+def test_the_advice_about_a_reversed_call_finishes_the_node(crm, options, reservations):
+    seats = Seats(crm)
+    with pytest.raises(Misconfigured, match=r"replay=True.*key="):
+        seats.run(["release fail", "release"])
+    seats.options = options
+    seats.graph.invoke(None, seats.config)
+    assert (seats.reservations, len(crm.writes)) == (reservations, reservations + 1)
+
+
+def test_a_handler_around_the_graph_makes_no_write_a_cleanup(crm):
+    seats = Seats(crm)
+    try:
+        raise ValueError
+    except ValueError:
+        seats.run(["more fail", "more"])
+    assert len(crm.writes) == 2
+
+
+@pytest.mark.parametrize("released", ["f03a59ee"], indirect=True)
+@pytest.mark.parametrize("is_upgraded", [False, True])
+def test_a_node_with_three_refunds_pays_each_once(crm, released, is_upgraded):
+    gate = released.Gate(crm.dev.endpoints, crm.dev.keys["agent"]) if is_upgraded else crm.dev.agent
+
+    def refund(amount, records):
+        crm.write(amount=amount)
 
     def node(_):
-        write("reserve")
-        for step in attempt.split():
-            if step == "fail":
-                raise ValueError(step)
-            {"pause": interrupt, "other": other}.get(step, write)(step)
+        for amount, count in (5, 1), (6, 1), (900, 3):
+            gate.guard(crm.resource, hold="raise", scope="")(refund)(amount, **contacts(count))
 
-    graph, given = graph_of_node(node), ask()
-    for attempt in attempts[:-1]:
-        with suppress(ValueError):
-            graph.invoke(given, config)
-        given = RESUME if attempt.endswith("pause") else None
-    attempt = attempts[-1]
-    with pytest.raises(Misconfigured, match="key=") if is_refused else nullcontext():
-        graph.invoke(given, config)
-    assert crm.writes.count({"step": "reserve"}) == 1
+    graph, config = graph_of_node(node), thread()
+    with pytest.raises((Held, released.Held)):
+        graph.invoke(ask(), config)
+    approve_all(crm)
+    gate = crm.dev.agent
+    graph.invoke(None, config)
+    assert [write["amount"] for write in crm.writes] == [5, 6, 900]
 
 
 @pytest.mark.parametrize("durability", ["async", "exit"])
 def test_another_checkpointer_object_knows_of_the_failed_attempt(crm, durability):
-    (write, _), config = seat_tools(crm), thread()
+    seats, config = Seats(crm), thread()
 
     async def node(_):
-        write("reserve")
-        write("release")
+        seats.write("reserve")
+        seats.take("release")
         raise ValueError
 
     async def attempt(given):
@@ -210,7 +300,8 @@ def test_a_tool_that_is_safe_to_repeat_keeps_the_pause(crm, kind):
 tenancy = types.ModuleType("tenancy")
 exec(
     "from langgraph.config import get_config\n"
-    "def current(): return get_config()['configurable']['tenant']",
+    "def current(): return get_config()['configurable']['tenant']\n"
+    "def run(): return get_config()['configurable']['run_id']",
     vars(tenancy),
 )
 
@@ -231,3 +322,27 @@ def test_a_resume_may_have_a_new_trace_but_not_another_tenant_for_a_helper(crm):
         invoke_for(None, "globex", "t-2")
     invoke_for(None, "acme", "t-3")
     assert crm.writes == [{"tenant": "acme", "trace": "t-3"}]
+
+
+@pytest.mark.parametrize(
+    ("released", "is_upgraded"),
+    [("f03a59ee", False), ("f03a59ee", True), ("ed34ae8a", True)],
+    indirect=["released"],
+)
+def test_a_resume_may_have_another_run_id(crm, released, is_upgraded):
+    def update_contacts(records: list[dict]) -> str:
+        """Updates contacts."""
+        return crm.write(run=tenancy.run())
+
+    def invoke_with(gated, given, run_id):
+        config = {"configurable": {"thread_id": crm.resource, "run_id": run_id}}
+        return agent_of([update_contacts], gated, saver).invoke(given, config)
+
+    saver, tools = InMemorySaver(), {NAME: crm.resource}
+    first = gated = GateMiddleware(crm.dev.agent, tools)
+    if is_upgraded:
+        older = importlib.import_module(f"{released.__name__}.adapters.langchain")
+        first = older.GateMiddleware(released.Gate(crm.dev.endpoints, crm.dev.keys["agent"]), tools)
+    crm.dev.reviewer.approve(*intent_ids(invoke_with(first, ask((NAME, contacts(3))), "r-1")))
+    invoke_with(gated, None, "r-2")
+    assert (crm.writes, crm.phases()) == ([{"run": "r-2"}], ["succeeded"])

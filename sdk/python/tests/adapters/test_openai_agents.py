@@ -32,6 +32,8 @@ from agents import (
     function_tool,
 )
 from agents.testing import ModelStep, ScriptedModel, assistant_message, function_call
+from preview_scenarios import PreviewScenarios
+from previewed import CLEARING, previewed_target
 from pydantic import BaseModel
 from scope_scenarios import ScopeScenarios
 
@@ -107,7 +109,7 @@ class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessSce
     driver, example = Sync, "openai-agents"
 
 
-class TestAsyncStreamed(SuspendScenarios):
+class TestAsyncStreamed(SuspendScenarios, PreviewScenarios):
     driver = AsyncStreamed
 
 
@@ -328,6 +330,23 @@ def test_a_rejected_call_is_withdrawn_and_stays_rejected(crm, run_id, is_guarded
         return (await Runner.run(agent, await wake(state))).to_input_list()
 
     assert [item["output"] for item in asyncio.run(run()) if "output" in item] == ["No.", "written"]
+
+
+def test_a_denial_after_the_gates_write_is_logged(crm, caplog):
+    def update_contacts(records: list[dict]) -> None: ...
+
+    async def run(resource):
+        tool = function_tool(update_contacts, strict_mode=False)
+        agent = agent_of(guard_tool(crm.dev.agent, tool, resource))
+        state = (await start(agent, CLEARING)).to_state()
+        (intent,) = await held_intents(state)
+        crm.dev.reviewer.approve(intent.id)
+        crm.dev.agent.wait(intent.id, until="done")
+        state.reject(state.get_interruptions()[0])
+
+    with previewed_target(crm.dev) as target:
+        asyncio.run(run(target.resource))
+    assert "the gate has already started its write. It is in phase succeeded" in caplog.text
 
 
 def test_a_denial_after_approval_withdraws_the_call(crm):

@@ -9,6 +9,7 @@ from typing import Annotated
 import pytest
 from adapter_scenarios import ProcessScenarios, SharedCodeScenarios, SuspendScenarios, revise_to
 from adapter_support import Driver, Paused, cancel_when_held, contacts, import_adapter, in_process
+from preview_scenarios import PreviewScenarios
 from pydantic import BaseModel, Field, SecretStr
 from pydantic_ai import (
     Agent,
@@ -106,7 +107,7 @@ class TestSync(SuspendScenarios, SharedCodeScenarios, ScopeScenarios, ProcessSce
     driver, example = Sync, "pydantic-ai"
 
 
-class TestAsync(SuspendScenarios):
+class TestAsync(SuspendScenarios, PreviewScenarios):
     driver = Async
 
 

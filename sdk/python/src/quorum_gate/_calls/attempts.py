@@ -17,6 +17,8 @@ from .._failures import log
 
 _NOTE, _INTERRUPT, _ERROR, _RESUME = "__return__", "__interrupt__", "__error__", "__resume__"
 _FOLLOWED = "quorum_gate_followed"
+# A checkpoint has the `repr` of an error. After these, the node itself has not failed.
+_STOPPED = ("Held(", "CancelledError(")
 _storing: set[asyncio.Future[None]] = set()
 
 
@@ -37,9 +39,10 @@ class Attempts:
         notes = (v for _, channel, v in writes if channel == _NOTE and isinstance(v, dict))
         self._notes = [note for note in notes if note.get(_FOLLOWED) == self._task]
 
-    def note_followed(self, steps: list[str]) -> None:
+    def note_followed(self, steps: list[str], *, is_cleanup: bool) -> None:
         """Notes that this attempt has written to the resource of these steps after them."""
-        note = {_FOLLOWED: self._task, "steps": steps, "interrupt": self._last_interrupt()}
+        last = self._last_interrupt()
+        note = {_FOLLOWED: self._task, "steps": steps, "interrupt": last, "is_cleanup": is_cleanup}
         arguments = (self._checkpoint, [(_NOTE, note)], str(uuid.uuid4()))
         try:
             # An async checkpointer's blocking method would wait for the loop that it blocks.
@@ -56,15 +59,22 @@ class Attempts:
             # The write has been made, so its caller has to get the result in any case.
             log.warning("a retry of this node may skip a call that it has reversed: %r", error)
 
-    def was_followed_by_failure(self, step: str) -> bool:
-        """Whether an attempt wrote to the step's resource after it, and then did not pause."""
+    def may_have_reversed(self, step: str) -> bool:
+        """Whether an attempt that did not pause made a cleanup, or another write and failed."""
         if self._own.keys() - {_INTERRUPT, _ERROR, _RESUME}:
             return False
         if _INTERRUPT in self._own and _ERROR not in self._own:
             return False
         # A checkpoint keeps both the last error and the last interrupt, without their order.
         last = self._last_interrupt()
-        return any(step in note["steps"] and note["interrupt"] == last for note in self._notes)
+        notes = [one for one in self._notes if step in one["steps"] and one["interrupt"] == last]
+        # The notes of release f03a59e do not say whether the write was a cleanup.
+        return any(note.get("is_cleanup") or self._has_failed() for note in notes)
+
+    def _has_failed(self) -> bool:
+        error = self._own.get(_ERROR)
+        text = error if isinstance(error, str) else repr(error)
+        return _ERROR in self._own and not text.startswith(_STOPPED)
 
     def _last_interrupt(self) -> str:
         interrupts = self._own.get(_INTERRUPT) or ()

@@ -36,8 +36,10 @@ class Form:
 
     payload: Any
     digests: Mapping[str, str]
-    released: Form | None = field(default=None, compare=False)
-    """The form that release ed34ae8 gave the same call, if that was another."""
+    released: Sequence[Form] = field(default=(), compare=False)
+    """The other forms that releases f03a59e and ed34ae8 gave the same call."""
+    lasting: str | None = field(default=None, compare=False)
+    """Its `Gate-Call-Metadata`, if that is not the call's own."""
 
     @property
     def settings(self) -> set[str] | None:
@@ -49,7 +51,7 @@ class Form:
     def has_settings_of(self, own: Form) -> bool:
         """A client that connects on first use gains settings without becoming another client."""
         theirs, ours = self.settings or set(), own.settings or set()
-        is_released = own.released is not None and theirs == own.released.settings
+        is_released = any(theirs == form.settings for form in own.released)
         return theirs <= ours or ours <= theirs or is_released
 
     def agrees_with(self, own: Form, any_owner: bool = False) -> bool:
@@ -128,8 +130,8 @@ async def other_forms(api: Api, call: Call) -> AsyncIterator[Form]:
     own, origin = own_form(api, call), call.origin
     for original in altered.originals(api, call):
         yield own_form(api, original)
-    if own.released is not None:
-        yield own.released
+    for released in own.released:
+        yield released
     # The first version of the SDK sent only these.
     first = {n: digest for n in ("origin", "twin") if (digest := main_digest(own.digests, n))}
     if first != own.digests:
@@ -232,6 +234,15 @@ async def unstarted(api: Api, call: Call) -> list[Intent]:
     return equal or (alike if call.origin.has_unique_key else [])
 
 
+async def newest_intent(api: Api, call: Call) -> Intent | None:
+    """The newest intent of a call, found without submitting it."""
+    own = own_form(api, call)
+    async for intent, form in _matches(api, call, [None]):
+        if form.agrees_with(own):
+            return intent
+    return None
+
+
 async def is_overtaken(api: Api, intent_id: str) -> bool:
     """Whether a later write with the same origin has succeeded."""
     raw = (await api.intent(intent_id)).raw
@@ -243,19 +254,35 @@ async def is_overtaken(api: Api, intent_id: str) -> bool:
 
 
 def own_form(api: Api, call: Call) -> Form:
-    secret, origin, released = api.transport.settings.api_key, call.origin, None
-    if origin.newer_settings or len(origin.settings) > _RELEASED_PARTS_MAX:
-        settings = {n: one for n, one in origin.settings.items() if n not in origin.newer_settings}
-        earlier = changed(call, origin=changed(origin, settings=settings))
-        released = Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX))
+    secret, origin = api.transport.settings.api_key, call.origin
     digests = origin_digests(secret, call)
-    scope = call.scope or origin.stated_scope
-    # `Gate-Call-Metadata` lacks the mark, since the keys of release ed34ae8 are bound to it.
-    if call.key is not None and (scope is not None or api.transport.settings.requires_scope):
-        released = released or Form(call.arguments, digests)
-        main, dot, parts = digests["origin"].partition(".")
-        digests = digests | {"origin": f"{main}-{scope_mark(secret, scope or '')}{dot}{parts}"}
-    return Form(call.arguments, digests, released)
+    marked, released = _with_scope_mark(api, call, digests), []
+    settings = {**origin.settings, **origin.ignored_settings}
+    if origin.ignored_settings:
+        earlier = changed(call, origin=changed(origin, settings=settings))
+        of_f03a59e = _with_scope_mark(api, call, origin_digests(secret, earlier))
+        released.append(Form(call.arguments, of_f03a59e, lasting=lasting_digest(earlier)))
+    if origin.newer_settings or origin.ignored_settings or len(settings) > _RELEASED_PARTS_MAX:
+        settings = {n: one for n, one in settings.items() if n not in origin.newer_settings}
+        earlier = changed(call, origin=changed(origin, settings=settings))
+        released.append(Form(call.arguments, origin_digests(secret, earlier, _RELEASED_PARTS_MAX)))
+    elif marked != digests:
+        released.append(Form(call.arguments, digests))
+    return Form(call.arguments, marked, released)
+
+
+def lasting_digest(call: Call) -> str:
+    """The `Gate-Call-Metadata` of a call, which outlasts a rotation of the API key."""
+    return seal("", call.metadata, origin_digests("", call))
+
+
+def _with_scope_mark(api: Api, call: Call, digests: dict[str, str]) -> dict[str, str]:
+    """`Gate-Call-Metadata` lacks the mark, since the keys of release ed34ae8 are bound to it."""
+    settings, scope = api.transport.settings, call.scope or call.origin.stated_scope
+    if call.key is None or (scope is None and not settings.requires_scope):
+        return digests
+    main, dot, parts = digests["origin"].partition(".")
+    return digests | {"origin": f"{main}-{scope_mark(settings.api_key, scope or '')}{dot}{parts}"}
 
 
 def origin_digests(secret: str, call: Call, parts_max: int = _PARTS_MAX) -> dict[str, str]:

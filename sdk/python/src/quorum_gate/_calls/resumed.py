@@ -47,9 +47,10 @@ def _check_scope(secret: str, intent: Intent, scope: str | None) -> None:
     else:
         why = (
             "its scope cannot be confirmed. Either scope= is wrong, or the call had an inferred "
-            "scope, another API key or an older SDK. If scope= is right, make the original call "
-            "again, which uses the approval"
+            "scope, another API key or an older SDK"
         )
+        if not (intent.runs_on_approval or intent.awaits_preview):
+            why += ". If scope= is right, make the original call again, which uses the approval"
     raise intent.explain(Misconfigured, f"the intent was not resumed, because {why}")
 
 

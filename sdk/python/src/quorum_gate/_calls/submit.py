@@ -28,8 +28,8 @@ from .earlier import (
     ended_under_older_key,
     first_form,
     forms_with_other_objects,
+    lasting_digest,
     may_miss_join,
-    origin_digests,
     other_forms,
     own_form,
     repeated_phases,
@@ -121,7 +121,7 @@ class _Submit:
     ) -> _Submit:
         headers = run_headers(call.run)
         # These two headers outlast a rotation of the API key. The gate shows them to nobody.
-        headers["Gate-Call-Metadata"] = seal("", call.metadata, origin_digests("", call))
+        headers["Gate-Call-Metadata"] = lasting_digest(call)
         if key is None:
             return cls(api, call, random_key(), claim, headers)
         headers["Gate-Call-Key"] = seal("", key, call.scope or None, suffix)
@@ -245,7 +245,10 @@ class _Submit:
             body["metadata"] = metadata
         body |= submit_members(call.action, call.expires_in, call.join is not False)
         query = {"twins": "refuse" if refuse_twins else None, "key_lifetime": call.key_lifetime}
-        answer = await self.api.send_submit(body, self.key, self.headers, query, self.claim)
+        headers = self.headers
+        if form.lasting is not None:
+            headers = {**headers, "Gate-Call-Metadata": form.lasting}
+        answer = await self.api.send_submit(body, self.key, headers, query, self.claim)
         intent, is_earlier, has_joined = answer
         return Submitted(intent, form.payload, has_joined, is_earlier=is_earlier)
 

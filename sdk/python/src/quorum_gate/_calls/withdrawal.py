@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Coroutine
+from contextlib import suppress
 from typing import Any
 
 from .. import _io
@@ -17,7 +18,7 @@ from ..call import Call
 from ..errors import GateError, Refused, Unavailable
 from ..models import Intent
 from . import background
-from .earlier import unstarted
+from .earlier import newest_intent, unstarted
 
 ABANDONED = "the agent's run no longer waits for it"
 """The reason after which the same call may ask again, for example when its run is resumed."""
@@ -42,7 +43,17 @@ async def wait_on(work: Coroutine[Any, Any, None]) -> None:
 async def withdraw(connect: Callable[[], Api], intent_id: str, reason: str) -> None:
     """Cancels the intent, unless it has started or ended."""
     api = connect()
-    await _persist(api, intent_id, lambda: api.cancel(intent_id, reason=reason))
+
+    async def cancel() -> None:
+        try:
+            await api.cancel(intent_id, reason=reason)
+        except Refused as error:
+            if error.status == 409:
+                with suppress(GateError):
+                    await _warn_if_written_by_gate(api, await api.intent(intent_id))
+            raise
+
+    await _persist(api, intent_id, cancel)
 
 
 async def withdraw_if_held(connect: Callable[[], Api], intent_id: str) -> None:
@@ -61,10 +72,29 @@ async def withdraw_call(connect: Callable[[], Api], call: Call, reason: str) -> 
     api = connect()
 
     async def cancel() -> None:
-        for intent in await unstarted(api, call):
+        found = await unstarted(api, call)
+        for intent in found:
             await withdraw(connect, intent.id, reason)
+        with suppress(GateError):
+            if not found and (newest := await newest_intent(api, call)):
+                await _warn_if_written_by_gate(api, newest)
 
     await _persist(api, f"A call of {call.action}", cancel)
+
+
+async def _warn_if_written_by_gate(api: Api, intent: Intent) -> None:
+    """A framework that answers a denied call itself tells its model that nothing ran."""
+    order_id = intent.raw.get("execution_id")
+    if not order_id or intent.raw.get("effect") == "none":
+        return
+    if (await api.execution(order_id)).get("run_by") == "gate":
+        log.warning(
+            "%s is not withdrawn, because the gate has already started its write. It is in phase "
+            "%s, even if the model is told that the call was denied. See %s",
+            intent.id,
+            intent.phase,
+            intent.url,
+        )
 
 
 async def _persist(api: Api, what: str, cancel: Callable[[], Awaitable[object]]) -> None:

@@ -79,6 +79,7 @@ class Inference:
             presumed=origin.presumed + found,
             settings=settings,
             newer_settings=read.newer_settings,
+            ignored_settings=read.ignored_settings,
             uncompared=read.uncompared,
             fields=self._keyed_fields if has_key else self._fields,
         )

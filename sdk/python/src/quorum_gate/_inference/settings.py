@@ -12,7 +12,7 @@ import re
 import types
 from collections import deque
 from collections.abc import Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from .._origin import Origin, changed, data_of, seal
@@ -31,7 +31,7 @@ from .objects import (
 )
 
 Settings = dict[str, Any]
-"""Values by their paths, such as `self.client.region`. Some are `Uncompared` or `Newer`."""
+"""Values by path, such as `self.client.region`. Some are `Uncompared`, `Newer` or `Ignored`."""
 
 # These lists are final. For any other value that may differ in a retry, a program sets `scope=`.
 CREDENTIAL = re.compile(
@@ -40,6 +40,9 @@ CREDENTIAL = re.compile(
 _REQUEST_ID = re.compile(r"request.?id$", re.I)
 # Among the values of a run, these name the request that starts or resumes it.
 _TRACE_ID = re.compile(r"(trace|span|correlation).?id$", re.I)
+_RUN_ID = re.compile(r"(run|connection).?id$", re.I)
+# Among the attributes of a connection, these are new whenever it is opened.
+_CONNECTION_ID = re.compile(r"(^_*conn|connection|session|run).?id$", re.I)
 
 _URL_PASSWORD = re.compile(r"(://[^/:@\s]*):[^/@\s]*@")
 _FUNCTIONS = (types.FunctionType, types.MethodType, functools.partial)
@@ -60,15 +63,30 @@ class Newer:
     value: Any
 
 
+@dataclass(frozen=True)
+class Ignored:
+    """The id of a run or a connection. The calls that release f03a59e stored have its digest."""
+
+    value: Any
+    is_newer: bool = False
+    warns: bool = False
+    """Whether it is also `Uncompared`, because the code may choose a tenant by it."""
+
+
 def with_settings(origin: Origin, found: Mapping[str, Any]) -> Origin:
     """The origin with the settings that are compared, and with digests of the others."""
-    if {Uncompared, Newer}.isdisjoint(map(type, found.values())):
+    if {Uncompared, Newer, Ignored}.isdisjoint(map(type, found.values())):
         return changed(origin, settings=found)
     others = {path: seal("", one.value) for path, one in found.items() if type(one) is Uncompared}
-    settings = {path: one for path, one in found.items() if path not in others}
+    ignored = {path: one for path, one in found.items() if type(one) is Ignored}
+    settings = {p: one for p, one in found.items() if p not in others and p not in ignored}
     newer = {path: one.value for path, one in found.items() if type(one) is Newer}
     return changed(
-        origin, settings=settings | newer, newer_settings=frozenset(newer), uncompared=others
+        origin,
+        settings=settings | newer,
+        newer_settings=frozenset(newer).union(p for p, one in ignored.items() if one.is_newer),
+        ignored_settings={path: one.value for path, one in ignored.items()},
+        uncompared=others | {p: seal("", one.value) for p, one in ignored.items() if one.warns},
     )
 
 
@@ -115,14 +133,18 @@ class SettingsReader:
             members = members_of(value).keys()
             if members and name in self._helpers and not self._helpers.isdisjoint(members):
                 for path, one in self._read_value(name, value, Uses(self._helpers)).items():
-                    found[path] = one if isinstance(one, Newer | Uncompared) else Newer(one)
+                    found[path] = _as_newer(one)
             if name in uses.read:
                 found |= self._read_value(name, value, uses)
         return self.read({}) | found
 
     def _read_value(self, name: str, value: object, uses: Uses) -> Settings:
         settings = itertools.islice(self._walk(name, value, uses, 0), VALUES_MAX)
-        return {name + p: one for p, one in settings if one is not None and not _TRACE_ID.search(p)}
+        return {
+            name + path: _ignored(one) if _RUN_ID.search(path) else one
+            for path, one in settings
+            if one is not None and not _TRACE_ID.search(path)
+        }
 
     @functools.cached_property
     def _uses(self) -> Uses:
@@ -172,9 +194,10 @@ class SettingsReader:
             if _skips(member):
                 yield from _credential(member, f".{member}", item).items()
                 continue
+            is_id = bool(_CONNECTION_ID.search(member)) and is_connection(kind)
             for path, setting in self._walk(member, item, uses, depth + 1):
-                if not only_texts or isinstance(setting, str | Uncompared):
-                    yield f".{member}{path}", setting
+                if not only_texts or isinstance(setting, str | Uncompared) or _is_text_id(setting):
+                    yield f".{member}{path}", _ignored(setting, warns=True) if is_id else setting
 
 
 @functools.cache
@@ -206,9 +229,26 @@ def _contents(
             yield from _without_password(f".{name}", plain)
         elif type(member) is str and not (outer and is_foreign):
             # A connection's texts say where it leads. What a library keeps below them is state.
-            yield f".{name}", Newer(plain)
+            is_id = _CONNECTION_ID.search(name)
+            yield f".{name}", Ignored(plain, is_newer=True) if is_id else Newer(plain)
         elif not is_foreign:
             yield f".{name}", Uncompared(plain)
+
+
+def _as_newer(setting: Any) -> Any:
+    if isinstance(setting, Ignored):
+        return replace(setting, is_newer=True)
+    return setting if isinstance(setting, Newer | Uncompared) else Newer(setting)
+
+
+def _ignored(setting: Any, *, warns: bool = False) -> Any:
+    if isinstance(setting, Newer):
+        return Ignored(setting.value, is_newer=True)
+    return setting if isinstance(setting, Ignored | Uncompared) else Ignored(setting, warns=warns)
+
+
+def _is_text_id(setting: Any) -> bool:
+    return isinstance(setting, Ignored) and not setting.is_newer and isinstance(setting.value, str)
 
 
 def _without_password(path: str, plain: Any) -> Iterator[tuple[str, Any]]:

@@ -73,6 +73,13 @@ class Copies:
         """Whether the function and the caller have changed the same value."""
         return any(itertools.starmap(self._conflicts, self._before))
 
+    def has_late_conflict(self) -> bool:
+        """The same for the copies of `make`, which were equal to the caller's objects at first."""
+        pairs = (
+            pair for pair in self._before if self.find(self._originals[id(pair[0])]) is pair[0]
+        )
+        return any(itertools.starmap(self._conflicts, pairs))
+
     def find(self, value: Any) -> Any:
         """The copy of a value if it has one, or else the value."""
         return self._copies.get(id(value), value)

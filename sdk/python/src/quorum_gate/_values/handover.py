@@ -33,7 +33,7 @@ class Change(enum.Enum):
     LOST = enum.auto()
     """They changed before the function started, and it changed the same values in its copies."""
     CONFLICT = enum.auto()
-    """The function was to work on copies, and it changed the same values as the caller."""
+    """The function was to work on copies, and both changed the same values while it ran."""
 
 
 class Handover:
@@ -93,7 +93,7 @@ class Handover:
         if self._is_fixed:
             return None
         if self._copies.has_conflict():
-            return Change.CONFLICT if self._is_copying else Change.LOST
+            return Change.CONFLICT if self._copies.has_late_conflict() else Change.LOST
         try:
             has_changed = self._read() != self._before
         except Exception as error:

@@ -34,6 +34,7 @@ from .._values.secrets import masked_in
 from ..call import WAITING, Call, Cancellation, Options, current_scope, scope
 from ..client import BaseGate
 from ..errors import (
+    PREVIEW_PENDING,
     AlreadyDone,
     GateError,
     Held,
@@ -407,6 +408,11 @@ def for_model(error: GateError) -> str:
     if isinstance(error, InDoubt) or stops_the_run(error):
         log.warning("%s", error, exc_info=error.__cause__)
     return error.for_model
+
+
+def awaits_people(held: Held) -> bool:
+    """False while the gate reads the target. A pause would offer to deny what it may then write."""
+    return all(reason.rule != PREVIEW_PENDING for reason in held.reasons)
 
 
 def describe(held: Held) -> dict[str, Any]:

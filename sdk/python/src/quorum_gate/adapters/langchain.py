@@ -38,6 +38,7 @@ from ._tool_call import (
     ToolCall,
     ToolContextSource,
     ToolHold,
+    awaits_people,
     check_names,
     check_options,
     describe,
@@ -391,7 +392,8 @@ class _Run:
         if stops_the_run(error) or (isinstance(error, KeyReused) and not self._has_own_key):
             with self._turn.stopping():
                 raise error
-        if isinstance(error, Held) and self._hold == "suspend" and not self._is_denied:
+        may_pause = self._hold == "suspend" and not self._is_denied
+        if isinstance(error, Held) and may_pause and awaits_people(error):
             note_paused(*self._position, (self._route.gate, str(error.intent_id)))
             value = {**describe(error), "tool": self._name, "tool_call_id": self._id}
             self._is_denied = self._turn.interrupt(self._id, value)

@@ -216,7 +216,7 @@ class _Gated:
         self, context: RunContextWrapper[Any], sent: dict[str, Any], call_id: str
     ) -> bool:
         intent = await self.check(context, json.dumps(sent), call_id)
-        return intent is not None and intent.awaits_approval
+        return intent is not None and intent.awaits_approval and not intent.awaits_preview
 
     async def check(
         self, context: RunContextWrapper[Any], sent: str, call_id: str, is_paused: bool = False

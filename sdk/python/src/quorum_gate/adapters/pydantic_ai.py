@@ -39,6 +39,7 @@ from ._tool_call import (
     ToolCall,
     ToolContextSource,
     ToolHold,
+    awaits_people,
     check_names,
     check_options,
     describe,
@@ -225,7 +226,7 @@ class _GateToolset(WrapperToolset[Any]):
         except GateError as error:
             if stops_the_run(error):
                 raise
-            if isinstance(error, Held) and options.hold == "suspend":
+            if isinstance(error, Held) and options.hold == "suspend" and awaits_people(error):
                 raise ApprovalRequired(describe(error)) from None
             raise ToolFailed(with_note(for_model(error), call.note if call else "")) from error
         value = result.value if isinstance(result, Recorded) else result

@@ -1,0 +1,53 @@
+"""What errors advise if the gate may make the write by itself.
+
+Invariant: no such advice asks for a repeat, which could write twice, or says that nothing will be
+written.
+"""
+
+from __future__ import annotations
+
+from .errors import BLOCK_UNCHECKED, Blocked, Duplicate, Frozen, GateError, Held, InDoubt
+
+_NO_REPEAT = "Do not repeat this call."
+_FOR_MODEL = "Do not work around it; tell the user."
+_WAIT = 'To learn the outcome, use gate.wait(intent_id, until="done").'
+_RESUME = "To continue it or learn its outcome, use gate.resume with the intent's id."
+
+
+def advise_during_preview(error: GateError, runs_on_approval: bool) -> None:
+    """An older gate does not say whether it writes by itself, so this assumes that it may."""
+    if isinstance(error, Held):
+        error._what = "Not decided yet"
+    state = "The gate is still reading the target, and may still make the write by itself."
+    _advise(error, state, _WAIT if runs_on_approval else _RESUME)
+
+
+def advise_of_gates_write(error: GateError) -> None:
+    """For an intent that has not ended, and that the gate carries out as soon as it may."""
+    if isinstance(error, Held) and any(one.rule == BLOCK_UNCHECKED for one in error.reasons):
+        state = (
+            "Nothing has been written yet. Once the rule or its look-up works, the gate may carry "
+            "it out by itself. If the arguments are the cause, have it cancelled before you make a "
+            "corrected call."
+        )
+    elif isinstance(error, Held):
+        state = (
+            "Nothing has been written yet. Once it is approved, the gate carries it out by itself."
+        )
+    elif isinstance(error, Frozen):
+        # The gate's message ends with advice for a caller that makes the write.
+        error.detail = error.detail.rpartition("; retry once")[0] or error.detail
+        error.args = (error.detail,)
+        state = "Nothing has been written yet. After the freeze, the gate carries it out by itself."
+    elif isinstance(error, InDoubt):
+        state = "It may have been written. The gate carries it out by itself."
+    elif isinstance(error, Blocked | Duplicate):
+        return
+    else:
+        state = "The gate carries it out by itself once it is allowed, and may have done so."
+    _advise(error, state, _WAIT)
+
+
+def _advise(error: GateError, state: str, for_program: str) -> None:
+    error._next = f"{state} {_NO_REPEAT} {for_program}"
+    error._next_for_model = f"{state} {_NO_REPEAT} {_FOR_MODEL}"
