@@ -10,6 +10,7 @@ gates:
       - require_approval_when: payload.absent > 1
       - require_approval_when: { if: payload.amount > 0, message: Ask first. }
   - { name: capped, resource: "capped.*", policies: [block_when: payload.amount > 100] }
+  - { name: rest, resource: "rest.*", policies: [require_approval_if_clears: { over: 0 }] }
   - name: unchecked
     resource: "unchecked.*"
     policies:

@@ -26,6 +26,9 @@ export function undoneBy(rollback: string): string {
 /** The rule of a reason for which nobody can approve an intent. */
 export const BLOCK_UNCHECKED = "block_unchecked";
 
+/** The rule of a reason that holds an intent only until the gate has read its target. */
+export const PREVIEW_PENDING = "preview_pending";
+
 const NEXT_IF_UNCHECKED =
   "Nothing was written. If the arguments are the cause, make a new call with corrected ones. " +
   "Otherwise, report it, and repeat the call once the rule or its look-up works. Do not work " +
@@ -97,14 +100,24 @@ export class GateError extends Error {
   }
 
   /** @internal */
+  reword(wording: Partial<Wording>, detail = this.detail): void {
+    Object.assign(this, { detail });
+    this.#wording = { ...this.#wording, ...wording };
+    const message = messageOf(this.#wording, this.detail, this);
+    // The stack begins with the message, and is what an uncaught error prints.
+    this.stack = this.stack?.replace(this.message, () => message);
+    this.message = message;
+  }
+
+  /** @internal */
   pointTo(intent: { id: string; url: string }): void {
     this.intentId = intent.id;
     this.url = intent.url;
-    this.message = messageOf(this.#wording, this.detail, this);
+    this.reword({});
   }
 }
 
-/** People have to decide first. The intent stays open. */
+/** People have to decide first, or the gate is still reading the target. The intent stays open. */
 export class Held extends GateError {
   declare intentId: string;
   declare url: string;

@@ -298,6 +298,18 @@ test("changes to a copy that conflict with the caller's leave the call in doubt"
   }
 });
 
+test("a field that the caller changed during the hold is overwritten, with a warning", async () => {
+  const [{ gate, warnings, entered }, ticket] = [await newAgent(dev), { status: "open" }];
+  const call = gate.run(HOLD, { ticket }, (args) => (args.ticket.status = "closed"));
+  const [id] = await entered("held");
+  ticket.status = "waiting";
+  await dev.reviewer.approve(id);
+  await call;
+  assert.deepEqual(await resultOf(gate, id), { value: "closed", arguments_changed: true });
+  assert.equal(ticket.status, "closed");
+  assert.match(warnings.join(), /overwrites that change/);
+});
+
 test("an allowed call that overwrites a newer value is recorded, with a warning", async () => {
   const [{ gate, warnings }, account] = [await newAgent(dev), { balance: 100 }];
   const call = gate.run(ALLOW, { account }, (args) => (args.account.balance -= 10));

@@ -128,3 +128,9 @@ test("an error in notDoneIf leaves a doubt, whatever is declared", async () => {
     ["in_doubt", "in_doubt"],
   );
 });
+
+test("an error in notDoneIf does not lose a write that returned nothing", async () => {
+  const { gate, intents } = await newAgent(dev);
+  await gate.run({ ...ALLOW, notDoneIf: (result) => result.failed }, {}, () => undefined);
+  assert.equal((await intents())[0].phase, "succeeded");
+});

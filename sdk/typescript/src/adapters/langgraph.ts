@@ -21,6 +21,7 @@ import type { Gate } from "../gate.js";
 import { isPlainObject } from "../json.js";
 import { currentRun, unreadResumes } from "./langgraph-internals.js";
 import {
+  awaitsPeople,
   drain,
   type Ending,
   GuardedTool,
@@ -99,7 +100,7 @@ export function guardTool<Args = Record<string, unknown>>(
     const mayPause = guarded.hold === "pause" && !isTold;
     const readDenial = mayPause ? denialReader() : undefined;
     let ending = await guarded.run({ ...call, readDenial }, invoke, { record: recordable });
-    if (mayPause && isHeld(ending)) {
+    if (mayPause && isHeld(ending) && awaitsPeople(ending.error)) {
       const isDenied = pauseIfPossible(ending.error) === "denied";
       if (isDenied) await guarded.withdraw(ending.error.intentId, DENIED);
       ending = await guarded.run({ ...call, isDenied }, invoke, {

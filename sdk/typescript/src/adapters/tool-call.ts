@@ -23,6 +23,7 @@ import {
   KeyReused,
   Misconfigured,
   NotDone,
+  PREVIEW_PENDING,
   Refused,
   Unavailable,
 } from "../errors.js";
@@ -135,7 +136,7 @@ export class GuardedTool {
       const intent = await this.#inFirstForm(invocation, "throw", (call) =>
         check(this.#gate, call),
       );
-      return intent.awaitsApproval ? intent.id : undefined;
+      return intent.awaitsApproval && !intent.awaitsPreview ? intent.id : undefined;
     } catch (error) {
       if (!(error instanceof GateError) || stopsTheRun(error)) throw error;
       // `run` meets the same error, and tells the model.
@@ -282,6 +283,11 @@ export function isUnique(callId: string, toolName: string): boolean {
 
 export function isHeld<Result>(ending: Ending<Result>): ending is Ending<Result> & { error: Held } {
   return ending.kind === "stopped" && ending.error instanceof Held;
+}
+
+/** False while the gate reads the target. A pause would offer to deny what it may then write. */
+export function awaitsPeople({ reasons }: Held): boolean {
+  return reasons.every(({ rule }) => rule !== PREVIEW_PENDING);
 }
 
 /** Runs a streaming tool to its end, so that all of its work happens under the claim. */

@@ -27,6 +27,7 @@ import { ARGUMENTS_CHANGED, declaredFailure, Lease, reportOfError } from "./leas
 import type { Memory } from "./memory.js";
 import { revisionNote } from "./outcome.js";
 import { belongsToAnother, signature, WRITER } from "./ownership.js";
+import { patience, previewed } from "./previews.js";
 import { noteSubmit, refuseIfReversed } from "./reversals.js";
 import { ABANDONED, DENIED } from "./send.js";
 import { submitAndClaim, wasAbandoned } from "./submit.js";
@@ -86,7 +87,10 @@ export class Attempt {
   async #begin(): Promise<Lease | Recorded> {
     for (;;) {
       this.#signal?.throwIfAborted();
-      const begun = await this.#submitInTurn();
+      const begun = await this.#submitInTurn().catch((error: unknown) => {
+        this.intent?.rethrow(error);
+        throw error;
+      });
       if (begun) return begun;
     }
   }
@@ -106,7 +110,7 @@ export class Attempt {
 
   async #submit(): Progress {
     this.intent = undefined;
-    const [askedAt, { task, isStep }] = [performance.now(), this.#call];
+    const [askedAt, { task, isStep, options }] = [performance.now(), this.#call];
     const { intent, order, isRepeat, hasJoined, isEarlier } = await noteSubmit(
       task,
       submitAndClaim(this.#client, this.#memory, this.#call),
@@ -114,7 +118,7 @@ export class Attempt {
     this.intent = intent;
     this.#hasJoined = hasJoined;
     this.#cameWithSubmit = order !== undefined;
-    if (task && isStep && isEarlier && intent.phase === "succeeded") {
+    if (task && isStep && !options.replay && isEarlier && intent.phase === "succeeded") {
       await refuseIfReversed(this.#client, task, intent);
     }
     if (!order) return this.#proceed(isEarlier ? await this.#withdrawIfDenied(intent) : intent);
@@ -135,14 +139,15 @@ export class Attempt {
     await withdraw(this.#client, intent.id, DENIED);
     this.intent = await this.#client.intent(intent.id);
     // Even if the withdrawal has failed, this call must not write.
-    if (isUnstarted(this.intent)) throw intent.explain(Cancelled, DENIED);
+    if (isUnstarted(this.intent)) throw this.intent.explain(Cancelled, DENIED);
     return this.intent;
   }
 
   async #proceed(intent: Intent): Progress {
     const client = this.#client;
     for (let claims = 0; claims < CLAIMS_MAX; claims++) {
-      if (intent.awaitsApproval && this.#call.options.hold !== "throw") {
+      if (intent.awaitsPreview) this.intent = intent = await this.#afterPreview(intent);
+      if (intent.awaitsApproval && !intent.awaitsPreview && this.#call.options.hold !== "throw") {
         client.transport.logger.warn(
           `${intent.error()?.summary} Waiting for a decision at ${intent.url}`,
         );
@@ -177,6 +182,18 @@ export class Attempt {
     throw new Unavailable("it shows the intent as allowed, but refuses to hand it out");
   }
 
+  async #afterPreview(intent: Intent): Promise<Intent> {
+    const [client, { deadline, options }] = [this.#client, this.#call];
+    const waits = options.hold !== "throw";
+    const wait = { signal: this.#signal, outageMs: waits ? client.transport.maxOutageMs : 0 };
+    if (!this.#memory.slowPreviews.delete(intent.id)) {
+      intent = await previewed(client, intent, { ...wait, deadline: patience(deadline) });
+    }
+    if (!waits || !intent.awaitsPreview) return intent;
+    client.transport.logger.warn(`${intent.error()?.message}`);
+    return previewed(client, intent, { ...wait, deadline });
+  }
+
   async #takeOver(intent: Intent): Progress {
     const lease = await takeClaim(intent.id);
     if (!lease) {
@@ -206,7 +223,8 @@ export class Attempt {
   async #outcome(seen: Intent): Promise<Recorded | undefined> {
     const intent = await asDoubt(seen, this.#settled(seen));
     if (intent.phase === "allowed" || intent.phase === "claimed") {
-      throw intent.explain(InDoubt, "it is still being carried out; a repeat waits for that");
+      const advice = intent.runsOnApproval ? "" : "; a repeat waits for that";
+      throw intent.explain(InDoubt, `it is still being carried out${advice}`);
     }
     const maySubmit = this.#call.resumes === undefined;
     if (maySubmit && wasAbandoned(intent)) return undefined;
@@ -328,13 +346,26 @@ export async function withdraw(client: Client, intentId: string, reason: string)
       await client.cancel(intentId, { reason });
       return;
     } catch (error) {
-      if (error instanceof Refused && [409, 410].includes(error.status)) return;
+      if (error instanceof Refused && [409, 410].includes(error.status)) {
+        return warnIfWrittenByGate(client, intentId).catch(() => undefined);
+      }
       logger.warn(
         `${intentId} is not withdrawn, so an approval may still run it. ${String(error)}`,
       );
       if (!(error instanceof Unavailable) || performance.now() >= deadline) return;
     }
   }
+}
+
+/** A framework that answers a denied call itself tells its model that nothing ran. */
+async function warnIfWrittenByGate(client: Client, intentId: string): Promise<void> {
+  const { phase, url, raw } = await client.intent(intentId);
+  if (!raw.execution_id || raw.effect === "none") return;
+  if ((await client.execution(raw.execution_id)).run_by !== "gate") return;
+  client.transport.logger.warn(
+    `${intentId} is not withdrawn, because the gate has already started its write. It is in ` +
+      `phase ${phase}, even if the model is told that the call was denied. See ${url}`,
+  );
 }
 
 /** Somebody else is writing, so an error that says "nothing was written" would be wrong. */

@@ -55,6 +55,11 @@ export interface CallOptions<Args, Result>
    * true it shares the result too. With false it ignores equal calls.
    */
   join?: boolean;
+  /**
+   * Whether a call that a LangGraph node repeats returns its recorded result even if a later write
+   * may have reversed it.
+   */
+  replay?: boolean;
   /** Whether the gate stores the result. If not, a repeat throws `AlreadyDone`. */
   keepResult?: boolean;
   /**
@@ -80,6 +85,7 @@ export const CALL_OPTIONS: OptionNames<CallOptions<never, never>> = {
   hold: true,
   timeoutMs: true,
   join: true,
+  replay: true,
   keepResult: true,
   copyArguments: true,
   leaseMs: true,

@@ -2,6 +2,7 @@
 //
 // Invariant: only what the program has declared counts. Other errors leave the write in doubt.
 
+import type { Logger } from "../client/settings.js";
 import { classOf, InDoubt, Misconfigured } from "../errors.js";
 import type { OptionNames } from "../options.js";
 
@@ -47,13 +48,17 @@ export class Failures {
     return atomic === true || notDone.some((kind) => error instanceof kind);
   }
 
-  /** Throws `InDoubt` if `notDoneIf` throws, whatever errors are declared. */
-  coversResult(value: unknown): boolean {
+  /** Throws `InDoubt` if `notDoneIf` throws on a result, whatever errors are declared. */
+  coversResult(value: unknown, logger: Logger): boolean {
     try {
       const answer: unknown = this.#options.notDoneIf?.(value as never);
       // An async test returns a promise, which must not count as "nothing was written".
       return answer === true;
     } catch (cause) {
+      if (value === undefined || value === null) {
+        logger.warn(`notDoneIf threw ${classOf(cause)}, so the write counts as carried out`);
+        return false;
+      }
       throw new InDoubt(`the write returned, but notDoneIf threw ${classOf(cause)}`, { cause });
     }
   }

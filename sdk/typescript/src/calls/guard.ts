@@ -13,6 +13,7 @@ import {
   refuseMissingScope,
 } from "./call.js";
 import { type Outcome, withNote } from "./outcome.js";
+import { patience, previewed } from "./previews.js";
 import type { Runner } from "./run.js";
 import { submit } from "./submit.js";
 import { guardParts } from "./undo.js";
@@ -110,7 +111,12 @@ export async function check<Args extends object, Result>(
   gate: Runner,
   call: Call<Args, Result>,
 ): Promise<Intent> {
-  return (await submit(gate, gate.memory, call, { signal: call.options.signal })).intent;
+  const { signal } = call.options;
+  const { intent: submitted } = await submit(gate, gate.memory, call, { signal });
+  const intent = await previewed(gate, submitted, { deadline: patience(call.deadline), signal });
+  // The run that follows does not wait for a slow preview again.
+  if (intent.awaitsPreview) gate.memory.slowPreviews.set(intent.id, true);
+  return intent;
 }
 
 /**

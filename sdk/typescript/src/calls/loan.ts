@@ -16,6 +16,8 @@ interface Tree {
 /** The caller's object at the time of the call, and what the function's copy had at first. */
 interface Pair {
   original: Tree;
+  /** What the caller's object had when the function started. */
+  atStart: Map<string, unknown>;
   before: Map<string, unknown>;
 }
 
@@ -59,7 +61,14 @@ export class Loan<Args extends object> {
 
   /** Whether the function changed a value in a copy that has also changed in the original. */
   get hasConflict(): boolean {
-    return [...this.#pairs].some(([copy, pair]) => conflicts(copy as object, pair));
+    return [...this.#pairs].some(([copy, pair]) =>
+      conflicts(copy as object, pair, pair.original.values),
+    );
+  }
+
+  /** The same for changes that the original has had since the function started. */
+  get hasLateConflict(): boolean {
+    return [...this.#pairs].some(([copy, pair]) => conflicts(copy as object, pair, pair.atStart));
   }
 
   /** Applies the function's changes to the originals of its copies. */
@@ -71,7 +80,7 @@ export class Loan<Args extends object> {
   #pair(original: Tree, copy: unknown): void {
     if (!isObject(copy) || copy === original.object) return;
     const before = valuesOf(copy);
-    this.#pairs.set(copy, { original, before });
+    this.#pairs.set(copy, { original, atStart: valuesOf(original.object), before });
     for (const [name, member] of original.members) this.#pair(member, before.get(name));
   }
 }
@@ -98,17 +107,17 @@ function valuesOf(object: object): Map<string, unknown> {
   return new Map(Object.keys(object).map((name) => [name, read(name)]));
 }
 
-function conflicts(copy: object, { original, before }: Pair): boolean {
+function conflicts(copy: object, { original, before }: Pair, since: Map<string, unknown>): boolean {
   const [left, now] = [valuesOf(copy), valuesOf(original.object)];
   const changed = changedNames(before, left);
   if (Array.isArray(copy)) {
     // What both have appended is kept.
     const isRearranged = changed.some((name) => before.has(name));
-    const byCaller = changedNames(original.values, now);
-    return isRearranged && byCaller.some((name) => original.values.has(name));
+    const byCaller = changedNames(since, now);
+    return isRearranged && byCaller.some((name) => since.has(name));
   }
   return changed.some((name) => {
-    if (Object.is(now.get(name), original.values.get(name))) return false;
+    if (Object.is(now.get(name), since.get(name))) return false;
     // Two equal debits leave the same balance, although only one of them is in it.
     return typeof left.get(name) === "number" || !isDeepStrictEqual(now.get(name), left.get(name));
   });

@@ -19,6 +19,8 @@ export class Memory {
   readonly unanswered = new Recent<string[]>();
   /** By intent: whether a call has returned its result. */
   readonly wasReturned = new Recent<boolean>();
+  /** By intent: whether `check` has waited in vain for its preview. */
+  readonly slowPreviews = new Recent<boolean>();
   /** By intent: the call that got the outcome of a connector or a worker. */
   readonly receivers = new Recent<string>();
   /** By intent: the last of the calls that waited for it, and now take turns to write. */

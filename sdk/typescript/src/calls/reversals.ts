@@ -1,6 +1,9 @@
 // Refuses to replay a step of a LangGraph task if a failed attempt may have reversed it.
 //
-// Invariant: a later write of the run counts, unless this process knows that it was another task's.
+// A later write to its resource counts if it followed a hold, or if it was another function's and
+// the node then failed.
+//
+// Invariant: an intent of the run is the task's, unless this process knows that it was another's.
 
 import type { Client } from "../client/client.js";
 import type { Intent } from "../client/models.js";
@@ -30,24 +33,45 @@ export async function noteSubmit<Submitted extends { intent: Intent; isEarlier?:
 
 /** `step` is an intent that has succeeded in an earlier attempt of the task. */
 export async function refuseIfReversed(client: Client, task: Task, step: Intent): Promise<void> {
-  const { resource, run, undone_by } = step.raw;
-  if (run === undefined || undone_by || (await task.wasOnlyPaused())) return;
-  const later: string[] = [];
-  for await (const { id, phase, raw } of client.intents({ resource, run })) {
-    if (id === step.id) break;
-    const mayHaveWritten = ["claimed", "in_doubt", "succeeded", "failed"].includes(phase);
-    if (mayHaveWritten && raw.effect !== "none") later.push(id);
+  const { resource, action, run, undone_by } = step.raw;
+  if (run === undefined || undone_by) return;
+  const ending = await task.earlierEnding();
+  if (ending === "paused") return;
+  const listed: Intent[] = [];
+  for await (const intent of client.intents({ run })) {
+    if (intent.id === step.id) break;
+    listed.push(intent);
   }
   // The list may have an intent whose submit has not been answered yet.
   await Promise.allSettled(submitting);
-  const reversal = later.find((id) => mayBeOfFailedAttempt(id, task));
-  if (reversal === undefined) return;
-  throw step.explain(
-    Misconfigured,
-    `a failed attempt of this LangGraph node made this write, and the later write ${reversal} to ` +
-      `${resource} may have reversed it. Check the target, and give the call a key: one that ` +
-      "differs in each attempt writes again, and one that stays the same writes once",
-  );
+  const later = listed.filter(({ id }) => mayBeOfFailedAttempt(id, task)).reverse();
+  for (const [index, write] of later.entries()) {
+    if (write.raw.resource !== resource || !mayHaveWritten(write)) continue;
+    const isSuspect = ending === "failed" && write.raw.action !== action;
+    if (!isSuspect && !(await followsHold(client, write, later.slice(0, index)))) continue;
+    throw step.explain(
+      Misconfigured,
+      "an unfinished attempt of this LangGraph node made this write, and the later write " +
+        `${write.id} to ${resource} may have reversed it. Check the target. If the write still ` +
+        "stands, set replay: true, and the call returns its recorded result. If it was reversed, " +
+        "give only this call a key that is new, and it writes again",
+    );
+  }
+}
+
+function mayHaveWritten({ phase, raw }: Intent): boolean {
+  return ["claimed", "in_doubt", "succeeded", "failed"].includes(phase) && raw.effect !== "none";
+}
+
+/** Whether one of the earlier intents was held, and not yet written when `write` was made. */
+async function followsHold(client: Client, write: Intent, earlier: Intent[]): Promise<boolean> {
+  const writtenAt = Date.parse(write.raw.changed_at ?? "");
+  for (const { id, phase, raw } of earlier) {
+    if (phase === "succeeded" && Date.parse(raw.changed_at ?? "") <= writtenAt) continue;
+    // A list does not have the reasons.
+    if ((await client.intent(id)).wasHeld) return true;
+  }
+  return false;
 }
 
 function mayBeOfFailedAttempt(intentId: string, task: Task): boolean {

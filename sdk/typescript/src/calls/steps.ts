@@ -31,9 +31,11 @@ export interface Task {
   namespace: string;
   /** Whether another task started it with LangGraph's `task`, which its namespace does not show. */
   isSubtask: boolean;
-  /** Whether its earlier attempts have left a record, and no error. A crash leaves none. */
-  wasOnlyPaused(): Promise<boolean>;
+  earlierEnding(): Promise<Ending>;
 }
+
+/** How the earlier attempts of a task ended. `stopped` is a crash, or a `Held` that it threw. */
+export type Ending = "paused" | "stopped" | "failed";
 
 export interface Step {
   /** The call's position among equal calls, from 1. */
@@ -61,7 +63,7 @@ export function resumableTask(): Task | undefined {
     run: config.__pregel_scratchpad,
     namespace: config.checkpoint_ns ?? "",
     isSubtask: Array.isArray(metadata?.langgraph_path?.[1]),
-    wasOnlyPaused: () => wasOnlyPaused(config),
+    earlierEnding: () => earlierEnding(config),
   };
 }
 
@@ -80,11 +82,13 @@ function currentConfig(): Config | undefined {
   return storage?.getStore()?.extra?.[CONFIG];
 }
 
-async function wasOnlyPaused(config: Configurable): Promise<boolean> {
+async function earlierEnding(config: Configurable): Promise<Ending> {
   const { thread_id, checkpoint_map, __pregel_checkpointer, __pregel_task_id } = config;
   const checkpoint_ns = (config.checkpoint_ns ?? "").split("|").slice(0, -1).join("|");
   const configurable = { thread_id, checkpoint_ns, checkpoint_id: checkpoint_map?.[checkpoint_ns] };
   const { pendingWrites = [] } = (await __pregel_checkpointer?.getTuple({ configurable })) ?? {};
   const own = pendingWrites.filter(([task]) => task === __pregel_task_id);
-  return own.length > 0 && own.every(([, channel]) => channel !== "__error__");
+  const error = own.findLast(([, channel]) => channel === "__error__");
+  if (!error) return own.length > 0 ? "paused" : "stopped";
+  return (error[2] as { name?: unknown } | null)?.name === "Held" ? "stopped" : "failed";
 }

@@ -76,7 +76,9 @@ async function carryOut(gate: Runner, { order, lost }: Lease, handle: Handle): P
       order.raw.traceparent,
     );
     refuseLazy(value);
-    if (failures.coversResult(value)) return reportOfError(new NotDone("it returned a failure"));
+    if (failures.coversResult(value, gate.transport.logger)) {
+      return reportOfError(new NotDone("it returned a failure"));
+    }
     return reportOfValue(() => value, true);
   } catch (error) {
     gate.transport.logger.warn(`${order.intentId} failed: ${describeError(error)}`);

@@ -120,7 +120,7 @@ async function runFunction<Args extends object, Result>(
     const value = await inSpan("gate.run", attributes, start, lease.order.raw.traceparent);
     hasReturned = true;
     refuseLazy(value);
-    const isFailure = failures.coversResult(value);
+    const isFailure = failures.coversResult(value, gate.transport.logger);
     if (loan) giveBack(gate, claim, loan, { copies, isFailure });
     const report = isFailure
       ? declaredFailure("it returned a failure")
@@ -150,7 +150,7 @@ async function revised<Args extends object, Result>(
   return (await revisedArguments({ ...labels, ...payload }, args, options.schema)) as Args;
 }
 
-/** Records changes to the arguments. Throws if copies conflict with their originals. */
+/** Records changes to the arguments. Throws if both sides changed a value while it ran. */
 function giveBack(
   { transport: { logger } }: Runner,
   { intent, lease }: Claim,
@@ -162,7 +162,7 @@ function giveBack(
   if (hasConflict) {
     if (isFailure) return;
     const conflict = "changed a value in a copy of its arguments that other code has changed too";
-    if (copies) {
+    if (copies && loan.hasLateConflict) {
       throw new InDoubt(
         `the write returned, but ${conflict}, so your objects lack its changes. To let it share ` +
           "them, set copyArguments to false",

@@ -133,7 +133,7 @@ export class Client {
 
   /** The intent as it is now, with its payload. */
   async intent(id: string, { signal }: Abortable = {}): Promise<Intent> {
-    return this.#readIntent(id, { signal });
+    return this.readIntent(id, { signal });
   }
 
   /** The intents that this API key may read, newest first. Archived ones need `archived`. */
@@ -176,7 +176,7 @@ export class Client {
       const waitMs = Math.min(deadline - performance.now(), POLL_MS);
       if (waitMs <= 0) break;
       const query = { wait: duration(waitMs), until: until === "done" ? until : undefined };
-      intent = await this.#readIntent(id, { query, waitMs, signal });
+      intent = await this.readIntent(id, { query, waitMs, signal });
     }
     return intent;
   }
@@ -371,7 +371,9 @@ export class Client {
       .send({ ...request, body: JSON.stringify(body) }, readSubmitted)
       .catch((error: unknown) => this.#throwSpecific(error));
     if (order || !isEarlier) return { intent, order, hasJoined, isEarlier };
-    const current = await this.intent(intent.id, { signal: options.signal });
+    const current = await this.intent(intent.id, { signal: options.signal }).catch(
+      (error: unknown) => intent.rethrow(error),
+    );
     return { intent: current, order, hasJoined, isEarlier };
   }
 
@@ -390,7 +392,8 @@ export class Client {
     );
   }
 
-  #readIntent(id: string, options: Partial<Request>): Promise<Intent> {
+  /** @internal */
+  readIntent(id: string, options: Partial<Request>): Promise<Intent> {
     return this.transport.send({ ...options, method: "GET", path: intentPath(id) }, (response) => {
       const intent = new Intent(response.json(), response.endpoint);
       if (intent.id !== id) throw new Malformed("the answer is about another intent");

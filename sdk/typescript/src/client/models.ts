@@ -1,5 +1,6 @@
 // Intents, orders and simulations. `raw` always has the gate's whole answer.
 
+import { adviseDuringPreview, adviseOfGatesWrite } from "../advice.js";
 import * as errors from "../errors.js";
 import { isPlainObject, type Json } from "../json.js";
 import type * as wire from "../wire/index.js";
@@ -59,6 +60,16 @@ export class Intent {
     return this.phase === "held" && this.reasons.every(({ outcome }) => outcome !== "block");
   }
 
+  /** Whether it is held while the gate reads its target. Policy then judges it again. */
+  get awaitsPreview(): boolean {
+    return this.awaitsApproval && this.reasons.some(({ rule }) => rule === errors.PREVIEW_PENDING);
+  }
+
+  /** Whether the gate carries it out by itself. Answers of `submit` and `intents` omit it. */
+  get runsOnApproval(): boolean {
+    return this.raw.runs_on_approval === true;
+  }
+
   /** @internal Whether policy has held it, so that it runs only if people approve. */
   get wasHeld(): boolean {
     return this.reasons.some(({ outcome }) => outcome === "hold");
@@ -91,12 +102,33 @@ export class Intent {
 
   /** @internal An error of this kind that points to the intent. */
   explain(Kind: ErrorKind, detail: string, options?: ErrorOptions): errors.GateError {
-    return new Kind(detail, {
+    const error = new Kind(detail, {
       ...options,
       intentId: this.id,
       url: this.url,
       reasons: this.reasons,
     });
+    this.#advise(error);
+    return error;
+  }
+
+  /** @internal Makes the error of a request about it say whether the gate may still write. */
+  rethrow(error: unknown): never {
+    const isOfRequest = error instanceof errors.Refused || error instanceof errors.Unavailable;
+    // An error that names its intent was made from a newer reading, except for a freeze.
+    const isNew = (isOfRequest && !error.intentId) || error instanceof errors.Frozen;
+    if (isNew && (this.awaitsPreview || this.runsOnApproval)) {
+      error.pointTo(this);
+      this.#advise(error);
+    }
+    throw error;
+  }
+
+  #advise(error: errors.GateError): void {
+    if (this.awaitsPreview) adviseDuringPreview(error, this.runsOnApproval);
+    else if (this.runsOnApproval && ["held", "allowed", "claimed"].includes(this.phase)) {
+      adviseOfGatesWrite(error);
+    }
   }
 }
 

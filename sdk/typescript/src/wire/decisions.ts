@@ -188,6 +188,7 @@ interface components {
             risk_factors?: string[];
             risk_level?: string;
             risk_score?: number;
+            runs_on_approval?: boolean;
             standingApprovalId?: string | null;
             status: string;
             too_few_approvers?: components["schemas"]["TooFewApprovers"];

@@ -228,6 +228,7 @@ interface components {
             rollback_result?: components["schemas"]["RollbackResult"];
             rolled_back_by: string | null;
             run?: string;
+            runs_on_approval?: boolean;
             sender_agent_id: string;
             sensitivity_tags: string;
             shadow?: components["schemas"]["ShadowDecision"];
@@ -312,6 +313,7 @@ interface components {
             changed_fields: number;
             changed_records: number;
             cleared_fields: number;
+            incomplete?: boolean;
             records: number;
             unknown_records: number;
         };

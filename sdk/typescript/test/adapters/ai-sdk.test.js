@@ -9,6 +9,7 @@ import { MockLanguageModelV4 } from "ai/test";
 import { guardTools, waitForDecisions } from "quorum-gate-sdk/ai-sdk";
 import { z } from "zod";
 import { never, newAgent, ROOT, rotateKey, startGate } from "../support/gate.js";
+import { serve } from "../support/server.js";
 import { ARGS, schema, testAdapter } from "./shared.js";
 
 const dev = await startGate();
@@ -198,6 +199,22 @@ test("a denial after approval withdraws the call", async () => {
   const messages = [USER, ...paused.responseMessages, { role: "tool", content }];
   await generateText({ ...guarded, model: scripted([]), messages });
   assert.equal((await gate.intent(reason)).phase, "cancelled");
+});
+
+test("a denial after the gate's write is logged", async (t) => {
+  const { url } = await serve(t, () => ({ body: {} }));
+  const yaml = JSON.stringify({ kind: "http", request: { url } });
+  await dev.admin.request("PUT", "/v1/destinations/hold.late", { yaml });
+  const { gate, warnings } = await newAgent(dev);
+  const guarded = settings(gate, "hold.late", { execute: never });
+  const paused = await generateText({ ...guarded, model: scripted([ARGS]), messages: [USER] });
+  const { approvalId, reason } = paused.content.at(-1);
+  await dev.reviewer.approve(reason);
+  await gate.wait(reason, { until: "done" });
+  const content = [{ type: "tool-approval-response", approvalId, approved: false }];
+  const messages = [USER, ...paused.responseMessages, { role: "tool", content }];
+  await generateText({ ...guarded, model: scripted([]), messages });
+  assert.match(warnings.join(), /already started its write. It is in phase succeeded/);
 });
 
 test("a call that is denied, or that the chat has left behind, is withdrawn", async () => {

@@ -11,6 +11,7 @@ import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { z } from "zod";
 import { never, newAgent, rotateKey } from "../support/gate.js";
+import { CHANGE, CLEARING, previewedTarget } from "../support/previewed.js";
 import { serve } from "../support/server.js";
 
 export const schema = z.object({ text: z.string(), amount: z.number().max(1000) });
@@ -18,6 +19,8 @@ export const ARGS = { text: "a", amount: 900 };
 
 const id = z.string().default(() => randomUUID());
 const generating = schema.extend({ id, lines: z.array(z.object({ id })) });
+const contact = z.object({ id: z.string(), set: z.object({ phone: z.string() }) });
+const contacts = z.object({ records: z.array(contact) });
 const ORDER = { ...ARGS, lines: [{}, { id: "own" }] };
 
 export function testAdapter(dev, framework) {
@@ -327,6 +330,28 @@ export function testAdapter(dev, framework) {
     const { told } = await (await setUp({ resource: "allow.tickets" }, never)).start();
     assert.match(told, /ticket/);
     assert.doesNotMatch(told, /not run again/);
+  });
+
+  test("a write that its preview allows does not pause the run", async (t) => {
+    const { resource, writes } = await previewedTarget(dev, t);
+    const { told } = await (await setUp({ resource }, never, contacts)).start("c1", [CHANGE]);
+    assert.doesNotMatch(told, /not run again/);
+    assert.equal(writes.length, 1);
+  });
+
+  test("a hold after the preview pauses the run, and is written once", async (t) => {
+    const { resource, writes } = await previewedTarget(dev, t);
+    const { start, resume } = await setUp({ resource }, never, contacts);
+    const paused = await start("c1", [CLEARING]);
+    await dev.reviewer.approve(paused.held[0]);
+    await resume(paused);
+    assert.equal(writes.length, 1);
+  });
+
+  test("a slow preview is told, and does not pause the run", async (t) => {
+    const { resource } = await previewedTarget(dev, t, { blocked: "GET" });
+    const { start } = await setUp({ resource, timeoutMs: 200 }, never, contacts);
+    assert.match((await start("c1", [CHANGE])).told, /may still make the write by itself/);
   });
 
   test("an unavailable gate means no write", async (t) => {

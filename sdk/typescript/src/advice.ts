@@ -1,0 +1,60 @@
+// What errors advise if the gate may make the write by itself.
+//
+// Invariant: no such advice asks for a repeat, which could write twice, or says that nothing will
+// be written.
+
+import {
+  BLOCK_UNCHECKED,
+  Blocked,
+  Duplicate,
+  Frozen,
+  type GateError,
+  Held,
+  InDoubt,
+} from "./errors.js";
+
+const NO_REPEAT = "Do not repeat this call.";
+const FOR_MODEL = "Do not work around it; tell the user.";
+const WAIT = 'To learn the outcome, use gate.wait(intentId, { until: "done" }).';
+const RESUME = "To continue it or learn its outcome, use gate.resume with the intent's id.";
+
+/** An older gate does not say whether it writes by itself, so this assumes that it may. */
+export function adviseDuringPreview(error: GateError, runsOnApproval: boolean): void {
+  if (error instanceof Held) error.reword({ what: "Not decided yet" });
+  const state = "The gate is still reading the target, and may still make the write by itself.";
+  advise(error, state, runsOnApproval ? WAIT : RESUME);
+}
+
+/** For an intent that has not ended, and that the gate carries out as soon as it may. */
+export function adviseOfGatesWrite(error: GateError): void {
+  // The gate's message ends with advice for a caller that makes the write.
+  if (error instanceof Frozen) error.reword({}, error.detail.replace(/; retry once[^;]*$/, ""));
+  if (error instanceof Blocked || error instanceof Duplicate) return;
+  advise(error, stateOf(error), WAIT);
+}
+
+function stateOf(error: GateError): string {
+  if (error instanceof Held && error.reasons.some(({ rule }) => rule === BLOCK_UNCHECKED)) {
+    return (
+      "Nothing has been written yet. Once the rule or its look-up works, the gate may carry it " +
+      "out by itself. If the arguments are the cause, have it cancelled before you make a " +
+      "corrected call."
+    );
+  }
+  if (error instanceof Held) {
+    return "Nothing has been written yet. Once it is approved, the gate carries it out by itself.";
+  }
+  if (error instanceof Frozen) {
+    return "Nothing has been written yet. After the freeze, the gate carries it out by itself.";
+  }
+  return error instanceof InDoubt
+    ? "It may have been written. The gate carries it out by itself."
+    : "The gate carries it out by itself once it is allowed, and may have done so.";
+}
+
+function advise(error: GateError, state: string, forProgram: string): void {
+  error.reword({
+    next: `${state} ${NO_REPEAT} ${forProgram}`,
+    nextForModel: `${state} ${NO_REPEAT} ${FOR_MODEL}`,
+  });
+}
