@@ -14,7 +14,7 @@ from . import wire
 
 Document = dict[str, Any]
 
-_POLL_SECONDS = 0.05
+_POLL_SECONDS = 0.1
 _WAIT_SECONDS_MAX = 30
 
 

@@ -241,14 +241,14 @@ class _Author:
     def act_with_destination(self) -> tuple[Step, ...]:
         """Always has a call that its preview allows, and one that a person has to approve."""
         pick = self.chance.choice
+        troubles = (None, Trouble.SLOW, Trouble.GATE_ANSWER_LOST)
+        destination = Destination.ON_REQUEST if self._odds(0.6) else Destination.ON_APPROVAL
+        decision = self._decision() if self._odds(0.6) else None
         scenes = [
             self._destination_scene(Destination.ON_APPROVAL, Trouble.SLOW, None),
-            self._destination_scene(Destination.ON_APPROVAL, Trouble.SLOW, Decision.APPROVE),
+            self._destination_scene(Destination.ON_APPROVAL, pick(troubles), Decision.APPROVE),
+            self._destination_scene(destination, pick(troubles), decision),
         ]
-        for destination in Destination:
-            trouble = pick([None, Trouble.SLOW, Trouble.GATE_ANSWER_LOST])
-            decision = self._decision() if self._odds(0.6) else None
-            scenes.append(self._destination_scene(destination, trouble, decision))
         self.chance.shuffle(scenes)
         return tuple(step for scene in scenes for step in scene)
 
