@@ -12,6 +12,7 @@ use crate::handle::Gate;
 use crate::intents::describe::judging_policies;
 use crate::intents::engines::InForce;
 use crate::intents::stored::{Chunks, Material, Reading};
+use crate::people::nominees::Nominator;
 
 /// Which answers of look-ups new facts are made with.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -155,8 +156,9 @@ impl Gate {
             {
                 if let Some(agent) = material.asker().agent {
                     let (namespace, proposal) = (material.namespace, &material.proposal);
-                    let history = material.history(facts.policy_version);
-                    self.find_approvers(namespace, agent.id, &history, proposal, &mut facts)?;
+                    let history = &material.history(facts.policy_version);
+                    let intent = Nominator { agent: agent.id, proposal, history };
+                    self.find_approvers(namespace, intent, &mut facts)?;
                 }
                 // Dropping a large payload takes time too.
                 self.pool().run(payload_bytes, move || drop(material)).await?;

@@ -17,6 +17,7 @@ use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::open_intent::Answers;
 use crate::intents::stored::History;
 use crate::people::caller::{Caller, CommandReply, Queued};
+use crate::people::nominees::Nominator;
 
 /// Attempts per request before it fails.
 pub(crate) const TRIES_MAX: usize = 8;
@@ -221,8 +222,9 @@ impl Gate {
         }
         if candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
-            let history = &History::default();
-            self.find_approvers(caller.namespace, caller.agent.id, history, proposal, facts)?;
+            let intent =
+                Nominator { agent: caller.agent.id, proposal, history: &History::default() };
+            self.find_approvers(caller.namespace, intent, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
         Ok((candidate, command))

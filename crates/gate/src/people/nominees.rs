@@ -24,7 +24,7 @@ const LABEL_NAMES_MAX: usize = 3;
 /// The people who may decide in a namespace. They are read once, when an intent first names any.
 pub struct Candidates {
     namespace: NamespaceId,
-    directory: Option<Directory>,
+    deciders: Option<Deciders>,
 }
 
 /// An intent whose data may name approvers.
@@ -38,10 +38,10 @@ pub struct Nominator<'a> {
     pub history: &'a History,
 }
 
-struct Directory {
-    namespace: NamespaceId,
+/// The accounts that may approve.
+struct Deciders {
     persons: Persons,
-    deciders: BTreeMap<AgentId, AgentRow>,
+    accounts: BTreeMap<AgentId, AgentRow>,
     by_name: BTreeMap<String, BTreeSet<AgentId>>,
 }
 
@@ -50,15 +50,12 @@ impl Gate {
     pub(crate) fn find_approvers(
         &self,
         namespace: NamespaceId,
-        agent: AgentId,
-        history: &History,
-        proposal: &Proposal,
+        intent: Nominator<'_>,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
-        let intent = Nominator { agent, proposal, history };
         self.look(|state, _| {
             let set = state.compiled(namespace, facts.policy_version)?;
             Candidates::new(namespace).complete(state, &set, intent, facts)
@@ -71,7 +68,7 @@ impl Candidates {
     /// Nothing is read yet.
     #[must_use]
     pub fn new(namespace: NamespaceId) -> Self {
-        Self { namespace, directory: None }
+        Self { namespace, deciders: None }
     }
 
     /// Fills in whom the nominations in the facts of an intent stand for.
@@ -88,11 +85,11 @@ impl Candidates {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
-        let directory = match &mut self.directory {
-            Some(directory) => directory,
-            unread => unread.insert(Directory::read(state, self.namespace)?),
+        let deciders = match &mut self.deciders {
+            Some(deciders) => deciders,
+            unread => unread.insert(Deciders::read(state, self.namespace)?),
         };
-        let eligible = directory.eligible(state, set, intent, facts)?;
+        let eligible = deciders.eligible(state, self.namespace, set, intent, facts)?;
         let mut roster = Roster::new(state, self.namespace);
         for scope in &mut facts.findings {
             let rules = set.list(scope.scope).and_then(|list| list.in_force(scope.environment));
@@ -105,7 +102,7 @@ impl Candidates {
                 for nomination in all {
                     let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
                     nomination.found =
-                        directory.nominees(&mut roster, from, &nomination.names, &eligible)?;
+                        deciders.nominees(&mut roster, from, &nomination.names, &eligible)?;
                 }
             }
         }
@@ -113,24 +110,25 @@ impl Candidates {
     }
 }
 
-impl Directory {
+impl Deciders {
     fn read(state: &dyn Read, namespace: NamespaceId) -> Result<Self, GateError> {
         let all = query::agents(state, namespace, None, usize::MAX)?;
         let persons = Persons::of(&all);
-        let (mut deciders, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
+        let (mut accounts, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
         for row in all.into_iter().filter(AgentRow::may_decide) {
             for name in official_names(&row) {
                 by_name.entry(name).or_default().insert(row.id);
             }
-            deciders.insert(row.id, row);
+            accounts.insert(row.id, row);
         }
-        Ok(Self { namespace, persons, deciders, by_name })
+        Ok(Self { persons, accounts, by_name })
     }
 
     /// Those who can see an intent, and whose approval would count.
     fn eligible(
         &self,
         state: &dyn Read,
+        namespace: NamespaceId,
         set: &PolicySet,
         Nominator { agent, proposal, history }: Nominator<'_>,
         facts: &Facts,
@@ -148,9 +146,9 @@ impl Directory {
         restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
         let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
         let mut eligible = BTreeSet::new();
-        for (id, person) in &self.deciders {
+        for (id, person) in &self.accounts {
             // Old group claims count here, since the person can renew them by signing in.
-            let viewer = Viewer::new(state, self.namespace, person, LogTime(0))?;
+            let viewer = Viewer::new(state, namespace, person, LogTime(0))?;
             if !asker.is(&self.persons, *id)
                 && !excluded.iter().any(|other| self.persons.are_same(*id, *other))
                 && viewer.sight_of_write(&restrictions, resource, trigger)?.has_content()
@@ -181,7 +179,7 @@ impl Directory {
                 labels.insert(name.clone());
             } else if called.len() <= NAMES_MAX && called.first().is_some_and(is_one_person) {
                 let accounts: Vec<_> = called.intersection(eligible).copied().collect();
-                labels.extend(accounts.first().map(|id| excerpt(&self.deciders[id].name)));
+                labels.extend(accounts.first().map(|id| excerpt(&self.accounts[id].name)));
                 people.extend(accounts);
             }
         }
