@@ -276,6 +276,10 @@ pub struct Intent {
     /// agent.
     #[schema(required)]
     pub carried_out_by: Option<CarriedOutBy>,
+    /// Present while the intent is open, if the gate carries it out by itself once it is allowed.
+    /// The caller does not need to do anything, and a repeated request could write a second time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_approval: bool,
     /// The id of the intent that this one rolls back.
     #[schema(required)]
     pub undoes: Option<String>,

@@ -107,6 +107,10 @@ pub struct SubmitAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order: Option<ClaimedOrder>,
+    /// Present if the request has the `Gate-Claim` header and gets no order, because the gate
+    /// carries the intent out by itself once it is allowed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_approval: bool,
     /// What may affect the review of an intent that was just held.
     #[serde(flatten)]
     pub notes: ReviewNotes,
@@ -244,6 +248,10 @@ pub struct MinimalAnswer {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub order: Option<ClaimedOrder>,
+    /// Present if the request has the `Gate-Claim` header and gets no order, because the gate
+    /// carries the intent out by itself once it is allowed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_approval: bool,
 }
 
 /// The response to one line of a batch with `Prefer: return=minimal`, if the intent is allowed.

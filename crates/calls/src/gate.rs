@@ -237,6 +237,29 @@ impl Gate {
         Ok(now)
     }
 
+    /// Waits this long at most for the preview of an intent, which may allow it. If the gate does
+    /// not answer, the intent still awaits its preview.
+    pub async fn previewed(&self, intent: Intent, patience: Duration) -> Intent {
+        if !intent.awaits_preview {
+            return intent;
+        }
+        let read = async {
+            let found = self.client.previewed(&intent.id, patience).await?;
+            self.own(&intent.id, found.data).await
+        };
+        match tokio::time::timeout(patience, read).await {
+            Ok(Ok(Some(mut now))) => {
+                (now.is_new, now.joined_in) = (intent.is_new, intent.joined_in);
+                now
+            }
+            Ok(Err(error)) => {
+                tracing::warn!(intent = intent.id, %error, "cannot read the intent");
+                intent
+            }
+            Ok(Ok(None)) | Err(_) => intent,
+        }
+    }
+
     /// Asks for the order of an allowed intent, which then has this run and repeat window.
     pub async fn claim(
         &self,
@@ -322,12 +345,16 @@ impl Gate {
     }
 
     async fn fetch(&self, id: &str, request: Request) -> Result<Option<Intent>, Error> {
-        let intent = match self.client.whole(request).await {
+        match self.client.whole(request).await {
             Err(Error::Refused(refusal)) if refusal.status == 404 || refusal.is("forbidden") => {
-                return Ok(None);
+                Ok(None)
             }
-            answer => answer?.data,
-        };
+            answer => self.own(id, answer?.data).await,
+        }
+    }
+
+    /// The call that an intent stands for, if it is one of the caller's.
+    async fn own(&self, id: &str, intent: api::Intent) -> Result<Option<Intent>, Error> {
         if intent.summary.id != id.to_ascii_lowercase() {
             return Err(not_a_gate("another intent than the one that was requested"));
         }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use client::Error;
+use client::{Error, awaits_preview};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -124,6 +124,9 @@ pub struct Intent {
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
     pub awaits_preview: bool,
+    /// Whether it is open, and the gate carries it out by itself once it is allowed. A repeat of
+    /// the call could then write a second time.
+    pub runs_on_approval: bool,
     /// Whether a caller has started it, and not the gate by itself.
     pub was_requested: bool,
     /// For a duplicate, whether its own repeat window refused it, and not a rule of the policy.
@@ -164,6 +167,7 @@ impl Intent {
             was_joined: false,
             held_back: None,
             awaits_preview: false,
+            runs_on_approval: false,
             was_requested: false,
             is_in_repeat_window: false,
             execution: None,
@@ -178,7 +182,7 @@ impl Intent {
     }
 
     pub(crate) fn from_submit(tool: String, phase: Phase, answer: api::SubmitAnswer) -> Self {
-        let api::SubmitAnswer { intent, notes, order, .. } = answer;
+        let api::SubmitAnswer { intent, notes, order, runs_on_approval, .. } = answer;
         let created = intent.created.as_ref();
         let created_at = created.map(|new| new.created_at.clone()).unwrap_or_default();
         let rules = rules(
@@ -193,7 +197,8 @@ impl Intent {
                 .map(|order| revision(&order.payload)),
             position: created.map_or(0, |new| new.audit_leaf),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
-            awaits_preview: created.is_some_and(|new| awaits_preview(&new.reasons)),
+            awaits_preview: created.is_some_and(|new| awaits_preview(&intent.phase, &new.reasons)),
+            runs_on_approval,
             expires_at: intent.expires_at,
             owner_may_confirm: created.is_some_and(|new| new.owner_may_confirm == Some(true)),
             rejected_before: notes.rejected_before,
@@ -222,7 +227,8 @@ impl Intent {
             position: position(&intent.audit_trail),
             was_joined: intent.audit_trail.iter().any(|event| event.event_type == JOINED),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
-            awaits_preview: awaits_preview(&intent.reasons),
+            awaits_preview: awaits_preview(&summary.phase, &intent.reasons),
+            runs_on_approval: intent.runs_on_approval,
             was_requested: intent
                 .audit_trail
                 .iter()
@@ -244,6 +250,24 @@ impl Intent {
         age.ok().and_then(|age| age.try_into().ok()).unwrap_or_default()
     }
 
+    /// What a model is told if the gate fails to answer about it.
+    pub fn unanswered(&self, error: Error) -> String {
+        if !self.runs_on_approval {
+            return not_asked(error);
+        }
+        tracing::warn!(intent = self.id, %error, "the state of a call is unknown");
+        self.may_still_run()
+    }
+
+    /// The same if the gate carries it out by itself.
+    pub fn may_still_run(&self) -> String {
+        format!(
+            "Quorum Gate did not answer about {}, and may still make the write by itself. Do not \
+             repeat the call; tell the user.",
+            self.id
+        )
+    }
+
     /// Its state for a model. While it is pending, the caller adds how to learn more.
     pub fn described(&self) -> String {
         let Self { id, remark, expires_at, .. } = self;
@@ -256,14 +280,26 @@ impl Intent {
             true => " This agent's owner can confirm it with their own sign-in; tell the user.",
             false => "",
         };
+        let (written, starts) = match self.runs_on_approval {
+            true => (
+                "Nothing has been written yet. Once it is approved, the gate carries it out by \
+                 itself.",
+                " The gate carries it out by itself.",
+            ),
+            false => ("Nothing was done.", ""),
+        };
         match self.phase {
+            Phase::Held if self.awaits_preview => format!(
+                "{id} is not decided yet: the gate is still reading its target, and may still make \
+                 the write."
+            ),
             Phase::Held => format!(
                 "Held for a person's approval as {id}, until {expires_at}: {rules}. \
-                 Nothing was done.{owner}{earlier_rejection}"
+                 {written}{owner}{earlier_rejection}"
             ),
             Phase::Allowed => {
                 let why = self.held_back.as_ref().map(|why| format!(" ({why})"));
-                format!("Allowed as {id}, but not started{}.", why.unwrap_or_default())
+                format!("Allowed as {id}, but not started{}.{starts}", why.unwrap_or_default())
             }
             Phase::Claimed => format!("The call is being carried out as {id}."),
             Phase::Succeeded => format!("The call was carried out as {id}."),
@@ -350,10 +386,6 @@ pub(crate) fn verified_user(intent: &api::IntentSummary) -> Option<UserId> {
     intent.on_behalf_of.as_deref().filter(|_| intent.on_behalf_of_verified).map(UserId::new)
 }
 
-fn awaits_preview(reasons: &[api::Reason]) -> bool {
-    reasons.iter().any(|reason| reason.rule == "preview_pending")
-}
-
 fn without_ids(text: &str) -> String {
     let words = text.split_inclusive(|letter: char| !letter.is_alphanumeric() && letter != '_');
     let hidden = |word: &str| match word.split_at_checked(INTENT_ID_BYTES) {
@@ -414,6 +446,28 @@ mod tests {
         assert!(!held.described().contains("owner"));
         let text = Intent { owner_may_confirm: true, ..held }.described();
         assert!(text.contains("Nothing was done. This agent's owner can confirm it"), "{text}");
+    }
+
+    #[test]
+    fn a_write_of_the_gate_is_never_said_to_need_a_repeat_or_to_be_over() {
+        let held = Intent::new("int_1".into(), "sql".into(), Phase::Held, "large".into());
+        let held = Intent { runs_on_approval: true, ..held };
+        let outage = Error::NotAGate { endpoint: "the gate".into(), what: "nothing".into() };
+        let cases = [
+            (
+                Intent { awaits_preview: true, ..held.clone() }.described(),
+                "may still make the write",
+            ),
+            (held.described(), "the gate carries it out by itself"),
+            (
+                Intent { phase: Phase::Allowed, ..held.clone() }.described(),
+                "carries it out by itself",
+            ),
+            (held.unanswered(outage), "may still make the write"),
+        ];
+        for (text, expected) in cases {
+            assert!(text.contains(expected) && !text.contains("Nothing was done"), "{text}");
+        }
     }
 
     #[test]

@@ -32,7 +32,7 @@ pub enum Exit {
     Duplicate = 12,
     /// With `--exit-decision`: it is allowed, but must not run now.
     HeldBack = 13,
-    /// With `intent wait`: the timeout has passed.
+    /// The wait of `intent wait`, or that of `--exit-decision` for a preview, has ended.
     TimedOut = 14,
     /// With `intent wait`: the execution failed.
     Failed = 15,

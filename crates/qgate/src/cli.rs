@@ -33,9 +33,9 @@ use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
         10  The intent is held for review.\n  \
         11  The intent is blocked.\n  \
         12  The intent is a duplicate.\n  \
-        13  The intent is allowed but cannot run yet.\n\
+        13  The intent is allowed but cannot run yet.\n  \
+        14  The wait timed out, and the gate may still make the write.\n\
         `intent wait` also uses:\n  \
-        14  The wait timed out.\n  \
         15  The execution failed.\n  \
         16  The outcome is in doubt.\n\
         `undo` and `intent rollback --wait` also use:\n  \

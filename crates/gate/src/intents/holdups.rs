@@ -1,10 +1,10 @@
-//! Whether an intent that was just submitted is held back.
+//! Whether an intent that was just submitted is held back, and whether it then starts by itself.
 //!
 //! Invariant: a reply arrives after its entry is applied here, so this sees every freeze that was
 //! answered before the submit was sent.
 
 use ledger::query::{self, Holdup};
-use types::{IntentId, NamespaceId, Phase};
+use types::{Destination, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -41,5 +41,18 @@ impl Gate {
             Ok(query::holdup(state, namespace, (&head, &resource), progress.time)?)
         })?;
         Ok(holdup)
+    }
+
+    /// Whether a destination carries out the intents of a resource as soon as they are allowed.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn runs_on_approval(
+        &self,
+        namespace: NamespaceId,
+        resource: &str,
+    ) -> Result<bool, GateError> {
+        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+        Ok(in_force.serving(resource).is_some_and(Destination::runs_on_approval))
     }
 }

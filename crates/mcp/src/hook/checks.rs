@@ -24,7 +24,7 @@ use super::agent::Agent;
 use super::answer::{Answer, unusable};
 use super::earlier::Earlier;
 use super::uses::Uses;
-use super::{BEFORE, GATE_WAIT, HookSettings, call_key, input};
+use super::{BEFORE, GATE_WAIT, HookSettings, PREVIEW_WAIT, call_key, input};
 use crate::limits::CALLS_MAX;
 use crate::names::Patterns;
 use crate::tasks::Tasks;
@@ -52,6 +52,8 @@ struct Caller {
     answer: oneshot::Sender<Result<Answer, String>>,
     /// How long it waits for a reviewer.
     wait: Duration,
+    /// What it is told if the gate stops answering about a write that the gate makes by itself.
+    if_late: Option<String>,
 }
 
 impl Checks {
@@ -91,7 +93,7 @@ impl Checks {
         }
         // In a task, so that it can clean up after a user who interrupts the wait.
         let (answer, answered) = oneshot::channel();
-        let caller = Caller { answer, wait: self.wait.min(wait_max) };
+        let caller = Caller { answer, wait: self.wait.min(wait_max), if_late: None };
         self.tasks.spawn(self.clone().attend(event, caller));
         answered.await.unwrap_or_else(|_| Err(unusable("the hook is shutting down")))
     }
@@ -100,6 +102,7 @@ impl Checks {
         let late = "Quorum Gate did not answer in time. Nothing was done. Try again later; do not \
                     work around the gate.";
         let said = timeout(caller.wait + GATE_WAIT, self.before(&event, &mut caller)).await;
+        let late = caller.if_late.as_deref().unwrap_or(late);
         if let Err(Ok(_)) = caller.answer.send(said.unwrap_or_else(|_| Err(late.into()))) {
             let why = format!("{} stopped waiting before the call began.", self.agent.title());
             let outcome = Outcome::not_done(&why);
@@ -212,10 +215,17 @@ impl Checks {
         caller: &mut Caller,
     ) -> Result<Order, String> {
         let ends = Instant::now() + caller.wait;
+        caller.if_late = intent.runs_on_approval.then(|| intent.may_still_run());
+        tokio::select! {
+            now = self.gate.previewed(intent.clone(), PREVIEW_WAIT) => intent = now,
+            () = caller.answer.closed() => {}
+        }
         while intent.phase == Phase::Held && Instant::now() < ends {
             let left = (ends - Instant::now()).min(Duration::from_secs(30));
             tokio::select! {
-                next = self.gate.follow(&intent, left) => intent = next.map_err(not_asked)?,
+                next = self.gate.follow(&intent, left) => {
+                    intent = next.map_err(|error| intent.unanswered(error))?;
+                }
                 () = caller.answer.closed() => break,
             }
         }
@@ -228,11 +238,13 @@ impl Checks {
         }
         if intent.phase == Phase::Allowed {
             let run = event.text("session_id");
-            match self.gate.claim(&intent.id, run.as_deref(), None).await.map_err(not_asked)? {
+            let claim = self.gate.claim(&intent.id, run.as_deref(), None).await;
+            match claim.map_err(|error| intent.unanswered(error))? {
                 Claim::Granted(order) => return Ok(*order),
                 Claim::Deferred(why) => intent.held_back = Some(why),
                 Claim::Gone | Claim::RunByGate => {
-                    intent = self.gate.follow(&intent, Duration::ZERO).await.map_err(not_asked)?;
+                    let now = self.gate.follow(&intent, Duration::ZERO).await;
+                    intent = now.map_err(|error| intent.unanswered(error))?;
                 }
             }
         }
@@ -243,8 +255,12 @@ impl Checks {
                     held.pop_front();
                 }
                 held.push_back((key.to_owned(), intent.id.clone()));
-                " Do not work around it; tell the user. Once it is approved, repeat the call with \
-                 exactly the same arguments: it then runs, once."
+                if intent.runs_on_approval {
+                    " Do not repeat the call or work around it; tell the user."
+                } else {
+                    " Do not work around it; tell the user. Once it is approved, repeat the call \
+                     with exactly the same arguments: it then runs, once."
+                }
             }
             Phase::Claimed | Phase::Succeeded => {
                 " This call did not run it again. Do not repeat it."

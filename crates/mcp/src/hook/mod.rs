@@ -40,6 +40,8 @@ use checks::Checks;
 
 /// How long the gate gets for one event, besides the wait for a person.
 const GATE_WAIT: Duration = Duration::from_secs(20);
+/// How much of that time it gets for a preview.
+const PREVIEW_WAIT: Duration = Duration::from_secs(15);
 /// With this header, `ask` names the agent whose event it passes on.
 const AGENT_HEADER: &str = "gate-hook-agent";
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use calls::names::resource_of;
-use calls::{Claim, Intent, Phase, is_intent_id, not_asked};
+use calls::{Claim, Intent, Phase, is_intent_id};
 use client::Error;
 use tokio::time::{Instant, sleep};
 
@@ -49,9 +49,23 @@ async fn in_turn(state: Arc<State>, mut caller: Caller, turn: Option<Turn>) {
     caller.is_piped = state.deliveries.has_input_ended(&caller);
     match submitted {
         Ok((_, Some(order))) => run::carry_out(&state, *order, &tool, caller).await,
-        Ok((intent, None)) => decided(&state, caller, intent).await,
+        Ok((intent, None)) => {
+            let intent = previewed(&state, &caller, intent).await;
+            decided(&state, caller, intent).await;
+        }
         Err(NotSubmitted::Refused(why)) => caller.result(results::failure(&why)).await,
         Err(NotSubmitted::NeedsRoots) => caller.result(roots::question()).await,
+    }
+}
+
+/// Waits for the preview of a call, since the gate may allow the call without a person.
+async fn previewed(state: &State, caller: &Caller, intent: Intent) -> Intent {
+    if !intent.awaits_preview || caller.is_cancelled() {
+        return intent;
+    }
+    tokio::select! {
+        now = state.gate.previewed(intent.clone(), RUNNING_WAIT) => now,
+        () = state.reached(Stage::Draining) => intent,
     }
 }
 
@@ -195,7 +209,7 @@ async fn decided(state: &Arc<State>, mut caller: Caller, mut intent: Intent) {
                     Err(error) => return caller.result(results::unreadable(&error)).await,
                 }
             }
-            Err(error) => return caller.result(results::failure(&not_asked(error))).await,
+            Err(error) => return caller.result(results::failure(&intent.unanswered(error))).await,
         }
     }
     if intent.phase == Phase::Held {
@@ -205,7 +219,7 @@ async fn decided(state: &Arc<State>, mut caller: Caller, mut intent: Intent) {
     // A task promises to finish without another call.
     let wants_task = caller.peer.knows_tasks()
         && intent.phase.is_pending()
-        && (intent.phase == Phase::Claimed || !state.runs_on_repeat());
+        && (intent.phase == Phase::Claimed || !state.needs_repeat(&intent));
     let asks_for_task = !caller.peer.is_stateless() && caller.params.has("task");
     // The duplicate of another user's call has no id that a task could have.
     if wants_task || (asks_for_task && !intent.id.is_empty()) {

@@ -57,14 +57,15 @@ fn status(state: &State, caller: &Caller, intent: &Intent) -> String {
         Phase::Claimed => "",
         _ => return text,
     };
-    if !state.relation(intent).is_own() && intent.phase != Phase::Claimed {
+    let needs_proxy = !intent.runs_on_approval;
+    if needs_proxy && !state.relation(intent).is_own() && intent.phase != Phase::Claimed {
         return format!(
             "{text} It was made through a proxy with another environment, and only such a proxy \
              runs it. If that proxy is gone, call {tool} with intent_id {id} and withdraw set to \
              true, and then make the call again."
         );
     }
-    if state.is_misplaced(intent, &caller.peer) {
+    if needs_proxy && state.is_misplaced(intent, &caller.peer) {
         let advice = match Source::from_metadata(&intent.origin) {
             Some(_) => "It was made for other roots, and runs only for a client that offers them.",
             None => {
@@ -74,7 +75,7 @@ fn status(state: &State, caller: &Caller, intent: &Intent) -> String {
         };
         return format!("{text} {advice} {tool} with intent_id {id} returns its state.{withdraw}");
     }
-    if state.runs_on_repeat() && intent.phase != Phase::Claimed {
+    if state.needs_repeat(intent) && intent.phase != Phase::Claimed {
         let when = if intent.phase == Phase::Held { "Once it is approved, check" } else { "Check" };
         return format!(
             "{text} It does not run by itself. {when} that it is still right, and then repeat it \
@@ -83,9 +84,10 @@ fn status(state: &State, caller: &Caller, intent: &Intent) -> String {
         );
     }
     let earlier = state.held_before(id).or_else(|| state.backlog.lock().predecessor(id));
-    let earlier = earlier.filter(|_| intent.phase == Phase::Allowed).map(|earlier| {
-        format!(" It waits for the earlier call {earlier}; ask {tool} about that one.")
-    });
+    let earlier =
+        earlier.filter(|_| needs_proxy && intent.phase == Phase::Allowed).map(|earlier| {
+            format!(" It waits for the earlier call {earlier}; ask {tool} about that one.")
+        });
     format!(
         "{text}{} Do not repeat the call or work around it: it is carried out once it may be. \
          Continue with other work; {tool} with intent_id {id} returns its result.{withdraw}",

@@ -229,7 +229,12 @@ impl State {
 
     /// Whether nothing happens to an intent until its client repeats the call.
     pub(super) fn awaits_repeat(&self, intent: &Intent) -> bool {
-        self.runs_on_repeat() && intent.phase == Phase::Allowed
+        self.needs_repeat(intent) && intent.phase == Phase::Allowed
+    }
+
+    /// Whether a call that had to wait runs only if its client repeats it.
+    pub(super) fn needs_repeat(&self, intent: &Intent) -> bool {
+        self.runs_on_repeat() && !intent.runs_on_approval
     }
 
     /// The held call that an allowed one waits for.

@@ -119,7 +119,10 @@ impl Call {
         while !self.reply.is_closed() && !*self.stopping.borrow() {
             let left = held_until.saturating_duration_since(Instant::now());
             let wait = match intent.phase {
-                Phase::Held if intent.awaits_preview && submitted_at.elapsed() < RUNNING_WAIT => {
+                Phase::Held if intent.awaits_preview => {
+                    if left.is_zero() && submitted_at.elapsed() >= RUNNING_WAIT {
+                        break;
+                    }
                     SHORT_POLL
                 }
                 Phase::Held if !left.is_zero() => {
@@ -178,7 +181,13 @@ impl Call {
         }
         let (gate, run) = (&self.caller.agent.gate, self.caller.run.as_deref());
         let claim = gate.claim(&intent.id, run, Some(self.write.repeats())).await;
-        claim.map_err(|error| Refusal::from(error).about(&intent.id))
+        claim.map_err(|error| {
+            let mut refusal = Refusal::from(error).about(&intent.id);
+            if intent.runs_on_approval {
+                refusal.message = intent.may_still_run();
+            }
+            refusal
+        })
     }
 
     /// The answer for a write that a destination has made. The gate keeps the service's own answer.
@@ -194,6 +203,7 @@ impl Call {
 
     fn stopped(&self, intent: &Intent) -> Refusal {
         let (code, advice) = match intent.phase {
+            Phase::Held if intent.runs_on_approval => ("held", " Do not repeat the request."),
             Phase::Held => ("held", " Once it is approved, repeat only this request to run it."),
             Phase::Allowed | Phase::Claimed => ("running", " Its outcome is not known yet."),
             Phase::Succeeded => ("duplicate", " Do not repeat it."),
@@ -323,6 +333,10 @@ impl From<client::Error> for Refusal {
 }
 
 fn deferred(intent: &Intent, why: &str) -> Refusal {
-    let message = format!("{} cannot start: {why}. Repeat it later.", intent.id);
+    let advice = match intent.runs_on_approval {
+        true => "The gate carries it out by itself once it can. Do not repeat the request.",
+        false => "Repeat it later.",
+    };
+    let message = format!("{} cannot start: {why}. {advice}", intent.id);
     Refusal::new("deferred", message).about(&intent.id)
 }

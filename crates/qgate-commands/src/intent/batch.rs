@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use client::{BatchKeys, BatchLine, Verdict};
+use client::{BatchKeys, BatchLine, Client, Verdict};
 use qgate_terminal::failure::{Exit, Failure, Outcome, key_flag};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, json_line, line, note, table_of};
@@ -11,6 +11,7 @@ use types::limits::INTENT_BATCH_BYTES_MAX;
 use crate::common::read_bytes;
 use crate::intent::held_back::{exit_of_allowed, unless_undone};
 use crate::intent::line_keys::line_keys;
+use crate::intent::previewed::{self, Undecided};
 
 const LINES: &[Column<(usize, api::BatchLine)>] = &[
     ("line", |(number, _)| cell(number)),
@@ -52,7 +53,8 @@ pub(crate) async fn run(
     let key = global.idempotency_key.clone().unwrap_or_else(client::fresh_key);
     let of_lines = line_keys(&key, &text);
     let keys = BatchKeys { key: &key, of_lines: Some(&of_lines), lifetime: key_lifetime };
-    let answers = client.submit_keyed_batch(&text, keys).await?;
+    let mut answers = client.submit_keyed_batch(&text, keys).await?;
+    let is_undecided = exit_decision && decide_all(&client, &mut answers).await.is_err();
     if global.output().is_json() {
         answers.iter().for_each(|found| json_line(&found.answer));
     } else {
@@ -62,6 +64,9 @@ pub(crate) async fn run(
     if answers.iter().any(|found| matches!(found.status(), 429 | 503)) {
         let flag = key_flag(&key);
         note(&format!(" next: run the same command with {flag}; decided lines are not repeated"));
+    }
+    if is_undecided && !matches!(exit, Exit::Refused | Exit::NoQuorum) {
+        return Ok(Exit::TimedOut);
     }
     if exit_decision && matches!(exit, Exit::Done | Exit::Duplicate) {
         for found in answers.iter().filter(|found| found.verdict == Some(Verdict::Allowed)) {
@@ -74,6 +79,15 @@ pub(crate) async fn run(
         }
     }
     Ok(exit)
+}
+
+/// Waits for the previews of the held lines, until one takes too long.
+async fn decide_all(client: &Client, answers: &mut [BatchLine]) -> Result<(), Undecided> {
+    let status = api::field!(api::BatchLine, answer_status).name();
+    for line in answers.iter_mut().filter(|line| line.verdict == Some(Verdict::Held)) {
+        line.verdict = Some(previewed::decide(client, &mut line.answer, status).await?);
+    }
+    Ok(())
 }
 
 /// The answers with the number of each line.

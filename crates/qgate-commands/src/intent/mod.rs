@@ -7,7 +7,7 @@ use std::io::{BufRead, IsTerminal};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Client, Decision, Request, Verdict};
+use client::{Client, Decision, Request, Verdict, awaits_preview};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, IntentRef};
 use qgate_terminal::names;
@@ -28,7 +28,9 @@ mod grounds;
 mod held_back;
 
 mod line_keys;
+
 mod list;
+mod previewed;
 
 mod many;
 
@@ -107,7 +109,8 @@ pub(crate) struct ShowArgs {
     #[arg(long, requires = "wait")]
     until_done: bool,
     /// Exit with 10 if the intent is held, 11 if it is blocked, or 13 if it is allowed but cannot
-    /// run yet, as during a freeze
+    /// run yet, as during a freeze. It first waits for a preview, and exits with 14 if that takes
+    /// over 30 seconds
     #[arg(long)]
     exit_decision: bool,
     /// Show only the payload of this revision, what policy said about it, and its previews. The
@@ -245,9 +248,19 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
         request = request.query("until", "done");
     }
     let (client, output) = (global.client()?, global.output());
-    let answer = client.whole(request).await?;
+    let is_undecided = |intent: &api::Intent| {
+        args.exit_decision && awaits_preview(&intent.summary.phase, &intent.reasons)
+    };
+    let mut answer = client.whole(request).await?;
+    if is_undecided(&answer.data) {
+        answer = client.previewed(&args.intent.id, previewed::PREVIEW_WAIT).await?;
+    }
     print_whole(&client, output, &answer).await?;
     rollback::print_result(output, &answer.data);
+    if is_undecided(&answer.data) {
+        previewed::undecided(&args.intent.id);
+        return Ok(Exit::TimedOut);
+    }
     // The client passes known ones on and no others.
     let verdict = Verdict::of_intent(&answer.data.summary.status).unwrap_or(Verdict::Blocked);
     if args.exit_decision && verdict == Verdict::Allowed {

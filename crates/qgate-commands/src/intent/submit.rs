@@ -13,6 +13,7 @@ use serde_json::{Map, Value};
 use crate::common::{read_json, reasons};
 use crate::intent::batch;
 use crate::intent::held_back::{exit_of_allowed, unless_undone};
+use crate::intent::previewed::{self, Undecided};
 use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, too_few};
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
@@ -68,8 +69,8 @@ const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[
     qgate intent submit intent.json --exit-decision && do_the_write\n\n\
     A batch exits with 4 if the cluster was unavailable for one of its requests, or 1 if a\n\
     request was refused with an error. Otherwise, with --exit-decision, it exits with the\n\
-    first code that applies to any request: 11 (blocked), 10 (held), 13 (cannot run yet) or\n\
-    12 (duplicate)."
+    first code that applies to any request: 14 (no preview yet), 11 (blocked), 10 (held),\n\
+    13 (cannot run yet) or 12 (duplicate)."
 )]
 pub(crate) struct SubmitArgs {
     /// JSON file with the request, or `-` for standard input, e.g. intent.json. Options override
@@ -126,7 +127,8 @@ pub(crate) struct SubmitArgs {
     #[arg(long, value_name = "TIME")]
     key_lifetime: Option<String>,
     /// Exit with 10 if the intent is held, 11 if it is blocked, 12 if it is a duplicate or repeats
-    /// a write that was undone, or 13 if it is allowed but cannot run yet, as during a freeze
+    /// a write that was undone, or 13 if it is allowed but cannot run yet, as during a freeze.
+    /// It first waits for a preview, and exits with 14 if that takes over 30 seconds
     #[arg(long)]
     exit_decision: bool,
 }
@@ -140,7 +142,15 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     let intent = intent_of(args)?;
     let client = global.client()?;
     let request = Request::post(&["v1", "intents"], &intent).query_if("key_lifetime", key_lifetime);
-    let submitted = client.submit_request(request).await?;
+    let mut submitted = client.submit_request(request).await?;
+    let mut is_undecided = false;
+    if exit_decision && submitted.verdict == Verdict::Held {
+        let status = api::field!(api::SubmitAnswer, status).name();
+        match previewed::decide(&client, &mut submitted.answer.body, status).await {
+            Ok(verdict) => submitted.verdict = verdict,
+            Err(Undecided) => is_undecided = true,
+        }
+    }
     let output = global.output();
     let body = &submitted.answer.body;
     let (warnings, held_back) = match submitted.read()? {
@@ -158,6 +168,9 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
     };
     for api::FieldWarning { field, message } in warnings {
         note(&harmless(&format!("warning: {field}: {message}")));
+    }
+    if is_undecided {
+        return Ok(Exit::TimedOut);
     }
     let verdict = unless_undone(submitted.verdict, body);
     if exit_decision && verdict == Verdict::Allowed {

@@ -73,6 +73,8 @@ pub(crate) struct Rows {
     pub(crate) holdup: Holdup,
     /// The destination that serves the resource, for callers that may read destinations.
     pub(crate) carried_out_by: Option<api::CarriedOutBy>,
+    /// Whether it is open, and that destination carries it out without a request.
+    pub(crate) runs_on_approval: bool,
     /// Whether the caller is its agent or may read all. A worker does not get the context.
     pub(crate) shows_context: bool,
     /// Its look-ups and budgets, for callers that may read all.
@@ -127,6 +129,7 @@ impl Rows {
             execution_id: head.execution.map(|id| id.to_string()),
             attempts: head.attempts,
             carried_out_by: carried_out_by.clone(),
+            runs_on_approval: self.runs_on_approval,
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             undone_by: self.undone_by.map(|id| id.to_string()),

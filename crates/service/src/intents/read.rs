@@ -146,6 +146,8 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, (&head, resource), progress.time)?;
         let serving = query::serving(state, namespace, resource)?;
+        let runs_on_approval =
+            !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());
         let serving = serving.filter(|_| reader.role.may_read_all());
         let carried_out_by = serving.map(|found| carried_out_by(&found));
         let preview = query::preview(state, namespace, head.id)?;
@@ -198,6 +200,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             too_few,
             holdup,
             carried_out_by,
+            runs_on_approval,
         }))
     });
     let (rows, point) = read.await?;

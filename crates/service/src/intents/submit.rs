@@ -105,6 +105,7 @@ async fn submit(
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
     request.run = request.run.take().or_else(|| header_run(&call.headers));
     request.claim = headers.claim(&call.app)?;
+    let claimed_resource = request.claim.as_ref().map(|_| request.proposal.destination.clone());
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
         Ok(answer) => answer,
         Err(error) => {
@@ -116,8 +117,12 @@ async fn submit(
     trace::describe_reply(span, answer.unwrapped().0);
     let is_full = extras.wants_proof || spelling == Spelling::Propose;
     let form = if is_full { AnswerForm::Full } else { AnswerForm::preferred(&call.headers) };
-    let outcome = told(&call.app.gate, &call.caller, &answer, form)?.with_warning(extras.warning);
+    let mut outcome =
+        told(&call.app.gate, &call.caller, &answer, form)?.with_warning(extras.warning);
     let work = headers.work(&call.app, call.namespace(), answer.unwrapped().0)?;
+    if let Some(resource) = claimed_resource.filter(|_| work.is_none()) {
+        outcome.set_runs_on_approval(call.app.gate.runs_on_approval(call.namespace(), &resource)?);
+    }
     let is_held = matches!(&answer.reply, Reply::Submitted(head, _) if head.phase == Phase::Held);
     if work.is_none() && !is_held && !extras.wants_proof {
         return Ok(outcome.response(&answer));

@@ -108,6 +108,15 @@ impl SubmitOutcome {
         self
     }
 
+    /// Says whether the gate carries the intent out by itself.
+    pub(crate) fn set_runs_on_approval(&mut self, runs: bool) {
+        match self {
+            Self::Intent(body) => body.runs_on_approval = runs,
+            Self::Minimal(body) => body.runs_on_approval = runs,
+            Self::Duplicate(_) => {}
+        }
+    }
+
     /// As the response to a single request.
     pub(crate) fn response(&self, answer: &gate::CommandReply) -> Answer<api::SubmitAnswer> {
         let response = match self {
@@ -178,7 +187,12 @@ pub(crate) fn accepted(head: &Head, content: &Content, form: AnswerForm) -> Subm
         warnings: Vec::new(),
     };
     let status = head.phase.status().into();
-    SubmitOutcome::Minimal(Box::new(api::MinimalAnswer { status, intent, order: None }))
+    SubmitOutcome::Minimal(Box::new(api::MinimalAnswer {
+        status,
+        intent,
+        order: None,
+        runs_on_approval: false,
+    }))
 }
 
 fn full_answer(head: &Head, content: &Content) -> Box<api::SubmitAnswer> {
@@ -312,6 +326,7 @@ fn answer_about(open: &OpenIntent) -> Box<api::SubmitAnswer> {
             legacy: LegacyIds { proposal_id: id.clone(), intent_id: id },
         },
         order: None,
+        runs_on_approval: false,
         notes: api::ReviewNotes::default(),
         audit_proof: None,
     })
