@@ -113,10 +113,12 @@ export const TOPICS = {
         lookups_retried: (m, { it }) => t`The gate retried the look-ups of ${it}, and judged it
             again under policy version ${m.policy_version}.`,
         preview_requested: (_, { who, it }) => t`${who} requested a preview of ${it}.`,
-        preview_read: ({ counts: c, outcome }, { it }) => t`The gate previewed ${it}.${c && t` It
-            would change ${counted(c.changed_fields, "field")} in
+        preview_read: ({ counts: c, outcome }, { it }) => t`The gate previewed ${it}.${c && (c.incomplete
+            ? t` It would change ${counted(c.changed_records, "record")}. The gate could not count
+            all the fields that would change or be cleared.`
+            : t` It would change ${counted(c.changed_fields, "field")} in
             ${counted(c.changed_records, "record")}, and clear
-            ${count(c.cleared_fields)}.`}${AFTER_PREVIEW[outcome]}`,
+            ${count(c.cleared_fields)}.`)}${AFTER_PREVIEW[outcome]}`,
         preview_failed: (m, { it }) => t`The gate could not preview
             ${it}.${AFTER_PREVIEW[m.outcome]}`,
         intent_blocked: (_, { it }) => t`The gate blocked ${it} before it ran.`,

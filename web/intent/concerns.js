@@ -54,11 +54,12 @@ function placeholders({ intent, diff }) {
 }
 
 function losses({ diff }) {
-    const { cleared_fields: cleared } = isStatement(diff) ? diff.counts : diff.summary, deleted = deletions(diff);
+    const { cleared_fields: cleared, incomplete } = isStatement(diff) ? diff.counts : diff.summary;
+    const deleted = deletions(diff);
     if (deleted) return el("strong", null, `This deletes ${deleted}.`);
     if (!(cleared > 0)) return null;
     return isRead(diff)
-        ? [el("strong", null, `This clears ${counted(cleared, "field")}`),
+        ? [el("strong", null, `This clears ${incomplete ? "at least " : ""}${counted(cleared, "field")}`),
             ` that ${cleared === 1 ? "has" : "have"} a value now.`]
         : [el("strong", null, `This sets ${counted(cleared, "field")} to an empty value.`),
             " The gate has not read the current values."];

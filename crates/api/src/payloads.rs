@@ -225,6 +225,10 @@ pub struct PreviewCounts {
     pub changed_fields: u64,
     /// The number of values that would be emptied.
     pub cleared_fields: u64,
+    /// Present if the gate could not count all the values of a SQL statement. `changed_fields` and
+    /// `cleared_fields` are then lower bounds, and 0 means that the number is unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 /// Confirms that the gate will read the target again.

@@ -230,7 +230,7 @@ pub struct Impact {
     /// The number of values that would change.
     #[schema(required)]
     pub changed_fields: Option<u64>,
-    /// The number of values that would be emptied.
+    /// The number of values that would be emptied. It is a lower bound if `changed_fields` is null.
     pub cleared_fields: u64,
     /// The number of records that the target does not have.
     pub missing_records: u64,

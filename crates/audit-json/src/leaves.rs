@@ -232,6 +232,7 @@ fn preview_counts(counts: DiffCounts) -> PreviewCounts {
         changed_records: counts.changed_records,
         changed_fields: counts.changed_fields,
         cleared_fields: counts.cleared_fields,
+        incomplete: counts.is_incomplete,
     }
 }
 

@@ -272,6 +272,9 @@ pub(crate) struct PreviewCounts {
     pub(crate) changed_records: u64,
     pub(crate) changed_fields: u64,
     pub(crate) cleared_fields: u64,
+    /// The two counts of fields are only lower bounds.
+    #[serde(skip_serializing_if = "core::ops::Not::not")]
+    pub(crate) incomplete: bool,
 }
 
 /// A call that was still running when a freeze settled.

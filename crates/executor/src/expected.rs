@@ -1,6 +1,6 @@
 //! What rows must still hold when an intent is written over them.
 
-use gate::{GateError, JudgedFields, Work};
+use gate::{GateError, JudgedFields, ValueRules, Work};
 use ledger::{AffectedTable, TargetRow};
 use types::{Destination, NamespaceId};
 
@@ -17,8 +17,8 @@ pub enum Expected {
     /// What the records themselves say in `before`: fields that differ are left as they are.
     OwnWords,
     /// A statement may affect this many rows of these tables, and none of any other. Where a table
-    /// has a fingerprint, they must be those rows.
-    AtMost(Vec<AffectedTable>),
+    /// has a fingerprint, they must be those rows. Its new values must still pass these rules.
+    AtMost(Vec<AffectedTable>, ValueRules),
     /// They could not be read, for this reason, and so they are not written.
     Refused(String),
 }
@@ -47,11 +47,12 @@ impl LeaderTerm {
             // Rows that were counted only after the decision were approved by nobody.
             let was_seen = work.content.decision.rows == Some(read.digest);
             let mut tables = self.gate.affected_tables(namespace, intent, preview.number)?;
-            // Rules and standing approvals see only the number of rows, so their decision stands.
+            // Rules and standing approvals do not see which rows change, so their decision stands.
             if work.head.approval.votes.is_empty() {
                 tables.iter_mut().for_each(AffectedTable::forget_rows);
             }
-            return Ok(Expected::AtMost(if was_seen { tables } else { Vec::new() }));
+            let rules = self.gate.value_rules(work, preview.number)?;
+            return Ok(Expected::AtMost(if was_seen { tables } else { Vec::new() }, rules));
         }
         let chunks = (preview.number, read.chunks);
         let rows = self.gate.preview_rows(namespace, intent, chunks)?;

@@ -55,6 +55,7 @@ pub use execution::pending::{Obstacle, Pending};
 pub use execution::run::{Claimed, Work, woken};
 pub use execution::secrets::{GrantLease, GrantTokens, OAuthGrant};
 pub use execution::submit_claim::SubmitOrder;
+pub use execution::value_rules::ValueRules;
 pub use execution::workers::ClaimRequest;
 pub use fleet::quotas::Charge;
 pub use fleet::traffic::{Sent, Traffic};

@@ -113,6 +113,7 @@ fn variables(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> Va
         TargetChanges::Read(counts) => Some(counts),
         _ => None,
     };
+    let cleared_fields = counts.filter(|counts| !counts.is_incomplete || counts.cleared_fields > 0);
     let reason = row.reason.as_deref().unwrap_or_default();
     let mut all = json!({
         "event": row.notice.name(),
@@ -131,7 +132,7 @@ fn variables(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> Va
             "agent": Style::Plain.name(&dispatch.agent),
             "expires_at": iso(intent.expires_at),
             "records": dispatch.record_count,
-            "cleared_fields": counts.map(|counts| counts.cleared_fields),
+            "cleared_fields": cleared_fields.map(|counts| counts.cleared_fields),
             "missing_records": counts.map(|counts| counts.unknown),
         },
     });

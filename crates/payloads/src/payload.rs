@@ -10,7 +10,9 @@ use std::rc::Rc;
 
 use policy::declared::RecordDeclaration;
 use serde_json::Value;
-use types::{AgentId, Digest, LogTime, LookupAnswer, NamespaceId, PayloadKind, Proposal};
+use types::{
+    AgentId, Digest, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind, Proposal,
+};
 
 use crate::json;
 use crate::meanings::values::Meanings;
@@ -50,6 +52,8 @@ pub struct Inputs<'a> {
     pub target: Option<&'a str>,
     /// Whether the preview at that destination has found that the write cannot be undone.
     pub is_irreversible: bool,
+    /// The fields in which that preview has found a SQL statement to replace values.
+    pub overwritten: Option<&'a [OverwrittenField]>,
     /// Who submits it.
     pub agent: Option<AgentView<'a>>,
     /// What the agent says about the call.
@@ -217,6 +221,8 @@ pub struct View<'a> {
     /// Whether the `before` of its records is only the agent's word, although the gate can read
     /// the target. Rules must not use it then.
     pub ignores_before: bool,
+    /// See [`Inputs::overwritten`].
+    pub overwritten: Option<&'a [OverwrittenField]>,
     /// See [`Inputs::now`].
     pub now: LogTime,
     /// The agent's own count.
@@ -280,6 +286,7 @@ impl<'a> View<'a> {
             ignores_before: subject.inputs.target.is_some()
                 && !subject.has_rows
                 && subject.proposal.undoes.is_none(),
+            overwritten: subject.inputs.overwritten,
             now: subject.inputs.now,
             claim: subject.proposal.record_count_claim,
             declared: RecordDeclaration::NONE,

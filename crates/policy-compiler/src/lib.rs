@@ -33,4 +33,5 @@ pub use conditions::{CompiledBounds, quantity_from_json};
 pub use engine::{Engine, ROLLBACK_HINTS};
 pub use lint::Traffic;
 pub use near::folded_name;
+pub use rules::overwritten::holds_overwriting;
 pub use schema::schema_fault;

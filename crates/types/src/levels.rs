@@ -4,7 +4,7 @@
 //! Invariant: a released number never changes, because old logs must replay to the same state.
 
 /// The newest feature level that this build knows.
-pub const FEATURE_LEVEL: u32 = 17;
+pub const FEATURE_LEVEL: u32 = 18;
 
 /// The level of a cluster whose first command names none, as older builds knew no other.
 pub const FIRST_FEATURE_LEVEL: u32 = 1;
@@ -136,3 +136,6 @@ pub const ACTIONS_LEVEL: u32 = 17;
 /// Approvers can come from data, an agent's owner can confirm an intent, and an undo needs only the
 /// approvals of the gates that apply to its intents.
 pub const NAMED_APPROVERS_LEVEL: u32 = 17;
+/// The preview of a statement counts the values that it overwrites in each column, and says if a
+/// count is unknown.
+pub const OVERWRITTEN_VALUES_LEVEL: u32 = 18;

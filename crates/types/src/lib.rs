@@ -22,6 +22,7 @@ pub mod levels;
 pub mod limits;
 pub mod lookup;
 pub mod name;
+pub mod overwritten;
 pub mod postgres;
 pub mod quota;
 pub mod rest;
@@ -54,6 +55,7 @@ pub use lookup::{
     LookupSource,
 };
 pub use name::{NameFault, name_fault};
+pub use overwritten::{OverwrittenField, ValueChanges};
 pub use postgres::{Operation, PostgresTarget, TableName};
 pub use quota::{Quota, QuotaSubject};
 pub use rest::{RestRead, RestResults, RestTarget};

@@ -214,6 +214,11 @@ fn objections(reasons: &[LeafReason]) -> String {
 
 fn preview(read: &LeafRows) -> String {
     let found = match read.counts {
+        Some(counts) if counts.is_incomplete => format!(
+            "The gate previewed {} record(s), but could not count all the fields that would change \
+             or be cleared.",
+            counts.records
+        ),
         Some(counts) => format!(
             "The gate previewed {} record(s). The write would change {} field(s), and clear {}.",
             counts.records, counts.changed_fields, counts.cleared_fields

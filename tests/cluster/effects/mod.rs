@@ -26,6 +26,7 @@ mod rollbacks;
 mod scheduling;
 mod secrets;
 mod sinks;
+mod statement_values;
 mod statements;
 mod tokens;
 mod undo_command;

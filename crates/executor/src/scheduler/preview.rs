@@ -13,7 +13,7 @@ use gate::restore::StatementTable;
 use gate::{Gate, GateError, Read, Work, count_changes};
 use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use tokio::time::{sleep, timeout};
-use types::levels::{SQL_EFFECTS_LEVEL, UNDO_LEVEL, WRITE_EFFECTS_LEVEL};
+use types::levels::{OVERWRITTEN_VALUES_LEVEL, SQL_EFFECTS_LEVEL, UNDO_LEVEL, WRITE_EFFECTS_LEVEL};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, IntentId, NamespaceId, Operation};
 
@@ -165,6 +165,13 @@ impl LeaderTerm {
                 chunk.rows.iter_mut().for_each(|row| row.after = None);
             }
             keeping.counts = statement_counts(&chunk);
+            if level < OVERWRITTEN_VALUES_LEVEL {
+                keeping.counts.is_incomplete = false;
+                if let Some(statement) = chunk.summary.as_mut().and_then(|it| it.statement.as_mut())
+                {
+                    statement.overwritten = None;
+                }
+            }
             keeping.chunk = chunk;
             self.keep(&mut keeping).await?;
             return Ok(keeping.read());
@@ -211,12 +218,15 @@ impl LeaderTerm {
 fn statement_counts(preview: &TargetRows) -> DiffCounts {
     let records = preview.affected().unwrap_or_default();
     let statement = preview.summary.as_ref().and_then(|summary| summary.statement.as_ref());
+    let is_counted =
+        preview.overwritten().is_some_and(|all| all.iter().all(|field| field.changes.is_some()));
     DiffCounts {
         records,
         unknown: 0,
         changed_records: records,
         changed_fields: statement.map_or(0, |one| one.changed_fields),
         cleared_fields: statement.map_or(0, |one| one.cleared_fields),
+        is_incomplete: records > 0 && !is_counted,
     }
 }
 

@@ -12,4 +12,5 @@ pub(crate) mod pending;
 pub(crate) mod run;
 pub(crate) mod secrets;
 pub(crate) mod submit_claim;
+pub(crate) mod value_rules;
 pub(crate) mod workers;

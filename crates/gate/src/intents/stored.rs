@@ -9,8 +9,8 @@ use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
-    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, PayloadKind, Phase, Proposal,
-    TraceContext,
+    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind, Phase,
+    Proposal, TraceContext,
 };
 
 use crate::errors::GateError;
@@ -39,6 +39,7 @@ pub(crate) struct Material {
     first_policies: Option<Arc<PolicySet>>,
     has_rows: bool,
     is_irreversible: bool,
+    overwritten: Option<Vec<OverwrittenField>>,
     /// Whether it is held, so that a standing approval may cover it once its rows are read.
     is_held: bool,
     /// Whether its look-ups are retried, after which a standing approval may cover it too.
@@ -73,6 +74,7 @@ pub(crate) struct Reading {
     rows: Vec<TargetRow>,
     affected: Option<u64>,
     is_irreversible: bool,
+    overwritten: Option<Vec<OverwrittenField>>,
 }
 
 impl Reading {
@@ -84,7 +86,7 @@ impl Reading {
     ) -> Result<Self, GateError> {
         let (number, count) = chunks;
         let first = query::preview_rows(state, namespace, intent, (number, 0))?;
-        let affected = first.affected();
+        let (affected, overwritten) = (first.affected(), first.overwritten().map(Vec::from));
         // The preview of a statement has no summary below feature level 17.
         let is_irreversible =
             first.summary.map_or(affected.is_some(), |summary| summary.obstacle().is_some());
@@ -92,7 +94,7 @@ impl Reading {
         for chunk in 1..count {
             rows.extend(query::preview_rows(state, namespace, intent, (number, chunk))?.rows);
         }
-        Ok(Self { rows, affected, is_irreversible })
+        Ok(Self { rows, affected, is_irreversible, overwritten })
     }
 }
 
@@ -123,6 +125,7 @@ impl Material {
             now: content.decision.grounds.map_or(head.submitted_at, |grounds| grounds.now),
             has_rows: false,
             is_irreversible: false,
+            overwritten: None,
             is_held: head.phase == Phase::Held,
             is_retried: false,
             is_count_measured: false,
@@ -162,8 +165,9 @@ impl Material {
     }
 
     /// Puts the target's rows into the payload.
-    pub(crate) fn add_reading(&mut self, Reading { rows, affected, is_irreversible }: Reading) {
-        self.is_irreversible = is_irreversible;
+    pub(crate) fn add_reading(&mut self, reading: Reading) {
+        let Reading { rows, affected, is_irreversible, overwritten } = reading;
+        (self.is_irreversible, self.overwritten) = (is_irreversible, overwritten);
         // Rules on counts use the larger of the stated count and their own, so the rows that a
         // statement affects are stated here.
         let claim = self.proposal.record_count_claim;
@@ -210,6 +214,7 @@ impl Material {
                 write_time: self.write_time,
                 target: None,
                 is_irreversible: self.is_irreversible,
+                overwritten: self.overwritten.as_deref(),
             },
         }
     }

@@ -61,7 +61,7 @@ pub struct Summary {
 pub struct Impact {
     /// Its records, if anybody knows.
     pub records: Option<u64>,
-    /// Fields that would change, if its target was read.
+    /// Fields that would change, if its target was read and all of them were counted.
     pub changed_fields: Option<u64>,
     /// Fields that would lose their value: as read at the target, else as a rule has found.
     pub cleared_fields: u64,
@@ -86,7 +86,9 @@ impl Impact {
         Self {
             // Only its preview says how many rows a statement affects.
             records: stated.max(counts.map(|counts| counts.records)),
-            changed_fields: counts.map(|counts| counts.changed_fields),
+            changed_fields: counts
+                .filter(|counts| !counts.is_incomplete)
+                .map(|counts| counts.changed_fields),
             cleared_fields: counts.map_or_else(
                 || found_by("require_approval_if_clears"),
                 |counts| counts.cleared_fields,

@@ -5,7 +5,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Operation, TableName};
+use types::{Operation, OverwrittenField, TableName};
 
 /// The number under which the chunks of a measured effect are stored beside those of previews, so
 /// that they are encrypted, archived and erased with them.
@@ -52,6 +52,10 @@ pub struct StatementEffect {
     /// `schema.table` of the topmost table of which its own is a partition.
     #[n(7)]
     pub root: Option<String>,
+    /// In the preview of an `INSERT` or an `UPDATE`, the fields in which it replaces values; from
+    /// feature level 18 on.
+    #[cbor(n(8), skip_if = "Option::is_none")]
+    pub overwritten: Option<Vec<OverwrittenField>>,
 }
 
 /// The rows of one table that triggers and cascades change.

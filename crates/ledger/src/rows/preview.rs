@@ -6,7 +6,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Digest, LogTime};
+use types::{Digest, LogTime, OverwrittenField};
 
 use crate::rows::effect::EffectSummary;
 
@@ -100,6 +100,10 @@ pub struct DiffCounts {
     /// Those of them that have a value and would have none.
     #[n(4)]
     pub cleared_fields: u64,
+    /// The gate could not count all values of a statement, so more fields may change or be cleared;
+    /// from feature level 18 on.
+    #[cbor(n(5), skip_if = "types::codec::is_false")]
+    pub is_incomplete: bool,
 }
 
 /// A chunk of a write's effect, as it is previewed or as it was measured.
@@ -155,6 +159,12 @@ impl TargetRows {
     #[must_use]
     pub fn affected(&self) -> Option<u64> {
         self.tables.iter().map(|table| table.rows).reduce(u64::saturating_add)
+    }
+
+    /// The fields in which a statement replaces values, if its preview has looked for them.
+    #[must_use]
+    pub fn overwritten(&self) -> Option<&[OverwrittenField]> {
+        self.summary.as_ref()?.statement.as_ref()?.overwritten.as_deref()
     }
 }
 

@@ -13,6 +13,7 @@ mod expires_after;
 mod field_checks;
 mod hold_during;
 mod idempotency_key;
+pub(crate) mod overwritten;
 mod prepared;
 mod rate_limits;
 mod require_approval;

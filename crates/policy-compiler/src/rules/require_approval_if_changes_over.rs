@@ -10,6 +10,8 @@ use policy::rules::RequireApprovalIfChangesOver;
 use serde_json::Value;
 use yaml_reader::{Node, Report};
 
+use super::overwritten;
+
 /// A number a million times as large changes by less.
 const PERCENT_MAX: u64 = 100_000_000;
 
@@ -27,6 +29,9 @@ pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireAppro
 }
 
 pub(super) fn facts(rule: &RequireApprovalIfChangesOver, view: &View<'_>) -> Finding {
+    if let Some(fields) = view.overwritten {
+        return overwritten::changed(rule, fields);
+    }
     let value = match view.fields() {
         Ok(None) => return Finding::Silent,
         Ok(Some(value)) => value,

@@ -10,6 +10,8 @@ use policy::rules::RequireApprovalIfClears;
 use serde_json::Value;
 use yaml_reader::{Node, Report};
 
+use super::overwritten;
+
 pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireApprovalIfClears> {
     let mut rule = RequireApprovalIfClears { over: 0, fields: None, except: None };
     if node.is_null() {
@@ -33,6 +35,9 @@ pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireAppro
 }
 
 pub(super) fn facts(rule: &RequireApprovalIfClears, view: &View<'_>) -> Finding {
+    if let Some(fields) = view.overwritten {
+        return overwritten::cleared(rule, fields);
+    }
     let value = match view.fields() {
         Ok(None) => return Finding::Silent,
         Ok(Some(value)) => value,

@@ -98,8 +98,7 @@ pub(crate) async fn diff(global: &Global, args: DiffArgs) -> Outcome {
     }
     match (&diff.statement, &diff.preview.read_at) {
         (Some(statement), Some(at)) if diff.preview.state == PreviewState::Observed => {
-            let cleared = diff.preview.counts.as_ref().map_or(0, |counts| counts.cleared_fields);
-            let cleared = (cleared > 0).then(|| format!(", {cleared} values are cleared"));
+            let cleared = diff.preview.counts.as_ref().map(cleared_values);
             let rows = types::words::counted(statement.rows, "row");
             output
                 .say(&format!("read at the target at {at}: {rows}{}", cleared.unwrap_or_default()));
@@ -215,10 +214,26 @@ fn shown(value: &Value) -> String {
     }
 }
 
+/// What follows the number of a statement's rows.
+fn cleared_values(counts: &api::PreviewCounts) -> String {
+    match (counts.cleared_fields, counts.incomplete) {
+        (0, false) => String::new(),
+        (0, true) => ", the number of cleared values is unknown".into(),
+        (cleared, false) => format!(", {cleared} values are cleared"),
+        (cleared, true) => format!(", at least {cleared} values are cleared"),
+    }
+}
+
 /// One sentence: what was counted, and whether it was read at the target.
 pub(crate) fn in_short(preview: &api::Preview, redacted: Option<&api::Redaction>) -> String {
     let counts = preview.counts.clone().unwrap_or_default();
     match preview.state {
+        PreviewState::Observed if counts.incomplete => format!(
+            "read at the target at {}: {} records{}",
+            preview.read_at.as_deref().unwrap_or_default(),
+            counts.records,
+            cleared_values(&counts),
+        ),
         PreviewState::Observed => format!(
             "read at the target at {}: {} records, {} fields change, {} are cleared, {} records \
              not found",

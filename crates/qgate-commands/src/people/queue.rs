@@ -37,7 +37,7 @@ const KINDS: &[Column<api::QueueGroup>] = &[
     ("held by", |row| cell(&row.rules.iter().map(|rule| &rule.rule).collect::<Vec<_>>())),
     ("outliers", |row| cell(&row.outliers)),
     ("records", |row| cell(&row.impact.records)),
-    ("cleared", |row| cell(&row.impact.cleared_fields)),
+    ("cleared", |row| cleared(&row.impact)),
     ("not found", |row| cell(&row.impact.missing_records)),
     ("first expires", |row| cell(&row.expires_at)),
     ("example", |row| filled(&row.sample.first()?.description.title)),
@@ -48,7 +48,7 @@ const MEMBERS: &[Column<Member>] = &[
     ("action", |row| filled(&row.intent.description.title)),
     ("as sent", |row| cell(&row.sent)),
     ("records", |row| cell(&row.intent.impact.records)),
-    ("cleared", |row| cell(&row.intent.impact.cleared_fields)),
+    ("cleared", |row| cleared(&row.intent.impact)),
     ("approvals", |row| {
         let own = if row.intent.may_confirm == Some(true) { ", you can confirm" } else { "" };
         Some(format!("{} of {}{own}", row.intent.votes, row.intent.required_approvals))
@@ -225,6 +225,11 @@ async fn groups(
     request: impl Fn() -> Request,
 ) -> Result<TypedBody<api::Queue>, Failure> {
     all(client, request, |page: &api::Queue| (page.unsorted, page.next)).await
+}
+
+fn cleared(impact: &api::Impact) -> Option<String> {
+    let is_unknown = impact.changed_fields.is_none() && impact.cleared_fields == 0;
+    if is_unknown { Some("unknown".into()) } else { cell(&impact.cleared_fields) }
 }
 
 fn shortened(name: &str) -> String {

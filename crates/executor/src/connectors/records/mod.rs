@@ -150,7 +150,7 @@ fn record(raw: &RawValue) -> Result<Record, String> {
 pub(crate) fn expect(records: &mut [Record], expected: &Expected) -> Result<(), String> {
     match expected {
         Expected::Anything | Expected::Refused(_) => {}
-        Expected::AtMost(_) => return Err("it was approved as a statement".into()),
+        Expected::AtMost(..) => return Err("it was approved as a statement".into()),
         Expected::Rows(rows, judged) => expect_rows(records, rows, judged),
         Expected::OwnWords => {
             for (at, record) in records.iter_mut().enumerate() {

@@ -7,7 +7,7 @@ use ledger::TargetRows;
 use serde_json::{Value, json};
 use types::Operation;
 
-use super::support::{INTENT, Scene, described, refused, statement};
+use super::support::{INTENT, Scene, at_most, described, refused, statement};
 
 /// Contacts 1 to 10 are in the industry `old`.
 const SETUP: &str = "
@@ -82,7 +82,7 @@ async fn the_preview_counts_the_rows_that_the_statement_then_changes() {
     for (sql, params, rows, sample) in cases {
         let seen = preview(&scene, payload(&scene, sql, &params), None).await.unwrap();
         assert_eq!((seen.affected(), seen.rows.len()), (Some(rows), sample), "{sql}");
-        let ceiling = Expected::AtMost(seen.tables);
+        let ceiling = at_most(seen.tables);
         for (attempt, when) in [(1, "now"), (2, "before")] {
             let payload = payload(&scene, sql, &params);
             let outcome = scene.attempt((attempt, attempt.into()), payload, &ceiling).await;
@@ -131,7 +131,7 @@ async fn more_rows_than_approved_are_rolled_back_and_measured() {
         let seen = preview(&scene, delete(), None).await.unwrap();
         assert_eq!(tables(&seen), [("contacts", 10)]);
         scene.admin.batch_execute(&change).await.unwrap();
-        let ceiling = Expected::AtMost(seen.tables);
+        let ceiling = at_most(seen.tables);
         let outcome = scene.attempt((1, 7), delete(), &ceiling).await;
         let Outcome::OverCeiling { measured, .. } = outcome else { panic!("{outcome:?}") };
         // After a doubt the intent ends instead, and its earlier attempts with it.
@@ -140,7 +140,7 @@ async fn more_rows_than_approved_are_rolled_back_and_measured() {
         assert_eq!((count(&scene, "contacts").await, count(&scene, "log").await), (600, 0));
         let seen = preview(&scene, delete(), Some(&measured.to_string())).await.unwrap();
         assert_eq!(tables(&seen), expected, "{change}");
-        let outcome = scene.attempt((1, 9), delete(), &Expected::AtMost(seen.tables)).await;
+        let outcome = scene.attempt((1, 9), delete(), &at_most(seen.tables)).await;
         assert_eq!(described(&outcome), "500 written now, 0 left", "{change}");
     }
 }
@@ -205,7 +205,7 @@ async fn changes_that_no_ceiling_covers_fail_the_intent() {
         scene.admin.batch_execute("INSERT INTO log DEFAULT VALUES").await.unwrap();
         scene.admin.batch_execute(&trigger("", body)).await.unwrap();
         let delete = || payload(&scene, DELETE_OLD, &json!([]));
-        let ceiling = Expected::AtMost(preview(&scene, delete(), None).await.unwrap().tables);
+        let ceiling = at_most(preview(&scene, delete(), None).await.unwrap().tables);
         let outcome = described(&scene.attempt((1, 7), delete(), &ceiling).await);
         assert!(outcome.starts_with("failed") && outcome.contains(expected), "{body}: {outcome}");
         assert_eq!((count(&scene, "contacts").await, count(&scene, "log").await), (600, 1));
@@ -234,7 +234,7 @@ async fn a_statement_runs_only_on_the_rows_that_were_previewed() {
         let seen = preview(&scene, statement(), None).await.unwrap();
         assert!(seen.tables[0].is_identified, "{sql}");
         scene.admin.batch_execute(change).await.unwrap();
-        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        let outcome = scene.attempt((1, 7), statement(), &at_most(seen.tables)).await;
         let expected = if runs { "written now" } else { "changed since the preview" };
         assert!(described(&outcome).contains(expected), "{sql}, {change}: {outcome:?}");
         assert_eq!(scene.effect().await.is_some(), runs);
@@ -246,7 +246,7 @@ async fn a_statement_runs_only_on_the_rows_that_were_previewed() {
 async fn a_change_that_commits_during_the_statement_is_not_overwritten() {
     let scene = contacts().await;
     let update = || payload(&scene, "UPDATE @.contacts SET phone = 'x' WHERE id = 1", &json!([]));
-    let approved = Expected::AtMost(preview(&scene, update(), None).await.unwrap().tables);
+    let approved = at_most(preview(&scene, update(), None).await.unwrap().tables);
     let change = "BEGIN; UPDATE contacts SET phone = 'new' WHERE id = 1";
     scene.admin.batch_execute(change).await.unwrap();
     let commit = tokio::time::timeout(crate::DEADLINE, async {
@@ -288,7 +288,7 @@ async fn ordinary_statements_run_and_say_whether_their_rows_are_identified() {
         let statement = || payload(&scene, sql, &json!([]));
         let seen = preview(&scene, statement(), None).await.unwrap();
         assert_eq!(seen.tables[0].is_identified, is_identified, "{sql}");
-        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        let outcome = scene.attempt((1, 7), statement(), &at_most(seen.tables)).await;
         assert_eq!(described(&outcome), format!("{rows} written now, 0 left"), "{sql}");
         scene.forget_effects().await;
     }
@@ -305,7 +305,7 @@ async fn a_write_during_the_preview_is_not_taken_for_a_computed_value() {
         scene.admin.batch_execute("COMMIT").await.unwrap();
     });
     let (seen, _) = tokio::join!(preview(&scene, copy(), None), commit);
-    let outcome = scene.attempt((1, 7), copy(), &Expected::AtMost(seen.unwrap().tables)).await;
+    let outcome = scene.attempt((1, 7), copy(), &at_most(seen.unwrap().tables)).await;
     assert!(described(&outcome).contains("changed since the preview"), "{outcome:?}");
 }
 
@@ -324,7 +324,7 @@ async fn changes_in_a_table_that_a_view_only_reads_count_under_its_own_name() {
     for view in ["logged", "nested", "joined"] {
         let statement = || payload(&scene, &format!("DELETE FROM @.{view}"), &json!([]));
         let seen = preview(&scene, statement(), None).await.unwrap();
-        let outcome = scene.attempt((1, 7), statement(), &Expected::AtMost(seen.tables)).await;
+        let outcome = scene.attempt((1, 7), statement(), &at_most(seen.tables)).await;
         let expected = "it affects 2 rows of test1.log (0 approved)";
         assert!(described(&outcome).contains(expected), "{view}: {outcome:?}");
     }

@@ -180,7 +180,7 @@ impl Scene {
         let material = &TemplateData { payload, metadata: Value::Null, intent: Value::Null };
         let counted = self.target.preview_statement(&self.context, (namespace, material), None);
         let expected = &if let Some(counted) = counted.await.unwrap() {
-            Expected::AtMost(counted.tables)
+            at_most(counted.tables)
         } else {
             let records = records(&material.payload).unwrap();
             let reader = Reader { namespace, intent, material, slots };
@@ -282,4 +282,9 @@ pub(crate) fn described(outcome: &Outcome) -> String {
         Outcome::OverCeiling { why, .. } => format!("over the ceiling: {why}"),
         other => format!("{other:?}"),
     }
+}
+
+/// What a statement expects that no rule on values has judged.
+pub(crate) fn at_most(tables: Vec<ledger::AffectedTable>) -> Expected {
+    Expected::AtMost(tables, gate::ValueRules::default())
 }

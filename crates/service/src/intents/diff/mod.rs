@@ -98,6 +98,7 @@ pub(crate) fn summary(preview: Option<&PreviewRow>) -> api::Preview {
         changed_records: rows.counts.changed_records,
         changed_fields: rows.counts.changed_fields,
         cleared_fields: rows.counts.cleared_fields,
+        incomplete: rows.counts.is_incomplete,
     });
     api::Preview {
         state,

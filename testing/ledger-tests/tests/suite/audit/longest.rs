@@ -156,6 +156,7 @@ fn of_targets() -> Vec<LeafBody> {
                 changed_records: count,
                 changed_fields: count,
                 cleared_fields: count,
+                is_incomplete: true,
             }),
             fault,
             outcome: Some(Outcome::Block),

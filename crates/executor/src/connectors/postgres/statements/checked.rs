@@ -103,6 +103,18 @@ impl<'s> Checked<'s> {
         texts.map_err(|error| self.session.fault_of_statement(&error))
     }
 
+    /// The same for a query that the gate can do without. It is `None` if the server refuses it.
+    pub(super) async fn optional(&self, query: &str) -> Result<Option<Vec<String>>, Fault> {
+        let found = async {
+            match self.query(query).await {
+                Err(Fault::Refused(_)) => Ok(None),
+                found => found.map(Some),
+            }
+        };
+        let undone = self.session.perform("ROLLBACK TO optional; RELEASE optional");
+        Ok(pipeline!(self.session.perform("SAVEPOINT optional"), found, undone).await?.1)
+    }
+
     /// Runs the statement, and returns the number of rows that the server reports.
     pub(super) async fn execute(&self) -> Result<u64, Error> {
         self.session.change(self.sql, &self.bind(&self.parameters())).await

@@ -9,6 +9,7 @@ use super::addressed::shortened;
 use super::checked::Checked;
 use super::outline::RowSource;
 use super::undoable::{CHANGES_KEY, too_large};
+use super::values::{Comparison, NewValue, new_values};
 use crate::connectors::postgres::pipeline::{maybe, pipeline};
 use crate::connectors::postgres::sql::name;
 use crate::connectors::records::Fault;
@@ -20,30 +21,29 @@ const FIELD_BYTES: usize = 8;
 #[derive(Default)]
 pub(super) struct Forecast {
     image_bytes: u64,
-    /// The numbers of values that would change, and that would be cleared.
-    changes: Option<[u64; 2]>,
+    comparison: Option<Comparison>,
     /// A sample of an update's rows with their new values, if those can be computed.
     pub(super) sample: Option<Vec<TargetRow>>,
 }
 
 impl Forecast {
     pub(super) async fn read(checked: &Checked<'_>) -> Result<Self, Fault> {
-        let RowSource::Table(from) = &checked.outline.rows else { return Ok(Self::default()) };
-        let (values, has_images) = (new_values(checked), checked.undoable.obstacle.is_none());
-        let (image_bytes, changes, sample) = pipeline!(
+        let RowSource::Table(from) = &checked.outline.rows else {
+            return Ok(Self { comparison: Comparison::read(checked).await?, ..Self::default() });
+        };
+        let (values, has_images) = (shown_values(checked), checked.undoable.obstacle.is_none());
+        let (image_bytes, comparison, sample) = pipeline!(
             maybe(has_images.then(|| image_bytes(checked, from))),
-            maybe(values.first().map(|_| count_changes(checked, &values, from))),
+            Comparison::read(checked),
             maybe(values.first().map(|_| sample_rows(checked, &values, from))),
         )
         .await?;
-        let changes = changes.flatten();
-        let sample = changes.and(sample.flatten());
-        Ok(Self { image_bytes: image_bytes.unwrap_or(0), changes, sample })
+        Ok(Self { image_bytes: image_bytes.unwrap_or(0), comparison, sample: sample.flatten() })
     }
 
     /// Whether [`Self::read`] tries to take a sample.
     pub(super) fn takes_sample(checked: &Checked<'_>) -> bool {
-        matches!(checked.outline.rows, RowSource::Table(_)) && !new_values(checked).is_empty()
+        matches!(checked.outline.rows, RowSource::Table(_)) && !shown_values(checked).is_empty()
     }
 
     /// The effect of a statement that addresses this many `rows`. The `side_effects` are from a run
@@ -57,7 +57,13 @@ impl Forecast {
         let undoable = &checked.undoable;
         let mut effect = undoable.effect.clone();
         effect.rows = rows;
-        [effect.changed_fields, effect.cleared_fields] = self.changes.unwrap_or_default();
+        if let Some(Comparison { changed, overwritten }) = &self.comparison {
+            // Without rows, even a column that cannot be computed keeps its values.
+            let overwritten = if rows == 0 { &[] } else { &overwritten[..] };
+            let cleared = overwritten.iter().filter_map(|field| Some(field.changes?.cleared));
+            (effect.changed_fields, effect.cleared_fields) = (*changed, cleared.sum());
+            effect.overwritten = Some(overwritten.to_vec());
+        }
         let is_too_large = rows > RECORDS_MAX || self.image_bytes > ROWS_BYTES_MAX as u64;
         let obstacle =
             undoable.obstacle.clone().or(undoable.changes_key.then(|| CHANGES_KEY.into()));
@@ -67,41 +73,16 @@ impl Forecast {
     }
 }
 
-/// The quoted name and the new value of each assigned column that a query can compute.
-fn new_values(checked: &Checked<'_>) -> Vec<(String, String)> {
-    let values = checked.outline.assignments.iter().filter_map(|one| {
-        let column = checked.columns.0.get(&one.column).filter(|column| column.may_read)?;
-        Some((name(&one.column), format!("({})::{}", one.value.as_ref()?, column.kind)))
-    });
-    values.collect()
-}
-
-async fn count_changes(
-    checked: &Checked<'_>,
-    values: &[(String, String)],
-    from: &str,
-) -> Result<Option<[u64; 2]>, Fault> {
-    let (mut olds, mut news) = (Vec::new(), Vec::new());
-    for (column, value) in values {
-        olds.push(format!("{column}::text"));
-        news.push(format!("{value}::text"));
-    }
-    let query = format!(
-        "SELECT json_build_array(count(*) FILTER (WHERE old IS DISTINCT FROM new), count(*) FILTER \
-         (WHERE btrim(old) <> '' AND btrim(coalesce(new, '')) = ''))::text \
-         FROM (SELECT ARRAY[{}], ARRAY[{}] FROM {from}) AS s(olds, news), \
-         unnest(olds, news) AS v(old, new)",
-        olds.join(", "),
-        news.join(", ")
-    );
-    Ok(optional(checked, &query)
-        .await?
-        .and_then(|texts| serde_json::from_str(&texts.concat()).ok()))
+/// The new values that a sample shows. It leaves out those that will differ when the statement runs.
+fn shown_values<'c>(checked: &'c Checked<'_>) -> Vec<NewValue<'c>> {
+    let mut values = new_values(checked);
+    values.retain(|value| !value.assignment.depends_on_run);
+    values
 }
 
 async fn sample_rows(
     checked: &Checked<'_>,
-    values: &[(String, String)],
+    values: &[NewValue<'_>],
     from: &str,
 ) -> Result<Option<Vec<TargetRow>>, Fault> {
     // The sample has a limited number of columns.
@@ -109,7 +90,10 @@ async fn sample_rows(
         (checked.columns.names(|one| one.may_read), &checked.undoable.effect);
     columns.sort_by_key(|one| effect.key.iter().chain(&effect.assigned).all(|name| name != one));
     let old: Vec<_> = columns.iter().map(|column| name(column)).collect();
-    let new: Vec<_> = values.iter().map(|(column, value)| format!("{value} AS {column}")).collect();
+    let new: Vec<_> = values
+        .iter()
+        .map(|one| format!("{} AS {}", one.sql, name(&one.assignment.column)))
+        .collect();
     let [old, new] = [old, new].map(|list| {
         shortened(&format!("(SELECT to_json(s.*) FROM (SELECT {}) AS s)", list.join(", ")))
     });
@@ -120,7 +104,7 @@ async fn sample_rows(
         let (before, after) = serde_json::from_str(text).ok()?;
         Some(TargetRow { before, after, ..TargetRow::default() })
     };
-    Ok(optional(checked, &query).await?.and_then(|texts| texts.iter().map(row).collect()))
+    Ok(checked.optional(&query).await?.and_then(|texts| texts.iter().map(row).collect()))
 }
 
 /// About the size of the images of an update or a delete.
@@ -135,19 +119,6 @@ async fn image_bytes(checked: &Checked<'_>, from: &str) -> Result<u64, Fault> {
          FROM (SELECT octet_length(ROW({})::text) FROM {from} LIMIT {RECORDS_MAX}) AS s(bytes)",
         quoted.join(", ")
     );
-    let bytes = optional(checked, &query).await?.and_then(|texts| texts.concat().parse().ok());
+    let bytes = checked.optional(&query).await?.and_then(|texts| texts.concat().parse().ok());
     Ok(bytes.unwrap_or(0_u64).saturating_mul(if is_update { 2 } else { 1 }))
-}
-
-/// The result of a query that a preview can do without.
-async fn optional(checked: &Checked<'_>, query: &str) -> Result<Option<Vec<String>>, Fault> {
-    let session = &checked.session;
-    let found = async {
-        match checked.query(query).await {
-            Err(Fault::Refused(_)) => Ok(None),
-            found => found.map(Some),
-        }
-    };
-    let undone = session.perform("ROLLBACK TO optional; RELEASE optional");
-    Ok(pipeline!(session.perform("SAVEPOINT optional"), found, undone).await?.1)
 }

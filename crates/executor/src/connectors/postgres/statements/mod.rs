@@ -14,6 +14,7 @@ mod outline;
 mod payload;
 mod running;
 mod undoable;
+mod values;
 
 use ledger::{AffectedTable, TargetRows};
 use templates::data::Payload;

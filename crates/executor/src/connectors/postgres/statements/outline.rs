@@ -64,8 +64,11 @@ pub(super) struct Outline {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Assignment {
     pub(super) column: String,
-    /// The expression for its whole value, unless that depends on the moment of the run.
+    /// The expression for its whole value, unless it is a default, or chance or a sequence decides
+    /// whether it is empty and how large it is.
     pub(super) value: Option<String>,
+    /// The expression reads a clock or makes a UUID, so a run gives another value than a preview.
+    pub(super) depends_on_run: bool,
 }
 
 /// Where the rows come from that a statement addresses.
@@ -252,18 +255,20 @@ impl<'s> Tokens<'s> {
             if self.is(start, "(") {
                 let inside = (start + 1..stop).take_while(|&at| self.all[at].depth > 0);
                 let first = inside.filter(|&at| self.is(at - 1, "(") || self.is(at - 1, ","));
-                all.extend(
-                    first.filter_map(named).map(|column| Assignment { column, value: None }),
-                );
+                all.extend(first.filter_map(named).map(|column| Assignment {
+                    column,
+                    value: None,
+                    depends_on_run: false,
+                }));
             } else if let Some(column) = named(start) {
-                let is_changing =
-                    |at| changing.iter().any(|(name, _)| self.call(at, name).is_some());
+                let calls = |name| (start + 2..stop).any(|at| self.call(at, name).is_some());
                 let is_known = self.is(start + 1, "=")
                     && !self.is(start + 2, "default")
-                    && !(start + 2..stop).any(is_changing);
+                    && !["nextval", "random"].into_iter().any(calls);
                 all.push(Assignment {
                     column,
                     value: is_known.then(|| self.text(start + 2..stop).into()),
+                    depends_on_run: changing.iter().any(|(name, _)| calls(name)),
                 });
             }
             start = stop + 1;
@@ -415,7 +420,8 @@ mod tests {
             ("DELETE FROM s.t",                                              "t:"),
             ("DELETE FROM t * x USING u RETURNING 1",                        "x:"),
             ("UPDATE ONLY t AS \"X\" SET A = f(1, 2), b[1] = 2 WHERE c = 3", "\"X\": a=f(1, 2) b"),
-            ("UPDATE t SET (a, b.c) = (1, 2), d = now(), e = DEFAULT",       "t: a b d e"),
+            ("UPDATE t SET (a, b.c) = (1, 2), d = now(), e = DEFAULT",       "t: a b d=now() e"),
+            ("UPDATE t SET a = random(), b = nextval('s')",                  "t: a b"),
             ("UPDATE t u SET a = b IS DISTINCT FROM c FROM v",  "u: a=b IS DISTINCT FROM c"),
             ("INSERT INTO t (a) VALUES (1) ON CONFLICT (a) DO UPDATE SET b = 2 WHERE c", "t: b=2"),
         ];

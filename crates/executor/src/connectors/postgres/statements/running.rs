@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::TryFutureExt as _;
+use gate::ValueRules;
 use ledger::{AffectedTable, EffectSummary, SideEffect};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -20,6 +21,7 @@ use super::capture::{Capture, Captured};
 use super::checked::{CHANGES_EFFECTS, Checked};
 use super::payload::Statement;
 use super::undoable::{CHANGES_KEY, too_large};
+use super::values::Comparison;
 use crate::connectors::Order;
 use crate::connectors::measurement::Measurement;
 use crate::connectors::postgres::changes::{
@@ -36,6 +38,8 @@ use crate::connectors::retry::CallGuard;
 use crate::expected::Expected;
 
 const OTHER_ROWS: &str = "the statement was rolled back: its rows have changed since the preview";
+const OTHER_VALUES: &str =
+    "the statement was rolled back: it would clear or change more than its preview showed";
 
 /// How the transaction of a statement ended.
 pub(crate) enum Ran {
@@ -82,6 +86,7 @@ struct Run<'r> {
     statement: &'r Statement,
     wanted: &'r dyn CallGuard,
     approved: &'r [AffectedTable],
+    rules: &'r ValueRules,
     imaging: Imaging,
 }
 
@@ -135,15 +140,17 @@ pub(crate) async fn run(
 ) -> Result<Ran, Fault> {
     let target = place.target;
     let statement = &Statement::new(target, &order.material.payload).map_err(refused)?;
-    let approved =
-        if let Expected::AtMost(tables) = order.expected { tables.as_slice() } else { &[] };
+    let (approved, rules) = match order.expected {
+        Expected::AtMost(tables, rules) => (tables.as_slice(), rules),
+        _ => (&[][..], &ValueRules::default()),
+    };
     let imaging = match order.effects {
         None => Imaging::Without(String::new()),
         // The rows that it would update cannot be locked in advance.
         Some(_) if statement.outline.is_upsert => Imaging::Snapshot(SNAPSHOT_REPEATS),
         Some(_) => Imaging::Locking,
     };
-    let mut run = Run { place, order, statement, wanted, approved, imaging };
+    let mut run = Run { place, order, statement, wanted, approved, rules, imaging };
     let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
     let ran = timeout(within, run.prepare()).await;
     let (session, mut ran) = ran.map_err(|_| refused("the server timed out"))??;
@@ -208,9 +215,10 @@ impl<'r> Run<'r> {
         let Self { place, order, approved, .. } = *self;
         let (checked, session) = (&described.checked, &*described.checked.session);
         // With other rows the statement still runs, so that the next preview has its cascades.
-        let (((), has_drifted), capture, before) = pipeline!(
+        let (((), has_drifted), capture, breaks_rule, before) = pipeline!(
             both(checked.plan(), self.has_drifted(checked)).err_into(),
             self.begin_capture(checked),
+            self.breaks_rule(checked).err_into(),
             Counters::read(session).err_into(),
         )
         .await?;
@@ -222,7 +230,9 @@ impl<'r> Run<'r> {
         .await?;
         let counted = described.count(after.since(&before)?, reported)?;
         let exceeded = over_ceiling(&counted.tables, approved);
-        if let Some(why) = exceeded.or(has_drifted.then(|| OTHER_ROWS.into())) {
+        let other_values = (breaks_rule && reported > 0).then_some(OTHER_VALUES);
+        let differs = has_drifted.then_some(OTHER_ROWS).or(other_values);
+        if let Some(why) = exceeded.or(differs.map(Into::into)) {
             return Ok(Ran::OverCeiling { why, measured: self.exceeded(counted) });
         }
         let captured = async {
@@ -262,6 +272,15 @@ impl<'r> Run<'r> {
     async fn has_drifted(&self, checked: &Checked<'_>) -> Result<bool, Fault> {
         Ok(self.is_compared()
             && Addressed::new(checked)?.fingerprint().await? != self.approved[0].fingerprint)
+    }
+
+    /// Whether a rule that passed the values in the preview would hold the present ones.
+    async fn breaks_rule(&self, checked: &Checked<'_>) -> Result<bool, Fault> {
+        if self.rules.is_empty() {
+            return Ok(false);
+        }
+        let now = Comparison::read(checked).await?;
+        Ok(now.is_some_and(|now| self.rules.object_to(&now.overwritten)))
     }
 
     /// The inner error says why the statement runs without images.
