@@ -5,7 +5,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 
-/// A column, or a member of a JSON column, in which a statement replaces at least one value, or may.
+/// A column, or a member of a JSON column, in which a statement replaces a value, or may do so.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
 pub struct OverwrittenField {
     /// The name of the column, followed by the keys that lead to a nested value.

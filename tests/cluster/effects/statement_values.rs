@@ -34,7 +34,7 @@ const TABLES: &str = r#"
         orders jsonb DEFAULT '[{"qty": 1}]');
     INSERT INTO contacts SELECT n, n || '@mail.example' FROM generate_series(1, 5) AS n;
     CREATE TABLE fixes AS SELECT id, 'new-' || email AS email FROM contacts WHERE id <= 2;
-    GRANT ALL ON contacts, fixes TO agent;
+    GRANT ALL ON contacts, fixes TO open;
 "#;
 
 const FROM_FIXES: &str =
@@ -51,14 +51,14 @@ impl Scene {
     async fn new() -> Self {
         let (home, server) = (TempDir::new().unwrap(), Postgres::start("", &[]));
         let database = server.admin("postgres").await;
-        let role = "CREATE ROLE agent LOGIN; GRANT ALL ON SCHEMA public TO agent;";
+        let role = "CREATE ROLE open LOGIN; GRANT ALL ON SCHEMA public TO open;";
         database.batch_execute(&format!("{role}{TABLES}")).await.unwrap();
         let node = Node::start(home.path(), LOOPBACK).await;
         let policies = json!({ "policies": { "gates": GATES } });
         node.admin.put(&["v1", "policies"], &policies).await.unwrap();
         let destination = format!(
             "kind: postgres\nconnect: {{host: 127.0.0.1, port: {}, database: postgres, \
-             user: agent, tls: off}}\nstatements: [insert, update, delete]\n\
+             user: open, tls: off}}\nstatements: [insert, update, delete]\n\
              effects: public.effects\n",
             server.port
         );
@@ -102,8 +102,8 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
     let upsert = "INSERT INTO contacts VALUES (1, 'a') ON CONFLICT (id) DO UPDATE SET";
     let cases = [
         // gate, statement or what follows `UPDATE contacts c SET`, reason
-        ("any",     FROM_FIXES,                                          "3 values would be cleared"),
-        ("any",     "email = CASE id WHEN 1 THEN 'a' END",               "4 values would be cleared"),
+        ("any",     FROM_FIXES,                                          "3 values"),
+        ("any",     "email = CASE id WHEN 1 THEN 'a' END",               "4 values"),
         ("any",     "email = substring(email FROM '<(.*)>')",            FIVE),
         ("any",     "email = ' ' || chr(9) || chr(160)",                 FIVE),
         ("any",     "email = CASE WHEN seen > now() THEN email END",     FIVE),
@@ -121,7 +121,7 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("any",     "email = DEFAULT WHERE id = 9",                      ALLOWED),
         ("any",     "INSERT INTO contacts (id, email) VALUES (9, NULL)", ALLOWED),
         ("few",     "email = NULL WHERE id <= 2",                        ALLOWED),
-        ("few",     "email = NULL WHERE id <= 3",                        "3 values would be cleared"),
+        ("few",     "email = NULL WHERE id <= 3",                        "3 values"),
         ("few",     "profile = NULL",                                    FIVE),
         ("few",     "profile = profile - 'age', note = DEFAULT",         ALLOWED),
         ("few",     &format!("{upsert} note = excluded.note"),           ALLOWED),

@@ -73,7 +73,7 @@ impl Forecast {
     }
 }
 
-/// The new values that a sample shows. It leaves out those that will differ when the statement runs.
+/// The new values that a sample shows. It leaves out those that will differ in a run.
 fn shown_values<'c>(checked: &'c Checked<'_>) -> Vec<NewValue<'c>> {
     let mut values = new_values(checked);
     values.retain(|value| !value.assignment.depends_on_run);
