@@ -250,6 +250,13 @@ impl Intent {
         age.ok().and_then(|age| age.try_into().ok()).unwrap_or_default()
     }
 
+    /// Why its claim was deferred. The gate's message ends with the advice to ask again, which does
+    /// not apply to a write that the gate starts by itself.
+    pub fn obstacle<'m>(&self, message: &'m str) -> &'m str {
+        let cause = message.rsplit_once("; ").filter(|_| self.runs_on_approval);
+        cause.map_or(message, |(cause, _)| cause)
+    }
+
     /// What a model is told if the gate fails to answer about it.
     pub fn unanswered(&self, error: Error) -> String {
         if !self.runs_on_approval {
@@ -298,7 +305,7 @@ impl Intent {
                  {written}{owner}{earlier_rejection}"
             ),
             Phase::Allowed => {
-                let why = self.held_back.as_ref().map(|why| format!(" ({why})"));
+                let why = self.held_back.as_ref().map(|why| format!(" ({})", self.obstacle(why)));
                 format!("Allowed as {id}, but not started{}.{starts}", why.unwrap_or_default())
             }
             Phase::Claimed => format!("The call is being carried out as {id}."),
@@ -453,16 +460,15 @@ mod tests {
         let held = Intent::new("int_1".into(), "sql".into(), Phase::Held, "large".into());
         let held = Intent { runs_on_approval: true, ..held };
         let outage = Error::NotAGate { endpoint: "the gate".into(), what: "nothing".into() };
+        let held_back = Some("frozen: a; b; retry once the freeze has ended".into());
+        let frozen = Intent { phase: Phase::Allowed, held_back, ..held.clone() };
         let cases = [
+            (frozen.described(), "(frozen: a; b). The gate carries it out by itself"),
             (
                 Intent { awaits_preview: true, ..held.clone() }.described(),
                 "may still make the write",
             ),
             (held.described(), "the gate carries it out by itself"),
-            (
-                Intent { phase: Phase::Allowed, ..held.clone() }.described(),
-                "carries it out by itself",
-            ),
             (held.unanswered(outage), "may still make the write"),
         ];
         for (text, expected) in cases {

@@ -337,6 +337,6 @@ fn deferred(intent: &Intent, why: &str) -> Refusal {
         true => "The gate carries it out by itself once it can. Do not repeat the request.",
         false => "Repeat it later.",
     };
-    let message = format!("{} cannot start: {why}. {advice}", intent.id);
+    let message = format!("{} cannot start: {}. {advice}", intent.id, intent.obstacle(why));
     Refusal::new("deferred", message).about(&intent.id)
 }
