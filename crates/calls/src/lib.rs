@@ -11,12 +11,14 @@ mod nonces;
 mod open;
 mod order;
 mod run;
+mod told;
 mod user;
 
 pub use gate::{Change, Claim, Cursor, Gate, Repeats, Submission, Submitted};
-pub use intent::{Intent, Phase, failed, in_doubt, is_intent_id, not_asked, revision};
+pub use intent::{Intent, Phase, is_intent_id};
 pub use nonces::Nonces;
 pub use open::Fingerprint;
 pub use order::{Effect, Keep, Order, Outcome};
 pub use run::{Listed, Sent};
+pub use told::{failed, in_doubt, not_asked, revision};
 pub use user::UserId;
