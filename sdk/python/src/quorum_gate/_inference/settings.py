@@ -42,7 +42,7 @@ _REQUEST_ID = re.compile(r"request.?id$", re.I)
 _TRACE_ID = re.compile(r"(trace|span|correlation).?id$", re.I)
 _RUN_ID = re.compile(r"(run|connection).?id$", re.I)
 # Among the attributes of a connection, these are new whenever it is opened.
-_CONNECTION_ID = re.compile(r"(^_*conn|connection|session|run).?id$", re.I)
+_CONNECTION_ID = re.compile(r"(^_*conn|connection|run).?id$", re.I)
 
 _URL_PASSWORD = re.compile(r"(://[^/:@\s]*):[^/@\s]*@")
 _FUNCTIONS = (types.FunctionType, types.MethodType, functools.partial)
