@@ -17,7 +17,7 @@ mod command;
 mod credential;
 mod decoded;
 mod dispatch;
-mod event;
+pub mod event;
 mod execution;
 mod identities;
 mod intents;
@@ -96,13 +96,6 @@ pub use command::{
 };
 pub use decoded::DecodedRows;
 pub use dispatch::transition;
-pub use event::Event;
-pub use event::audit::SinkEvent;
-pub use event::audit::TreeEvent;
-pub use event::intent::{OpenEvent, Revision};
-pub use event::namespace::NamespaceEvent;
-pub use event::parts::{FreezeEnd, Judgement, RefusedBy};
-pub use event::retention::{Justification, RetentionEvent};
 pub use execution::submit_claim::USUAL_MODE;
 pub use identities::{Delegated, Identities, Vote};
 pub use intents::agent_scope::scope_reasons;
@@ -117,7 +110,7 @@ pub use people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, NewDelegation,
     NewStanding, SaltedReason, Selected, SignIn,
 };
-pub use people::events::{LeafPeople, PeopleEvent};
+pub use people::events::{GrantEvent, LeafPeople, PeopleEvent};
 pub use people::kind::KindOf;
 pub use people::many::NO_KEY;
 pub use people::named::LeafApprovers;

@@ -5,6 +5,7 @@
 use alloc::vec::Vec;
 
 use crate::event::Event;
+use crate::event::intent::Submitted;
 use crate::people::refusals::PeopleRefusal;
 use crate::read::Fault;
 use crate::reply::{Effect, Refusal, Reply};
@@ -30,7 +31,7 @@ impl Transition {
     /// The head of the intent that the command has accepted, if it has accepted one.
     pub(crate) fn accepted(&self) -> Option<&Head> {
         self.events.iter().find_map(|event| match event {
-            Event::Submitted { head, .. } => Some(&**head),
+            Event::Submitted(Submitted { head, .. }) => Some(&**head),
             _ => None,
         })
     }

@@ -19,6 +19,7 @@ use crate::rows::retention::Redaction;
 use crate::table;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_access(
         &mut self,
         stamp: Stamp,

@@ -14,6 +14,7 @@ use crate::access::suspension;
 use crate::command::{Envelope, FirstKey, RegisterAgent, RotateKey, SetAgentStatus, SetRole};
 use crate::credential::{agent, live_key, principal_who};
 use crate::event::Event;
+use crate::event::agent::{AgentEvent, KeyRotated};
 use crate::people::refusals::PeopleRefusal;
 use crate::people::viewer::check_may_resume;
 use crate::query::state;
@@ -60,7 +61,11 @@ pub(crate) fn register(
     let by = by.map(|(by, _)| by.id);
     Ok(Transition {
         reply: Reply::Agent(Box::new(row.clone())),
-        events: alloc::vec![Event::AgentRegistered { agent: Box::new(row), key, by }],
+        events: alloc::vec![Event::Agent(AgentEvent::AgentRegistered {
+            agent: Box::new(row),
+            key,
+            by
+        })],
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
 }
@@ -155,7 +160,11 @@ pub(crate) fn set_status(
         keep_an_admin(ledger, envelope.namespace, &row)?;
     }
     row.status = command.status;
-    let changed = Event::AgentStatusChanged { agent: row.id, status: command.status, by: by.id };
+    let changed = Event::Agent(AgentEvent::AgentStatusChanged {
+        agent: row.id,
+        status: command.status,
+        by: by.id,
+    });
     Ok(Transition {
         events: further.into_iter().chain([changed]).collect(),
         reply: Reply::Agent(Box::new(row)),
@@ -209,7 +218,12 @@ pub(crate) fn rotate_key(
     };
     Ok(Transition {
         reply: Reply::KeyAdded { agent: row.id, key: command.key },
-        events: alloc::vec![Event::KeyRotated { key, ending: row.keys, ends_at, by: caller.id }],
+        events: alloc::vec![Event::KeyRotated(KeyRotated {
+            key,
+            ending: row.keys,
+            ends_at,
+            by: caller.id
+        })],
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
 }
@@ -244,7 +258,11 @@ pub(crate) fn set_role(
     keep_an_admin(ledger, envelope.namespace, &row)?;
     row.role = command.role;
     Ok(Transition {
-        events: alloc::vec![Event::RoleChanged { agent: row.id, role: command.role, by: by.id }],
+        events: alloc::vec![Event::Agent(AgentEvent::RoleChanged {
+            agent: row.id,
+            role: command.role,
+            by: by.id
+        })],
         reply: Reply::Agent(Box::new(row)),
         effects: alloc::vec![Effect::PrincipalsChanged],
     })

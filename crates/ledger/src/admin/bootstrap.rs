@@ -9,6 +9,8 @@ use crate::admin::agents::{admin, first_agent, first_is_taken, first_key};
 use crate::command::cluster::ClusterChange;
 use crate::command::{Bootstrap, Envelope, FirstKey};
 use crate::event::Event;
+use crate::event::agent::AgentEvent;
+use crate::event::cluster::{Bootstrapped, ClusterEvent};
 use crate::query::state;
 use crate::read::Read;
 use crate::reply::{Effect, Refusal, Reply};
@@ -28,13 +30,13 @@ pub(crate) fn bootstrap(
     }
     Ok(Transition {
         reply: Reply::Done,
-        events: alloc::vec![Event::Bootstrapped {
+        events: alloc::vec![Event::Bootstrapped(Bootstrapped {
             cluster_id: command.cluster_id.clone(),
             admin: Box::new(first_agent(&command.admin, stamp.time)),
             key: first_key(&command.admin, NamespaceId::DEFAULT, stamp.time),
             node: command.node,
             level: command.level.unwrap_or(FIRST_FEATURE_LEVEL),
-        }],
+        })],
         effects: alloc::vec![Effect::PrincipalsChanged],
     })
 }
@@ -53,11 +55,18 @@ pub(crate) fn recover_admin(
     let key = first_key(new, NamespaceId::DEFAULT, stamp.time);
     let by = new.agent;
     let mut events = alloc::vec![
-        Event::AgentRegistered { agent: agent.clone(), key, by: None },
-        Event::ClusterChangeRequested { change: ClusterChange::RecoverAdmin, node: Some(node), by },
+        Event::Agent(AgentEvent::AgentRegistered { agent: agent.clone(), key, by: None }),
+        Event::Cluster(ClusterEvent::ClusterChangeRequested {
+            change: ClusterChange::RecoverAdmin,
+            node: Some(node),
+            by
+        }),
     ];
     if state::feature_level(ledger)? < ADMIN_RECOVERY_LEVEL {
-        events.push(Event::FeatureLevelRaised { level: ADMIN_RECOVERY_LEVEL, by });
+        events.push(Event::Cluster(ClusterEvent::FeatureLevelRaised {
+            level: ADMIN_RECOVERY_LEVEL,
+            by,
+        }));
     }
     let effects = alloc::vec![Effect::PrincipalsChanged];
     Ok(Transition { reply: Reply::Agent(agent), events, effects })
@@ -84,7 +93,7 @@ pub(crate) fn raise_feature_level(
     }
     Ok(Transition {
         reply: Reply::Done,
-        events: alloc::vec![Event::FeatureLevelRaised { level: wanted, by }],
+        events: alloc::vec![Event::Cluster(ClusterEvent::FeatureLevelRaised { level: wanted, by })],
         effects: alloc::vec![],
     })
 }

@@ -12,6 +12,7 @@ use crate::command::Envelope;
 use crate::command::cluster::{ChangeCluster, ClusterChange, NewNode};
 use crate::credential::principal_who;
 use crate::event::Event;
+use crate::event::cluster::ClusterEvent;
 use crate::read::{Fault, Read};
 use crate::reply::{Refusal, Reply};
 use crate::rows::cluster::NodeRow;
@@ -30,8 +31,11 @@ pub(crate) fn change(
     command: &ChangeCluster,
 ) -> Result<Transition, Stop> {
     let by = || operator(ledger, stamp, envelope);
-    let asked =
-        |change, node| by().map(|by| done(Event::ClusterChangeRequested { change, node, by }));
+    let asked = |change, node| {
+        by().map(|by| {
+            done(Event::Cluster(ClusterEvent::ClusterChangeRequested { change, node, by }))
+        })
+    };
     match *command {
         ChangeCluster::Admit(node) => admit(ledger, &node),
         ChangeCluster::Promote(node) => asked(ClusterChange::Promote, Some(node)),
@@ -47,14 +51,17 @@ pub(crate) fn change(
                 // It was recorded before, and perhaps not carried out yet.
                 return Ok(Transition::reply(Reply::Done));
             }
-            Ok(done(Event::NodeRemoved { node, by }))
+            Ok(done(Event::Cluster(ClusterEvent::NodeRemoved { node, by })))
         }
         ChangeCluster::IssueJoinToken { valid_ms } => {
             let by = by()?;
             let expires_at = stamp.time.plus_ms(valid_ms.min(JOIN_TOKEN_MS_MAX));
             Ok(Transition {
                 reply: Reply::JoinToken { expires_at },
-                events: alloc::vec![Event::JoinTokenIssued { expires_at, by }],
+                events: alloc::vec![Event::Cluster(ClusterEvent::JoinTokenIssued {
+                    expires_at,
+                    by
+                })],
                 effects: alloc::vec![],
             })
         }
@@ -63,7 +70,7 @@ pub(crate) fn change(
 
 fn admit(ledger: &impl Read, node: &NewNode) -> Result<Transition, Stop> {
     match row(ledger, node.id)? {
-        None => Ok(done(Event::NodeAdmitted { node: *node })),
+        None => Ok(done(Event::Cluster(ClusterEvent::NodeAdmitted { node: *node }))),
         Some(row) if row.removed_at.is_some() => {
             Err(Refusal::NodeIdUsed { node: node.id, removed: true }.into())
         }

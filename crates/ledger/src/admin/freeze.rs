@@ -27,6 +27,7 @@ use crate::command::freeze::{Freeze, SettleFreezes, Unfreeze};
 use crate::command::restore::RestoreCluster;
 use crate::credential::{agent, current, principal_who};
 use crate::event::Event;
+use crate::event::freeze::FreezeEvent;
 use crate::event::parts::{FreezeEnd, elsewhere};
 use crate::execution::doubt;
 use crate::identities::Vote;
@@ -93,7 +94,10 @@ pub(crate) fn freeze(
     }
     Ok(Transition {
         reply: Reply::Freeze(Box::new(row.clone())),
-        events: alloc::vec![Event::Frozen { row: Box::new(row), salt: command.salt }],
+        events: alloc::vec![Event::Freeze(FreezeEvent::Frozen {
+            row: Box::new(row),
+            salt: command.salt
+        })],
         effects: alloc::vec![Effect::FreezesChanged],
     })
 }
@@ -108,7 +112,7 @@ pub(crate) fn of_all(
     let what = (FreezeScope::All, command.reason.clone());
     let mut row = begun(ledger, stamp, NamespaceId::DEFAULT, what, (None, command.by.clone()))?;
     row.settled_at = Some(stamp.time);
-    Ok(Event::Frozen { row: Box::new(row), salt: command.salt })
+    Ok(Event::Freeze(FreezeEvent::Frozen { row: Box::new(row), salt: command.salt }))
 }
 
 /// A freeze as it begins, without an end.
@@ -185,7 +189,7 @@ pub(crate) fn unfreeze(
             reply: Reply::Unfreeze { row: Box::new(row.clone()), needed, ended: false },
             events: alloc::vec![elsewhere(
                 row.namespace,
-                Event::UnfreezeVoted { row: Box::new(row.clone()), by }
+                Event::Freeze(FreezeEvent::UnfreezeVoted { row: Box::new(row.clone()), by })
             )],
             effects: Vec::new(),
         });
@@ -194,7 +198,7 @@ pub(crate) fn unfreeze(
         reply: Reply::Unfreeze { row: Box::new(row.clone()), needed, ended: true },
         events: alloc::vec![elsewhere(
             row.namespace,
-            Event::Unfrozen { row: Box::new(row.clone()), by: Some(by) }
+            Event::Freeze(FreezeEvent::Unfrozen { row: Box::new(row.clone()), by: Some(by) })
         )],
         effects: alloc::vec![Effect::FreezesChanged],
     })
@@ -269,7 +273,10 @@ pub(crate) fn settle(
         if row.settled_at.is_none() {
             row.settled_at = Some(stamp.time);
             row.running.clone_from(&settled.running);
-            events.push(elsewhere(row.namespace, Event::FreezeSettled { row: Box::new(row) }));
+            events.push(elsewhere(
+                row.namespace,
+                Event::Freeze(FreezeEvent::FreezeSettled { row: Box::new(row) }),
+            ));
         }
     }
     Ok(Transition { reply: Reply::Done, events, effects })
@@ -284,7 +291,7 @@ pub(crate) fn over(
     done: &mut Transition,
 ) -> Result<(), Fault> {
     let Some(row) = find(ledger, home, id)?.filter(|row| !row.stands(now)) else { return Ok(()) };
-    let event = Event::Unfrozen { row: Box::new(row.clone()), by: None };
+    let event = Event::Freeze(FreezeEvent::Unfrozen { row: Box::new(row.clone()), by: None });
     done.events.push(elsewhere(row.namespace, event));
     done.effects.push(Effect::FreezesChanged);
     Ok(())

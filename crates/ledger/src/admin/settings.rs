@@ -16,6 +16,7 @@ use crate::command::audit::ApplySinks;
 use crate::command::outward::{ApplyChannels, ApplyDestinations};
 use crate::event::Event;
 use crate::event::audit::SinkEvent;
+use crate::event::outward::OutwardEvent;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::{Effect, Refusal, Reply};
@@ -39,7 +40,10 @@ pub(crate) fn apply_destinations(
         Next::Same(done) => return Ok(done),
         Next::Version(head) => head,
     };
-    let event = Event::DestinationsApplied { head: next, set: command.destinations.clone() };
+    let event = Event::Outward(OutwardEvent::DestinationsApplied {
+        head: next,
+        set: command.destinations.clone(),
+    });
     Ok(applied(next, event))
 }
 
@@ -59,7 +63,10 @@ pub(crate) fn apply_channels(
         Next::Same(done) => return Ok(done),
         Next::Version(head) => head,
     };
-    Ok(applied(next, Event::ChannelsApplied { head: next, set: command.channels.clone() }))
+    Ok(applied(
+        next,
+        Event::Outward(OutwardEvent::ChannelsApplied { head: next, set: command.channels.clone() }),
+    ))
 }
 
 /// Brings a set of sinks into force.

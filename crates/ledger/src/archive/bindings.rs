@@ -9,6 +9,7 @@ use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS, WINDOW_MS_MAX}
 
 use crate::command::Envelope;
 use crate::event::Event;
+use crate::event::intent::Submitted;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::rows::Head;
@@ -20,8 +21,8 @@ pub(crate) fn mark_accepted(
     envelope: &Envelope,
     done: &mut Transition,
 ) -> Result<(), Fault> {
-    let submitted = done.events.iter_mut().find(|event| matches!(event, Event::Submitted { .. }));
-    if let Some(Event::Submitted { head, windows, bound_key, .. }) = submitted
+    let submitted = done.events.iter_mut().find(|event| matches!(event, Event::Submitted(_)));
+    if let Some(Event::Submitted(Submitted { head, windows, bound_key, .. })) = submitted
         && state::feature_level(ledger)? >= ARCHIVE_LEVEL
     {
         let lifetime_ms = head.key_lifetime_ms.unwrap_or(REQUEST_KEY_KEPT_MS);

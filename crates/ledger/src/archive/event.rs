@@ -48,6 +48,7 @@ impl ArchiveEvent {
 }
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_archive(
         &mut self,
         now: LogTime,

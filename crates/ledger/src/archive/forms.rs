@@ -172,7 +172,7 @@ pub enum ArchiveCommand {
     },
 }
 
-/// See [`crate::RetentionEvent::Archive`].
+/// See [`crate::event::retention::RetentionEvent::Archive`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ArchiveEvent {
     /// Row writes in their order; `None` deletes.

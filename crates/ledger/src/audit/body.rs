@@ -15,7 +15,7 @@ use crate::rows::{freeze::Running, outward::DeliveryStatus};
 /// What happened, by kind.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum LeafBody {
-    /// See [`crate::Event::Bootstrapped`].
+    /// See [`crate::event::Event::Bootstrapped`].
     #[n(0)]
     Bootstrapped {
         /// 32 hex digits.
@@ -31,7 +31,7 @@ pub enum LeafBody {
         #[n(3)]
         node: Option<NodeId>,
     },
-    /// See [`crate::Event::Submitted`].
+    /// See [`crate::event::Event::Submitted`].
     #[n(1)]
     Submitted {
         /// The phase that it entered.
@@ -77,7 +77,7 @@ pub enum LeafBody {
         #[n(13)]
         credential: KeyId,
     },
-    /// See [`crate::Event::DuplicateRefused`].
+    /// See [`crate::event::Event::DuplicateRefused`].
     #[n(2)]
     DuplicateRefused {
         /// The gate of the window; `None` for an `idempotency_key`.
@@ -90,7 +90,7 @@ pub enum LeafBody {
         #[n(2)]
         payload: Option<Digest>,
     },
-    /// See [`crate::Event::Approved`].
+    /// See [`crate::event::Event::Approved`].
     #[n(3)]
     Approved {
         /// What was approved.
@@ -115,10 +115,10 @@ pub enum LeafBody {
         #[n(6)]
         origin: Option<crate::intents::origin::VoteOrigin>,
     },
-    /// See [`crate::Event::Allowed`].
+    /// See [`crate::event::Event::Allowed`].
     #[n(4)]
     Allowed,
-    /// See [`crate::Event::Ended`].
+    /// See [`crate::event::Event::Ended`].
     #[n(5)]
     Ended {
         /// How.
@@ -131,7 +131,7 @@ pub enum LeafBody {
         #[n(2)]
         rejection: Option<crate::intents::origin::Rejection>,
     },
-    /// See [`crate::Event::PolicyChanged`].
+    /// See [`crate::event::Event::PolicyChanged`].
     #[n(6)]
     PolicyChanged {
         /// The version in force.
@@ -150,7 +150,7 @@ pub enum LeafBody {
         #[n(4)]
         is_retry: Option<bool>,
     },
-    /// See [`crate::Event::AgentRegistered`].
+    /// See [`crate::event::agent::AgentEvent::AgentRegistered`].
     #[n(7)]
     AgentRegistered {
         /// Whom.
@@ -166,7 +166,7 @@ pub enum LeafBody {
         #[n(3)]
         verifies_users: Option<bool>,
     },
-    /// See [`crate::Event::AgentStatusChanged`].
+    /// See [`crate::event::agent::AgentEvent::AgentStatusChanged`].
     #[n(8)]
     AgentStatusChanged {
         /// Whom.
@@ -176,7 +176,7 @@ pub enum LeafBody {
         #[n(1)]
         status: AgentStatus,
     },
-    /// See [`crate::Event::KeyRotated`].
+    /// See [`crate::event::Event::KeyRotated`].
     #[n(9)]
     KeyRotated {
         /// Whose.
@@ -189,7 +189,7 @@ pub enum LeafBody {
         #[n(2)]
         ends_at: LogTime,
     },
-    /// See [`crate::Event::RoleChanged`].
+    /// See [`crate::event::agent::AgentEvent::RoleChanged`].
     #[n(10)]
     RoleChanged {
         /// Whose.
@@ -199,13 +199,13 @@ pub enum LeafBody {
         #[n(1)]
         role: Role,
     },
-    /// See [`crate::NamespaceEvent::Created`]: its name and its first admin.
+    /// See [`crate::event::namespace::NamespaceEvent::Created`]: its name and its first admin.
     #[n(11)]
     NamespaceCreated(#[n(0)] String, #[n(1)] AgentId),
     /// See [`crate::LeafTemporary`]; from feature level 6 on.
     #[n(63)]
     Temporary(#[n(0)] Box<crate::audit::namespace::LeafTemporary>),
-    /// See [`crate::Event::PoliciesApplied`].
+    /// See [`crate::event::Event::PoliciesApplied`].
     #[n(12)]
     PoliciesApplied {
         /// The version in force now.
@@ -215,10 +215,10 @@ pub enum LeafBody {
         #[n(1)]
         digest: Digest,
     },
-    /// See [`crate::Event::FeatureLevelRaised`]: the new level.
+    /// See [`crate::event::cluster::ClusterEvent::FeatureLevelRaised`]: the new level.
     #[n(13)]
     FeatureLevelRaised(#[n(0)] u32),
-    /// See [`crate::Event::OrderIssued`].
+    /// See [`crate::event::order::OrderEvent::OrderIssued`].
     #[n(14)]
     OrderIssued {
         /// Which.
@@ -237,7 +237,7 @@ pub enum LeafBody {
         #[n(4)]
         expires_at: LogTime,
     },
-    /// See [`crate::Event::Reported`].
+    /// See [`crate::event::Event::Reported`].
     #[n(15)]
     Reported {
         /// Which.
@@ -256,7 +256,7 @@ pub enum LeafBody {
         #[n(4)]
         rules_out: Option<bool>,
     },
-    /// See [`crate::Event::DoubtBegan`].
+    /// See [`crate::event::Event::DoubtBegan`].
     #[n(16)]
     DoubtBegan {
         /// Which.
@@ -266,7 +266,7 @@ pub enum LeafBody {
         #[n(1)]
         why: Option<Digest>,
     },
-    /// See [`crate::Event::Resolved`].
+    /// See [`crate::event::Event::Resolved`].
     #[n(17)]
     Resolved {
         /// How.
@@ -279,7 +279,7 @@ pub enum LeafBody {
         #[n(2)]
         reason: Option<Digest>,
     },
-    /// See [`crate::Event::DestinationsApplied`].
+    /// See [`crate::event::outward::OutwardEvent::DestinationsApplied`].
     #[n(18)]
     DestinationsApplied {
         /// The version in force now.
@@ -289,7 +289,7 @@ pub enum LeafBody {
         #[n(1)]
         digest: Digest,
     },
-    /// See [`crate::Event::ChannelsApplied`].
+    /// See [`crate::event::outward::OutwardEvent::ChannelsApplied`].
     #[n(19)]
     ChannelsApplied {
         /// The version in force now.
@@ -299,16 +299,16 @@ pub enum LeafBody {
         #[n(1)]
         digest: Digest,
     },
-    /// See [`crate::Event::ExecutorTookOver`]: its epoch, and the node on which it runs.
+    /// See [`crate::event::outward::OutwardEvent::ExecutorTookOver`]: its epoch, and the node on which it runs.
     #[n(20)]
     ExecutorTookOver(#[n(0)] LogIndex, #[n(1)] NodeId),
-    /// See [`crate::Event::LeftToPeople`].
+    /// See [`crate::event::outward::OutwardEvent::LeftToPeople`].
     #[n(21)]
     LeftToPeople,
-    /// See [`crate::Event::Expiring`]; from feature level 3 on.
+    /// See [`crate::event::outward::OutwardEvent::Expiring`]; from feature level 3 on.
     #[n(57)]
     Expiring,
-    /// See [`crate::Event::GivenBack`].
+    /// See [`crate::event::Event::GivenBack`].
     #[n(24)]
     GivenBack {
         /// Which.
@@ -318,7 +318,7 @@ pub enum LeafBody {
         #[n(1)]
         why: Option<Digest>,
     },
-    /// See [`crate::Event::ExecutionClaimed`].
+    /// See [`crate::event::order::OrderEvent::ExecutionClaimed`].
     #[n(29)]
     ExecutionClaimed {
         /// Which.
@@ -331,7 +331,7 @@ pub enum LeafBody {
         #[n(2)]
         expires_at: LogTime,
     },
-    /// See [`crate::Event::WebhookRegistered`].
+    /// See [`crate::event::outward::OutwardEvent::WebhookRegistered`].
     #[n(22)]
     WebhookRegistered {
         /// Which.
@@ -341,7 +341,7 @@ pub enum LeafBody {
         #[n(1)]
         url: Digest,
     },
-    /// See [`crate::Event::DeliveryReported`].
+    /// See [`crate::event::outward::OutwardEvent::DeliveryReported`].
     #[n(23)]
     DeliveryReported {
         /// Which.
@@ -363,13 +363,13 @@ pub enum LeafBody {
         #[n(5)]
         error: Option<Digest>,
     },
-    /// See [`crate::Event::LinkIssued`]: when it expires.
+    /// See [`crate::event::link::LinkEvent::LinkIssued`]: when it expires.
     #[n(27)]
     LinkIssued(#[n(0)] LogTime),
-    /// See [`crate::Event::LinkUsed`]: the link's key. The decision has a leaf of its own.
+    /// See [`crate::event::link::LinkEvent::LinkUsed`]: the link's key. The decision has a leaf of its own.
     #[n(28)]
     LinkUsed(#[n(0)] KeyId),
-    /// See [`crate::Event::NodeAdmitted`].
+    /// See [`crate::event::cluster::ClusterEvent::NodeAdmitted`].
     #[n(30)]
     NodeAdmitted {
         /// Which.
@@ -379,10 +379,10 @@ pub enum LeafBody {
         #[cbor(n(1), with = "minicbor::bytes")]
         incarnation: [u8; 16],
     },
-    /// See [`crate::Event::NodeRemoved`]: which.
+    /// See [`crate::event::cluster::ClusterEvent::NodeRemoved`]: which.
     #[n(31)]
     NodeRemoved(#[n(0)] NodeId),
-    /// See [`crate::Event::ClusterChangeRequested`].
+    /// See [`crate::event::cluster::ClusterEvent::ClusterChangeRequested`].
     #[n(32)]
     ClusterChangeRequested {
         /// What was asked for.
@@ -392,13 +392,13 @@ pub enum LeafBody {
         #[n(1)]
         node: Option<NodeId>,
     },
-    /// See [`crate::Event::JoinTokenIssued`]: when it expires.
+    /// See [`crate::event::cluster::ClusterEvent::JoinTokenIssued`]: when it expires.
     #[n(33)]
     JoinTokenIssued(#[n(0)] LogTime),
-    /// See [`crate::Event::Frozen`].
+    /// See [`crate::event::freeze::FreezeEvent::Frozen`].
     #[n(34)]
     Frozen(#[n(0)] Box<LeafFreeze>),
-    /// See [`crate::Event::FreezeSettled`].
+    /// See [`crate::event::freeze::FreezeEvent::FreezeSettled`].
     #[n(35)]
     FreezeSettled {
         /// Which.
@@ -408,7 +408,7 @@ pub enum LeafBody {
         #[n(1)]
         running: Vec<Running>,
     },
-    /// See [`crate::Event::UnfreezeVoted`].
+    /// See [`crate::event::freeze::FreezeEvent::UnfreezeVoted`].
     #[n(36)]
     UnfreezeVoted {
         /// Which.
@@ -424,7 +424,7 @@ pub enum LeafBody {
         #[n(3)]
         reason: Option<Digest>,
     },
-    /// See [`crate::Event::Unfrozen`].
+    /// See [`crate::event::freeze::FreezeEvent::Unfrozen`].
     #[n(37)]
     Unfrozen {
         /// Which.
@@ -440,46 +440,46 @@ pub enum LeafBody {
         #[n(3)]
         reason: Option<Digest>,
     },
-    /// See [`crate::Event::RowsWanted`].
+    /// See [`crate::event::preview::PreviewEvent::RowsWanted`].
     #[n(38)]
     RowsWanted,
-    /// See [`crate::Event::RowsRead`].
+    /// See [`crate::event::preview::PreviewEvent::RowsRead`].
     #[n(39)]
     RowsRead(#[n(0)] Box<LeafRows>),
-    /// See [`crate::Event::Drifted`]: the order, and a commitment to which fields differ.
+    /// See [`crate::event::Event::Drifted`]: the order, and a commitment to which fields differ.
     #[n(40)]
     Drifted(#[n(0)] ExecutionId, #[n(1)] Option<Digest>),
-    /// See [`crate::Event::RollbackBegan`].
+    /// See [`crate::event::preview::PreviewEvent::RollbackBegan`].
     #[n(41)]
     RollbackBegan(#[n(0)] IntentId),
-    /// See [`crate::Event::DestinationPausedOrResumed`].
+    /// See [`crate::event::Event::DestinationPausedOrResumed`].
     #[n(42)]
     DestinationPausedOrResumed(#[n(0)] Box<LeafBreaker>),
-    /// See [`crate::TreeEvent`].
+    /// See [`crate::event::audit::TreeEvent`].
     #[n(43)]
     Tree(#[n(0)] LeafTree),
-    /// See [`crate::Event::ReportedLate`].
+    /// See [`crate::event::order::OrderEvent::ReportedLate`].
     #[n(44)]
     ReportedLate(#[n(0)] Box<LeafLate>),
     /// Continues the leaf before it, which had no room for all lists of the submit.
     #[n(45)]
     SubmissionContinued(#[n(0)] Box<LeafLists>),
-    /// See [`crate::RetentionEvent`].
+    /// See [`crate::event::retention::RetentionEvent`].
     #[n(46)]
     Retention(#[n(0)] Box<LeafRetention>),
     /// See [`crate::LeafRestore`].
     #[n(50)]
     Restored(#[n(0)] Box<LeafRestore>),
-    /// See [`crate::SinkEvent`]: the version in force now, and the digest over its documents.
+    /// See [`crate::event::audit::SinkEvent`]: the version in force now, and the digest over its documents.
     #[n(55)]
     SinksApplied(#[n(0)] u64, #[n(1)] Digest),
-    /// See [`crate::Event::ApprovalVoided`]: whose.
+    /// See [`crate::event::Event::ApprovalVoided`]: whose.
     #[n(56)]
     ApprovalVoided(#[n(0)] AgentId),
-    /// See [`crate::OpenEvent::Joined`]: the key that was used.
+    /// See [`crate::event::open::OpenEvent::Joined`]: the key that was used.
     #[n(58)]
     Joined(#[n(0)] KeyId),
-    /// See [`crate::OpenEvent::Revised`].
+    /// See [`crate::event::open::OpenEvent::Revised`].
     #[n(59)]
     Revised(#[n(0)] Box<crate::audit::leaf::LeafRevision>),
     /// See [`crate::QuotaEvent::Set`].

@@ -127,6 +127,7 @@ pub fn key_of(ledger: &(impl Read + ?Sized), node: NodeId) -> Result<Option<Audi
 }
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_tree(
         &mut self,
         stamp: Stamp,

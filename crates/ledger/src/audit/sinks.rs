@@ -169,6 +169,7 @@ pub fn stretch(
 }
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_sink(
         &mut self,
         stamp: Stamp,

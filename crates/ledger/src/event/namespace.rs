@@ -6,7 +6,7 @@ use types::{AgentId, NamespaceId};
 
 use crate::rows::{AgentRow, KeyRow, NamespaceRow};
 
-/// See [`crate::Event::Namespace`].
+/// See [`crate::event::Event::Namespace`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum NamespaceEvent {
     /// A namespace was created. A temporary one has a second leaf, in `default`.

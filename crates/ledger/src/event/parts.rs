@@ -55,7 +55,7 @@ pub struct Judgement {
 /// The namespace whose trail an event belongs to, where it is not the command's own.
 pub(crate) fn namespace_of(event: &Event, command: NamespaceId) -> NamespaceId {
     match event {
-        Event::Bootstrapped { .. } => NamespaceId::DEFAULT,
+        Event::Bootstrapped(_) => NamespaceId::DEFAULT,
         Event::Elsewhere { namespace, .. } => *namespace,
         _ => command,
     }

@@ -23,7 +23,10 @@ use crate::command::Envelope;
 use crate::command::outward::{AttemptEnd, Claim, ReportAttempt, TakeOver};
 use crate::credential::current;
 use crate::event::Event;
+use crate::event::order::{GivenBack, OrderEvent, Reported};
+use crate::event::outward::OutwardEvent;
 use crate::event::parts::elsewhere;
+use crate::event::preview::Drifted;
 use crate::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
 use crate::execution::start::{Start, may_start};
 use crate::intents::expired::{expired, too_late};
@@ -67,7 +70,7 @@ pub(crate) fn take_over(
     let mut done = Transition::reply(Reply::Done);
     if command.epoch.is_none() {
         let row = ExecutorRow { epoch, node: command.node };
-        done.events.push(Event::ExecutorTookOver { row });
+        done.events.push(Event::Outward(OutwardEvent::ExecutorTookOver { row }));
     }
     for id in open {
         let Some((namespace, order)) = state::find_order(ledger, id)? else { continue };
@@ -160,7 +163,10 @@ pub(crate) fn claim(
         order.interruption = was_interrupted.then_some(Interruption::Resumed);
         order.account = last.and_then(|last| last.account);
     }
-    let issued = Event::OrderIssued { order: Box::new(order.clone()), name: EXECUTOR.into() };
+    let issued = Event::Order(OrderEvent::OrderIssued {
+        order: Box::new(order.clone()),
+        name: EXECUTOR.into(),
+    });
     Ok(Transition {
         reply: Reply::Claimed(Box::new(order), Box::new((*destination).clone())),
         events: judged.into_iter().chain([issued]).collect(),
@@ -226,7 +232,7 @@ fn begin(
         executor: Some(by_executor(command.epoch, &destination)),
         ..order
     };
-    let event = Event::ExecutionClaimed { order: Box::new(begun.clone()) };
+    let event = Event::Order(OrderEvent::ExecutionClaimed { order: Box::new(begun.clone()) });
     Ok(Transition {
         reply: Reply::Claimed(Box::new(begun), Box::new((*destination).clone())),
         events: judged.into_iter().chain([event]).collect(),
@@ -246,7 +252,7 @@ pub(crate) fn given_back(
     now: LogTime,
     why: Option<String>,
 ) -> Vec<Event> {
-    let event = Event::GivenBack { intent: order.intent, execution: order.id, why };
+    let event = Event::GivenBack(GivenBack { intent: order.intent, execution: order.id, why });
     let mut events = alloc::vec![elsewhere(namespace, event)];
     if now >= head.expires_at {
         // Its row of the schedule is gone: nothing else would expire it.
@@ -357,7 +363,7 @@ pub(crate) fn report_attempt(
             let (intent, execution, why) = (order.intent, order.id, command.why.clone());
             let (wanted, measured) = (preview::after_drift(&head), command.result.clone());
             let reply = Reply::Order(Box::new(order));
-            let event = Event::Drifted { intent, execution, why, wanted, measured };
+            let event = Event::Drifted(Drifted { intent, execution, why, wanted, measured });
             return Ok(Transition {
                 reply,
                 events: alloc::vec![elsewhere(namespace, event)],
@@ -370,7 +376,8 @@ pub(crate) fn report_attempt(
             let has_account = matches!(ended, AttemptEnd::InDoubt | AttemptEnd::Interrupted);
             if has_account && order.account.is_none() && command.result.is_some() {
                 let order = Box::new(OrderRow { account: command.result.clone(), ..order });
-                done.events.push(elsewhere(namespace, Event::AccountGiven { order }));
+                done.events
+                    .push(elsewhere(namespace, Event::Order(OrderEvent::AccountGiven { order })));
             }
             return Ok(done);
         }
@@ -399,7 +406,7 @@ pub(crate) fn report_attempt(
     });
     let reply = Reply::Order(Box::new(reported.clone()));
     let order = Box::new(reported);
-    let event = Event::Reported { order, phase, effect, by: None };
+    let event = Event::Reported(Reported { order, phase, effect, by: None });
     Ok(Transition { reply, events: alloc::vec![elsewhere(namespace, event)], effects })
 }
 
@@ -437,7 +444,7 @@ fn late(
         let is_interrupted = command.ended == AttemptEnd::Interrupted;
         let ended = if is_interrupted { AttemptEnd::InDoubt } else { command.ended };
         let why = command.why.clone();
-        let event = Event::ReportedLate { order: Box::new(said), ended, why };
+        let event = Event::Order(OrderEvent::ReportedLate { order: Box::new(said), ended, why });
         done.events.push(elsewhere(namespace, event));
     }
     done
@@ -447,7 +454,7 @@ fn late(
 fn not_run(head: &Head) -> Transition {
     Transition {
         reply: Reply::Refused(Refusal::NotAllowed { id: head.id, phase: head.phase }),
-        events: alloc::vec![Event::LeftToPeople { intent: head.id }],
+        events: alloc::vec![Event::Outward(OutwardEvent::LeftToPeople { intent: head.id })],
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
     }
 }

@@ -17,6 +17,7 @@ use crate::command::Envelope;
 use crate::command::outward::{RegisterWebhook, ReportDelivery};
 use crate::credential::principal;
 use crate::event::Event;
+use crate::event::outward::OutwardEvent;
 use crate::people::viewer::head_for;
 use crate::query::outward;
 use crate::query::state;
@@ -75,7 +76,11 @@ pub(crate) fn register_webhook(
     };
     Ok(Transition {
         reply: Reply::Webhook(row.id),
-        events: alloc::vec![Event::WebhookRegistered { intent: id, row, name: caller.name }],
+        events: alloc::vec![Event::Outward(OutwardEvent::WebhookRegistered {
+            intent: id,
+            row,
+            name: caller.name
+        })],
         effects: alloc::vec![],
     })
 }
@@ -110,7 +115,8 @@ pub(crate) fn report_delivery(
         (Some(_), Some(wait)) => (DeliveryStatus::Pending, stamp.time.plus_ms(*wait)),
         (Some(_), None) => (DeliveryStatus::Failed, stamp.time),
     };
-    let event = Event::DeliveryReported { was_due: before.at, row: Box::new(row) };
+    let event =
+        Event::Outward(OutwardEvent::DeliveryReported { was_due: before.at, row: Box::new(row) });
     Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: alloc::vec![] })
 }
 

@@ -12,6 +12,7 @@ use types::{Destination, LogTime, NamespaceId, Stamp};
 
 use crate::admin::settings::serving;
 use crate::event::Event;
+use crate::event::order::DoubtBegan;
 use crate::event::parts::elsewhere;
 use crate::execution::claim::given_back;
 use crate::query::state;
@@ -56,8 +57,14 @@ pub(crate) fn doubt(
         None => false,
     };
     let (intent, execution) = (order.intent, order.id);
-    let event =
-        Event::DoubtBegan { intent, execution, why, account, repeats, is_interrupted: false };
+    let event = Event::DoubtBegan(DoubtBegan {
+        intent,
+        execution,
+        why,
+        account,
+        repeats,
+        is_interrupted: false,
+    });
     Ok(elsewhere(namespace, event))
 }
 
@@ -69,8 +76,14 @@ pub(crate) fn interrupted(
 ) -> Event {
     let (intent, execution) = (order.intent, order.id);
     // The next claim checks that the document is still the same.
-    let event =
-        Event::DoubtBegan { intent, execution, why, account, repeats: true, is_interrupted: true };
+    let event = Event::DoubtBegan(DoubtBegan {
+        intent,
+        execution,
+        why,
+        account,
+        repeats: true,
+        is_interrupted: true,
+    });
     elsewhere(namespace, event)
 }
 

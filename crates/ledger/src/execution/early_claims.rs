@@ -12,6 +12,7 @@ use types::limits::ORDER_MS;
 use types::{LogTime, NamespaceId, Phase};
 
 use crate::event::Event;
+use crate::event::order::OrderEvent;
 use crate::event::parts::elsewhere;
 use crate::overlay::Overlay;
 use crate::query::claims::executor_claims;
@@ -39,7 +40,10 @@ pub(crate) fn check(ledger: &impl Read, at: LogTime, now: LogTime) -> Result<Vec
     let due = open_claims(ledger)?.into_iter().filter(|(_, order)| check_time(order) == at);
     let events = due.map(|(namespace, order)| {
         let ends_at = order.expires_at.max(now);
-        elsewhere(namespace, Event::LeaseContinued { execution: order.id, ends_at })
+        elsewhere(
+            namespace,
+            Event::Order(OrderEvent::LeaseContinued { execution: order.id, ends_at }),
+        )
     });
     Ok(events.collect())
 }

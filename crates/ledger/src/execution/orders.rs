@@ -17,6 +17,7 @@ use crate::command::worker::IssueOrder;
 use crate::command::{Envelope, ReportOrder, Resolve};
 use crate::credential::principal;
 use crate::event::Event;
+use crate::event::order::{OrderEvent, Reported, Resolved};
 use crate::event::parts::elsewhere;
 use crate::execution::start::{Start, may_start};
 use crate::execution::{claim, doubt};
@@ -110,7 +111,10 @@ pub(crate) fn hand_out(
     };
     let starter = command.starter.as_deref().filter(|_| caller.id == head.agent);
     let started = starter.into_iter().flat_map(|starter| started_by(head, starter));
-    let issued = Event::OrderIssued { order: Box::new(order.clone()), name: caller.name.clone() };
+    let issued = Event::Order(OrderEvent::OrderIssued {
+        order: Box::new(order.clone()),
+        name: caller.name.clone(),
+    });
     Ok(Transition {
         reply: Reply::Order(Box::new(order)),
         events: judged.into_iter().chain([issued]).chain(started).collect(),
@@ -220,7 +224,7 @@ pub(crate) fn report(
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
         events: alloc::vec![elsewhere(
             namespace,
-            Event::Reported { order: Box::new(reported), phase, effect, by }
+            Event::Reported(Reported { order: Box::new(reported), phase, effect, by })
         )],
     })
 }
@@ -316,7 +320,7 @@ pub(crate) fn resolve(
     };
     Ok(Transition {
         reply: Reply::Ended { intent: id, phase, reason: Some(command.reason.clone()) },
-        events: alloc::vec![Event::Resolved { intent: id, phase, effect, decided }],
+        events: alloc::vec![Event::Resolved(Resolved { intent: id, phase, effect, decided })],
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }
@@ -338,7 +342,10 @@ pub(crate) fn order_over(
     }
     if order.lease.is_some() {
         if now < order.expires_at {
-            let event = Event::LeaseContinued { execution: id, ends_at: order.expires_at };
+            let event = Event::Order(OrderEvent::LeaseContinued {
+                execution: id,
+                ends_at: order.expires_at,
+            });
             done.events.push(elsewhere(namespace, event));
             return Ok(0);
         }

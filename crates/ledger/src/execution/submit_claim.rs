@@ -10,6 +10,8 @@ use crate::admin::settings;
 use crate::command::worker::{IssueOrder, SubmitClaim};
 use crate::command::{Command, Envelope};
 use crate::event::Event;
+use crate::event::intent::Submitted;
+use crate::event::order::OrderEvent;
 use crate::execution::orders::issue_order;
 use crate::read::{Fault, Read};
 use crate::transition::{Stop, Transition};
@@ -26,7 +28,7 @@ pub(crate) fn after_submit(
 ) -> Result<Option<Transition>, Fault> {
     let Command::Submit(submit) = &envelope.command else { return Ok(None) };
     let is_allowed = |event: &Event| match event {
-        Event::Submitted { head, .. } => head.phase == Phase::Allowed,
+        Event::Submitted(Submitted { head, .. }) => head.phase == Phase::Allowed,
         _ => false,
     };
     let Some(claim) = submit.claim.as_deref().filter(|_| events.iter().any(is_allowed)) else {
@@ -39,7 +41,7 @@ pub(crate) fn after_submit(
     match issue_order(ledger, stamp, envelope, &request(submit.intent, claim)) {
         Ok(mut done) => {
             for event in &mut done.events {
-                if let Event::OrderIssued { order, .. } = event {
+                if let Event::Order(OrderEvent::OrderIssued { order, .. }) = event {
                     order.nonce = Some(claim.nonce);
                 }
             }

@@ -9,6 +9,7 @@ use crate::command::Envelope;
 use crate::command::worker::{ClaimOrder, Heartbeat};
 use crate::credential::principal_who;
 use crate::event::Event;
+use crate::event::order::OrderEvent;
 use crate::event::parts::elsewhere;
 use crate::execution::orders::{hand_out, reporter};
 use crate::query::state;
@@ -85,7 +86,7 @@ fn renewed(stamp: Stamp, namespace: NamespaceId, order: OrderRow) -> Transition 
     let order = alloc::boxed::Box::new(OrderRow { expires_at: ends_at, ..order });
     let mut done = Transition::reply(Reply::Order(order.clone()));
     if changed {
-        done.events.push(elsewhere(namespace, Event::LeaseRenewed { order }));
+        done.events.push(elsewhere(namespace, Event::Order(OrderEvent::LeaseRenewed { order })));
     }
     done
 }

@@ -20,6 +20,7 @@ use crate::admin::settings;
 use crate::command::{Approve, Envelope};
 use crate::credential::{agent, principal_who, submitter_acts};
 use crate::event::Event;
+use crate::event::intent::{Allowed, ApprovalVoided, Approved};
 use crate::identities::{Delegated, Identities, Vote};
 use crate::intents::confirm::is_confirmation;
 use crate::intents::exclusions::Exclusions;
@@ -354,22 +355,24 @@ fn vote(
         return Err(tally.not_needed(ballot.rule).into());
     }
     let Tally { counted: mut votes, void, seats } = tally;
-    let mut events: Vec<Event> =
-        void.into_iter().map(|vote| Event::ApprovalVoided { intent: id, vote }).collect();
+    let mut events: Vec<Event> = void
+        .into_iter()
+        .map(|vote| Event::ApprovalVoided(ApprovalVoided { intent: id, vote }))
+        .collect();
     events.extend(cast.delegated.as_ref().map(|used| {
         let used = PeopleEvent::DelegationUsed(id, used.id, used.agent, Actor::of(person, None));
         Event::People(Box::new(used))
     }));
     votes.push(cast.clone());
     let (digest, said) = (head.approval.digest, reason.clone());
-    events.push(Event::Approved {
+    events.push(Event::Approved(Approved {
         intent: id,
         vote: cast,
         digest,
         votes: seats.taken(),
         required,
         reason: said,
-    });
+    }));
     let intent = Stored { head, facts: command.facts.as_ref() };
     let request = Request::Votes { intent, votes: &votes, pending };
     match release::decide(&Context { ledger, namespace, stamp }, request)? {
@@ -385,7 +388,7 @@ fn vote(
     let (by, name) = (Some(person.id), voter.shown_name());
     let decided = Decided { at: stamp.time, by, name, reason, rejection: None };
     let runs_by = settings::runs_by(ledger, namespace, head)?.filter(|_| !head.is_undo());
-    events.push(Event::Allowed { intent: id, decided, runs_by });
+    events.push(Event::Allowed(Allowed { intent: id, decided, runs_by }));
     let reply = Reply::Approved { intent: id, at: stamp.time, already: false, votes: Some(votes) };
     Ok(Transition { reply, events, effects: alloc::vec![Effect::PhaseChanged(id)] })
 }

@@ -13,6 +13,7 @@ use crate::command::guard::ReplayGuard;
 use crate::command::{Cancel, Envelope, Reject};
 use crate::credential::{principal, principal_who};
 use crate::event::Event;
+use crate::event::intent::Ended;
 use crate::intents::approve::{Voter, check_digest};
 use crate::intents::expired::too_late;
 use crate::intents::guard;
@@ -159,7 +160,7 @@ impl End<'_> {
             reason: Some(kept),
             rejection,
         };
-        let mut events = alloc::vec![Event::Ended { intent: id, phase, decided }];
+        let mut events = alloc::vec![Event::Ended(Ended { intent: id, phase, decided })];
         guard::use_up(guard, &mut events);
         Ok(Transition {
             reply: Reply::Ended { intent: id, phase, reason: said.cloned() },

@@ -15,7 +15,8 @@ use types::{
 
 use crate::admin::{freeze, namespaces};
 use crate::event::Event;
-use crate::event::intent::OpenEvent;
+use crate::event::open::OpenEvent;
+use crate::event::outward::OutwardEvent;
 use crate::event::parts::elsewhere;
 use crate::execution::{deliveries, early_claims, orders};
 use crate::intents::expired::expired;
@@ -346,7 +347,7 @@ fn remind(
     let Some(head) = state::head(ledger, namespace, id)? else { return Ok(()) };
     let waits = head.phase == Phase::Held && now < head.expires_at;
     if waits && !deliveries::listening(ledger, namespace, &head, Notice::Expiring)?.is_empty() {
-        let event = alloc::boxed::Box::new(Event::Expiring { intent: id });
+        let event = alloc::boxed::Box::new(Event::Outward(OutwardEvent::Expiring { intent: id }));
         done.events.push(Event::Elsewhere { namespace, event });
     }
     Ok(())

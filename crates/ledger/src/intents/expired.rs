@@ -3,6 +3,7 @@
 use types::{LogTime, NamespaceId, Phase};
 
 use crate::event::Event;
+use crate::event::intent::Ended;
 use crate::reply::{Effect, Refusal, Reply};
 use crate::rows::{Decided, Head};
 use crate::transition::Transition;
@@ -24,5 +25,5 @@ pub(crate) fn expired(namespace: NamespaceId, head: &Head, now: LogTime) -> Even
 fn ended(head: &Head, now: LogTime) -> Event {
     let decided =
         Decided { at: now, by: None, name: "system".into(), reason: None, rejection: None };
-    Event::Ended { intent: head.id, phase: Phase::Expired, decided }
+    Event::Ended(Ended { intent: head.id, phase: Phase::Expired, decided })
 }

@@ -10,7 +10,9 @@ use types::{LogTime, Outcome, Phase, Reason, RuleSource};
 
 use crate::command::preview::EndReading;
 use crate::event::Event;
+use crate::event::intent::Ended;
 use crate::event::parts::Judgement;
+use crate::event::preview::PreviewEvent;
 use crate::intents::judge::by_policy;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -48,8 +50,8 @@ pub(crate) fn block(now: LogTime, head: &Head, decision: Decision, row: PreviewR
     };
     let (intent, judgement) = (head.id, Some(Box::new(judgement)));
     alloc::vec![
-        Event::RowsRead { intent, row: Box::new(row), judgement },
-        Event::Ended { intent, phase: Phase::Blocked, decided },
+        Event::Preview(PreviewEvent::RowsRead { intent, row: Box::new(row), judgement }),
+        Event::Ended(Ended { intent, phase: Phase::Blocked, decided }),
     ]
 }
 

@@ -14,6 +14,7 @@ use crate::command::link::{DecideByLink, IssueLink};
 use crate::command::{Approve, Envelope, Reject};
 use crate::credential::principal_who;
 use crate::event::Event;
+use crate::event::link::LinkEvent;
 use crate::intents::approve::{Voter, cast, check_independent};
 use crate::intents::end;
 use crate::intents::expired::too_late;
@@ -67,7 +68,10 @@ pub(crate) fn issue(
     };
     Ok(Transition {
         reply: Reply::Link(Box::new(row.clone())),
-        events: alloc::vec![Event::LinkIssued { row: Box::new(row), name: person.name }],
+        events: alloc::vec![Event::Link(LinkEvent::LinkIssued {
+            row: Box::new(row),
+            name: person.name
+        })],
         effects: Vec::new(),
     })
 }
@@ -119,7 +123,7 @@ pub(crate) fn decide(
     if admitted {
         let rejected = matches!(done.reply, Reply::Ended { .. });
         let row = Box::new(LinkRow { used_at: Some(stamp.time), ..row });
-        done.events.insert(0, Event::LinkUsed { row, rejected });
+        done.events.insert(0, Event::Link(LinkEvent::LinkUsed { row, rejected }));
     }
     Ok(done)
 }

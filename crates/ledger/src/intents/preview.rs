@@ -23,7 +23,9 @@ use crate::command::Envelope;
 use crate::command::preview::{EndReading, KeepEffect, KeepRows, Reading};
 use crate::credential::{current, principal_who};
 use crate::event::Event;
+use crate::event::intent::Allowed;
 use crate::event::parts::Judgement;
+use crate::event::preview::PreviewEvent;
 use crate::intents::exclusions::replace_rule;
 use crate::intents::invalid_statement;
 use crate::intents::involved::Involved;
@@ -165,11 +167,11 @@ pub(crate) fn ask(
     let wanted = RowsWanted { may_allow: false, is_void: false };
     Ok(Transition {
         reply: Reply::Done,
-        events: alloc::vec![Event::RowsWanted {
+        events: alloc::vec![Event::Preview(PreviewEvent::RowsWanted {
             intent: id,
             wanted,
             by: Some((person.id, person.name))
-        }],
+        })],
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
 }
@@ -186,12 +188,12 @@ pub(crate) fn keep(
     next(ledger, envelope.namespace, &command.reading)?;
     Ok(Transition {
         reply: Reply::Done,
-        events: alloc::vec![Event::RowsKept {
+        events: alloc::vec![Event::Preview(PreviewEvent::RowsKept {
             intent: command.reading.intent,
             number: command.reading.number,
             chunk: command.chunk,
             rows: command.rows.clone(),
-        }],
+        })],
         effects: Vec::new(),
     })
 }
@@ -210,7 +212,12 @@ pub(crate) fn keep_effect(
     if head.phase != Phase::Claimed || head.execution != Some(execution) {
         return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
     }
-    let event = Event::RowsKept { intent: id, number: MEASURED, chunk, rows: command.rows.clone() };
+    let event = Event::Preview(PreviewEvent::RowsKept {
+        intent: id,
+        number: MEASURED,
+        chunk,
+        rows: command.rows.clone(),
+    });
     Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: Vec::new() })
 }
 
@@ -267,7 +274,11 @@ pub(crate) fn end(
     };
     let effects = alloc::vec![Effect::PhaseChanged(head.id)];
     let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {
-        let event = Event::RowsRead { intent: head.id, row: Box::new(row), judgement: None };
+        let event = Event::Preview(PreviewEvent::RowsRead {
+            intent: head.id,
+            row: Box::new(row),
+            judgement: None,
+        });
         return Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects });
     };
     let content = state::content(ledger, namespace, head.id, head.revision)?;
@@ -313,7 +324,11 @@ pub(crate) fn end(
     events.extend(used);
     if is_allowed {
         let runs_by = settings::runs_by(ledger, namespace, &head)?;
-        events.push(Event::Allowed { intent: head.id, decided: by_policy(stamp.time), runs_by });
+        events.push(Event::Allowed(Allowed {
+            intent: head.id,
+            decided: by_policy(stamp.time),
+            runs_by,
+        }));
     }
     Ok(Transition { reply: Reply::Done, events, effects })
 }
@@ -442,7 +457,7 @@ impl Judged {
                 involved: self.involved,
             };
         }
-        Event::RowsRead {
+        Event::Preview(PreviewEvent::RowsRead {
             intent: head.id,
             row: Box::new(row),
             judgement: Some(Box::new(Judgement {
@@ -450,7 +465,7 @@ impl Judged {
                 approval: changed.approval,
                 revision: changed.revision,
             })),
-        }
+        })
     }
 }
 

@@ -17,7 +17,7 @@ use crate::command::Envelope;
 use crate::command::revise::{Revise, RevisionFault};
 use crate::credential::principal_who;
 use crate::event::Event;
-use crate::event::intent::{OpenEvent, Revision};
+use crate::event::open::{OpenEvent, Revision};
 use crate::intents::approve::check_digest;
 use crate::intents::exclusions::replace_rule;
 use crate::intents::expired::too_late;

@@ -21,6 +21,8 @@ use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::credential::{require_role, shared_principal};
 use crate::event::Event;
+use crate::event::intent::Submitted;
+use crate::event::preview::PreviewEvent;
 use crate::intents::agent_scope::{DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, ScopeCheck};
 use crate::intents::first_head::first_head;
 use crate::intents::guarded_rollback::explain_blocked_rollback;
@@ -195,7 +197,12 @@ fn judge_new(
     if let Some(first) = undoes {
         let (by, name) = (agent.id, agent.name.clone());
         let rollback = command.intent;
-        done.events.push(Event::RollbackBegan { intent: first, rollback, by, name });
+        done.events.push(Event::Preview(PreviewEvent::RollbackBegan {
+            intent: first,
+            rollback,
+            by,
+            name,
+        }));
     }
     Ok(done)
 }
@@ -375,7 +382,7 @@ pub(crate) fn accepted(
         // `final_reply` replaces it.
         reply: Reply::Done,
         effects: alloc::vec![Effect::PhaseChanged(head.id)],
-        events: alloc::vec![Event::Submitted {
+        events: alloc::vec![Event::Submitted(Submitted {
             head: Box::new(head),
             content: Box::new(content),
             encoded_proposal: proposal,
@@ -384,6 +391,6 @@ pub(crate) fn accepted(
             bound_key,
             is_joinable: command.joins == Some(true),
             rows: reads_rows.then_some(RowsWanted { may_allow: true, is_void: false }),
-        }],
+        })],
     }
 }

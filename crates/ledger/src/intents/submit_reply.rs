@@ -6,12 +6,15 @@
 use types::Stamp;
 
 use crate::event::Event;
+use crate::event::intent::Submitted;
 use crate::reply::Reply;
 
 /// The reply of a command, given its events. Only that of an accepted submit changes.
 pub(crate) fn final_reply(reply: Reply, mut events: impl Iterator<Item = Event>) -> Reply {
-    let submitted = events.find(|event| matches!(event, Event::Submitted { .. }));
-    let Some(Event::Submitted { head, mut content, .. }) = submitted else { return reply };
+    let submitted = events.find(|event| matches!(event, Event::Submitted(_)));
+    let Some(Event::Submitted(Submitted { head, mut content, .. })) = submitted else {
+        return reply;
+    };
     // No answer shows the grounds, and another thread would have to free them.
     content.decision.grounds = None;
     Reply::Submitted(head, content)

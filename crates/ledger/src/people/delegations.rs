@@ -14,7 +14,7 @@ use crate::command::Envelope;
 use crate::credential::{agent, principal_who};
 use crate::event::Event;
 use crate::people::commands::{ChangeDelegation, NewDelegation};
-use crate::people::events::{Actor, PeopleEvent};
+use crate::people::events::{Actor, GrantEvent, PeopleEvent};
 use crate::people::grants::{Grant, check_end, make_room};
 use crate::people::queries::delegations;
 use crate::people::refusals::PeopleRefusal;
@@ -54,7 +54,10 @@ pub(crate) fn change(
     }
     let is_new = row.revoked_at.is_none();
     row.revoked_at.get_or_insert(stamp.time);
-    let event = PeopleEvent::DelegationRevoked(row.clone(), Actor::of(&person, reason.as_ref()));
+    let event = PeopleEvent::Grant(GrantEvent::DelegationRevoked(
+        row.clone(),
+        Actor::of(&person, reason.as_ref()),
+    ));
     Ok(changed(row, is_new.then_some(event)))
 }
 
@@ -92,7 +95,10 @@ fn create(
         revoked_at: None,
         reason: new.reason.as_ref().map(|reason| reason.text.clone()),
     };
-    let created = PeopleEvent::DelegationCreated(row.clone(), Actor::of(from, new.reason.as_ref()));
+    let created = PeopleEvent::Grant(GrantEvent::DelegationCreated(
+        row.clone(),
+        Actor::of(from, new.reason.as_ref()),
+    ));
     Ok(changed(row, [room, created]))
 }
 

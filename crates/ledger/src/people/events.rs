@@ -15,26 +15,16 @@ use crate::people::named::LeafApprovers;
 use crate::people::rows::{DelegationRow, GroupRow, StandingLimits, StandingRow};
 use crate::rows::{AgentRow, KeyRow};
 
-/// See [`crate::Event::People`]. Each has one leaf, unless it says otherwise.
+/// See [`crate::event::Event::People`]. Each has one leaf, unless it says otherwise.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum PeopleEvent {
-    /// An admin has set or removed a group.
-    GroupChanged(ChangeGroup, Actor),
-    /// A standing approval was created; its first approval follows.
-    StandingCreated(StandingRow, Actor),
-    /// It has bounds, whose text is the actor's reason. The leaf belongs to the trail of the intent
-    /// that it was made from, so that values of that intent in the text are erased with it.
+    /// See [`GrantEvent`].
+    Grant(GrantEvent),
+    /// A standing approval has bounds, whose text is the actor's reason. The leaf belongs to the
+    /// trail of the intent that it was made from, so that values in the text are erased with that.
     StandingBounded(StandingRow, Actor),
-    /// A person has approved it, with this key.
-    StandingApproved(StandingRow, Actor, KeyId),
-    /// It was revoked.
-    StandingRevoked(StandingRow, Actor),
     /// It has allowed an intent of this many records, which required this many approvals.
     StandingApplied(StandingRow, IntentId, u64, Option<u32>),
-    /// A delegation was created.
-    DelegationCreated(DelegationRow, Actor),
-    /// It was revoked.
-    DelegationRevoked(DelegationRow, Actor),
     /// The approval that follows is given under it.
     DelegationUsed(IntentId, DelegationId, AgentId, Actor),
     /// The decision that follows came from Slack; whether it is a rejection.
@@ -49,6 +39,23 @@ pub enum PeopleEvent {
     Access(AccessEvent),
     /// Rows of what has ended are deleted. No leaf.
     Forgotten(Vec<Vec<u8>>),
+}
+
+/// What people do to groups, standing approvals and delegations.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum GrantEvent {
+    /// An admin has set or removed a group.
+    GroupChanged(ChangeGroup, Actor),
+    /// A standing approval was created; its first approval follows.
+    StandingCreated(StandingRow, Actor),
+    /// A person has approved it, with this key.
+    StandingApproved(StandingRow, Actor, KeyId),
+    /// It was revoked.
+    StandingRevoked(StandingRow, Actor),
+    /// A delegation was created.
+    DelegationCreated(DelegationRow, Actor),
+    /// It was revoked.
+    DelegationRevoked(DelegationRow, Actor),
 }
 
 /// Who did it, and why.

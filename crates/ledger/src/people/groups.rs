@@ -17,7 +17,7 @@ use crate::command::Envelope;
 use crate::credential::agent;
 use crate::event::Event;
 use crate::people::commands::ChangeGroup;
-use crate::people::events::{Actor, PeopleEvent};
+use crate::people::events::{Actor, GrantEvent, PeopleEvent};
 use crate::people::queries;
 use crate::people::refusals::PeopleRefusal;
 use crate::people::rows::GroupRow;
@@ -56,7 +56,7 @@ pub(crate) fn change(
             }
         }
     }
-    let event = PeopleEvent::GroupChanged(command.clone(), Actor::of(&by, None));
+    let event = PeopleEvent::Grant(GrantEvent::GroupChanged(command.clone(), Actor::of(&by, None)));
     Ok(Transition {
         events: alloc::vec![Event::People(Box::new(event))],
         ..Transition::reply(Reply::Done)

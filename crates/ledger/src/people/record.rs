@@ -10,7 +10,7 @@ use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
 use crate::execution::deliveries::Attribution;
 use crate::people::commands::ChangeGroup;
-use crate::people::events::{Actor, LeafPeople, PeopleEvent};
+use crate::people::events::{Actor, GrantEvent, LeafPeople, PeopleEvent};
 use crate::people::keys::{group_key, identity_key};
 use crate::people::rows::DelegationRow;
 use crate::query::state;
@@ -32,14 +32,9 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &PeopleEvent,
     ) -> Result<(), Fault> {
-        if let PeopleEvent::GroupChanged(ChangeGroup::Set(row), by) = event {
-            self.put_group(namespace, row, by.id)?;
-        }
-        let entry = match self.grant_rows(namespace, event) {
-            Some(entry) => Some(entry),
-            None => self.other_rows(stamp, namespace, event)?,
+        let Some((leaf, actor, intent)) = self.people_rows(stamp, namespace, event)? else {
+            return Ok(());
         };
-        let Some((leaf, actor, intent)) = entry else { return Ok(()) };
         let by = actor.as_ref().map(|actor| actor.id);
         let detail =
             actor.map_or_else(LeafDetail::default, |Actor { name, reason, .. }| LeafDetail {
@@ -52,16 +47,18 @@ impl<R: Read> Recorder<R> {
     }
 
     /// Writes what people do to groups, standing approvals and delegations.
-    fn grant_rows(&mut self, namespace: NamespaceId, event: &PeopleEvent) -> Option<Entry> {
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn grant_rows(&mut self, namespace: NamespaceId, event: &GrantEvent) -> Result<Entry, Fault> {
         let (leaf, by) = match event {
-            PeopleEvent::GroupChanged(ChangeGroup::Set(row), by) => {
+            GrantEvent::GroupChanged(ChangeGroup::Set(row), by) => {
+                self.put_group(namespace, row, by.id)?;
                 (LeafPeople::GroupSet(row.clone()), by)
             }
-            PeopleEvent::GroupChanged(ChangeGroup::Remove(name), by) => {
+            GrantEvent::GroupChanged(ChangeGroup::Remove(name), by) => {
                 self.ledger.delete(group_key(namespace, name));
                 (LeafPeople::GroupRemoved(name.clone()), by)
             }
-            PeopleEvent::StandingCreated(row, by) => {
+            GrantEvent::StandingCreated(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 let (id, like, limits, required) =
                     (row.id, row.like, row.limits, row.rule.count.max(1));
@@ -77,17 +74,17 @@ impl<R: Read> Recorder<R> {
                     by,
                 )
             }
-            PeopleEvent::StandingApproved(row, by, key) => {
+            GrantEvent::StandingApproved(row, by, key) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 let votes = u32::try_from(row.votes.len()).unwrap_or(u32::MAX);
                 let origin = row.votes.last().and_then(|vote| vote.origin);
                 (LeafPeople::StandingApproved(row.id, votes, *key, origin), by)
             }
-            PeopleEvent::StandingRevoked(row, by) => {
+            GrantEvent::StandingRevoked(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 (LeafPeople::StandingRevoked(row.id, committed(by)), by)
             }
-            PeopleEvent::DelegationCreated(row, by) => {
+            GrantEvent::DelegationCreated(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 let DelegationRow { id, to, resources, until, .. } = row.clone();
                 (
@@ -101,23 +98,24 @@ impl<R: Read> Recorder<R> {
                     by,
                 )
             }
-            PeopleEvent::DelegationRevoked(row, by) => {
+            GrantEvent::DelegationRevoked(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 (LeafPeople::DelegationRevoked(row.id, committed(by)), by)
             }
-            _ => return None,
         };
-        Some((leaf, Some(by.clone()), None))
+        Ok((leaf, Some(by.clone()), None))
     }
 
-    /// Writes what happens to intents and sessions.
-    fn other_rows(
+    /// Writes the rows of an event, and returns its leaf if it has one.
+    #[deny(clippy::wildcard_enum_match_arm)]
+    fn people_rows(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
         event: &PeopleEvent,
     ) -> Result<Option<Entry>, Fault> {
         Ok(Some(match event {
+            PeopleEvent::Grant(event) => self.grant_rows(namespace, event)?,
             PeopleEvent::StandingApplied(row, intent, records, required) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 self.change_head(namespace, *intent, |head| head.standing = Some(row.id))?;
@@ -186,7 +184,6 @@ impl<R: Read> Recorder<R> {
                 keys.iter().for_each(|key| self.ledger.delete(key));
                 return Ok(None);
             }
-            _ => return Ok(None),
         }))
     }
 

@@ -18,6 +18,7 @@ use crate::admin::agents::{first_agent, first_key};
 use crate::command::{Envelope, FirstKey};
 use crate::credential::{agent, live_key};
 use crate::event::Event;
+use crate::event::agent::AgentEvent;
 use crate::people::commands::SignIn;
 use crate::people::events::PeopleEvent;
 use crate::people::queries::principal_of;
@@ -95,10 +96,12 @@ pub(crate) fn sign_in(
         suspended_by: None,
         ..before
     });
-    let registered = is_new.then(|| Event::AgentRegistered {
-        agent: row.clone(),
-        key: session.clone(),
-        by: None,
+    let registered = is_new.then(|| {
+        Event::Agent(AgentEvent::AgentRegistered {
+            agent: row.clone(),
+            key: session.clone(),
+            by: None,
+        })
     });
     let events = [PeopleEvent::Forgotten(ended), PeopleEvent::SignedIn(row.clone(), session)];
     let events = events.map(|event| Event::People(Box::new(event)));

@@ -22,7 +22,7 @@ use crate::intents::judge::policy_in_force;
 use crate::intents::origin::VoteOrigin;
 use crate::intents::preview;
 use crate::people::commands::{ChangeStanding, NewStanding, SaltedReason};
-use crate::people::events::{Actor, PeopleEvent};
+use crate::people::events::{Actor, GrantEvent, PeopleEvent};
 use crate::people::grants::{Grant, check_end, make_room};
 use crate::people::kind::{HIDDEN_TARGET, KindOf, UNCOUNTED};
 use crate::people::queries::standing_approvals;
@@ -75,8 +75,10 @@ pub(crate) fn change(
                 return Ok(Transition::reply(Reply::Standing(Box::new(row))));
             }
             row.revoked_at = Some(now);
-            let event =
-                PeopleEvent::StandingRevoked(row.clone(), Actor::of(&by.0, reason.as_ref()));
+            let event = PeopleEvent::Grant(GrantEvent::StandingRevoked(
+                row.clone(),
+                Actor::of(&by.0, reason.as_ref()),
+            ));
             Ok(changed(row, event))
         }
     }
@@ -139,7 +141,10 @@ fn create(
         run: run.map(|name| ApprovedRun { name: name.into(), objections: kind.objections() }),
     };
     let room = room_for(head.agent, stored, namespace, now)?;
-    let created = PeopleEvent::StandingCreated(row.clone(), Actor::of(&by.0, new.reason.as_ref()));
+    let created = PeopleEvent::Grant(GrantEvent::StandingCreated(
+        row.clone(),
+        Actor::of(&by.0, new.reason.as_ref()),
+    ));
     let bounded = new.bounds.as_ref().map(|bounds| {
         let text = SaltedReason { text: bounds.text(), salt: content.salt };
         PeopleEvent::StandingBounded(row.clone(), Actor::of(&by.0, Some(&text)))
@@ -255,7 +260,11 @@ fn approve(
     }
     row.votes = tally.counted;
     row.votes.push(Vote { origin, ..person.vote(*key, now) });
-    let event = PeopleEvent::StandingApproved(row.clone(), Actor::of(person, None), *key);
+    let event = PeopleEvent::Grant(GrantEvent::StandingApproved(
+        row.clone(),
+        Actor::of(person, None),
+        *key,
+    ));
     Ok(changed(row, event))
 }
 

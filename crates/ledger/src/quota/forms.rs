@@ -72,7 +72,7 @@ impl Exhausted {
     }
 }
 
-/// See [`crate::Event::Quota`].
+/// See [`crate::event::Event::Quota`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum QuotaEvent {
     /// An admin has set or removed a quota.

@@ -15,6 +15,7 @@ use crate::read::{Fault, Read};
 use crate::record::Recorder;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_quota(
         &mut self,
         stamp: Stamp,

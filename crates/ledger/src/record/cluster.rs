@@ -1,32 +1,45 @@
-//! Recording changes of the cluster's nodes: admissions, removals, and requests of operators.
+//! Recording changes of the cluster: its start, its feature level, its nodes, and what operators ask.
+
+use alloc::string::String;
 
 use types::codec::encode;
+use types::levels::ENCRYPTION_LEVEL;
 use types::{NamespaceId, Stamp};
 
 use crate::admin::cluster;
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
 use crate::command::cluster::{ClusterChange, NewNode};
-use crate::event::Event;
+use crate::event::cluster::{Bootstrapped, ClusterEvent};
+use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
 use crate::rows::cluster::NodeRow;
+use crate::rows::{ClusterRow, NamespaceRow};
 use crate::table;
+use crate::table::Meta;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_cluster(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &ClusterEvent,
     ) -> Result<(), Fault> {
         let (by, body) = match event {
-            Event::NodeAdmitted { node } => {
+            ClusterEvent::FeatureLevelRaised { level, by } => {
+                let before = state::feature_level(&self.ledger)?;
+                self.ledger.chores().rotation |= (before + 1..=*level).contains(&ENCRYPTION_LEVEL);
+                self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
+                (Some(*by), LeafBody::FeatureLevelRaised(*level))
+            }
+            ClusterEvent::NodeAdmitted { node } => {
                 self.put_new_node(stamp, node)?;
                 let NewNode { id, incarnation } = *node;
                 (None, LeafBody::NodeAdmitted { node: id, incarnation })
             }
-            Event::NodeRemoved { node, by } => {
+            ClusterEvent::NodeRemoved { node, by } => {
                 let kept = cluster::row(&self.ledger, *node)?;
                 // Its id was used, whether or not its admission was recorded.
                 let kept = kept.unwrap_or(NodeRow {
@@ -39,19 +52,46 @@ impl<R: Read> Recorder<R> {
                 self.end_audit_key(*node, self.next_leaf())?;
                 (Some(*by), LeafBody::NodeRemoved(*node))
             }
-            Event::ClusterChangeRequested { change, node, by } => {
+            ClusterEvent::ClusterChangeRequested { change, node, by } => {
                 self.ledger.chores().rotation |= *change == ClusterChange::RotateStorageKeys;
                 if *change == ClusterChange::EndPrecaution {
                     self.end_precaution()?;
                 }
                 (Some(*by), LeafBody::ClusterChangeRequested { change: *change, node: *node })
             }
-            Event::JoinTokenIssued { expires_at, by } => {
+            ClusterEvent::JoinTokenIssued { expires_at, by } => {
                 (Some(*by), LeafBody::JoinTokenIssued(*expires_at))
             }
-            _ => return Ok(()),
         };
         self.leaf(stamp, namespace, by, None, body, &LeafDetail::default())
+    }
+
+    pub(super) fn bootstrapped(&mut self, stamp: Stamp, event: &Bootstrapped) -> Result<(), Fault> {
+        let Bootstrapped { cluster_id, admin, key, node, level } = event;
+        let (id, created_at) = (cluster_id.clone(), stamp.time);
+        let cluster =
+            ClusterRow { id, created_at, unknown_until: None, has_ended_precaution: false };
+        self.ledger.put(table::meta(Meta::Cluster), encode(&cluster));
+        self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
+        self.put_namespace(&NamespaceRow {
+            id: NamespaceId::DEFAULT,
+            name: String::from("default"),
+            created_at: stamp.time,
+            expires_at: None,
+            removal: None,
+        });
+        self.put_agent(NamespaceId::DEFAULT, admin)?;
+        self.put_key(key);
+        if let Some(node) = node {
+            self.put_new_node(stamp, node)?;
+        }
+        let body = LeafBody::Bootstrapped {
+            cluster_id: cluster_id.clone(),
+            admin: admin.id,
+            key: key.id,
+            node: node.as_ref().map(|node| node.id),
+        };
+        self.leaf(stamp, NamespaceId::DEFAULT, None, None, body, &LeafDetail::default())
     }
 
     /// Stores an admitted node. One that is stored already stays as it is.

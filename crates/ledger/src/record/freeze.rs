@@ -8,7 +8,7 @@ use types::{Digest, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafFreeze};
-use crate::event::Event;
+use crate::event::freeze::FreezeEvent;
 use crate::event::parts::FreezeEnd;
 use crate::read::{Fault, Read};
 use crate::record::Recorder;
@@ -20,14 +20,15 @@ use crate::table::DueKind;
 const CALLS_MAX: usize = LEAF_BYTES_MAX / 20;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_freeze(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &FreezeEvent,
     ) -> Result<(), Fault> {
         let (by, body, detail) = match event {
-            Event::Frozen { row, salt } => {
+            FreezeEvent::Frozen { row, salt } => {
                 self.put_freeze(row);
                 if let Some(until) = row.until {
                     let subject = row.id.0.to_be_bytes();
@@ -49,15 +50,17 @@ impl<R: Read> Recorder<R> {
                 };
                 (row.by, body, detail)
             }
-            Event::FreezeSettled { row } => return self.freeze_settled(stamp, namespace, row),
-            Event::UnfreezeVoted { row, by } => {
+            FreezeEvent::FreezeSettled { row } => {
+                return self.freeze_settled(stamp, namespace, row);
+            }
+            FreezeEvent::UnfreezeVoted { row, by } => {
                 self.put_freeze(row);
                 let FreezeEnd { votes, needed, .. } = **by;
                 let reason = reason(by);
                 let body = LeafBody::UnfreezeVoted { freeze: row.id, votes, needed, reason };
                 (Some(by.vote.agent), body, detail(by))
             }
-            Event::Unfrozen { row, by } => {
+            FreezeEvent::Unfrozen { row, by } => {
                 self.ledger.delete(table::freeze(row.home(), row.id));
                 self.ledger.delete(table::freeze_mark(row.home(), row.id));
                 let (votes, needed) = by.as_ref().map_or((0, 0), |by| (by.votes, by.needed));
@@ -66,7 +69,6 @@ impl<R: Read> Recorder<R> {
                 let said = by.as_deref().map(detail).unwrap_or_default();
                 (by.as_ref().map(|by| by.vote.agent), body, said)
             }
-            _ => return Ok(()),
         };
         self.leaf(stamp, namespace, by, None, body, &detail)
     }

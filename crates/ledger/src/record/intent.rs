@@ -6,7 +6,9 @@ use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
-use crate::event::Event;
+use crate::event::intent::{
+    Allowed, ApprovalVoided, Approved, DuplicateRefused, Ended, PolicyChanged,
+};
 use crate::event::parts::RefusedBy;
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
@@ -21,54 +23,34 @@ use crate::table;
 use crate::table::inline;
 
 impl<R: Read> Recorder<R> {
-    pub(crate) fn record_intent(
+    pub(super) fn approval_voided(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &ApprovalVoided,
     ) -> Result<(), Fault> {
-        match event {
-            Event::Submitted { .. } => self.submitted(stamp, namespace, event),
-            Event::DuplicateRefused { .. } => self.duplicate_refused(stamp, namespace, event),
-            Event::Approved { intent, .. } => {
-                self.end_retries(stamp, namespace, *intent)?;
-                self.approved(stamp, namespace, event)
-            }
-            Event::ApprovalVoided { intent, vote } => {
-                let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
-                head.approval.votes.retain(|other| other != vote);
-                let phase = head.phase;
-                mark(&mut head, stamp, phase);
-                self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
-                let body = LeafBody::ApprovalVoided(vote.agent);
-                let detail = LeafDetail {
-                    voters: head.approval.votes.iter().map(|v| v.shown_name().into()).collect(),
-                    ..LeafDetail::default()
-                };
-                self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
-            }
-            Event::Allowed { .. } => self.allowed(stamp, namespace, event),
-            Event::Ended { intent, .. } => {
-                self.end_retries(stamp, namespace, *intent)?;
-                self.ended(stamp, namespace, event)
-            }
-            Event::PolicyChanged { intent, .. } => {
-                self.policy_changed(stamp, namespace, event)?;
-                self.end_retries(stamp, namespace, *intent)
-            }
-            _ => Ok(()),
-        }
+        let ApprovalVoided { intent, vote } = event;
+        let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
+        head.approval.votes.retain(|other| other != vote);
+        let phase = head.phase;
+        mark(&mut head, stamp, phase);
+        self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
+        let body = LeafBody::ApprovalVoided(vote.agent);
+        let detail = LeafDetail {
+            voters: head.approval.votes.iter().map(|v| v.shown_name().into()).collect(),
+            ..LeafDetail::default()
+        };
+        self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
     }
 
-    fn approved(
+    pub(super) fn approved(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Approved,
     ) -> Result<(), Fault> {
-        let Event::Approved { intent, vote, digest, votes, required, reason } = event else {
-            return Ok(());
-        };
+        let Approved { intent, vote, digest, votes, required, reason } = event;
+        self.end_retries(stamp, namespace, *intent)?;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
         head.approval.votes.push(vote.clone());
@@ -93,13 +75,13 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, Some(vote.agent), Some(*intent), body, &detail)
     }
 
-    fn allowed(
+    pub(super) fn allowed(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Allowed,
     ) -> Result<(), Fault> {
-        let Event::Allowed { intent, decided, runs_by } = event else { return Ok(()) };
+        let Allowed { intent, decided, runs_by } = event;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         if decided.by.is_some() {
             self.add_wait(namespace, decided.at.since_ms(head.submitted_at))?;
@@ -116,8 +98,14 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, decided.by, Some(*intent), LeafBody::Allowed, &detail)
     }
 
-    fn ended(&mut self, stamp: Stamp, namespace: NamespaceId, event: &Event) -> Result<(), Fault> {
-        let Event::Ended { intent, phase, decided } = event else { return Ok(()) };
+    pub(super) fn ended(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        event: &Ended,
+    ) -> Result<(), Fault> {
+        let Ended { intent, phase, decided } = event;
+        self.end_retries(stamp, namespace, *intent)?;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = self.content(namespace, &head)?;
         head.decided = Some(decided.clone());
@@ -133,13 +121,13 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, decided.by, Some(*intent), body, &detail_of(decided))
     }
 
-    fn policy_changed(
+    pub(super) fn policy_changed(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &PolicyChanged,
     ) -> Result<(), Fault> {
-        let Event::PolicyChanged { intent, decision, approval } = event else { return Ok(()) };
+        let PolicyChanged { intent, decision, approval } = event;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let mut row = state::content_row(&self.ledger, namespace, *intent, head.revision)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
@@ -167,23 +155,21 @@ impl<R: Read> Recorder<R> {
             is_retry: None,
         };
         self.leaf(stamp, namespace, None, Some(*intent), body, &LeafDetail::default())?;
-        self.approver_leaves(stamp, namespace, &head, decision)
+        self.approver_leaves(stamp, namespace, &head, decision)?;
+        self.end_retries(stamp, namespace, *intent)
     }
 
     pub(crate) fn content(&self, namespace: NamespaceId, head: &Head) -> Result<Content, Fault> {
         state::content(&self.ledger, namespace, head.id, head.revision)
     }
 
-    fn duplicate_refused(
+    pub(super) fn duplicate_refused(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &DuplicateRefused,
     ) -> Result<(), Fault> {
-        let Event::DuplicateRefused { first, agent, name, payload_commitment, salt, by } = event
-        else {
-            return Ok(());
-        };
+        let DuplicateRefused { first, agent, name, payload_commitment, salt, by } = event;
         let head = state::expect_head(&self.ledger, namespace, *first)?;
         let content = self.content(namespace, &head)?;
         let (gate, fingerprint) = match by {

@@ -8,7 +8,7 @@ use types::{NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
-use crate::event::Event;
+use crate::event::link::LinkEvent;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::{Recorder, mark};
@@ -17,14 +17,15 @@ use crate::table;
 use crate::table::DueKind;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_link(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &LinkEvent,
     ) -> Result<(), Fault> {
         match event {
-            Event::LinkIssued { row, name } => {
+            LinkEvent::LinkIssued { row, name } => {
                 let key = table::intent_link(namespace, row.intent, row.reviewer);
                 self.ledger.put(key, encode(&row.token_hash));
                 let forgotten_at = row.expires_at.plus_ms(LINK_KEPT_MS);
@@ -33,11 +34,10 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::LinkIssued(row.expires_at);
                 self.put_link(stamp, row, false, body, name)
             }
-            Event::LinkUsed { row, rejected } => {
+            LinkEvent::LinkUsed { row, rejected } => {
                 let body = LeafBody::LinkUsed(row.credential);
                 self.put_link(stamp, row, *rejected, body, LINK_NAME)
             }
-            _ => Ok(()),
         }
     }
 

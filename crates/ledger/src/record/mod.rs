@@ -2,6 +2,7 @@
 //!
 //! Invariant: rows follow from events alone; what an event does not say is not written.
 
+mod agent;
 pub(crate) mod cluster;
 mod earlier_previews;
 pub(crate) mod freeze;
@@ -27,10 +28,11 @@ use alloc::collections::BTreeMap;
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use policy::PolicySet;
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::levels::{APPROVER_CHECKS_LEVEL, ENCRYPTION_LEVEL, FEWER_ROWS_LEVEL};
-use types::{AgentId, Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
+use types::levels::FEWER_ROWS_LEVEL;
+use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -41,7 +43,7 @@ use crate::overlay::Overlay;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::Effect;
-use crate::rows::{AgentRow, ClusterRow, Decided, Head, KeyRow, NamespaceRow, PolicySourceRow};
+use crate::rows::{Decided, Head, PolicySourceRow};
 use crate::table;
 use crate::table::due::Schedule;
 use crate::table::{DueKind, Meta};
@@ -92,6 +94,7 @@ impl<R: Read> Recorder<R> {
     }
 
     /// Writes one event of a namespace.
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record(
         &mut self,
         stamp: Stamp,
@@ -110,47 +113,39 @@ impl<R: Read> Recorder<R> {
                 self.schedule.add(*until, NamespaceId::CLUSTER, DueKind::NonceEnd, &digest.0);
                 Ok(())
             }
-            Event::Submitted { .. }
-            | Event::DuplicateRefused { .. }
-            | Event::Approved { .. }
-            | Event::ApprovalVoided { .. }
-            | Event::Allowed { .. }
-            | Event::Ended { .. }
-            | Event::PolicyChanged { .. } => self.record_intent(stamp, namespace, event),
-            Event::LinkIssued { .. } | Event::LinkUsed { .. } => {
-                self.record_link(stamp, namespace, event)
-            }
-            Event::OrderIssued { .. }
-            | Event::ExecutionClaimed { .. }
-            | Event::LeaseRenewed { .. }
-            | Event::LeaseContinued { .. }
-            | Event::Reported { .. }
-            | Event::DoubtBegan { .. }
-            | Event::AccountGiven { .. }
-            | Event::ReportedLate { .. }
-            | Event::GivenBack { .. }
-            | Event::Resolved { .. } => self.record_order(stamp, namespace, event),
-            Event::DestinationsApplied { .. }
-            | Event::ChannelsApplied { .. }
-            | Event::ExecutorTookOver { .. }
-            | Event::LeftToPeople { .. }
-            | Event::Expiring { .. }
-            | Event::WebhookRegistered { .. }
-            | Event::DeliveryReported { .. } => self.record_outward(stamp, namespace, event),
-            Event::NodeAdmitted { .. }
-            | Event::NodeRemoved { .. }
-            | Event::ClusterChangeRequested { .. }
-            | Event::JoinTokenIssued { .. } => self.record_cluster(stamp, namespace, event),
-            Event::RollbackBegan { .. }
-            | Event::RowsWanted { .. }
-            | Event::RowsKept { .. }
-            | Event::RowsRead { .. }
-            | Event::Drifted { .. } => self.record_preview(stamp, namespace, event),
+            Event::Submitted(event) => self.submitted(stamp, namespace, event),
+            Event::DuplicateRefused(event) => self.duplicate_refused(stamp, namespace, event),
+            Event::ApprovalVoided(event) => self.approval_voided(stamp, namespace, event),
+            Event::Approved(event) => self.approved(stamp, namespace, event),
+            Event::Allowed(event) => self.allowed(stamp, namespace, event),
+            Event::Ended(event) => self.ended(stamp, namespace, event),
+            Event::PolicyChanged(event) => self.policy_changed(stamp, namespace, event),
+            Event::Order(event) => self.record_order(stamp, namespace, event),
+            Event::Reported(event) => self.reported(stamp, namespace, event),
+            Event::DoubtBegan(event) => self.doubt_began(stamp, namespace, event),
+            Event::GivenBack(event) => self.given_back(stamp, namespace, event),
+            Event::Resolved(event) => self.resolved(stamp, namespace, event),
+            Event::Preview(event) => self.record_preview(stamp, namespace, event),
+            Event::Drifted(event) => self.drifted(stamp, namespace, event),
+            Event::Outward(event) => self.record_outward(stamp, namespace, event),
+            Event::Cluster(event) => self.record_cluster(stamp, namespace, event),
+            Event::Agent(event) => self.record_agent(stamp, namespace, event),
+            Event::KeyRotated(event) => self.key_rotated(stamp, namespace, event),
+            Event::Link(event) => self.record_link(stamp, namespace, event),
+            Event::Freeze(event) => self.record_freeze(stamp, namespace, event),
+            Event::Bootstrapped(event) => self.bootstrapped(stamp, event),
+            Event::PoliciesApplied { head, files, compiled } => self.policies_applied(
+                stamp,
+                namespace,
+                &PolicySourceRow { head: head.clone(), files: files.clone() },
+                compiled,
+            ),
             Event::Open(event) => self.record_open(stamp, namespace, event),
             Event::Namespace(event) => self.record_namespace(stamp, event),
             Event::Tree(event) => self.record_tree(stamp, namespace, event),
-            Event::ClusterRestored(_) | Event::OutcomeUnknown { .. } => {
-                self.record_restore(stamp, namespace, event)
+            Event::ClusterRestored(command) => self.restored_cluster(stamp, namespace, command),
+            Event::OutcomeUnknown { intent, why } => {
+                self.outcome_unknown(stamp, namespace, *intent, why)
             }
             Event::Retention(event) => self.record_retention(stamp, namespace, event),
             Event::Quota(event) => self.record_quota(stamp, namespace, event),
@@ -161,169 +156,30 @@ impl<R: Read> Recorder<R> {
             Event::DestinationPausedOrResumed { destination, row } => {
                 self.destination_paused_or_resumed(stamp, namespace, destination, row.as_ref())
             }
-            Event::Frozen { .. }
-            | Event::FreezeSettled { .. }
-            | Event::UnfreezeVoted { .. }
-            | Event::Unfrozen { .. } => self.record_freeze(stamp, namespace, event),
-            _ => self.record_settings(stamp, namespace, event),
         }
     }
 
-    fn record_settings(
+    fn policies_applied(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        source: &PolicySourceRow,
+        compiled: &PolicySet,
     ) -> Result<(), Fault> {
-        match event {
-            Event::Bootstrapped { .. } => self.bootstrapped(stamp, event)?,
-            Event::AgentRegistered { agent, key, by } => {
-                self.put_agent(namespace, agent)?;
-                self.put_key(key);
-                let AgentRow { id: agent, role, verifies_users, .. } = **agent;
-                let body = LeafBody::AgentRegistered { agent, role, key: key.id, verifies_users };
-                self.leaf(stamp, namespace, *by, None, body, &LeafDetail::default())?;
-            }
-            Event::AgentStatusChanged { agent, status, by } => {
-                self.agent_changed(namespace, *agent, |row| row.status = *status)?;
-                self.count_change(namespace, *agent)?;
-                let body = LeafBody::AgentStatusChanged { agent: *agent, status: *status };
-                self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
-            }
-            Event::RoleChanged { agent, role, by } => {
-                self.agent_changed(namespace, *agent, |row| row.role = *role)?;
-                self.count_change(namespace, *agent)?;
-                let body = LeafBody::RoleChanged { agent: *agent, role: *role };
-                self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
-            }
-            Event::KeyRotated { .. } => self.key_rotated(stamp, namespace, event)?,
-            Event::PoliciesApplied { head, files, compiled } => {
-                let source = PolicySourceRow { head: head.clone(), files: files.clone() };
-                let version = head.version;
-                self.ledger.put(table::policy_source(namespace, version), encode(&source));
-                self.ledger
-                    .put(table::policy_compiled(namespace, version), encode(compiled.as_ref()));
-                self.ledger.put(table::policy_head(namespace), encode(head));
-                if compiled.has_restrictions() {
-                    self.ledger.put(table::uses_restrictions(namespace), encode(&true));
-                }
-                let body = LeafBody::PoliciesApplied { version, digest: head.digest };
-                self.leaf(stamp, namespace, Some(head.by), None, body, &LeafDetail::default())?;
-                if compiled.retain_payload_days.is_some() {
-                    self.look_now(stamp.time, namespace)?;
-                }
-            }
-            Event::FeatureLevelRaised { level, by } => {
-                let before = state::feature_level(&self.ledger)?;
-                self.ledger.chores().rotation |= (before + 1..=*level).contains(&ENCRYPTION_LEVEL);
-                self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
-                let body = LeafBody::FeatureLevelRaised(*level);
-                self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())?;
-            }
-            _ => {}
+        let head = &source.head;
+        let version = head.version;
+        self.ledger.put(table::policy_source(namespace, version), encode(source));
+        self.ledger.put(table::policy_compiled(namespace, version), encode(compiled));
+        self.ledger.put(table::policy_head(namespace), encode(head));
+        if compiled.has_restrictions() {
+            self.ledger.put(table::uses_restrictions(namespace), encode(&true));
+        }
+        let body = LeafBody::PoliciesApplied { version, digest: head.digest };
+        self.leaf(stamp, namespace, Some(head.by), None, body, &LeafDetail::default())?;
+        if compiled.retain_payload_days.is_some() {
+            self.look_now(stamp.time, namespace)?;
         }
         Ok(())
-    }
-
-    fn bootstrapped(&mut self, stamp: Stamp, event: &Event) -> Result<(), Fault> {
-        let Event::Bootstrapped { cluster_id, admin, key, node, level } = event else {
-            return Ok(());
-        };
-        let (id, created_at) = (cluster_id.clone(), stamp.time);
-        let cluster =
-            ClusterRow { id, created_at, unknown_until: None, has_ended_precaution: false };
-        self.ledger.put(table::meta(Meta::Cluster), encode(&cluster));
-        self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
-        self.put_namespace(&NamespaceRow {
-            id: NamespaceId::DEFAULT,
-            name: String::from("default"),
-            created_at: stamp.time,
-            expires_at: None,
-            removal: None,
-        });
-        self.put_agent(NamespaceId::DEFAULT, admin)?;
-        self.put_key(key);
-        if let Some(node) = node {
-            self.put_new_node(stamp, node)?;
-        }
-        let body = LeafBody::Bootstrapped {
-            cluster_id: cluster_id.clone(),
-            admin: admin.id,
-            key: key.id,
-            node: node.as_ref().map(|node| node.id),
-        };
-        self.leaf(stamp, NamespaceId::DEFAULT, None, None, body, &LeafDetail::default())
-    }
-
-    fn key_rotated(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        event: &Event,
-    ) -> Result<(), Fault> {
-        let Event::KeyRotated { key, ending, ends_at, by } = event else { return Ok(()) };
-        let mut live = Vec::new();
-        for id in ending {
-            let Some(bytes) = self.ledger.get(&table::key(*id))? else { continue };
-            let mut row: KeyRow = decode(&bytes, "key")?;
-            let ends = row.expires_at.map_or(*ends_at, |ends| ends.min(*ends_at));
-            if stamp.time < ends {
-                row.expires_at = Some(ends);
-                self.ledger.put(table::key(*id), encode(&row));
-                live.push(*id);
-            } else {
-                self.ledger.delete(table::key(*id));
-                self.ledger.delete(table::key_hash(&row.hash));
-            }
-        }
-        live.push(key.id);
-        self.put_key(key);
-        self.agent_changed(namespace, key.agent, |row| row.keys.clone_from(&live))?;
-        let body = LeafBody::KeyRotated { agent: key.agent, key: key.id, ends_at: *ends_at };
-        self.leaf(stamp, namespace, Some(*by), None, body, &LeafDetail::default())
-    }
-
-    /// Writes a principal, and updates the number of active admins.
-    pub(crate) fn put_agent(
-        &mut self,
-        namespace: NamespaceId,
-        row: &AgentRow,
-    ) -> Result<(), Fault> {
-        let before = state::agent(&self.ledger, namespace, row.id)?;
-        let was = before.is_some_and(|before| before.is_active_admin());
-        let is = row.is_active_admin();
-        if was != is {
-            let count = state::active_admins(&self.ledger, namespace)?;
-            let count = if is { count.saturating_add(1) } else { count.saturating_sub(1) };
-            self.ledger.put(table::admin_count(namespace), encode(&count));
-        }
-        self.ledger.put(table::agent(namespace, row.id), encode(row));
-        Ok(())
-    }
-
-    pub(crate) fn put_key(&mut self, key: &KeyRow) {
-        self.ledger.put(table::key(key.id), encode(key));
-        self.ledger.put(table::key_hash(&key.hash), encode(&key.id));
-    }
-
-    fn agent_changed(
-        &mut self,
-        namespace: NamespaceId,
-        id: AgentId,
-        change: impl FnOnce(&mut AgentRow),
-    ) -> Result<(), Fault> {
-        let mut row = state::agent(&self.ledger, namespace, id)?
-            .ok_or_else(|| crate::read::missing("an agent"))?;
-        change(&mut row);
-        self.put_agent(namespace, &row)
-    }
-
-    /// Voids the approvals that somebody gave before.
-    fn count_change(&mut self, namespace: NamespaceId, id: AgentId) -> Result<(), Fault> {
-        if state::feature_level(&self.ledger)? < APPROVER_CHECKS_LEVEL {
-            return Ok(());
-        }
-        self.agent_changed(namespace, id, |row| row.changes = row.changes.saturating_add(1))
     }
 
     fn sweep(&mut self, due: &[u8], rows: &[Vec<u8>], left: &[u8]) -> Result<(), Fault> {

@@ -29,6 +29,7 @@ use crate::table::{self, DueKind, Meta, Table};
 const PRINCIPALS_MAX: usize = REMOVAL_ROWS_MAX / (2 * KEYS_PER_AGENT_MAX);
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_namespace(
         &mut self,
         stamp: Stamp,

@@ -10,7 +10,7 @@ use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRevision};
-use crate::event::intent::{OpenEvent, Revision};
+use crate::event::open::{OpenEvent, Revision};
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -24,6 +24,7 @@ use crate::sameness::windows;
 use crate::table::{self, DueKind};
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_open(
         &mut self,
         stamp: Stamp,

@@ -8,7 +8,7 @@ use types::{Digest, ExecutionId, LogIndex, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafLate};
-use crate::event::Event;
+use crate::event::order::{DoubtBegan, GivenBack, OrderEvent, Reported, Resolved};
 use crate::execution::deliveries::Attribution;
 use crate::intents::guarded_rollback::RESTORE_MODE;
 use crate::query::state;
@@ -21,29 +21,31 @@ use crate::table;
 use crate::table::DueKind;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_order(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &OrderEvent,
     ) -> Result<(), Fault> {
         match event {
-            Event::OrderIssued { order, name } => self.order_issued(stamp, namespace, order, name),
-            Event::ExecutionClaimed { order } => self.execution_claimed(stamp, namespace, order),
-            Event::LeaseRenewed { order } | Event::AccountGiven { order } => {
+            OrderEvent::OrderIssued { order, name } => {
+                self.order_issued(stamp, namespace, order, name)
+            }
+            OrderEvent::ExecutionClaimed { order } => {
+                self.execution_claimed(stamp, namespace, order)
+            }
+            OrderEvent::LeaseRenewed { order } | OrderEvent::AccountGiven { order } => {
                 // Its row of the schedule stays where it is: there is one for each order.
                 self.put_order(namespace, order);
                 Ok(())
             }
-            Event::LeaseContinued { execution, ends_at } => {
+            OrderEvent::LeaseContinued { execution, ends_at } => {
                 let subject = execution.0.to_be_bytes();
                 self.schedule.add(*ends_at, namespace, DueKind::OrderEnd, &subject);
                 Ok(())
             }
-            Event::Reported { .. } => self.reported(stamp, namespace, event),
-            Event::DoubtBegan { .. } => self.doubt_began(stamp, namespace, event),
-            Event::GivenBack { .. } => self.given_back(stamp, namespace, event),
-            Event::ReportedLate { order, ended, why } => {
+            OrderEvent::ReportedLate { order, ended, why } => {
                 self.put_order(namespace, order);
                 let head = state::expect_head(&self.ledger, namespace, order.intent)?;
                 let content = state::shared_content(&self.ledger, namespace, &head)?;
@@ -57,8 +59,6 @@ impl<R: Read> Recorder<R> {
                 let detail = LeafDetail { actor_name, reason, ..LeafDetail::default() };
                 self.leaf(stamp, namespace, None, Some(order.intent), body, &detail)
             }
-            Event::Resolved { .. } => self.resolved(stamp, namespace, event),
-            _ => Ok(()),
         }
     }
 
@@ -143,13 +143,13 @@ impl<R: Read> Recorder<R> {
         self.schedule.add(order.expires_at, namespace, DueKind::OrderEnd, &subject);
     }
 
-    fn reported(
+    pub(super) fn reported(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Reported,
     ) -> Result<(), Fault> {
-        let Event::Reported { order, phase, effect, by } = event else { return Ok(()) };
+        let Reported { order, phase, effect, by } = event;
         let mut head = state::expect_head(&self.ledger, namespace, order.intent)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.effect = *effect;
@@ -184,13 +184,13 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, *by, Some(order.intent), body, &detail)
     }
 
-    fn given_back(
+    pub(super) fn given_back(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &GivenBack,
     ) -> Result<(), Fault> {
-        let Event::GivenBack { intent, execution, why } = event else { return Ok(()) };
+        let GivenBack { intent, execution, why } = event;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.attempts = head.attempts.saturating_sub(1);
@@ -202,13 +202,13 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
     }
 
-    fn resolved(
+    pub(super) fn resolved(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Resolved,
     ) -> Result<(), Fault> {
-        let Event::Resolved { intent, phase, effect, decided } = event else { return Ok(()) };
+        let Resolved { intent, phase, effect, decided } = event;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         head.effect = *effect;
@@ -220,16 +220,13 @@ impl<R: Read> Recorder<R> {
         self.leaf(stamp, namespace, decided.by, Some(*intent), body, &detail_of(decided))
     }
 
-    fn doubt_began(
+    pub(super) fn doubt_began(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &DoubtBegan,
     ) -> Result<(), Fault> {
-        let Event::DoubtBegan { intent, execution, why, account, repeats, is_interrupted } = event
-        else {
-            return Ok(());
-        };
+        let DoubtBegan { intent, execution, why, account, repeats, is_interrupted } = event;
         let head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         let told = Attribution { actor: "system", reason: why.as_ref() };

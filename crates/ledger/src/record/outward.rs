@@ -3,11 +3,11 @@
 
 use types::codec::{decode, encode};
 use types::limits::DELIVERY_KEPT_MS;
-use types::{NamespaceId, Notice, Phase, Stamp};
+use types::{LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
-use crate::event::Event;
+use crate::event::outward::OutwardEvent;
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -19,15 +19,16 @@ use crate::table;
 use crate::table::{DueKind, Meta};
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_outward(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &OutwardEvent,
     ) -> Result<(), Fault> {
         let nothing = LeafDetail::default();
         match event {
-            Event::DestinationsApplied { head, set } => {
+            OutwardEvent::DestinationsApplied { head, set } => {
                 let version = head.version;
                 let mut settings = state::settings_head(&self.ledger, namespace)?;
                 settings.destinations = Some(*head);
@@ -36,7 +37,7 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::DestinationsApplied { version, digest: head.digest };
                 self.leaf(stamp, namespace, Some(head.by), None, body, &nothing)?;
             }
-            Event::ChannelsApplied { head, set } => {
+            OutwardEvent::ChannelsApplied { head, set } => {
                 let version = head.version;
                 let mut settings = state::settings_head(&self.ledger, namespace)?;
                 settings.channels = Some(*head);
@@ -45,12 +46,12 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::ChannelsApplied { version, digest: head.digest };
                 self.leaf(stamp, namespace, Some(head.by), None, body, &nothing)?;
             }
-            Event::ExecutorTookOver { row } => {
+            OutwardEvent::ExecutorTookOver { row } => {
                 self.ledger.put(table::meta(Meta::Executor), encode(row));
                 let body = LeafBody::ExecutorTookOver(row.epoch, row.node);
                 self.leaf(stamp, namespace, None, None, body, &nothing)?;
             }
-            Event::LeftToPeople { intent } => {
+            OutwardEvent::LeftToPeople { intent } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
                 self.ledger.delete(table::runnable(namespace, *intent));
                 head.runs_by = None;
@@ -58,7 +59,7 @@ impl<R: Read> Recorder<R> {
                 self.change_phase(stamp, namespace, head, phase)?;
                 self.leaf(stamp, namespace, None, Some(*intent), LeafBody::LeftToPeople, &nothing)?;
             }
-            Event::Expiring { intent } => {
+            OutwardEvent::Expiring { intent } => {
                 let head = state::expect_head(&self.ledger, namespace, *intent)?;
                 let content = self.content(namespace, &head)?;
                 self.notify(
@@ -70,7 +71,7 @@ impl<R: Read> Recorder<R> {
                 )?;
                 self.leaf(stamp, namespace, None, Some(*intent), LeafBody::Expiring, &nothing)?;
             }
-            Event::WebhookRegistered { intent, row, name } => {
+            OutwardEvent::WebhookRegistered { intent, row, name } => {
                 let head = state::expect_head(&self.ledger, namespace, *intent)?;
                 let content = self.content(namespace, &head)?;
                 self.ledger.put(table::webhook(namespace, *intent), encode(row));
@@ -79,8 +80,9 @@ impl<R: Read> Recorder<R> {
                 let detail = LeafDetail { actor_name: Some(name.clone()), ..nothing };
                 self.leaf(stamp, namespace, Some(row.by), Some(*intent), body, &detail)?;
             }
-            Event::DeliveryReported { .. } => self.delivery_reported(stamp, namespace, event)?,
-            _ => {}
+            OutwardEvent::DeliveryReported { was_due, row } => {
+                self.delivery_reported(stamp, namespace, *was_due, row)?;
+            }
         }
         Ok(())
     }
@@ -89,12 +91,12 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        was_due: LogTime,
+        row: &DeliveryRow,
     ) -> Result<(), Fault> {
-        let Event::DeliveryReported { was_due, row } = event else { return Ok(()) };
         let head = state::expect_head(&self.ledger, namespace, row.intent)?;
         let content = self.content(namespace, &head)?;
-        self.ledger.delete(table::pending_delivery(*was_due, namespace, row.id));
+        self.ledger.delete(table::pending_delivery(was_due, namespace, row.id));
         self.put_delivery(namespace, row);
         if row.status != DeliveryStatus::Pending {
             let kept_until = row.at.plus_ms(DELIVERY_KEPT_MS);

@@ -11,8 +11,8 @@ use types::{IntentId, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRows};
-use crate::event::Event;
 use crate::event::parts::Judgement;
+use crate::event::preview::{Drifted, PreviewEvent};
 use crate::execution::deliveries::Attribution;
 use crate::intents::{invalid_statement, preview};
 use crate::query::effects::effect_chunks;
@@ -31,14 +31,15 @@ use crate::table;
 use crate::table::DueKind;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_preview(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &PreviewEvent,
     ) -> Result<(), Fault> {
         match event {
-            Event::RowsKept { intent, number, chunk, rows } => {
+            PreviewEvent::RowsKept { intent, number, chunk, rows } => {
                 if (*number, *chunk) == (MEASURED, 0) {
                     for old in 1..effect_chunks(&self.ledger, namespace, *intent)? {
                         self.ledger.delete(table::preview_chunk(namespace, *intent, MEASURED, old));
@@ -48,7 +49,7 @@ impl<R: Read> Recorder<R> {
                 self.ledger.put(key, rows.as_slice());
                 Ok(())
             }
-            Event::RowsWanted { intent, wanted, by } => {
+            PreviewEvent::RowsWanted { intent, wanted, by } => {
                 // A void decision may have been about another database.
                 let before = preview::row(&self.ledger, namespace, *intent)?;
                 let measured = before.and_then(|row| row.measured).filter(|_| !wanted.is_void);
@@ -59,7 +60,7 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::RowsWanted;
                 self.leaf(stamp, namespace, Some(*person), Some(*intent), body, &detail)
             }
-            Event::RollbackBegan { intent, rollback, by, name } => {
+            PreviewEvent::RollbackBegan { intent, rollback, by, name } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
                 if state::feature_level(&self.ledger)? >= WRITE_EFFECTS_LEVEL {
                     let earlier = rollbacks_of(&self.ledger, namespace, &head)?;
@@ -72,11 +73,9 @@ impl<R: Read> Recorder<R> {
                 let body = LeafBody::RollbackBegan(*rollback);
                 self.leaf(stamp, namespace, Some(*by), Some(*intent), body, &detail)
             }
-            Event::RowsRead { intent, row, judgement } => {
+            PreviewEvent::RowsRead { intent, row, judgement } => {
                 self.rows_read(stamp, namespace, (*intent, row), judgement.as_deref())
             }
-            Event::Drifted { .. } => self.drifted(stamp, namespace, event),
-            _ => Ok(()),
         }
     }
 
@@ -171,15 +170,13 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    fn drifted(
+    pub(super) fn drifted(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Drifted,
     ) -> Result<(), Fault> {
-        let Event::Drifted { intent, execution, why, wanted, measured } = event else {
-            return Ok(());
-        };
+        let Drifted { intent, execution, why, wanted, measured } = event;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
         let mut row = state::content_row(&self.ledger, namespace, *intent, head.revision)?;

@@ -4,17 +4,17 @@
 //! and no signing key.
 
 use alloc::boxed::Box;
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
-use types::{NamespaceId, Phase, Stamp};
+use types::{IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::checkpoint::audit_keys;
 use crate::audit::leaf::LeafDetail;
 use crate::audit::restore::{LeafRestore, Lineage};
 use crate::command::restore::RestoreCluster;
-use crate::event::Event;
 use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Direction, Fault, Read, missing};
@@ -27,20 +27,7 @@ use crate::table;
 use crate::table::{Meta, Table};
 
 impl<R: Read> Recorder<R> {
-    pub(crate) fn record_restore(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        event: &Event,
-    ) -> Result<(), Fault> {
-        match event {
-            Event::ClusterRestored(command) => self.restored_cluster(stamp, namespace, command),
-            Event::OutcomeUnknown { .. } => self.outcome_unknown(stamp, namespace, event),
-            _ => Ok(()),
-        }
-    }
-
-    fn restored_cluster(
+    pub(super) fn restored_cluster(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
@@ -121,14 +108,14 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    fn outcome_unknown(
+    pub(super) fn outcome_unknown(
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        intent: IntentId,
+        why: &String,
     ) -> Result<(), Fault> {
-        let Event::OutcomeUnknown { intent, why } = event else { return Ok(()) };
-        let head = state::expect_head(&self.ledger, namespace, *intent)?;
+        let head = state::expect_head(&self.ledger, namespace, intent)?;
         let content = self.content(namespace, &head)?;
         let told = Attribution { actor: "system", reason: Some(why) };
         self.tell(stamp, namespace, &head, Phase::InDoubt, &told)?;
@@ -136,6 +123,6 @@ impl<R: Read> Recorder<R> {
         let body = LeafRestore::OutcomeUnknown(content.salt.commit(why.as_bytes()));
         let detail = LeafDetail { reason: Some(why.clone()), ..LeafDetail::default() };
         let body = LeafBody::Restored(Box::new(body));
-        self.leaf(stamp, namespace, None, Some(*intent), body, &detail)
+        self.leaf(stamp, namespace, None, Some(intent), body, &detail)
     }
 }

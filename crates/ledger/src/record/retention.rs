@@ -31,6 +31,7 @@ use crate::table;
 use crate::table::DueKind;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_retention(
         &mut self,
         stamp: Stamp,

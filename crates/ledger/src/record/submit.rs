@@ -8,7 +8,7 @@ use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafLists, LeafReason};
-use crate::event::Event;
+use crate::event::intent::Submitted;
 use crate::execution::deliveries::Attribution;
 use crate::query::intents;
 use crate::query::state::phase_byte;
@@ -28,9 +28,9 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        event: &Event,
+        event: &Submitted,
     ) -> Result<(), Fault> {
-        let Event::Submitted {
+        let Submitted {
             head,
             content,
             encoded_proposal,
@@ -39,10 +39,7 @@ impl<R: Read> Recorder<R> {
             bound_key,
             is_joinable,
             rows,
-        } = event
-        else {
-            return Ok(());
-        };
+        } = event;
         let mut head = head.as_ref().clone();
         head.first_leaf = self.next_leaf();
         head.last_leaf = self.stores_fewer_rows()?.then_some(head.first_leaf);

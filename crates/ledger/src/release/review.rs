@@ -10,6 +10,7 @@ use types::{Digest, Outcome, Phase};
 
 use crate::admin::{settings, unknown_time};
 use crate::event::Event;
+use crate::event::preview::PreviewEvent;
 use crate::intents::exclusions::replace_rule;
 use crate::intents::judge::{Judged, PolicyInForce, policy_in_force};
 use crate::intents::{preview, turn};
@@ -225,7 +226,11 @@ impl<'r, R: Read> Review<'r, R> {
         if self.has_new_rows {
             let may_allow = head.phase != Phase::Held && !head.is_decided_by_people();
             let wanted = RowsWanted { may_allow, is_void: true };
-            done.events.push(Event::RowsWanted { intent: head.id, wanted, by: None });
+            done.events.push(Event::Preview(PreviewEvent::RowsWanted {
+                intent: head.id,
+                wanted,
+                by: None,
+            }));
         }
         Ok(done)
     }

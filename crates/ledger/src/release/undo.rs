@@ -14,6 +14,7 @@ use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase, Reason};
 
 use crate::admin::settings;
 use crate::event::Event;
+use crate::event::intent::Ended;
 use crate::intents::judge::{by_policy, judge_again, policy_in_force};
 use crate::intents::preview;
 use crate::query::state;
@@ -170,7 +171,7 @@ fn end(intent: IntentId, phase: Phase, reason: Option<String>, now: LogTime) -> 
     let decided = Decided { reason, ..by_policy(now) };
     Transition {
         reply: Reply::Refused(Refusal::NotAllowed { id: intent, phase }),
-        events: alloc::vec![Event::Ended { intent, phase, decided }],
+        events: alloc::vec![Event::Ended(Ended { intent, phase, decided })],
         effects: alloc::vec![Effect::PhaseChanged(intent)],
     }
 }

@@ -11,6 +11,8 @@ use types::{NamespaceId, Outcome, Phase, Stamp};
 
 use crate::admin::settings;
 use crate::event::Event;
+use crate::event::intent::{Allowed, Ended};
+use crate::event::preview::PreviewEvent;
 use crate::intents::judge::{approval_digest, by_policy};
 use crate::intents::preview::{self, Judged};
 use crate::people::kind::KindOf;
@@ -93,14 +95,18 @@ fn decide(
 
     let next = if is_released || used.is_some() {
         let runs_by = settings::runs_by(ledger, namespace, head)?;
-        Some(Event::Allowed { intent, decided: by_policy(stamp.time), runs_by })
+        Some(Event::Allowed(Allowed { intent, decided: by_policy(stamp.time), runs_by }))
     } else if decision.outcome == Outcome::Block {
         let reason = decision.reasons.first().map(|reason| reason.message.clone());
         let decided = Decided { reason, ..by_policy(stamp.time) };
-        Some(Event::Ended { intent, phase: Phase::Blocked, decided })
+        Some(Event::Ended(Ended { intent, phase: Phase::Blocked, decided }))
     } else {
         let wanted = RowsWanted { may_allow: true, is_void: false };
-        needs_preview.then_some(Event::RowsWanted { intent, wanted, by: None })
+        needs_preview.then_some(Event::Preview(PreviewEvent::RowsWanted {
+            intent,
+            wanted,
+            by: None,
+        }))
     };
     let mut events = alloc::vec![judgement(namespace, head, &content, judged)];
     events.extend(verdict::evidence(intent, Some(facts)));

@@ -25,6 +25,7 @@ impl From<RetryEvent> for Event {
 }
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_retry(
         &mut self,
         stamp: Stamp,

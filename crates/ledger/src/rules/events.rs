@@ -10,7 +10,7 @@ use crate::retries::forms::RetryEvent;
 use crate::rules::grounds::Grounds;
 use crate::trial::forms::ShadowJudged;
 
-/// See [`crate::Event::Rules`].
+/// See [`crate::event::Event::Rules`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum RulesEvent {
     /// An intent was judged with look-ups, or was submitted with a context.

@@ -45,6 +45,7 @@ type AccountId<'a> = (NamespaceId, &'a Digest);
 pub(super) type Changes = BTreeMap<LogTime, (Quantity, Quantity)>;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_rules(
         &mut self,
         stamp: Stamp,

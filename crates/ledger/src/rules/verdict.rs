@@ -9,6 +9,7 @@ use policy::{ApprovalRule, Facts, PolicySet};
 use types::{IntentId, NamespaceId, Outcome, Stamp};
 
 use crate::event::Event;
+use crate::event::intent::PolicyChanged;
 use crate::intents::involved::Involved;
 use crate::intents::judge::{Judged, approval_digest};
 use crate::query::state;
@@ -105,7 +106,7 @@ pub(crate) fn ask_again(
     let (intent, decision) = (head.id, Box::new(decision));
     Transition {
         reply: Reply::PolicyChanged { intent, digest },
-        events: alloc::vec![Event::PolicyChanged { intent, decision, approval }],
+        events: alloc::vec![Event::PolicyChanged(PolicyChanged { intent, decision, approval })],
         effects: alloc::vec![Effect::PhaseChanged(intent)],
     }
 }

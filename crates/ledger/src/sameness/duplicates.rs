@@ -10,6 +10,7 @@ use types::{AgentId, Digest, NamespaceId, Proposal};
 use super::submission::Submission;
 use crate::command::Submit;
 use crate::event::Event;
+use crate::event::intent::DuplicateRefused;
 use crate::event::parts::RefusedBy;
 use crate::intents::judge::Judged;
 use crate::query::state;
@@ -84,7 +85,7 @@ pub(super) fn refused(
     duplicate: Duplicate,
     by: RefusedBy,
 ) -> Transition {
-    let event = Event::DuplicateRefused {
+    let event = Event::DuplicateRefused(DuplicateRefused {
         first: duplicate.first,
         agent: agent.id,
         name: agent.name.clone(),
@@ -94,7 +95,7 @@ pub(super) fn refused(
             .map(|digest| command.salt.commit(&digest.0)),
         salt: command.salt,
         by,
-    };
+    });
     Transition {
         reply: Reply::Duplicate(Box::new(duplicate)),
         events: alloc::vec![event],

@@ -4,6 +4,7 @@ use super::submission::Submission;
 use super::twins::{self, TwinIndex};
 use super::{duplicates, join, repeats};
 use crate::event::Event;
+use crate::event::intent::Submitted;
 use crate::read::Read;
 use crate::release::context::Context;
 use crate::reply::Reply;
@@ -46,7 +47,7 @@ pub(crate) fn recognise(
 /// Lets later submits recognise the intent that this one has created, if it has.
 pub(crate) fn bind(submission: &Submission<'_>, done: &mut Transition) {
     for event in &mut done.events {
-        if let Event::Submitted { head, .. } = event {
+        if let Event::Submitted(Submitted { head, .. }) = event {
             head.join_key = join::lasting_key(submission);
             head.stated_join_key = join::stated_key(submission).map(Into::into);
             head.key_lifetime_ms = submission.identity.and_then(|it| it.key_lifetime_ms);

@@ -16,7 +16,7 @@ use super::submission::Submission;
 use crate::command::Repeats;
 use crate::command::worker::Starter;
 use crate::event::Event;
-use crate::event::intent::OpenEvent;
+use crate::event::open::OpenEvent;
 use crate::event::parts::RefusedBy;
 use crate::query::state;
 use crate::read::{Fault, Read};

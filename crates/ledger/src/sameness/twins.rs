@@ -17,7 +17,7 @@ use super::submission::Submission;
 use super::write::{Comparison, Write};
 use crate::decoded;
 use crate::event::Event;
-use crate::event::intent::OpenEvent;
+use crate::event::open::OpenEvent;
 use crate::query::outward::keys;
 use crate::query::state;
 use crate::read::{Fault, Read};

@@ -16,6 +16,7 @@ use crate::secrets::forms::SecretEvent;
 use crate::table;
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_secret(
         &mut self,
         stamp: Stamp,

@@ -75,6 +75,7 @@ pub(crate) fn judged(
 }
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_shadow(
         &mut self,
         stamp: Stamp,

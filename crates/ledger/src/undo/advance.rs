@@ -8,7 +8,8 @@ use crate::admin::settings;
 use crate::archive::catalog::may_be_archived;
 use crate::command::{Envelope, Submit};
 use crate::event::Event;
-use crate::event::intent::OpenEvent;
+use crate::event::open::OpenEvent;
+use crate::event::preview::PreviewEvent;
 use crate::intents::agent_scope::ScopeCheck;
 use crate::intents::judge::policy_in_force;
 use crate::intents::{guarded_rollback, submit};
@@ -150,11 +151,13 @@ fn submit_step(
     };
     let mut done = new.store(context, &command, judged);
     done.events.extend(submit::evidence(&command));
-    done.events.extend(writes.iter().map(|write| Event::RollbackBegan {
-        intent: *write,
-        rollback: command.intent,
-        by: starter.id,
-        name: starter.name.clone(),
+    done.events.extend(writes.iter().map(|write| {
+        Event::Preview(PreviewEvent::RollbackBegan {
+            intent: *write,
+            rollback: command.intent,
+            by: starter.id,
+            name: starter.name.clone(),
+        })
     }));
     Ok(done)
 }

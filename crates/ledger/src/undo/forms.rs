@@ -114,7 +114,7 @@ pub enum UndoAction {
     Finish,
 }
 
-/// See [`crate::OpenEvent::Undo`].
+/// See [`crate::event::open::OpenEvent::Undo`].
 #[derive(Debug, Clone, PartialEq)]
 pub enum UndoEvent {
     /// The undo is about to be submitted. Its row comes first, because it selects the channels.

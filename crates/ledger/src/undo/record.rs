@@ -13,6 +13,7 @@ use crate::undo::marks::LeafUndo;
 use crate::undo::queries::{row_key, step_key, unfinished_key, write_key};
 
 impl<R: Read> Recorder<R> {
+    #[deny(clippy::wildcard_enum_match_arm)]
     pub(crate) fn record_undo(
         &mut self,
         stamp: Stamp,

@@ -9,7 +9,8 @@ use types::{Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp};
 use crate::command::{Envelope, Submit};
 use crate::credential::principal_who;
 use crate::event::Event;
-use crate::event::intent::OpenEvent;
+use crate::event::intent::{Ended, Submitted};
+use crate::event::open::OpenEvent;
 use crate::intents::judge::{Judged, policy_in_force};
 use crate::intents::{preview, submit};
 use crate::people::refusals::PeopleRefusal;
@@ -87,7 +88,7 @@ pub(crate) fn start(
             reason: Some(format!("Withdrawn by the undo {undo}")),
             rejection: None,
         };
-        done.events.push(Event::Ended { intent, phase: Phase::Cancelled, decided });
+        done.events.push(Event::Ended(Ended { intent, phase: Phase::Cancelled, decided }));
         done.effects.push(Effect::PhaseChanged(intent));
     }
     Ok(done)
@@ -143,7 +144,7 @@ impl NewPart<'_> {
         };
         let by = (self.starter, self.credential);
         let mut done = submit::accepted(context.stamp, context.namespace, command, by, judged, new);
-        if let Some(Event::Submitted { head, .. }) = done.events.first_mut() {
+        if let Some(Event::Submitted(Submitted { head, .. })) = done.events.first_mut() {
             head.undo = Some(self.part);
         }
         done
