@@ -65,6 +65,14 @@ impl<R: Read> Session<R> {
         Ok(Self { recorder, time, effects: Vec::new() })
     }
 
+    /// Makes it return a [`Fault`] if a command changes a phase in a way that the life cycle does
+    /// not have, or takes a count below zero. Tests use this for the logs that they generate.
+    #[must_use]
+    pub fn checked(mut self) -> Self {
+        self.recorder.is_checked = true;
+        self
+    }
+
     /// Applies one entry; one reply per command.
     ///
     /// # Errors

@@ -151,7 +151,7 @@ impl MemoryLog {
         let time = LogTime(self.clock_ms.load(Ordering::SeqCst));
         let header = BatchHeader { level: ledger::FEATURE_LEVEL, time, proposer: NodeId(1) };
         let batch = encode_batch(&header, &[command]);
-        let mut session = Session::open(&state.0).expect("state is readable");
+        let mut session = Session::open(&state.0).expect("state is readable").checked();
         let mut replies = session.apply(index, &batch).expect("the batch applies");
         let effects = session.take_effects();
         let writes = session.finish().expect("the writes are made");

@@ -85,7 +85,7 @@ impl<R: Read> Recorder<R> {
         let is = row.is_active_admin();
         if was != is {
             let count = state::active_admins(&self.ledger, namespace)?;
-            let count = if is { count.saturating_add(1) } else { count.saturating_sub(1) };
+            let count = self.changed_count(count, if is { 1 } else { -1 }, "admins")?;
             self.ledger.put(table::admin_count(namespace), encode(&count));
         }
         self.ledger.put(table::agent(namespace, row.id), encode(row));

@@ -15,7 +15,7 @@ use crate::query::state;
 use crate::query::state::phase_byte;
 use crate::query::windows as open_windows;
 use crate::read::{Fault, Read};
-use crate::record::{Recorder, commit_reason, detail_of, mark};
+use crate::record::{Recorder, commit_reason, detail_of};
 use crate::rows::{Content, Head, WINDOWS_WITH_CONTENT_MAX};
 use crate::sameness::windows;
 use crate::sameness::windows::Change;
@@ -33,7 +33,7 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         head.approval.votes.retain(|other| other != vote);
         let phase = head.phase;
-        mark(&mut head, stamp, phase);
+        self.mark(&mut head, stamp, phase)?;
         self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         let body = LeafBody::ApprovalVoided(vote.agent);
         let detail = LeafDetail {
@@ -55,7 +55,7 @@ impl<R: Read> Recorder<R> {
         let content = self.content(namespace, &head)?;
         head.approval.votes.push(vote.clone());
         let phase = head.phase;
-        mark(&mut head, stamp, phase);
+        self.mark(&mut head, stamp, phase)?;
         self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         let body = LeafBody::Approved {
             digest: *digest,
@@ -139,7 +139,7 @@ impl<R: Read> Recorder<R> {
         self.ledger.put_encoded(table::content(namespace, head.id, head.revision), &row);
         self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&row.content))?;
         if head.phase == Phase::Held {
-            mark(&mut head, stamp, Phase::Held);
+            self.mark(&mut head, stamp, Phase::Held)?;
             self.ledger.put_encoded(inline::intent(namespace, head.id), &head);
         } else {
             self.schedule_reminder(stamp.time, namespace, &head)?;
@@ -230,7 +230,7 @@ impl<R: Read> Recorder<R> {
                 head.has_windows = false;
             }
         }
-        mark(&mut head, stamp, phase);
+        self.mark(&mut head, stamp, phase)?;
         self.ledger.put_encoded(inline::intent(namespace, id), &head);
         Ok(())
     }
@@ -305,7 +305,7 @@ impl<R: Read> Recorder<R> {
             Some(bytes) => decode(&bytes, "count")?,
             None => 0,
         };
-        self.ledger.put_encoded(key, &count.saturating_add_signed(change));
+        self.ledger.put_encoded(key, &self.changed_count(count, change, "intents")?);
         Ok(())
     }
 

@@ -11,7 +11,7 @@ use crate::audit::leaf::LeafDetail;
 use crate::event::link::LinkEvent;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::record::{Recorder, mark};
+use crate::record::Recorder;
 use crate::rows::link::{LINK_NAME, LinkMark, LinkRow};
 use crate::table;
 use crate::table::DueKind;
@@ -66,7 +66,7 @@ impl<R: Read> Recorder<R> {
         let used_before = head.link.and_then(|mark| mark.used_at);
         head.link = Some(LinkMark { used_at: row.used_at.or(used_before), rejected });
         let phase = head.phase;
-        mark(&mut head, stamp, phase);
+        self.mark(&mut head, stamp, phase)?;
         self.ledger.put(table::intent(namespace, head.id), encode(&head));
         let detail = LeafDetail { actor_name: Some(String::from(name)), ..LeafDetail::default() };
         self.leaf(stamp, namespace, Some(row.reviewer), Some(row.intent), body, &detail)

@@ -7,6 +7,7 @@ pub(crate) mod cluster;
 mod earlier_previews;
 pub(crate) mod freeze;
 pub(crate) mod intent;
+mod invariants;
 pub(crate) mod kept_replies;
 mod labels;
 mod leaves;
@@ -32,7 +33,7 @@ use policy::PolicySet;
 use tlog::Edge;
 use types::codec::{decode, encode};
 use types::levels::FEWER_ROWS_LEVEL;
-use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Stamp};
+use types::{Digest, IntentId, LogIndex, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -43,7 +44,7 @@ use crate::overlay::Overlay;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::reply::Effect;
-use crate::rows::{Decided, Head, PolicySourceRow};
+use crate::rows::{Decided, PolicySourceRow};
 use crate::table;
 use crate::table::due::Schedule;
 use crate::table::{DueKind, Meta};
@@ -63,6 +64,8 @@ pub(crate) struct Recorder<R> {
     pub(crate) effects: Vec<Effect>,
     /// Notifications made for the event with this leaf.
     pub(crate) deliveries: (u64, u64),
+    /// Whether it enforces the [`invariants`].
+    pub(crate) is_checked: bool,
 }
 
 impl<R: Read> Recorder<R> {
@@ -76,6 +79,7 @@ impl<R: Read> Recorder<R> {
             edge,
             effects: Vec::new(),
             deliveries: (0, 0),
+            is_checked: false,
         }
     }
 
@@ -216,7 +220,7 @@ impl<R: Read> Recorder<R> {
         let key = table::meta(Meta::RequestKeyCount);
         if let Some(bytes) = self.ledger.get(&key)? {
             let count: u64 = decode(&bytes, "request key count")?;
-            self.ledger.put(key, encode(&count.saturating_sub(1)));
+            self.ledger.put(key, encode(&self.changed_count(count, -1, "request keys")?));
         }
         Ok(())
     }
@@ -255,11 +259,4 @@ pub(crate) fn detail_of(decided: &Decided) -> LeafDetail {
 /// A commitment to a reason under the intent's salt.
 pub(crate) fn commit_reason(salt: &types::Salt, reason: Option<&String>) -> Option<Digest> {
     reason.map(|reason| salt.commit(reason.as_bytes()))
-}
-
-/// Marks the change on a head.
-pub(crate) fn mark(head: &mut Head, stamp: Stamp, phase: Phase) {
-    head.phase = phase;
-    head.changed_index = stamp.index;
-    head.changed_at = stamp.time;
 }

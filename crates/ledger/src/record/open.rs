@@ -15,7 +15,7 @@ use crate::execution::deliveries::Attribution;
 use crate::query::state;
 use crate::read::{Fault, Read};
 use crate::record::submit::lists;
-use crate::record::{Recorder, commit_reason, mark};
+use crate::record::{Recorder, commit_reason};
 use crate::rows::preview::RowsWanted;
 use crate::rows::{Content, Head, IdempotencyKeyRow, WindowRow};
 use crate::sameness::join::join_key;
@@ -189,7 +189,7 @@ impl<R: Read> Recorder<R> {
         self.mark_unlisted(namespace, &old)?;
 
         let mut head = revision.head.clone();
-        mark(&mut head, stamp, Phase::Held);
+        self.mark(&mut head, stamp, Phase::Held)?;
         self.schedule_escalations(stamp.time, namespace, &head);
         let opened: Vec<(Digest, u64)> =
             revision.windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();

@@ -19,7 +19,7 @@ use crate::query::effects::effect_chunks;
 use crate::query::state;
 use crate::query::undone::rollbacks_of;
 use crate::read::{Fault, Read};
-use crate::record::{Recorder, mark};
+use crate::record::Recorder;
 use crate::reply::Effect;
 use crate::rows::Head;
 use crate::rows::effect::MEASURED;
@@ -160,7 +160,7 @@ impl<R: Read> Recorder<R> {
         self.ledger.put(table::content(namespace, id, head.revision), encode(&row));
         head.approval = judgement.approval.clone();
         self.schedule_escalations(stamp.time, namespace, head);
-        mark(head, stamp, Phase::Held);
+        self.mark(head, stamp, Phase::Held)?;
         self.ledger.put(table::intent(namespace, id), encode(&*head));
         if judgement.decision.outcome > types::Outcome::Allow
             && !invalid_statement::is_cause_of(&judgement.decision)

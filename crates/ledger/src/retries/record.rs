@@ -11,7 +11,7 @@ use crate::execution::deliveries::Attribution;
 use crate::intents::preview;
 use crate::query::state;
 use crate::read::{Fault, Read};
-use crate::record::{Recorder, mark};
+use crate::record::Recorder;
 use crate::retries::forms::{RETRYING, RetryEvent};
 use crate::retries::queries::key;
 use crate::rows::{ApprovalState, Decision, Head};
@@ -67,7 +67,7 @@ impl<R: Read> Recorder<R> {
         let mut row = state::content_row(&self.ledger, namespace, intent, head.revision)?;
         row.content.decision.reasons.retain(|reason| reason.rule != RETRYING);
         self.ledger.put_encoded(table::content(namespace, intent, head.revision), &row);
-        mark(&mut head, stamp, Phase::Held);
+        self.mark(&mut head, stamp, Phase::Held)?;
         self.ledger.put_encoded(inline::intent(namespace, intent), &head);
         Ok(())
     }
@@ -102,7 +102,7 @@ impl<R: Read> Recorder<R> {
         row.content.decision = decision.clone();
         self.ledger.put_encoded(table::content(namespace, intent, head.revision), &row);
         head.approval = approval.clone();
-        mark(&mut head, stamp, Phase::Held);
+        self.mark(&mut head, stamp, Phase::Held)?;
         self.ledger.put_encoded(inline::intent(namespace, intent), &head);
         if decision.outcome == Outcome::Hold && !decision.reasons.contains(&preview::pending()) {
             self.schedule_escalations(stamp.time, namespace, &head);

@@ -195,7 +195,7 @@ impl Archiving {
     }
 
     fn try_entry(&self, index: LogIndex, batch: &[u8]) -> (Reply, Writes) {
-        let mut session = Session::open(&self.rows).unwrap();
+        let mut session = Session::open(&self.rows).unwrap().checked();
         let reply = session.apply(index, batch).expect("no command stops the node").remove(0);
         (reply, session.finish().unwrap())
     }

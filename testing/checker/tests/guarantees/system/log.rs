@@ -57,7 +57,7 @@ impl MemoryLog {
         let batch = encode_batch(&header, &[command]);
         state.kinds.extend(inventory::kinds_in(&decode_batch(&batch)?.1[0].command));
 
-        let mut session = Session::open(&state.rows)?;
+        let mut session = Session::open(&state.rows)?.checked();
         let reply = session.apply(index, &batch)?.remove(0);
         let effects = session.take_effects();
         let writes = session.finish()?;

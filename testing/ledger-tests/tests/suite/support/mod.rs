@@ -88,7 +88,7 @@ impl Node {
         let header = BatchHeader { level: 1, time: self.now, proposer: self.proposer };
         self.entries.push(encode_batch(&header, &commands));
         let index = LogIndex(self.entries.len() as u64);
-        let mut session = Session::open(&self.state).unwrap();
+        let mut session = Session::open(&self.state).unwrap().checked();
         let replies = session.apply(index, self.entries.last().unwrap()).unwrap();
         let hinted = session.take_effects();
         let writes = session.finish().unwrap();
