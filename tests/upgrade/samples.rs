@@ -11,6 +11,7 @@ use cluster_keys::seal::DataKey;
 use replica::{ReplayError, ReplayVerdict};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use types::Feature;
 
 use crate::support::node::{NO_BALLAST, eventually};
 use crate::support::ports::base_port;
@@ -162,7 +163,7 @@ async fn a_released_cluster_gets_a_new_data_key_and_a_new_admin() {
     let created: Value = serde_json::from_slice(&output.stdout).unwrap();
     sample.admin_key = created["api_key"].as_str().unwrap().to_owned();
     let level = get(&admin, "/v1/cluster").await["feature_level"].take();
-    assert_eq!(level, types::levels::ADMIN_RECOVERY_LEVEL);
+    assert_eq!(level, Feature::AdminRecovery.level());
     sample.run(&["cluster", "rotate-storage-keys"]);
     sample.verify_audit_log("trusted.txt");
 }

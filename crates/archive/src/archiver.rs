@@ -13,7 +13,7 @@ use ledger::query::ClusterMode;
 use ledger::{Read, archive, query};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
-use types::levels::ARCHIVE_LEVEL;
+use types::Feature;
 
 use crate::error::ArchiveError;
 use crate::leader::Leader;
@@ -227,8 +227,9 @@ impl Archiver {
             }
             if !has_warned && lacks_level(gate) {
                 has_warned = true;
+                let needed = Feature::Archive.level();
                 tracing::warn!(
-                    "nothing is archived below feature level {ARCHIVE_LEVEL}; run `qgate cluster \
+                    "nothing is archived below feature level {needed}; run `qgate cluster \
                      raise-level`"
                 );
             }
@@ -259,7 +260,7 @@ pub fn watch_unconfigured(gate: Arc<Gate>) -> impl Future<Output = ()> + Send {
 
 fn lacks_level(gate: &Gate) -> bool {
     let is_low = |state: &dyn Read| {
-        Ok(query::cluster(state)?.is_some() && query::feature_level(state)? < ARCHIVE_LEVEL)
+        Ok(query::cluster(state)?.is_some() && !query::has_feature(state, Feature::Archive)?)
     };
     gate.log().leading_term().is_some() && look(gate, is_low).unwrap_or(false)
 }

@@ -14,8 +14,7 @@ use ledger::archived::{Draft, Object};
 use ledger::query;
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::Instant;
-use types::Digest;
-use types::levels::ARCHIVE_LEVEL;
+use types::{Digest, Feature};
 
 use crate::error::{ArchiveError, blocking};
 use crate::folder::Folder;
@@ -53,7 +52,7 @@ impl<'n> Leader<'n> {
     pub(crate) fn new(node: &'n Node, patience: Duration) -> Result<Option<Self>, ArchiveError> {
         let (cluster, level) =
             look(&node.gate, |state| Ok((query::cluster(state)?, query::feature_level(state)?)))?;
-        Ok(cluster.filter(|_| level >= ARCHIVE_LEVEL).map(|cluster| Self {
+        Ok(cluster.filter(|_| Feature::Archive.is_on_at(level)).map(|cluster| Self {
             node,
             folder: Folder::new(&cluster),
             cluster_id: cluster.id,

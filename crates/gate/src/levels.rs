@@ -1,6 +1,7 @@
 //! The cluster's feature level, and the refusal of features that need a higher one.
 
 use ledger::query;
+use types::Feature;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -37,16 +38,45 @@ impl Gate {
         Box::pin(self.before_deciding(|state| Ok(query::feature_level(state)?))).await
     }
 
+    /// Whether the cluster has a feature, according to the state applied here.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn has_feature(&self, feature: Feature) -> Result<bool, GateError> {
+        Ok(feature.is_on_at(self.feature_level()?))
+    }
+
+    /// Whether a request can use a feature. The node catches up before it says no.
+    ///
+    /// # Errors
+    /// As [`Gate::level_for`].
+    pub async fn supports(&self, feature: Feature) -> Result<bool, GateError> {
+        Ok(feature.is_on_at(self.level_for(feature.level()).await?))
+    }
+
     /// Refuses a feature that older nodes would not apply alike.
     ///
     /// # Errors
     /// [`GateError::LevelTooLow`], and those of [`Gate::level_for`].
-    pub async fn need_level(&self, needed: u32, what: &'static str) -> Result<(), GateError> {
-        check_level(self.level_for(needed).await?, needed, what)
+    pub async fn need_feature(
+        &self,
+        feature: Feature,
+        what: &'static str,
+    ) -> Result<(), GateError> {
+        check_feature(self.level_for(feature.level()).await?, feature, what)
     }
 }
 
-/// Like [`Gate::need_level`], for a caller that already knows the current level.
-pub(crate) fn check_level(level: u32, needed: u32, what: &'static str) -> Result<(), GateError> {
-    if level < needed { Err(GateError::LevelTooLow { what, needed, level }) } else { Ok(()) }
+/// Like [`Gate::need_feature`], for a caller that already knows the current level.
+pub(crate) fn check_feature(
+    level: u32,
+    feature: Feature,
+    what: &'static str,
+) -> Result<(), GateError> {
+    let needed = feature.level();
+    if feature.is_on_at(level) {
+        Ok(())
+    } else {
+        Err(GateError::LevelTooLow { what, needed, level })
+    }
 }

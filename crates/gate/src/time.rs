@@ -2,8 +2,7 @@
 
 use cluster_log::{CLOCK_GAP_MS_MAX, ChangeError};
 use ledger::{ChangeCluster, Command, RequestKey};
-use types::LogTime;
-use types::levels::TIME_JUMPS_LEVEL;
+use types::{Feature, LogTime};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -29,7 +28,7 @@ impl Gate {
         stated: LogTime,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(TIME_JUMPS_LEVEL, "confirming the time").await?;
+        self.need_feature(Feature::TimeJumps, "confirming the time").await?;
         let now = self.known_time().await?;
         let wall = self.log.wall_time().ok_or(ChangeError::NoLeader)?;
         let off_ms = wall.0.abs_diff(stated.0);

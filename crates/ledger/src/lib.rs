@@ -173,9 +173,7 @@ pub use transition::Transition;
 pub use trial::counters::{CounterSession, Counters, Occasion};
 pub use trial::forms::{ShadowJudged, ShadowVerdict, Share, TrialVerdict};
 pub use trial::rehearsal::Rehearsal;
-pub use types::levels::{
-    CLAIM_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL, LEAVER_KEYS_LEVEL, REVIEW_LEVEL,
-};
+pub use types::levels::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
 pub use undo::approvals::UndoScopes;
 pub use undo::forms::{AdvanceUndo, StartUndo, UndoAction, UndoEvent, UndoRow, UndoTarget};
 pub use undo::marks::{LeafUndo, UndoPart};

@@ -20,9 +20,8 @@ use policy::facts::{Applies, Evidence, Facts, Finding, ScopeFacts, ScopeRef};
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use serde_json::Value;
-use types::levels::{PRESENT_RULES_LEVEL, UUID_KEYS_LEVEL};
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, Proposal, RuleSource, StandingId};
+use types::{Digest, Feature, Proposal, RuleSource, StandingId};
 
 pub use self::hints::ROLLBACK_HINTS;
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
@@ -95,22 +94,20 @@ impl Engine {
     /// Makes it extract facts for a cluster at this feature level, instead of the newest.
     #[must_use]
     pub fn at_level(mut self, level: u32) -> Self {
-        self.declarations.keeps_uuid_case = level < UUID_KEYS_LEVEL;
-        self.declarations.is_frozen = level < PRESENT_RULES_LEVEL;
+        self.declarations.level = Some(level);
         self
     }
 
-    /// Whether its facts are those of this feature level.
+    /// Whether it was made for this feature level.
     #[must_use]
     pub fn is_at_level(&self, level: u32) -> bool {
-        self.declarations.keeps_uuid_case == (level < UUID_KEYS_LEVEL)
-            && self.declarations.is_frozen == (level < PRESENT_RULES_LEVEL)
+        self.declarations.level == Some(level)
     }
 
-    /// Whether its facts are those of feature level 17 or later.
+    /// Whether its facts are those of a cluster that has a feature.
     #[must_use]
-    pub fn has_level_17(&self) -> bool {
-        !self.declarations.is_frozen
+    pub fn has(&self, feature: Feature) -> bool {
+        self.declarations.has(feature)
     }
 
     /// The set.
@@ -212,8 +209,9 @@ impl Engine {
         bounds: &[&CompiledBounds],
     ) -> Facts {
         let Selection { coverage, unevaluated: near, resembles, twin_scopes, .. } = &selection;
-        let target = subject.inputs.target.filter(|_| !self.declarations.is_frozen);
-        let plain = hints::without_hints(subject).filter(|_| !self.declarations.is_frozen);
+        let target = subject.inputs.target.filter(|_| self.declarations.has(Feature::PresentRules));
+        let plain =
+            hints::without_hints(subject).filter(|_| self.declarations.has(Feature::PresentRules));
         let payload = plain.as_ref().unwrap_or(subject.payload);
         let subject = &Subject { payload, inputs: Inputs { target, ..subject.inputs }, ..*subject };
         let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
@@ -298,7 +296,7 @@ impl Engine {
             by_value: None,
             declaration_fault: inspection.fault.clone().map(Box::new),
             has_other_meanings: false,
-            has_level_17: !self.declarations.is_frozen,
+            has_present_rules: self.declarations.has(Feature::PresentRules),
             resembles,
             misspellings: selection.misspellings,
             why_unmapped: selection.why_unmapped,

@@ -95,10 +95,10 @@ pub struct Facts {
     /// from feature level 16 on.
     #[cbor(n(23), skip_if = "types::codec::is_false")]
     pub has_other_meanings: bool,
-    /// Whether they were extracted at feature level 17 or later. Then reasons get an identity, and
-    /// a near miss has the findings of what it resembles.
+    /// Whether they were extracted with [`types::Feature::PresentRules`]. Then reasons get an
+    /// identity, and a near miss has the findings of what it resembles.
     #[cbor(n(24), skip_if = "types::codec::is_false")]
-    pub has_level_17: bool,
+    pub has_present_rules: bool,
     /// The resources that it nearly names or that are its twins, and whose rules judge it too; from
     /// feature level 17 on.
     #[cbor(n(25), skip_if = "Vec::is_empty")]

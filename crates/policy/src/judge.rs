@@ -421,7 +421,7 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
 
     fn identity(&self, place: RulePlace<'_>, key: &str, cause: Cause) -> Option<ReasonIdentity> {
         let identify = || self.set.reason_identity(place.scope, key, place.rule, cause);
-        self.facts.has_level_17.then(identify)
+        self.facts.has_present_rules.then(identify)
     }
 
     fn note_unchecked(&mut self, rule_place: RulePlace<'_>, rule: &str, message: Option<&str>) {

@@ -9,7 +9,7 @@ use crate::set::{PolicySet, Rule, RuleList};
 impl Facts {
     /// Notes the order rules of `set` whose marks nobody left under the policies of the submit.
     pub fn note_new_order_rules(&mut self, set: &PolicySet, at_submit: &PolicySet) {
-        if !self.has_level_17 || set.digest == at_submit.digest {
+        if !self.has_present_rules || set.digest == at_submit.digest {
             return;
         }
         let group = |rule: &Rule| match &rule.kind {

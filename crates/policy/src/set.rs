@@ -8,8 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::levels::CONDITIONS_LEVEL;
-use types::{Digest, LogTime, Quota, RuleSource, SourceLocation};
+use types::{Digest, Feature, LogTime, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
 use crate::declared::{
@@ -234,14 +233,14 @@ impl Rule {
     /// The feature level from which on every node knows it.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
-        let of_message = if self.message.is_some() { CONDITIONS_LEVEL } else { 0 };
+        let of_message = if self.message.is_some() { Feature::Conditions.level() } else { 0 };
         self.kind.feature_level().max(of_message)
     }
 
     /// Whether it is one of the rules that are judged with evidence, which came with conditions.
     #[must_use]
     pub fn needs_evidence(&self) -> bool {
-        self.feature_level() >= CONDITIONS_LEVEL
+        Feature::Conditions.is_on_at(self.feature_level())
     }
 }
 

@@ -15,7 +15,7 @@ use replica::{
     restore_from_bucket,
 };
 use serde_json::{Value, json};
-use types::levels::PRECAUTION_LEVEL;
+use types::Feature;
 
 use crate::archive_check;
 use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
@@ -138,7 +138,7 @@ impl NewNode {
             time_text(restored.last_time)
         ));
         let level = restored.feature_level;
-        if level < PRECAUTION_LEVEL {
+        if !Feature::Precaution.is_on_at(level) {
             note(&format!(
                 "warning: at feature level {level}, a retry of a lost request can write twice; run \
                  `qgate cluster raise-level` before agents reconnect, and tell reviewers that \

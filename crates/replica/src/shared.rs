@@ -14,7 +14,8 @@ use parking_lot::Mutex;
 use store::log::LogStore;
 use store::state::StateStore;
 use tokio::sync::{mpsc, oneshot, watch};
-use types::levels::{ENCRYPTION_LEVEL, FIRST_FEATURE_LEVEL};
+use types::Feature;
+use types::levels::FIRST_FEATURE_LEVEL;
 
 use crate::backup::shared::BackupState;
 use crate::config::Config;
@@ -84,7 +85,11 @@ impl Core {
     /// that raises it has its own.
     pub(crate) fn feature_level(&self) -> u32 {
         // Nodes that join learn from this mark that they have to encrypt an entry.
-        let least = if self.state.is_encrypted() { ENCRYPTION_LEVEL } else { FIRST_FEATURE_LEVEL };
+        let least = if self.state.is_encrypted() {
+            Feature::Encryption.level()
+        } else {
+            FIRST_FEATURE_LEVEL
+        };
         self.level.load(Ordering::Relaxed).max(least)
     }
 

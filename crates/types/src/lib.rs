@@ -50,6 +50,7 @@ pub use ids::{
     NamespaceId, NodeId, ParseIdError, StandingId, WebhookId,
 };
 pub use intent::{Effect, PayloadKind, Phase, Proposal, Risk, RiskLevel};
+pub use levels::Feature;
 pub use lookup::{
     BEFORE_LOOKUP, Incomplete, LookupAnswer, LookupOptions, LookupRequest, LookupResult,
     LookupSource,

@@ -12,8 +12,7 @@ use outbound::{AddressRule, Client, Roots, Secrets};
 use platform::net::TcpListener;
 use replica::Replica;
 use tokio::sync::watch;
-use types::NodeId;
-use types::levels::ENCRYPTION_LEVEL;
+use types::{Feature, NodeId};
 
 use crate::cluster::{Cluster, HTTP_PORT, NODES, RESTORED_NODE};
 use crate::encryption::Operator;
@@ -111,7 +110,7 @@ async fn bootstrap(
     replica.wait_for_leader(Duration::from_secs(30)).await?;
     let cluster_id = gate.log().status().cluster_id;
     if operator.upgrades {
-        gate.bootstrap_at(ENCRYPTION_LEVEL - 1, &cluster_id, &cluster.admin_key).await?;
+        gate.bootstrap_at(Feature::Encryption.level() - 1, &cluster_id, &cluster.admin_key).await?;
     } else {
         gate.bootstrap(&cluster_id, &cluster.admin_key).await?;
     }

@@ -6,9 +6,8 @@ use futures::future::BoxFuture;
 use gate::Work;
 use gate::restore::StatementTable;
 use ledger::{OrderRow, TargetRows};
-use types::levels::{CONDITIONAL_WRITES_LEVEL, SQL_EFFECTS_LEVEL, WRITE_EFFECTS_LEVEL};
 use types::limits::ROWS_CHUNK_BYTES;
-use types::{Connector, Destination, IntentId, NamespaceId, PostgresTarget};
+use types::{Connector, Destination, Feature, IntentId, NamespaceId, PostgresTarget};
 
 use crate::connectors::measurement::{EffectStore, Measurement};
 use crate::connectors::records::Fault;
@@ -40,8 +39,7 @@ impl LeaderTerm {
                 Err(error) => return Outcome::NotReady { why: error.to_string() },
             };
         }
-        let keeps_effects =
-            self.gate.feature_level().is_ok_and(|level| level >= WRITE_EFFECTS_LEVEL);
+        let keeps_effects = self.gate.has_feature(Feature::WriteEffects).unwrap_or(false);
         let guard = OfOrder { leader_term: self, namespace, order: claimed };
         let slots = &*self.slots.get(&work.namespace_name, destination, u16::MAX);
         let _slot = slots.take().await;
@@ -90,15 +88,15 @@ impl LeaderTerm {
     /// The connector of a destination. Triggers and cascades are not limited until the feature
     /// level lets a destination declare them.
     fn writer<'d>(&self, destination: &'d Destination) -> Cow<'d, Connector> {
-        let is_below = |needed| self.gate.feature_level().is_ok_and(|level| level < needed);
+        let lacks = |feature| self.gate.has_feature(feature).is_ok_and(|has| !has);
         match destination.writer() {
-            Connector::Postgres(target) if is_below(SQL_EFFECTS_LEVEL) => {
+            Connector::Postgres(target) if lacks(Feature::SqlEffects) => {
                 let mut target = target.clone();
                 target.also_changes = vec![PostgresTarget::ANY_TABLE.into()];
                 Cow::Owned(Connector::Postgres(target))
             }
             // Likewise, undeclared `ETag`s are not sent until a destination can opt out.
-            Connector::Rest(target) if is_below(CONDITIONAL_WRITES_LEVEL) => {
+            Connector::Rest(target) if lacks(Feature::ConditionalWrites) => {
                 let mut target = target.clone();
                 target.ignores_etags = true;
                 Cow::Owned(Connector::Rest(target))

@@ -13,9 +13,8 @@ use gate::restore::StatementTable;
 use gate::{Gate, GateError, Read, Work, count_changes};
 use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
 use tokio::time::{sleep, timeout};
-use types::levels::{OVERWRITTEN_VALUES_LEVEL, SQL_EFFECTS_LEVEL, UNDO_LEVEL, WRITE_EFFECTS_LEVEL};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
-use types::{Connector, Digest, IntentId, NamespaceId, Operation};
+use types::{Connector, Digest, Feature, IntentId, NamespaceId, Operation};
 
 use crate::connectors::records::{Current, Fault, Record, place, records, refused};
 use crate::connectors::retry::{RetryPolicy, pause};
@@ -157,15 +156,15 @@ impl LeaderTerm {
         if let Some(mut chunk) = counted.await? {
             let level = self.gate.feature_level().map_err(|_| Stopped::Void)?;
             // An older node may run the statement, and would neither compare nor keep its rows.
-            if level < SQL_EFFECTS_LEVEL {
+            if !Feature::SqlEffects.is_on_at(level) {
                 chunk.tables.iter_mut().for_each(AffectedTable::forget_rows);
             }
-            if level < WRITE_EFFECTS_LEVEL {
+            if !Feature::WriteEffects.is_on_at(level) {
                 chunk.summary = None;
                 chunk.rows.iter_mut().for_each(|row| row.after = None);
             }
             keeping.counts = statement_counts(&chunk);
-            if level < OVERWRITTEN_VALUES_LEVEL {
+            if !Feature::OverwrittenValues.is_on_at(level) {
                 keeping.counts.is_incomplete = false;
                 if let Some(statement) = chunk.summary.as_mut().and_then(|it| it.statement.as_mut())
                 {
@@ -258,7 +257,7 @@ impl<'g> PreviewWriter<'g> {
             digests: Vec::new(),
             counts: DiffCounts::default(),
             puts_back: work.content.proposal.undoes.is_some(),
-            keeps_literals: gate.feature_level().is_ok_and(|level| level >= UNDO_LEVEL),
+            keeps_literals: gate.has_feature(Feature::Undo).unwrap_or(false),
         }
     }
 

@@ -3,8 +3,7 @@
 use gate::Gate;
 use ledger::{AttemptEnd, OrderRow, ReportAttempt};
 use serde_json::{Value, json};
-use types::levels::RESUMPTION_LEVEL;
-use types::{Destination, Effect};
+use types::{Destination, Effect, Feature};
 
 use crate::connectors::Outcome;
 use crate::meters::Counted;
@@ -60,7 +59,7 @@ pub(super) fn reported(outcome: Outcome, gate: &Gate, destination: &Destination)
         Outcome::Interrupted { why, answer, .. } => {
             let is_empty = |list: &str| answer[list].as_array().is_none_or(Vec::is_empty);
             let ended = match gate.feature_level().unwrap_or(0) {
-                RESUMPTION_LEVEL.. => AttemptEnd::Interrupted,
+                level if Feature::Resumption.is_on_at(level) => AttemptEnd::Interrupted,
                 _ if destination.may_repeat() || !is_empty("in_doubt") => AttemptEnd::InDoubt,
                 _ if is_empty("written") => AttemptEnd::Failed(Effect::None),
                 _ => AttemptEnd::Failed(Effect::Partial),

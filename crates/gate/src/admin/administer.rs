@@ -8,8 +8,7 @@ use ledger::{
     SourceFile, query,
 };
 use policy_compiler::Compiled;
-use types::levels::TEMPORARY_NAMESPACES_LEVEL;
-use types::{AgentId, AgentStatus, KeyId, NamespaceId, Role};
+use types::{AgentId, AgentStatus, Feature, KeyId, NamespaceId, Role};
 use yaml_reader::Problem;
 
 use crate::errors::GateError;
@@ -135,7 +134,7 @@ impl Gate {
         }
         if principal.verifies_users {
             caller.ok_or(GateError::NoKey)?;
-            self.need_level(types::levels::VERIFIED_USERS_LEVEL, "`verifies_users`").await?;
+            self.need_feature(Feature::VerifiedUsers, "`verifies_users`").await?;
         }
         for _ in 0..TRIES_MAX {
             let (key, first) = self.first_key(&principal.name);
@@ -232,7 +231,7 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<NewNamespace, GateError> {
         if lifetime_ms.is_some() {
-            self.need_level(TEMPORARY_NAMESPACES_LEVEL, "a temporary namespace").await?;
+            self.need_feature(Feature::TemporaryNamespaces, "a temporary namespace").await?;
         }
         for _ in 0..TRIES_MAX {
             let (key, admin) = self.first_key("admin");
@@ -261,7 +260,7 @@ impl Gate {
         caller: &Caller,
         name: String,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(TEMPORARY_NAMESPACES_LEVEL, "removing a namespace").await?;
+        self.need_feature(Feature::TemporaryNamespaces, "removing a namespace").await?;
         self.command(caller, None, Command::RemoveNamespace(name)).await
     }
 

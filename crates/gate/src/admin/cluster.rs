@@ -9,9 +9,8 @@ use std::time::Duration;
 use cluster_keys::join_token;
 use cluster_log::{Backup, Change, ChangeError};
 use ledger::{ChangeCluster, Command, NewNode, Reply, RequestKey, query};
-use types::levels::{ENCRYPTION_LEVEL, PRECAUTION_LEVEL};
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
-use types::{LogIndex, LogTime, NodeId};
+use types::{Feature, LogIndex, LogTime, NodeId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -139,7 +138,7 @@ impl Gate {
         caller: &Caller,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(ENCRYPTION_LEVEL, "rotating the storage keys").await?;
+        self.need_feature(Feature::Encryption, "rotating the storage keys").await?;
         let command = Command::ChangeCluster(ChangeCluster::RotateStorageKeys);
         self.command(caller, request_key, command).await
     }
@@ -153,7 +152,7 @@ impl Gate {
         caller: &Caller,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PRECAUTION_LEVEL, "ending the precaution").await?;
+        self.need_feature(Feature::Precaution, "ending the precaution").await?;
         let command = Command::ChangeCluster(ChangeCluster::EndPrecaution);
         self.command(caller, request_key, command).await
     }

@@ -3,8 +3,7 @@
 //! Invariant: no route calls this. The node does, for someone who has access to its files.
 
 use ledger::{Command, FirstKey, Reply};
-use types::levels::ADMIN_RECOVERY_LEVEL;
-use types::{AgentId, Digest, KeyId, NamespaceId};
+use types::{AgentId, Digest, Feature, KeyId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -14,8 +13,9 @@ use crate::handle::Gate;
 pub enum RecoveryError {
     /// The cluster has this feature level, and the caller has not agreed to raise it.
     #[error(
-        "this needs feature level {ADMIN_RECOVERY_LEVEL}, and the cluster has {0}; upgrade every \
-         node and add --raise-level, which cannot be undone"
+        "this needs feature level {needed}, and the cluster has {0}; upgrade every node and add \
+         --raise-level, which cannot be undone",
+        needed = Feature::AdminRecovery.level()
     )]
     LevelTooLow(u32),
     /// This node might not be able to follow a raise of the level.
@@ -43,8 +43,8 @@ impl Gate {
         key_hash: Digest,
         may_raise_level: bool,
     ) -> Result<AgentId, RecoveryError> {
-        let level = self.level_for(ADMIN_RECOVERY_LEVEL).await?;
-        if level < ADMIN_RECOVERY_LEVEL {
+        let level = self.level_for(Feature::AdminRecovery.level()).await?;
+        if !Feature::AdminRecovery.is_on_at(level) {
             if !may_raise_level {
                 return Err(RecoveryError::LevelTooLow(level));
             }
@@ -63,7 +63,7 @@ impl Gate {
         let status = self.log().status();
         for member in status.members.iter().filter(|member| member.node != status.node) {
             let is_ready = member.seen.as_ref().is_some_and(|seen| {
-                seen.feature_level >= ADMIN_RECOVERY_LEVEL && !seen.has_other_data_key
+                Feature::AdminRecovery.is_on_at(seen.feature_level) && !seen.has_other_data_key
             });
             if !is_ready {
                 return Err(RecoveryError::NodeNotReady(member.node.0));

@@ -8,13 +8,8 @@ use std::sync::Arc;
 use ledger::{
     ApplyChannels, ApplyDestinations, Command, Fault, Read, Refusal, Reply, SetHead, query,
 };
-use types::levels::{
-    BATCH_WILDCARDS_LEVEL, CONDITIONAL_WRITES_LEVEL, CONDITIONS_LEVEL, DESTINATION_OPTIONS_LEVEL,
-    EXPIRY_LEVEL, NAMED_APPROVERS_LEVEL, PARALLEL_WRITES_LEVEL, PEOPLE_LEVEL, SQL_EFFECTS_LEVEL,
-    STATEMENTS_LEVEL, UNREACHABLE_WAITS_LEVEL,
-};
 use types::limits::POLICY_PROBLEMS_MAX;
-use types::{Channel, Destination, NamespaceId, Notice, Role, destination};
+use types::{Channel, Destination, Feature, NamespaceId, Notice, Role, destination};
 use yaml_reader::Problem;
 
 use crate::admin::checks::DocumentChecks;
@@ -309,27 +304,28 @@ impl Setting for Destination {
         if let types::Connector::Postgres(target) = &self.connector
             && !target.also_changes.is_empty()
         {
-            return Some(("also_changes", SQL_EFFECTS_LEVEL));
+            return Some(("also_changes", Feature::SqlEffects.level()));
         }
         if matches!(&self.connector, types::Connector::Http(target) if target.derives_key) {
-            return Some(("idempotency: derived", types::levels::DERIVED_KEYS_LEVEL));
+            return Some(("idempotency: derived", Feature::DerivedKeys.level()));
         }
         if matches!(&self.connector, types::Connector::Rest(target) if target.writes_in_parallel) {
-            return Some(("parallel_writes", PARALLEL_WRITES_LEVEL));
+            return Some(("parallel_writes", Feature::ParallelWrites.level()));
         }
         if matches!(&self.connector, types::Connector::Rest(target) if target.ignores_etags) {
-            return Some(("ignore_etags", CONDITIONAL_WRITES_LEVEL));
+            return Some(("ignore_etags", Feature::ConditionalWrites.level()));
         }
         if self.waits_if_unreachable {
-            return Some(("if_unreachable", UNREACHABLE_WAITS_LEVEL));
+            return Some(("if_unreachable", Feature::UnreachableWaits.level()));
         }
-        let of_level_8 = self.read_only.then_some(("read_only", CONDITIONS_LEVEL));
-        let of_level_9 = self.key_of_level_9().map(|key| (key, STATEMENTS_LEVEL));
-        let of_level_10 = self.word_of_level_10().map(|word| (word, BATCH_WILDCARDS_LEVEL));
+        let of_level_8 = self.read_only.then_some(("read_only", Feature::Conditions.level()));
+        let of_level_9 = self.key_of_level_9().map(|key| (key, Feature::Statements.level()));
+        let of_level_10 =
+            self.word_of_level_10().map(|word| (word, Feature::BatchWildcards.level()));
         of_level_10
             .or(of_level_9)
             .or(of_level_8)
-            .or(self.key_of_level_3().map(|key| (key, DESTINATION_OPTIONS_LEVEL)))
+            .or(self.key_of_level_3().map(|key| (key, Feature::DestinationOptions.level())))
     }
 
     fn name(&self) -> &str {
@@ -380,10 +376,12 @@ impl Setting for Channel {
         let event = |notice: Notice| self.events.contains(&notice).then_some(notice.name());
         let kind = self.kind.is_of_level_7().then_some(self.kind.name());
         let of_level_7 = kind.or(self.groups.as_ref().map(|_| "groups"));
-        let of_level_7 = of_level_7.or(event(Notice::Escalated)).map(|word| (word, PEOPLE_LEVEL));
-        let of_level_11 = self.shows_values.then_some(("show_values", ledger::REVIEW_LEVEL));
-        let of_level_17 = self.mails_approvers().then_some(("approvers", NAMED_APPROVERS_LEVEL));
-        let of_level_3 = event(Notice::Expiring).map(|word| (word, EXPIRY_LEVEL));
+        let of_level_7 =
+            of_level_7.or(event(Notice::Escalated)).map(|word| (word, Feature::People.level()));
+        let of_level_11 = self.shows_values.then_some(("show_values", Feature::Review.level()));
+        let of_level_17 =
+            self.mails_approvers().then_some(("approvers", Feature::NamedApprovers.level()));
+        let of_level_3 = event(Notice::Expiring).map(|word| (word, Feature::Expiry.level()));
         of_level_17.or(of_level_11).or(of_level_7).or(of_level_3)
     }
 

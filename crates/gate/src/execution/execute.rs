@@ -4,8 +4,7 @@ use ledger::{
     ClaimOrder, Command, Heartbeat, IssueOrder, KeptStates, OrderRow, Reply, ReportOrder,
     RequestKey, Resolve, Starter,
 };
-use types::levels::{GUARDED_CALLS_LEVEL, GUARDED_ROLLBACKS_LEVEL, REPEATS_LEVEL, SELECTION_LEVEL};
-use types::{Digest, Effect, ExecutionId, IntentId, NamespaceId};
+use types::{Digest, Effect, ExecutionId, Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -69,13 +68,13 @@ impl Gate {
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
         if lease_ms.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "`lease`").await?;
+            self.need_feature(Feature::GuardedCalls, "`lease`").await?;
         }
         if starter.repeats.is_some() {
-            self.need_level(REPEATS_LEVEL, "`repeat_window`").await?;
+            self.need_feature(Feature::Repeats, "`repeat_window`").await?;
         }
         let is_kept = starter.repeats.is_some()
-            || (starter.run.is_some() && self.feature_level()? >= SELECTION_LEVEL);
+            || (starter.run.is_some() && self.has_feature(Feature::Selection)?);
         let holder = Holder::Agent { lease_ms, starter: is_kept.then_some(starter) };
         self.hand_out(caller, (intent, mode), holder, request_key).await
     }
@@ -228,13 +227,11 @@ impl Gate {
             report;
         let mut states = states.filter(|_| succeeded);
         // Refusing the report would leave the write in doubt.
-        if states.is_some()
-            && self.level_for(GUARDED_ROLLBACKS_LEVEL).await? < GUARDED_ROLLBACKS_LEVEL
-        {
+        if states.is_some() && !self.supports(Feature::GuardedRollbacks).await? {
             states = None;
         }
         if doubt.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "the status `in_doubt`").await?;
+            self.need_feature(Feature::GuardedCalls, "the status `in_doubt`").await?;
         }
         let report =
             ReportOrder { execution, token, succeeded, effect, result, executed_at, doubt, states };

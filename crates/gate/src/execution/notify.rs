@@ -11,10 +11,9 @@ use payload_views::describe::{Audience, Description};
 use payload_views::listing;
 use payloads::Payload;
 use policy::PolicySet;
-use types::levels::GUARDED_CALLS_LEVEL;
 use types::{
-    AgentId, Channel, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Phase, Proposal,
-    Reason, WebhookId,
+    AgentId, Channel, DeliveryId, Digest, Feature, IntentId, LogTime, NamespaceId, Notice, Phase,
+    Proposal, Reason, WebhookId,
 };
 
 use crate::errors::GateError;
@@ -189,7 +188,7 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let events = Some(request.events).filter(|events| !events.is_empty());
         if events.is_some() {
-            self.need_level(GUARDED_CALLS_LEVEL, "`events`").await?;
+            self.need_feature(Feature::GuardedCalls, "`events`").await?;
         }
         let standing = self.look(|state, _| {
             Ok(query::webhook(state, caller.namespace, request.intent)?.map(|row| row.id))
@@ -301,7 +300,7 @@ impl Gate {
                 reasons: content.decision.reasons,
                 intent,
                 values: None,
-                approval_needs_values: query::feature_level(state)? >= ledger::REVIEW_LEVEL,
+                approval_needs_values: query::has_feature(state, Feature::Review)?,
             }))
         })?;
         Ok(found.map(|one| if one.is_restricted { one.without_content() } else { one }))

@@ -11,8 +11,7 @@ use ledger::{
     SwitchBreaker, TakeOver, query,
 };
 use tokio::sync::broadcast;
-use types::levels::RESUMPTION_LEVEL;
-use types::{Destination, ExecutionId, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
+use types::{Destination, ExecutionId, Feature, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -149,7 +148,7 @@ impl Gate {
         (fault, retry_after): (Option<String>, Duration),
     ) -> Result<(), GateError> {
         let (name, document) = (destination.name.clone(), destination.digest);
-        let is_sent = !retry_after.is_zero() && self.feature_level()? >= RESUMPTION_LEVEL;
+        let is_sent = !retry_after.is_zero() && self.has_feature(Feature::Resumption)?;
         let retry_after_ms =
             is_sent.then(|| retry_after.as_millis().try_into().unwrap_or(u64::MAX));
         let command = SwitchBreaker { epoch, destination: name, document, fault, retry_after_ms };

@@ -6,8 +6,7 @@
 
 use cluster_keys::seal::DataKey;
 use ledger::{ChangeTokens, Command, Fault, ReportSecrets, TokenChange, TokenRow, query};
-use types::levels::SECRETS_LEVEL;
-use types::{Digest, IntentId, LogIndex, NamespaceId};
+use types::{Digest, Feature, IntentId, LogIndex, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -52,7 +51,7 @@ impl Gate {
     /// [`GateError::Log`] without a quorum.
     pub async fn stores_tokens(&self) -> Result<bool, GateError> {
         let level = self.read(Freshness::default(), |state, _| Ok(query::feature_level(state)?));
-        Ok(level.await?.0 >= SECRETS_LEVEL)
+        Ok(Feature::Secrets.is_on_at(level.await?.0))
     }
 
     /// The tokens of a grant, as applied on this node.
@@ -130,7 +129,7 @@ impl Gate {
                 return Ok(query::secret_unavailable_at(state, namespace, destination)?.is_some());
             }
             let Some(head) = query::head(state, namespace, intent)? else { return Ok(false) };
-            Ok(query::feature_level(state)? >= SECRETS_LEVEL
+            Ok(query::has_feature(state, Feature::Secrets)?
                 && !query::waits_for_secret(state, namespace, destination, &head)?)
         })?;
         if is_news {
@@ -146,7 +145,7 @@ impl Gate {
         if_version: u64,
         change: TokenChange,
     ) -> Result<(), GateError> {
-        self.need_level(SECRETS_LEVEL, "storing OAuth tokens").await?;
+        self.need_feature(Feature::Secrets, "storing OAuth tokens").await?;
         let command =
             ChangeTokens { grant: grant.id(), secret: grant.secret.into(), if_version, change };
         self.without_key(NamespaceId::CLUSTER, Command::ChangeTokens(Box::new(command))).await?;

@@ -4,8 +4,8 @@
 //! not part of that answer. Invariant: an order is returned only for the nonce that claimed it.
 
 use failpoints::Bug;
-use ledger::{CLAIM_LEVEL, Content, Head, OrderRow, SubmitClaim, query};
-use types::{Digest, ExecutionId, IntentId, NamespaceId, Phase};
+use ledger::{Content, Head, OrderRow, SubmitClaim, query};
+use types::{Digest, ExecutionId, Feature, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -33,7 +33,7 @@ impl Gate {
         nonce: Digest,
         lease_ms: Option<u64>,
     ) -> Result<Option<Box<SubmitClaim>>, GateError> {
-        if self.feature_level()? < CLAIM_LEVEL {
+        if !self.has_feature(Feature::Claim)? {
             return Ok(None);
         }
         let execution = ExecutionId(self.ids.next());

@@ -15,8 +15,7 @@ use ledger::{Effect, RESTORE_MODE, Refusal, Reply, RequestKey, query};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::Instant;
-use types::IntentId;
-use types::levels::GUARDED_ROLLBACKS_LEVEL;
+use types::{Feature, IntentId};
 
 use crate::errors::GateError;
 use crate::execution::claim_queues::ClaimQueue;
@@ -61,7 +60,7 @@ impl Gate {
         let mode = if request.restores.is_empty() {
             MODE
         } else {
-            self.need_level(GUARDED_ROLLBACKS_LEVEL, "`restores`").await?;
+            self.need_feature(Feature::GuardedRollbacks, "`restores`").await?;
             RESTORE_MODE
         };
         let lease = Holder::Worker { lease_ms: request.lease_ms };

@@ -9,8 +9,7 @@ use std::time::Duration;
 use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, SubmitIdentity, query};
 use parking_lot::Mutex;
 use tokio::time::Instant;
-use types::levels::QUOTAS_LEVEL;
-use types::{NamespaceId, Quota, QuotaSubject};
+use types::{Feature, NamespaceId, Quota, QuotaSubject};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -136,7 +135,7 @@ impl Gate {
         namespace: NamespaceId,
         row: QuotaRow,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(QUOTAS_LEVEL, "a quota").await?;
+        self.need_feature(Feature::Quotas, "a quota").await?;
         self.command(caller, None, Command::SetQuota(Box::new(SetQuota { namespace, row }))).await
     }
 }

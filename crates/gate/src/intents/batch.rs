@@ -18,7 +18,7 @@ use crate::handle::Gate;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
 use crate::intents::submit::{TRIES_MAX, Turn, features};
-use crate::levels::check_level;
+use crate::levels::check_feature;
 use crate::people::caller::{Caller, CommandReply, Queued};
 
 /// Items that are parsed and prepared together.
@@ -175,12 +175,12 @@ impl Gate {
 
     async fn queue_all<E>(&self, caller: &Caller, ready: Vec<Ready<E>>) -> VecDeque<Waiting<E>> {
         let used = ready.iter().flatten().flat_map(|(candidate, _)| features(candidate));
-        let highest = used.map(|(needed, _)| needed).max().unwrap_or(0);
+        let highest = used.map(|(needed, _)| needed.level()).max().unwrap_or(0);
         let level = self.level_for(highest).await;
         let queue = |item: Ready<E>| {
             let (candidate, bytes) = item?;
             for (needed, what) in features(&candidate) {
-                let checked = level.clone().and_then(|level| check_level(level, needed, what));
+                let checked = level.clone().and_then(|level| check_feature(level, needed, what));
                 checked.map_err(NotJudged::Failed)?;
             }
             let request_key = candidate.envelope().request_key.as_ref();

@@ -12,10 +12,10 @@ use policy::facts::Shape;
 use policy::{Facts, PolicySet};
 use policy_compiler::{CompiledBounds, Engine};
 use serde_json::Value;
-use types::levels::SELECTION_LEVEL;
 use types::limits::NAMESPACES_MAX;
 use types::{
-    AgentId, Destination, Digest, LogIndex, LogTime, NamespaceId, Proposal, StandingId, destination,
+    AgentId, Destination, Digest, Feature, LogIndex, LogTime, NamespaceId, Proposal, StandingId,
+    destination,
 };
 
 use crate::errors::GateError;
@@ -124,7 +124,8 @@ impl InForce {
         metadata: Option<&Value>,
     ) -> Shape {
         let declared = Declared::read(self.engine.set(), proposal, payload);
-        let resource = self.engine.has_level_17().then_some(proposal.destination.as_str());
+        let resource =
+            self.engine.has(Feature::PresentRules).then_some(proposal.destination.as_str());
         declared.narrow(Outline::shape_for_resource(resource, payload, metadata))
     }
 
@@ -291,7 +292,7 @@ fn look_up(
         Some(engine) => engine.clone(),
         None => engine_of(state, namespace, version)?,
     };
-    let keeps_labels = level >= SELECTION_LEVEL;
+    let keeps_labels = Feature::Selection.is_on_at(level);
     Ok(InForce { engine, destinations, has_freezes, keeps_labels, standing: Arc::new(standing) })
 }
 

@@ -11,11 +11,10 @@ use futures::future::join_all;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
-use types::levels::LOOKUP_OPTIONS_LEVEL;
 use types::limits::{
     LOOKUP_ANSWER_BYTES_MAX, LOOKUP_ANSWERS_BYTES_MAX, LOOKUP_CHAIN_MAX, LOOKUPS_MS_MAX,
 };
-use types::{Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
+use types::{Feature, Incomplete, LookupAnswer, LookupRequest, LookupResult, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -147,10 +146,13 @@ impl Lookups<'_> {
         request: &'r LookupRequest,
     ) -> Result<Cow<'r, LookupRequest>, String> {
         let level = self.level.get_or_init(|| async {
-            self.gate.level_for(LOOKUP_OPTIONS_LEVEL).await.map_err(|error| error.to_string())
+            self.gate
+                .level_for(Feature::LookupOptions.level())
+                .await
+                .map_err(|error| error.to_string())
         });
         let mut request = Cow::Borrowed(request);
-        if level.await.clone()? < LOOKUP_OPTIONS_LEVEL {
+        if !Feature::LookupOptions.is_on_at(level.await.clone()?) {
             request.to_mut().options.accepted = Incomplete::ALL.into();
         }
         Ok(request)

@@ -9,8 +9,7 @@ use ledger::{
 use payload_views::diff::{needs_row, record_changes};
 use serde_json::{Map, Value};
 use types::codec::encode;
-use types::levels::SQL_EFFECTS_LEVEL;
-use types::{Digest, IntentId, LogIndex, NamespaceId, Operation};
+use types::{Digest, Feature, IntentId, LogIndex, NamespaceId, Operation};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -149,7 +148,7 @@ impl Gate {
         reading: Reading,
         why: String,
     ) -> Result<Read, GateError> {
-        let is_invalid = self.feature_level()? >= SQL_EFFECTS_LEVEL;
+        let is_invalid = self.has_feature(Feature::SqlEffects)?;
         let end = EndReading { reading, rows: None, fault: Some(why), facts: None, is_invalid };
         Ok(became(&self.without_key(namespace, Command::EndReading(Box::new(end))).await?.reply))
     }

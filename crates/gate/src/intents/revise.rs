@@ -5,16 +5,15 @@ use std::sync::Arc;
 
 use ledger::{Command, PayloadChange, Refusal, Reply, RequestKey, Revise, query};
 use payloads::Payload;
-use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::RECORDS_MAX;
-use types::{Digest, IntentId};
+use types::{Digest, Feature, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::sameness::by_value;
 use crate::intents::stored::Material;
 use crate::intents::submit::TRIES_MAX;
-use crate::levels::check_level;
+use crate::levels::check_feature;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 
@@ -60,7 +59,7 @@ impl Gate {
             let stored = self.read(Freshness::default(), |state, _| {
                 let Some(head) = query::head(state, namespace, id)? else { return Ok(None) };
                 let content = query::content(state, namespace, id, head.revision)?;
-                let is_recorded = query::feature_level(state)? >= ledger::REVIEW_LEVEL;
+                let is_recorded = query::has_feature(state, Feature::Review)?;
                 let old = is_recorded.then_some(OldPayload { records: content.record_count });
                 let mut material =
                     Material::read_open(state, (namespace, self.now()), &head, content)?;
@@ -69,7 +68,7 @@ impl Gate {
                 Ok(Some((head.revision, old, material)))
             });
             let (stored, point) = stored.await?;
-            check_level(self.feature_level()?, GUARDED_CALLS_LEVEL, "revising")?;
+            check_feature(self.feature_level()?, Feature::GuardedCalls, "revising")?;
             let Some((based_on, old, material)) = stored else {
                 let reply = Reply::Refused(Refusal::UnknownIntent { id });
                 return Ok((CommandReply { reply, index: point.index, term: point.term }, None));

@@ -6,9 +6,8 @@ use ledger::{Read, Refusal, Reply, RequestKey, query};
 use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
 use serde_json::{Map, Value, json};
-use types::levels::UNDO_LEVEL;
 use types::limits::EXPIRES_IN_MS_DEFAULT;
-use types::{IntentId, PayloadKind, Phase, Proposal};
+use types::{Feature, IntentId, PayloadKind, Phase, Proposal};
 
 use crate::archive::fetch::{RECALL_TRIES_MAX, overtaken};
 use crate::errors::GateError;
@@ -111,7 +110,7 @@ impl Source {
                 Self::Refused(Refusal::NoRows { id })
             }
             None => {
-                let may_repeat = query::feature_level(state)? >= UNDO_LEVEL;
+                let may_repeat = query::has_feature(state, Feature::Undo)?;
                 let earlier =
                     query::succeeded_rollback(state, namespace, &head)?.filter(|_| may_repeat);
                 // The ledger does not know that a failed step may have restored all of this write.

@@ -7,8 +7,7 @@ use failpoints::Bug;
 use ledger::sameness::{self, Answer};
 use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey, query};
 use traces::logs::note_intent;
-use types::levels::{CONTEXT_LEVEL, GUARDED_CALLS_LEVEL, TRACES_LEVEL};
-use types::{Digest, IntentId, NamespaceId, TraceContext};
+use types::{Digest, Feature, IntentId, NamespaceId, TraceContext};
 
 use crate::errors::GateError;
 use crate::fleet::turns;
@@ -50,13 +49,15 @@ pub struct DecideRequest {
     pub requests_changes: bool,
 }
 
-/// The members of a submit that need a feature level, each with that level.
-pub(crate) fn features(candidate: &Candidate) -> impl Iterator<Item = (u32, &'static str)> + use<> {
+/// The members of a submit that need a feature, each with that feature.
+pub(crate) fn features(
+    candidate: &Candidate,
+) -> impl Iterator<Item = (Feature, &'static str)> + use<> {
     [
-        candidate.refuses_repeats().then_some((types::levels::REPEATS_LEVEL, "`repeat_window`")),
-        candidate.has_context().then_some((CONTEXT_LEVEL, "`context`")),
-        candidate.refuses_twins().then_some((ledger::CLAIM_LEVEL, "`twins`")),
-        candidate.joins().then_some((GUARDED_CALLS_LEVEL, "`join`")),
+        candidate.refuses_repeats().then_some((Feature::Repeats, "`repeat_window`")),
+        candidate.has_context().then_some((Feature::Context, "`context`")),
+        candidate.refuses_twins().then_some((Feature::Claim, "`twins`")),
+        candidate.joins().then_some((Feature::GuardedCalls, "`join`")),
     ]
     .into_iter()
     .flatten()
@@ -101,7 +102,7 @@ impl Gate {
             note_intent(candidate.intent());
             candidate.check()?;
             for (needed, what) in features(&candidate) {
-                self.need_level(needed, what).await?;
+                self.need_feature(needed, what).await?;
             }
             if candidate.is_incomplete() {
                 turn.iter_mut().for_each(|turn| turn.leave());
@@ -198,7 +199,7 @@ impl Gate {
     /// The current trace context, if the cluster can store it with an intent.
     pub(crate) fn trace_to_store(&self) -> Result<Option<TraceContext>, GateError> {
         let Some(trace) = traces::current() else { return Ok(None) };
-        Ok((self.feature_level()? >= TRACES_LEVEL).then_some(trace))
+        Ok(self.has_feature(Feature::Traces)?.then_some(trace))
     }
 
     /// Reads the look-ups that the rules of a submit want, extracts its facts with them, and finds
@@ -312,8 +313,7 @@ impl Gate {
         &self,
         channel: ledger::VoteChannel,
     ) -> Result<Option<ledger::VoteChannel>, GateError> {
-        let level = self.level_for(ledger::REVIEW_LEVEL).await?;
-        Ok((level >= ledger::REVIEW_LEVEL).then_some(channel))
+        Ok(self.supports(Feature::Review).await?.then_some(channel))
     }
 
     /// The request for changes for a command; refused if the cluster cannot record it.
@@ -322,7 +322,7 @@ impl Gate {
         request: &DecideRequest,
     ) -> Result<Option<bool>, GateError> {
         if request.requests_changes {
-            self.need_level(ledger::REVIEW_LEVEL, "`request_changes`").await?;
+            self.need_feature(Feature::Review, "`request_changes`").await?;
         }
         Ok(request.requests_changes.then_some(true))
     }

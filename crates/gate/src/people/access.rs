@@ -3,10 +3,10 @@
 //! Invariant: what would not change the ledger is not proposed, however often it is sent.
 
 use ledger::{
-    AgentRow, ChangeAccess, Command, Identity, LEAVER_KEYS_LEVEL, Logout, REVIEW_LEVEL, Read,
-    RefusalCause, RefusedSignIn, RequestKey, SaltedReason, query,
+    AgentRow, ChangeAccess, Command, Identity, Logout, Read, RefusalCause, RefusedSignIn,
+    RequestKey, SaltedReason, query,
 };
-use types::{Digest, LogTime, NamespaceId};
+use types::{Digest, Feature, LogTime, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -46,7 +46,7 @@ impl Gate {
         let now = self.now();
         let changes = self.before_deciding(|state| {
             let level = query::feature_level(state)?;
-            if level < REVIEW_LEVEL {
+            if !Feature::Review.is_on_at(level) {
                 return Ok(Vec::new());
             }
             let known = principals(state, &refusal.identity)?;
@@ -58,7 +58,7 @@ impl Gate {
                     continue;
                 }
                 let mut refusal = refusal.clone();
-                if let Some(person) = person.filter(|_| level >= LEAVER_KEYS_LEVEL) {
+                if let Some(person) = person.filter(|_| Feature::LeaverKeys.is_on_at(level)) {
                     refusal.key_holders = Some(Directory::read(state, namespace)?.keys_of(&person));
                 }
                 changes.push((namespace, ChangeAccess::Refused(refusal)));
@@ -73,7 +73,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`].
     pub async fn log_out(&self, token: &ProviderLogout) -> Result<(), GateError> {
-        self.need_level(REVIEW_LEVEL, "back-channel logout").await?;
+        self.need_feature(Feature::Review, "back-channel logout").await?;
         let ProviderLogout { issuer, id, expires_at, .. } = token;
         let sid = token.provider_session.as_ref().map(|sid| session_digest(issuer, sid));
         let changes = self.before_deciding(|state| {
@@ -110,7 +110,7 @@ impl Gate {
         reason: String,
         request_key: Option<RequestKey>,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(REVIEW_LEVEL, "redacting refused sign-ins").await?;
+        self.need_feature(Feature::Review, "redacting refused sign-ins").await?;
         let change = ChangeAccess::Redact(entries, SaltedReason { text: reason, salt: salt() });
         self.command(caller, request_key, Command::ChangeAccess(Box::new(change))).await
     }

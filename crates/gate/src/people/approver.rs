@@ -9,9 +9,8 @@ use ledger::{
     Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
     Roster, StandingRow, Tally, Viewer, Vote, query,
 };
-use types::levels::APPROVER_CHECKS_LEVEL;
 use types::limits::READ_WAIT_MS_MAX;
-use types::{AgentId, IntentId, KeyId, LogTime, NamespaceId, Phase};
+use types::{AgentId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -311,7 +310,7 @@ impl Gate {
         intent: Option<IntentId>,
     ) -> Result<Option<Identities>, GateError> {
         self.before_deciding(|state| {
-            if query::feature_level(state)? < APPROVER_CHECKS_LEVEL {
+            if !query::has_feature(state, Feature::ApproverChecks)? {
                 return Ok(None);
             }
             acting.who(state, intent).map(Some)

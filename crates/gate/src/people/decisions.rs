@@ -4,9 +4,8 @@ use ledger::{
     Command, DecideInSlack, DecideMany, NO_KEY, PeopleRefusal, Refusal, Reply, Selected, query,
 };
 use types::codec::encode;
-use types::levels::PEOPLE_LEVEL;
 use types::limits::BODY_BYTES_MAX;
-use types::{AgentId, Digest, IntentId, NamespaceId};
+use types::{AgentId, Digest, Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -28,7 +27,7 @@ impl Gate {
         intents: &[(IntentId, Digest)],
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a decision on many intents").await?;
+        self.need_feature(Feature::People, "a decision on many intents").await?;
         let (channel, requests_changes) =
             (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
         let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
@@ -65,7 +64,7 @@ impl Gate {
         approves: bool,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a decision in Slack").await?;
+        self.need_feature(Feature::People, "a decision in Slack").await?;
         let acting = Acting { namespace, person, key: NO_KEY, delegator: None };
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));

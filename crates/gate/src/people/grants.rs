@@ -1,11 +1,10 @@
 //! Groups, standing approvals and delegations: requests become commands.
 
 use ledger::{
-    ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding,
-    REVIEW_LEVEL, Reply, RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
+    ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding, Reply,
+    RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
 };
-use types::levels::{PEOPLE_LEVEL, RUN_APPROVALS_LEVEL};
-use types::{AgentId, DelegationId, Digest, IntentId, LogTime, StandingId};
+use types::{AgentId, DelegationId, Digest, Feature, IntentId, LogTime, StandingId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -52,9 +51,9 @@ impl Gate {
         caller: &Caller,
         change: ChangeGroup,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a group").await?;
+        self.need_feature(Feature::People, "a group").await?;
         if matches!(&change, ChangeGroup::Set(row) if row.claims_max_age_seconds.is_some()) {
-            self.need_level(REVIEW_LEVEL, "a maximum age of group claims").await?;
+            self.need_feature(Feature::Review, "a maximum age of group claims").await?;
         }
         self.command(caller, None, Command::ChangeGroup(Box::new(change))).await
     }
@@ -70,12 +69,13 @@ impl Gate {
         StandingTerms { limits, bounds, is_for_run }: StandingTerms,
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a standing approval").await?;
+        self.need_feature(Feature::People, "a standing approval").await?;
         if bounds.is_some() {
-            self.need_level(REVIEW_LEVEL, "a standing approval with `where` or `total`").await?;
+            self.need_feature(Feature::Review, "a standing approval with `where` or `total`")
+                .await?;
         }
         if is_for_run {
-            self.need_level(RUN_APPROVALS_LEVEL, "an approval for the rest of a run").await?;
+            self.need_feature(Feature::RunApprovals, "an approval for the rest of a run").await?;
         }
         let channel = self.stated_channel(request.channel).await?;
         for _ in 0..TRIES_MAX {
@@ -167,7 +167,7 @@ impl Gate {
         change: ChangeStanding,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a standing approval").await?;
+        self.need_feature(Feature::People, "a standing approval").await?;
         self.command(caller, request.request_key, Command::ChangeStanding(change.into())).await
     }
 
@@ -213,7 +213,7 @@ impl Gate {
         change: ChangeDelegation,
         request: &GrantRequest,
     ) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "a delegation").await?;
+        self.need_feature(Feature::People, "a delegation").await?;
         self.command(caller, request.request_key, Command::ChangeDelegation(change.into())).await
     }
 }

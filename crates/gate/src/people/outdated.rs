@@ -10,12 +10,12 @@ use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
 use ledger::query::{self, LeafSearch};
-use ledger::{Content, Direction, LeafBody, LeafPeople, REVIEW_LEVEL, Read, StandingRow, Term};
+use ledger::{Content, Direction, LeafBody, LeafPeople, Read, StandingRow, Term};
 use payload_views::Outline;
 use payloads::Payload;
 use payloads::json::parse;
 use types::limits::PAGE_LOOKS_MAX;
-use types::{Digest, NamespaceId, Proposal};
+use types::{Digest, Feature, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -87,7 +87,7 @@ fn lacks_operations(
     namespace: NamespaceId,
     row: &StandingRow,
 ) -> Result<bool, GateError> {
-    if row.knows_operations || query::feature_level(state)? < REVIEW_LEVEL {
+    if row.knows_operations || !query::has_feature(state, Feature::Review)? {
         return Ok(false);
     }
     let (content, bytes) = query::content_and_payload(state, namespace, row.like, row.revision)?;

@@ -1,13 +1,12 @@
 //! Beginning and ending sessions of principals of the identity provider.
 
-use ledger::{Command, Identity, REVIEW_LEVEL, Reply, SignIn, query};
-use types::levels::PEOPLE_LEVEL;
-use types::{AgentId, Digest, KeyId, LogTime, Role};
+use ledger::{Command, Identity, Reply, SignIn, query};
+use types::{AgentId, Digest, Feature, KeyId, LogTime, Role};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::submit::TRIES_MAX;
-use crate::levels::check_level;
+use crate::levels::check_feature;
 use crate::people::access::session_digest;
 use crate::people::caller::{Caller, CommandReply};
 
@@ -70,8 +69,8 @@ impl Gate {
         });
         let namespace = namespace.await?;
         let level = self.feature_level()?;
-        check_level(level, PEOPLE_LEVEL, "signing in at an identity provider")?;
-        let is_known = level >= REVIEW_LEVEL;
+        check_feature(level, Feature::People, "signing in at an identity provider")?;
+        let is_known = Feature::Review.is_on_at(level);
         let (provider_session, is_bearer) =
             (sid.filter(|_| is_known), is_known.then_some(is_bearer));
         for _ in 0..TRIES_MAX {
@@ -102,7 +101,7 @@ impl Gate {
     /// # Errors
     /// [`GateError`]; refusals are answers.
     pub async fn sign_out(&self, caller: &Caller) -> Result<CommandReply, GateError> {
-        self.need_level(PEOPLE_LEVEL, "signing out").await?;
+        self.need_feature(Feature::People, "signing out").await?;
         self.command(caller, None, Command::SignOut).await
     }
 }

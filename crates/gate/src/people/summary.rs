@@ -204,8 +204,8 @@ fn declared_outline(content: &Content, payload: &[u8], set: Option<&PolicySet>) 
     let metadata = metadata.and_then(|text| parse(text.as_bytes()).ok());
     let payload = Payload::of_stored(proposal.payload_kind, payload);
     // An intent that was judged before feature level 17 keeps its kind until it is judged again.
-    let has_level_17 = decision.reasons.iter().any(|reason| reason.identity.is_some());
-    let resource = has_level_17.then_some(proposal.destination.as_str());
+    let has_identified_reasons = decision.reasons.iter().any(|reason| reason.identity.is_some());
+    let resource = has_identified_reasons.then_some(proposal.destination.as_str());
     let mut outline = Outline::for_resource(resource, &payload, metadata.as_ref());
     if let Some(set) = set {
         outline.declare(&Declared::read(set, proposal, &payload));

@@ -9,8 +9,7 @@ use std::sync::Arc;
 use ledger::{Direction, Head, Read, Term, query};
 use payload_views::diff::operation;
 use serde_json::{Value, json};
-use types::levels::WRITE_EFFECTS_LEVEL;
-use types::{Connector, IntentId, NamespaceId, Operation, Phase};
+use types::{Connector, Feature, IntentId, NamespaceId, Operation, Phase};
 
 use super::account::{id_text, records};
 use super::hints::Hints;
@@ -59,7 +58,7 @@ impl LaterWrites {
         each: &mut Visitor<'_>,
     ) -> Result<bool, GateError> {
         // An older leader would ignore the result.
-        if self.ids.is_empty() || query::feature_level(state)? < WRITE_EFFECTS_LEVEL {
+        if self.ids.is_empty() || !query::has_feature(state, Feature::WriteEffects)? {
             return Ok(true);
         }
         let resources = self.related_resources(state, namespace)?;

@@ -10,8 +10,7 @@ use policy::approvers::Nomination;
 use policy::rules::RequireApprovals;
 use policy::visibility::Restriction;
 use policy::{Applies, ApprovalRule, Facts, PolicySet, RuleKind, ScopeRef};
-use types::levels::NAMED_APPROVERS_LEVEL;
-use types::{IntentId, NamespaceId};
+use types::{Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
@@ -34,7 +33,7 @@ pub(super) fn evaluate(
 ) -> Result<(), GateError> {
     let (namespace, set) = (starter.namespace, in_force.engine.set());
     let scopes: BTreeSet<_> = row.targets.iter().flat_map(|target| target.scopes(set)).collect();
-    if query::feature_level(state)? < NAMED_APPROVERS_LEVEL
+    if !query::has_feature(state, Feature::NamedApprovers)?
         || !scopes.iter().any(|scope| depends_on_intents(set, *scope))
     {
         return Ok(());

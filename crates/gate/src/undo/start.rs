@@ -8,9 +8,8 @@ use policy::ApprovalRule;
 use policy::coverage::UNDO_RESOURCE;
 use serde_json::{Map, Value, json};
 use types::codec::encode;
-use types::levels::UNDO_LEVEL;
 use types::limits::BODY_BYTES_MAX;
-use types::{Digest, IntentId};
+use types::{Digest, Feature, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -95,7 +94,7 @@ impl Gate {
         caller: &Caller,
         mut draft: Draft,
     ) -> Result<PlannedUndo, GateError> {
-        self.need_level(UNDO_LEVEL, "an undo").await?;
+        self.need_feature(Feature::Undo, "an undo").await?;
         let history = std::mem::take(&mut draft.history);
         let (history, is_checked) = self.with_later_writes(caller, history).await?;
         let mut changes = self.ordered_changes(caller.namespace, history).await?;

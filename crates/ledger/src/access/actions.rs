@@ -7,9 +7,8 @@
 use alloc::boxed::Box;
 
 use types::codec::decode;
-use types::levels::HISTORY_LEVEL;
 use types::limits::{REFUSED_ACTIONS_PER_INTENT_MAX, REFUSED_SIGN_INS_WINDOW_MS};
-use types::{IntentId, LogTime, NamespaceId, Stamp};
+use types::{Feature, IntentId, LogTime, NamespaceId, Stamp};
 
 use crate::access::action_forms::{RecentActions, RefusedAction};
 use crate::access::forms::{AccessEvent, LeafAccess};
@@ -45,7 +44,7 @@ pub(super) fn record(
     now: LogTime,
 ) -> Result<Transition, Fault> {
     let mut done = Transition::reply(Reply::Done);
-    if state::feature_level(ledger)? < HISTORY_LEVEL {
+    if !state::has_feature(ledger, Feature::History)? {
         return Ok(done);
     }
     let key = table::recent_refused_actions(namespace, action.caller.is_some());

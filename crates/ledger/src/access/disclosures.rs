@@ -7,11 +7,10 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::levels::PRIVACY_LEVEL;
 use types::limits::{
     DISCLOSURES_PER_INTENT_MAX, DISCLOSURES_PER_PRINCIPAL_MAX, DISCLOSURES_WINDOW_MS,
 };
-use types::{LogTime, NamespaceId, Stamp};
+use types::{Feature, LogTime, NamespaceId, Stamp};
 
 use crate::access::disclosure_forms::{Disclosed, Disclosure, RecentDisclosures};
 use crate::access::forms::{AccessEvent, LeafAccess};
@@ -46,7 +45,7 @@ pub(super) fn record(
     now: LogTime,
 ) -> Result<Transition, Fault> {
     let mut done = Transition::reply(Reply::Done);
-    if state::feature_level(ledger)? < PRIVACY_LEVEL {
+    if !state::has_feature(ledger, Feature::Privacy)? {
         return Ok(done);
     }
     let key = with_u64(namespace, Table::RecentDisclosures, disclosure.to.0);

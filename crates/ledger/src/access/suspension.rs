@@ -6,8 +6,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use types::levels::REVIEW_LEVEL;
-use types::{AgentStatus, LogTime, Role};
+use types::{AgentStatus, Feature, LogTime, Role};
 
 use crate::access::forms::AccessEvent;
 use crate::credential::live_key;
@@ -52,7 +51,7 @@ pub(crate) fn change(
     row: &mut AgentRow,
     status: AgentStatus,
 ) -> Result<Option<Event>, Stop> {
-    if state::feature_level(ledger)? < REVIEW_LEVEL {
+    if !state::has_feature(ledger, Feature::Review)? {
         return Ok(None);
     }
     let is_suspended = row.status == AgentStatus::Suspended;

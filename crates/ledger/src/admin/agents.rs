@@ -6,9 +6,8 @@ use alloc::boxed::Box;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::levels::{APPROVER_CHECKS_LEVEL, KEY_CHAINS_LEVEL};
 use types::limits::KEYS_PER_AGENT_MAX;
-use types::{AgentId, AgentStatus, LogTime, NamespaceId, Role, Stamp};
+use types::{AgentId, AgentStatus, Feature, LogTime, NamespaceId, Role, Stamp};
 
 use crate::access::suspension;
 use crate::command::{Envelope, FirstKey, RegisterAgent, RotateKey, SetAgentStatus, SetRole};
@@ -121,12 +120,12 @@ pub(crate) fn first_key(first: &FirstKey, namespace: NamespaceId, at: LogTime) -
 
 /// Whether keys record who created them.
 fn knows_makers(ledger: &impl Read) -> Result<bool, Fault> {
-    Ok(state::feature_level(ledger)? >= APPROVER_CHECKS_LEVEL)
+    state::has_feature(ledger, Feature::ApproverChecks)
 }
 
 /// Who else may hold a key that is created with this one.
 fn passed_on(ledger: &impl Read, used: &KeyRow) -> Result<Option<AgentId>, Fault> {
-    let is_known = state::feature_level(ledger)? >= KEY_CHAINS_LEVEL;
+    let is_known = state::has_feature(ledger, Feature::KeyChains)?;
     Ok(used.made_by.or(used.through).filter(|_| is_known))
 }
 

@@ -2,8 +2,8 @@
 
 use alloc::boxed::Box;
 
-use types::levels::{ADMIN_RECOVERY_LEVEL, FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
-use types::{NamespaceId, NodeId, Stamp};
+use types::levels::{FEATURE_LEVEL, FIRST_FEATURE_LEVEL};
+use types::{Feature, NamespaceId, NodeId, Stamp};
 
 use crate::admin::agents::{admin, first_agent, first_is_taken, first_key};
 use crate::command::cluster::ClusterChange;
@@ -62,9 +62,9 @@ pub(crate) fn recover_admin(
             by
         }),
     ];
-    if state::feature_level(ledger)? < ADMIN_RECOVERY_LEVEL {
+    if !state::has_feature(ledger, Feature::AdminRecovery)? {
         events.push(Event::Cluster(ClusterEvent::FeatureLevelRaised {
-            level: ADMIN_RECOVERY_LEVEL,
+            level: Feature::AdminRecovery.level(),
             by,
         }));
     }

@@ -14,11 +14,10 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use types::codec::decode;
-use types::levels::PRESENT_RULES_LEVEL;
 use types::limits::{APPROVALS_MAX, FREEZES_MAX};
 use types::{
-    AgentId, AgentStatus, Freezable, FreezeId, FreezeScope, LogTime, NamespaceId, Phase, Role,
-    Stamp,
+    AgentId, AgentStatus, Feature, Freezable, FreezeId, FreezeScope, LogTime, NamespaceId, Phase,
+    Role, Stamp,
 };
 
 use crate::admin::settings;
@@ -383,7 +382,7 @@ impl Subject {
                 Some(undo) => undo_row(ledger, namespace, undo)?.has_own_writes,
                 None => false,
             },
-            ignores_case: state::feature_level(ledger)? >= PRESENT_RULES_LEVEL,
+            ignores_case: state::has_feature(ledger, Feature::PresentRules)?,
         })
     }
 

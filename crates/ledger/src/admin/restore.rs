@@ -11,9 +11,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::levels::{PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
 use types::limits::TAKE_OVER_ROWS_MAX;
-use types::{IntentId, NamespaceId, Phase, Stamp};
+use types::{Feature, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::admin::{cluster, freeze, unknown_time};
 use crate::audit::leaf::Leaf;
@@ -85,7 +84,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
         };
-        let is_former = state::feature_level(ledger)? < RESTORE_WORDING_LEVEL;
+        let is_former = !state::has_feature(ledger, Feature::RestoreWording)?;
         let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
         done.events.push(match order {
             Some(order) => doubt::doubt(ledger, namespace, &order, (Some(why), None))?,
@@ -100,7 +99,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
 /// a disk scans deleted rows as slowly as others.
 fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
     let seen = last_marked(ledger)?;
-    let marks_held = state::feature_level(ledger)? >= PRECAUTION_LEVEL;
+    let marks_held = state::has_feature(ledger, Feature::Precaution)?;
     let (lists, mut open) = (with_early_claims(ledger)?, Vec::new());
     for namespace in state::namespaces(ledger)? {
         let from = match seen {

@@ -8,9 +8,8 @@ use alloc::vec::Vec;
 
 use policy::budgets::shown_time;
 use policy::{PolicySet, RuleKind};
-use types::levels::{DERIVED_KEYS_LEVEL, PRECAUTION_LEVEL, RESTORE_WORDING_LEVEL};
 use types::limits::PRUNING_REST_MS;
-use types::{LogTime, Outcome, Reason};
+use types::{Feature, LogTime, Outcome, Reason};
 
 use crate::decoded;
 use crate::intents::judge::Judged;
@@ -98,9 +97,12 @@ pub(crate) fn take_precaution(
     let is_ahead = |end: &LogTime| stamp.time < *end;
     let message = match occasion {
         // Messages are stored, so all nodes must agree on them.
-        _ if level < PRECAUTION_LEVEL => windows_end.filter(is_ahead).map(|_| {
-            let restored =
-                if level < RESTORE_WORDING_LEVEL { "began anew" } else { "was restored" };
+        _ if !Feature::Precaution.is_on_at(level) => windows_end.filter(is_ahead).map(|_| {
+            let restored = if !Feature::RestoreWording.is_on_at(level) {
+                "began anew"
+            } else {
+                "was restored"
+            };
             format!(
                 "The cluster {restored} from a copy, and this may have been done shortly before: \
                  look at its target, then decide"
@@ -142,7 +144,7 @@ pub(crate) fn take_precaution(
         judged.outcome = judged.outcome.max(Outcome::Hold);
         let reason = preview::reason(UNKNOWN_WINDOWS, message);
         // Level 17 also moved it to where short views show it.
-        if level < DERIVED_KEYS_LEVEL {
+        if !Feature::DerivedKeys.is_on_at(level) {
             judged.reasons.push(reason);
         } else {
             put_first(reason, &mut judged.reasons);

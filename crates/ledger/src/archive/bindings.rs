@@ -3,9 +3,8 @@
 //! They are stored under digests that the intent does not keep, or loses in a redaction. Its head
 //! therefore has the longest of their lifetimes.
 
-use types::LogTime;
-use types::levels::ARCHIVE_LEVEL;
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS, WINDOW_MS_MAX};
+use types::{Feature, LogTime};
 
 use crate::command::Envelope;
 use crate::event::Event;
@@ -23,7 +22,7 @@ pub(crate) fn mark_accepted(
 ) -> Result<(), Fault> {
     let submitted = done.events.iter_mut().find(|event| matches!(event, Event::Submitted(_)));
     if let Some(Event::Submitted(Submitted { head, windows, bound_key, .. })) = submitted
-        && state::feature_level(ledger)? >= ARCHIVE_LEVEL
+        && state::has_feature(ledger, Feature::Archive)?
     {
         let lifetime_ms = head.key_lifetime_ms.unwrap_or(REQUEST_KEY_KEPT_MS);
         let header = envelope.request_key.is_some().then_some(lifetime_ms);

@@ -7,8 +7,7 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use types::codec::decode;
-use types::levels::ARCHIVE_LEVEL;
-use types::{Digest, IntentId, LogTime, Stamp};
+use types::{Digest, Feature, IntentId, LogTime, Stamp};
 
 use crate::archive::bundle::{self, Intent};
 use crate::archive::catalog::{self, intent_segment, intent_segments, retired_key};
@@ -36,7 +35,7 @@ pub(crate) fn run(
     stamp: Stamp,
     command: &ArchiveCommand,
 ) -> Result<Transition, Fault> {
-    if state::feature_level(ledger)? < ARCHIVE_LEVEL {
+    if !state::has_feature(ledger, Feature::Archive)? {
         return Ok(ArchiveEvent::outdated(false));
     }
     let mut event = ArchiveEvent::default();

@@ -6,9 +6,8 @@ use core::ops::Range;
 
 use tlog::Edge;
 use types::codec::decode;
-use types::levels::READABLE_NAMES_LEVEL;
 use types::limits::PAGE_BYTES_MAX;
-use types::{IntentId, LogTime, NamespaceId};
+use types::{Feature, IntentId, LogTime, NamespaceId};
 
 use crate::archive;
 use crate::archived::submissions::{Submission, Submissions};
@@ -78,7 +77,7 @@ pub fn readable_leaves(
     let end = end_with_intents(ledger, leaves.clone(), PAGE_BYTES_MAX)?;
     let (edge, found) = tree_leaves(ledger, leaves.start, end)?;
     let (mut submissions, mut readable) = (Submissions::default(), Vec::new());
-    let has_names = state::feature_level(ledger)? >= READABLE_NAMES_LEVEL;
+    let has_names = state::has_feature(ledger, Feature::ReadableNames)?;
     for bytes in found {
         let leaf: Leaf = decode(&bytes, "audit leaf")?;
         let submission = submissions.find(ledger, &leaf)?.cloned();

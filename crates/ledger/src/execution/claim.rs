@@ -13,9 +13,10 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use types::levels::UNSENT_WAITS_LEVEL;
 use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
-use types::{Digest, Effect as Done, ExecutionId, LogIndex, LogTime, NamespaceId, Phase, Stamp};
+use types::{
+    Digest, Effect as Done, ExecutionId, Feature, LogIndex, LogTime, NamespaceId, Phase, Stamp,
+};
 
 use crate::admin::derived_keys;
 use crate::admin::settings::{Serving, serving};
@@ -411,7 +412,7 @@ pub(crate) fn report_attempt(
 }
 
 /// Whether a former leader's report that it sent nothing ends the doubt that the take-over began.
-/// Below [`UNSENT_WAITS_LEVEL`], it does only for a destination with `if_unreachable: wait`.
+/// Below [`types::Feature::UnsentWaits`], it does only for a destination with `if_unreachable: wait`.
 fn waits_again(
     ledger: &impl Read,
     namespace: NamespaceId,
@@ -421,7 +422,7 @@ fn waits_again(
     if order.follows_a_doubt() || order.interruption.is_some() || order.account.is_some() {
         return Ok(false);
     }
-    if state::feature_level(ledger)? >= UNSENT_WAITS_LEVEL {
+    if state::has_feature(ledger, Feature::UnsentWaits)? {
         return Ok(true);
     }
     let content = state::shared_content(ledger, namespace, head)?;

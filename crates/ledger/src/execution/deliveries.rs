@@ -9,9 +9,8 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::levels::EXPIRY_LEVEL;
 use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS, SETTINGS_MAX};
-use types::{Channel, DeliveryId, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp};
+use types::{Channel, DeliveryId, Feature, IntentId, LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::command::Envelope;
 use crate::command::outward::{RegisterWebhook, ReportDelivery};
@@ -314,7 +313,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         // An intent that was held before is on the schedule already.
         let is_new = head.allowed_at.is_none_or(|at| at == head.submitted_at);
-        if !is_new || state::feature_level(&self.ledger)? < EXPIRY_LEVEL {
+        if !is_new || !state::has_feature(&self.ledger, Feature::Expiry)? {
             return Ok(());
         }
         let ahead = (head.expires_at.since_ms(head.submitted_at) / 4).min(REMINDER_MS_MAX);

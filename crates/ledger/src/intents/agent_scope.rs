@@ -7,8 +7,7 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::levels::{AGENT_SCOPE_LEVEL, UNDO_LEVEL};
-use types::{Outcome, Proposal, Reason, Role, RuleSource, SourceLocation, glob};
+use types::{Feature, Outcome, Proposal, Reason, Role, RuleSource, SourceLocation, glob};
 
 use crate::command::Submit;
 use crate::query::state;
@@ -39,9 +38,9 @@ impl ScopeCheck {
         Submit { proposal, facts, .. }: &Submit,
     ) -> Result<Self, Fault> {
         let has_patterns =
-            agent.role == Role::Reviewer && state::feature_level(ledger)? >= UNDO_LEVEL;
+            agent.role == Role::Reviewer && state::has_feature(ledger, Feature::Undo)?;
         let reasons = reasons(agent, proposal, &facts.resembles, has_patterns);
-        let skips_rules = !reasons.is_empty() && state::feature_level(ledger)? >= AGENT_SCOPE_LEVEL;
+        let skips_rules = !reasons.is_empty() && state::has_feature(ledger, Feature::AgentScope)?;
         Ok(Self { reasons, skips_rules })
     }
 }

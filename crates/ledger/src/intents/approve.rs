@@ -10,10 +10,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use types::levels::REVIEW_LEVEL;
 use types::{
-    AgentId, AgentStatus, DelegationId, Digest, KeyId, LogIndex, LogTime, NamespaceId, NodeId,
-    Phase, Role, Stamp,
+    AgentId, AgentStatus, DelegationId, Digest, Feature, KeyId, LogIndex, LogTime, NamespaceId,
+    NodeId, Phase, Role, Stamp,
 };
 
 use crate::admin::settings;
@@ -104,7 +103,7 @@ impl Voter {
         stated: Option<VoteChannel>,
         digest: Option<Digest>,
     ) -> Result<Option<VoteOrigin>, Fault> {
-        if state::feature_level(ledger)? < REVIEW_LEVEL {
+        if !state::has_feature(ledger, Feature::Review)? {
             return Ok(None);
         }
         let channel = match self.factor {

@@ -12,9 +12,8 @@ use minicbor::{Decode, Encode};
 use policy::ApprovalRule;
 use policy::visibility::Restriction;
 use types::codec::decode;
-use types::levels::REVIEW_LEVEL;
 use types::limits::{LOWERING_VERSIONS_MAX, REVISER_LEAVES_MAX};
-use types::{AgentId, NamespaceId};
+use types::{AgentId, Feature, NamespaceId};
 
 use crate::audit::LeafBody;
 use crate::intents::involved::{Exclusion, Involved};
@@ -131,7 +130,7 @@ pub(crate) fn replace_rule(
     mut rule: ApprovalRule,
     reviser: Option<AgentId>,
 ) -> Result<(ApprovalRule, Option<Involved>), Fault> {
-    if state::feature_level(ledger)? < REVIEW_LEVEL {
+    if !state::has_feature(ledger, Feature::Review)? {
         return Ok((rule, None));
     }
     let mut involved = head.approval.involved.clone().unwrap_or_default();
@@ -181,7 +180,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let GroupRow { name, members, claims, claims_max_age_seconds } = row.clone();
         let mut additions = Vec::new();
-        if state::feature_level(&self.ledger)? >= REVIEW_LEVEL {
+        if state::has_feature(&self.ledger, Feature::Review)? {
             let mut earlier = BTreeMap::new();
             if let Some(old) = stored_group(&self.ledger, namespace, &name)? {
                 earlier.extend(GroupEntry::all(&old.members, &old.claims).map(|one| (one, None)));

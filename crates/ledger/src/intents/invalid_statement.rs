@@ -5,8 +5,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use types::levels::SQL_EFFECTS_LEVEL;
-use types::{LogTime, Outcome, Phase, Reason, RuleSource};
+use types::{Feature, LogTime, Outcome, Phase, Reason, RuleSource};
 
 use crate::command::preview::EndReading;
 use crate::event::Event;
@@ -25,7 +24,7 @@ const RULE: &str = "invalid_statement";
 /// Whether the end of this reading blocks its intent.
 pub(crate) fn applies(ledger: &impl Read, head: &Head, end: &EndReading) -> Result<bool, Fault> {
     let is_unseen = end.reading.number == 1 && head.revised.is_none() && !head.was_allowed;
-    Ok(end.is_invalid && is_unseen && state::feature_level(ledger)? >= SQL_EFFECTS_LEVEL)
+    Ok(end.is_invalid && is_unseen && state::has_feature(ledger, Feature::SqlEffects)?)
 }
 
 /// Records the failed reading and ends the intent.

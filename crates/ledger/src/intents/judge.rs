@@ -9,7 +9,7 @@ use policy::{
     ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
 };
 use types::codec::{decode, encode};
-use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Outcome, Reason};
+use types::{AgentId, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::admin::settings;
 use crate::decoded;
@@ -100,7 +100,7 @@ impl Judged {
         if self.unchecked.is_empty() && facts.answers().is_empty() {
             return Ok(self);
         }
-        if !state::has_release_checks(ledger)? {
+        if !state::has_feature(ledger, Feature::ReleaseChecks)? {
             self.unchecked.clear();
             return Ok(self);
         }

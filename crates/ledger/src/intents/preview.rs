@@ -11,10 +11,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::levels::PRESENT_RULES_LEVEL;
 use types::{
-    Destination, IntentId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource, SourceLocation,
-    Stamp,
+    Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason, Role, RuleSource,
+    SourceLocation, Stamp,
 };
 
 use crate::admin::settings;
@@ -391,7 +390,7 @@ impl Judged {
         // What the rules said of the earlier rows does not outlast them.
         let loses_rows =
             before.rows.is_some() && before.revision == head.revision && !command.is_invalid;
-        let judged = if loses_rows && state::feature_level(context.ledger)? >= PRESENT_RULES_LEVEL {
+        let judged = if loses_rows && state::has_feature(context.ledger, Feature::PresentRules)? {
             Self::again(context, head, content, None, facts)?
         } else {
             let (rule, involved) = (head.approval.rule.clone(), head.approval.involved.clone());

@@ -4,8 +4,7 @@
 //! back itself. It opens no dedup window and matches none. Invariant: at most one rollback of an
 //! intent is active, and none follows one that has restored everything.
 
-use types::levels::UNDO_LEVEL;
-use types::{Digest, IntentId, LogTime, NamespaceId, Phase, Role};
+use types::{Digest, Feature, IntentId, LogTime, NamespaceId, Phase, Role};
 
 use crate::command::retention::RetentionRefusal;
 use crate::intents::{guarded_rollback, preview};
@@ -89,7 +88,7 @@ pub(crate) fn order_key(
 ) -> Result<Option<Digest>, Fault> {
     let original = state::expect_head(ledger, namespace, original)?;
     if original.order_key.is_some()
-        || state::feature_level(ledger)? < UNDO_LEVEL
+        || !state::has_feature(ledger, Feature::Undo)?
         || preview::row(ledger, namespace, original.id)?.is_none()
     {
         return Ok(original.order_key);

@@ -10,9 +10,10 @@ use alloc::vec::Vec;
 use policy::Facts;
 use policy::visibility::Restriction;
 use types::codec::encode;
-use types::levels::{QUOTAS_LEVEL, STATEMENTS_LEVEL};
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS};
-use types::{Destination, Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp, StandingId};
+use types::{
+    Destination, Digest, Feature, KeyId, NamespaceId, Outcome, Phase, Role, Stamp, StandingId,
+};
 
 use crate::admin::derived_keys;
 use crate::admin::settings;
@@ -150,7 +151,7 @@ fn judge_new(
     {
         return Ok(done);
     }
-    if judged.rate_limit_ends_at.is_some() && state::feature_level(ledger)? < QUOTAS_LEVEL {
+    if judged.rate_limit_ends_at.is_some() && !state::has_feature(ledger, Feature::Quotas)? {
         judged.rate_limit_ends_at = None;
     }
     let scopes = core::mem::take(&mut judged.counted_in);
@@ -210,7 +211,7 @@ fn judge_new(
 /// How the count of some facts came about, if the cluster stores that.
 pub(super) fn how_counted(ledger: &impl Read, facts: &Facts) -> Result<Option<String>, Fault> {
     let Some(counted) = &facts.counted else { return Ok(None) };
-    Ok((state::feature_level(ledger)? >= STATEMENTS_LEVEL).then(|| counted.clone()))
+    Ok(state::has_feature(ledger, Feature::Statements)?.then(|| counted.clone()))
 }
 
 /// The event that commits to the look-ups and the context of a submit, if it has any.
@@ -248,7 +249,7 @@ pub(crate) fn judgement(
         judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
     }
     // No `when` was evaluated, so any gate of the resource may be meant.
-    let skips_gates = facts.trigger_unmatched && !facts.has_level_17;
+    let skips_gates = facts.trigger_unmatched && !facts.has_present_rules;
     if scope.skips_rules || skips_gates || facts.breaks_schema() {
         let resources = [&command.proposal.destination].into_iter().chain(&facts.resembles);
         let gates = resources.flat_map(|resource| policy.set.restricting_gates(resource, None));

@@ -6,8 +6,7 @@
 //! Invariant: of one key at most one intent has the turn.
 
 use types::codec::{decode, encode};
-use types::levels::RELEASE_CHECKS_LEVEL;
-use types::{Digest, IntentId, NamespaceId, Phase};
+use types::{Digest, Feature, IntentId, NamespaceId, Phase};
 
 use crate::query::state;
 use crate::read::{Direction, Fault, Read};
@@ -70,7 +69,7 @@ impl<R: Read> Recorder<R> {
         let Some(key) = &head.order_key else { return Ok(()) };
         // A restore puts intents in doubt that have not had their turn here.
         let is_restored = (head.phase, phase) == (Phase::Allowed, Phase::InDoubt)
-            && state::feature_level(&self.ledger)? >= RELEASE_CHECKS_LEVEL;
+            && state::has_feature(&self.ledger, Feature::ReleaseChecks)?;
         let waits = (phase == Phase::Allowed || is_restored) && head.runs_by.is_some();
         self.set_waiting(namespace, head, waits);
         let is_on_its_way = matches!(phase, Phase::Claimed | Phase::InDoubt);

@@ -11,8 +11,7 @@ use policy::Shape;
 use policy::budgets::{HOLD_AFTER, REQUIRE_EARLIER};
 use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
-use types::levels::{ACTIONS_LEVEL, REVIEW_LEVEL};
-use types::{AgentId, Digest, Outcome, Proposal, Reason, RuleSource};
+use types::{AgentId, Digest, Feature, Outcome, Proposal, Reason, RuleSource};
 
 use crate::rows::preview::DiffCounts;
 use crate::rows::{Content, Decision};
@@ -96,7 +95,7 @@ impl<'k> KindOf<'k> {
 
     /// What a standing approval covers: the kind, for the same person, who never approves.
     ///
-    /// Operations count from [`REVIEW_LEVEL`] on. A standing approval from before was given without
+    /// Operations count from [`types::Feature::Review`] on. A standing approval from before was given without
     /// them, so from then on it covers no intent that has any.
     pub(crate) fn scope(&self, shape: Shape, level: u32) -> Digest {
         self.scope_with(shape, level, by_identity)
@@ -104,7 +103,7 @@ impl<'k> KindOf<'k> {
 
     /// The scopes of all standing approvals that can cover it.
     ///
-    /// One that was given before [`ACTIONS_LEVEL`] has no targets, and one whose sample was held
+    /// One that was given before [`types::Feature::Actions`] has no targets, and one whose sample was held
     /// before reasons had an identity names its conditions by their messages.
     pub(crate) fn scopes(&self, shape: Shape, level: u32) -> Vec<Digest> {
         let mut all = vec![self.scope_in_run(shape)];
@@ -120,9 +119,11 @@ impl<'k> KindOf<'k> {
         level: u32,
         name_condition: fn(&Reason) -> Vec<u8>,
     ) -> Digest {
-        let shape = if level >= ACTIONS_LEVEL { shape } else { without_targets(shape) };
-        let shape =
-            Shape { operations: shape.operations.filter(|_| level >= REVIEW_LEVEL), ..shape };
+        let shape = if Feature::Actions.is_on_at(level) { shape } else { without_targets(shape) };
+        let shape = Shape {
+            operations: shape.operations.filter(|_| Feature::Review.is_on_at(level)),
+            ..shape
+        };
         let mut scope =
             encode(&(self.digest_with(shape, name_condition), &self.proposal.on_behalf_of));
         // What was granted for a verified user does not cover an intent that only names them.

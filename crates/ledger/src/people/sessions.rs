@@ -9,9 +9,8 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::levels::REVIEW_LEVEL;
 use types::limits::{CLAIMS_BYTES_MAX, FORMER_NAMES_MAX, SESSIONS_MAX, STRING_BYTES_MAX};
-use types::{AgentStatus, KeyId, LogTime, Stamp};
+use types::{AgentStatus, Feature, KeyId, LogTime, Stamp};
 
 use crate::access::forms::AccessEvent;
 use crate::admin::agents::{first_agent, first_key};
@@ -76,7 +75,7 @@ pub(crate) fn sign_in(
         ..first_agent(&first, now)
     });
     let (mut identity, owner) = updated(&before, command)?;
-    if state::feature_level(ledger)? >= REVIEW_LEVEL {
+    if state::has_feature(ledger, Feature::Review)? {
         identity.confirmed_at = confirmed_at(&before, command, now);
         identity.former = former_names(&before, command, owner.as_ref())?;
     }

@@ -9,8 +9,7 @@ use alloc::vec::Vec;
 
 use policy::budgets::{Budget, Measure, Quantity};
 use policy::{Facts, RuleKind, Shape};
-use types::levels::REVIEW_LEVEL;
-use types::{AgentId, KeyId, LogTime, NamespaceId, Phase, Role, Stamp, StandingId};
+use types::{AgentId, Feature, KeyId, LogTime, NamespaceId, Phase, Role, Stamp, StandingId};
 
 use crate::admin::settings;
 use crate::command::Envelope;
@@ -134,7 +133,7 @@ fn create(
         created_at: now,
         revoked_at: None,
         reason: new.reason.as_ref().map(|reason| reason.text.clone()),
-        knows_operations: level >= REVIEW_LEVEL,
+        knows_operations: Feature::Review.is_on_at(level),
         bounds: new.bounds.clone(),
         used_total: None,
         pins: facts.pins().to_vec(),

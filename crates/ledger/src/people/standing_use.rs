@@ -8,8 +8,7 @@ use alloc::format;
 
 use policy::bindings::have_changed;
 use policy::{ApprovalRule, Facts};
-use types::levels::{RELEASE_CHECKS_LEVEL, REVIEW_LEVEL};
-use types::{IntentId, LogTime, NamespaceId, Outcome, Reason};
+use types::{Feature, IntentId, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::event::Event;
 use crate::intents::preview;
@@ -76,11 +75,11 @@ pub(crate) fn cover(
     open.retain(|row| scopes.contains(&row.scope) && !have_changed(&row.pins, facts.pins()));
     // Whoever sees a standing approval also sees the total of what it has covered.
     open.retain(|row| !rule.restricts_more_than(&row.rule));
-    if level >= REVIEW_LEVEL && was_rejected(ledger, (namespace, now), content, &open)? {
+    if Feature::Review.is_on_at(level) && was_rejected(ledger, (namespace, now), content, &open)? {
         return Ok(Cover::None);
     }
     let records = facts.count().unwrap_or(u64::MAX).max(1);
-    let required = (level >= RELEASE_CHECKS_LEVEL).then_some(rule.count);
+    let required = Feature::ReleaseChecks.is_on_at(level).then_some(rule.count);
     for mut row in open {
         if row.bounds.is_some() {
             let check = facts.bounds.iter().flatten().find(|check| check.standing == row.id);

@@ -10,8 +10,7 @@ use core::cell::RefCell;
 
 use policy::visibility::Restriction;
 use policy::{PolicySet, RuleKind};
-use types::levels::PRIVACY_LEVEL;
-use types::{IntentId, LogTime, NamespaceId, Role, glob};
+use types::{Feature, IntentId, LogTime, NamespaceId, Role, glob};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::Leaf;
@@ -266,7 +265,7 @@ pub(crate) fn check_may_resume(
         [] => is_within_destinations(person, "*"),
         _ => resources.iter().all(|pattern| is_within_destinations(person, pattern)),
     };
-    if is_within || state::feature_level(ledger)? < PRIVACY_LEVEL {
+    if is_within || !state::has_feature(ledger, Feature::Privacy)? {
         return Ok(());
     }
     Err(PeopleRefusal::ResumesOtherResources.into())
@@ -285,7 +284,7 @@ pub(crate) fn head_for(
 ) -> Result<Head, Stop> {
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     match Viewer::new(ledger, namespace, person, now)?.sight(&head)? {
-        Sight::Hidden(by) if state::feature_level(ledger)? >= PRIVACY_LEVEL => {
+        Sight::Hidden(by) if state::has_feature(ledger, Feature::Privacy)? => {
             Err(PeopleRefusal::Hidden(id, by).into())
         }
         _ => Ok(head),

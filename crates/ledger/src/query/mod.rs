@@ -73,9 +73,9 @@ pub use crate::query::scan::{LeafScan, Scanned, scan_leaves};
 pub use crate::query::sealed::sealed;
 pub use crate::query::state::{
     agent, agents, approval_waits, cluster, content, content_and_payload, duplicate_count,
-    feature_level, find_order, head, is_redacted, key, key_by_hash, log_time, namespace,
-    namespace_by_name, namespaces, next_due, next_tick, order, payload, phase_counts, policy_head,
-    policy_source, settings_head, submitted, tree, tree_size,
+    feature_level, find_order, has_feature, head, is_redacted, key, key_by_hash, log_time,
+    namespace, namespace_by_name, namespaces, next_due, next_tick, order, payload, phase_counts,
+    policy_head, policy_source, settings_head, submitted, tree, tree_size,
 };
 pub use crate::query::submits::{SubmitPage, label_index, submits_with};
 pub use crate::query::take_over::{ClusterMode, ancestors, cluster_mode};

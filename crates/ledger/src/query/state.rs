@@ -7,9 +7,8 @@ use core::ops::ControlFlow;
 
 use tlog::Edge;
 use types::codec::{CodecError, decode};
-use types::levels::RELEASE_CHECKS_LEVEL;
 use types::limits::TICK_PAUSE_MS;
-use types::{AgentId, Digest, ExecutionId, IntentId, KeyId, LogTime, NamespaceId, Phase};
+use types::{AgentId, Digest, ExecutionId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::decoded;
 use crate::read::{Direction, Fault, Read, missing};
@@ -61,6 +60,14 @@ pub fn feature_level(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
     Ok(level.map_or(types::levels::FIRST_FEATURE_LEVEL, |level| *level))
 }
 
+/// Whether the feature level in force has a feature.
+///
+/// # Errors
+/// See [`cluster`].
+pub fn has_feature(ledger: &(impl Read + ?Sized), feature: Feature) -> Result<bool, Fault> {
+    Ok(feature.is_on_at(feature_level(ledger)?))
+}
+
 /// Size and root of the audit tree.
 ///
 /// # Errors
@@ -76,11 +83,6 @@ pub fn tree(ledger: &(impl Read + ?Sized)) -> Result<(u64, Digest), Fault> {
 /// See [`cluster`].
 pub fn tree_size(ledger: &(impl Read + ?Sized)) -> Result<u64, Fault> {
     Ok(edge(ledger)?.size())
-}
-
-/// Whether the checks of [`RELEASE_CHECKS_LEVEL`] apply. Older logs replay without them.
-pub(crate) fn has_release_checks(ledger: &(impl Read + ?Sized)) -> Result<bool, Fault> {
-    Ok(feature_level(ledger)? >= RELEASE_CHECKS_LEVEL)
 }
 
 fn edge(ledger: &(impl Read + ?Sized)) -> Result<Edge, Fault> {

@@ -3,8 +3,7 @@
 use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
-use types::levels::APPROVER_CHECKS_LEVEL;
-use types::{AgentId, NamespaceId, Stamp};
+use types::{AgentId, Feature, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -111,7 +110,7 @@ impl<R: Read> Recorder<R> {
 
     /// Voids the approvals that somebody gave before.
     fn count_change(&mut self, namespace: NamespaceId, id: AgentId) -> Result<(), Fault> {
-        if state::feature_level(&self.ledger)? < APPROVER_CHECKS_LEVEL {
+        if !state::has_feature(&self.ledger, Feature::ApproverChecks)? {
             return Ok(());
         }
         self.agent_changed(namespace, id, |row| row.changes = row.changes.saturating_add(1))

@@ -3,8 +3,7 @@
 use alloc::string::String;
 
 use types::codec::encode;
-use types::levels::ENCRYPTION_LEVEL;
-use types::{NamespaceId, Stamp};
+use types::{Feature, NamespaceId, Stamp};
 
 use crate::admin::cluster;
 use crate::audit::LeafBody;
@@ -30,7 +29,8 @@ impl<R: Read> Recorder<R> {
         let (by, body) = match event {
             ClusterEvent::FeatureLevelRaised { level, by } => {
                 let before = state::feature_level(&self.ledger)?;
-                self.ledger.chores().rotation |= (before + 1..=*level).contains(&ENCRYPTION_LEVEL);
+                self.ledger.chores().rotation |=
+                    !Feature::Encryption.is_on_at(before) && Feature::Encryption.is_on_at(*level);
                 self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
                 (Some(*by), LeafBody::FeatureLevelRaised(*level))
             }

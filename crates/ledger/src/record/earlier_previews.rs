@@ -6,9 +6,8 @@
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
-use types::levels::HISTORY_LEVEL;
 use types::limits::EARLIER_PREVIEWS_MAX;
-use types::{IntentId, NamespaceId, Phase};
+use types::{Feature, IntentId, NamespaceId, Phase};
 
 use crate::audit::LeafBody;
 use crate::intents::preview;
@@ -31,7 +30,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let mut earlier = preview::earlier(&self.ledger, namespace, intent)?;
         let replaced = preview::row(&self.ledger, namespace, intent)?.filter(|row| row.number > 0);
-        if state::feature_level(&self.ledger)? >= HISTORY_LEVEL {
+        if state::has_feature(&self.ledger, Feature::History)? {
             if let Some(row) = replaced {
                 add(&mut earlier, row);
             }
@@ -79,7 +78,7 @@ impl<R: Read> Recorder<R> {
         intent: IntentId,
         body: &LeafBody,
     ) -> Result<Option<u32>, Fault> {
-        if !is_decision(body) || state::feature_level(&self.ledger)? < HISTORY_LEVEL {
+        if !is_decision(body) || !state::has_feature(&self.ledger, Feature::History)? {
             return Ok(None);
         }
         let row = preview::row(&self.ledger, namespace, intent)?;

@@ -1,8 +1,7 @@
 //! Recording decisions on intents and changes of their phase: head, lists, windows, leaf.
 
 use types::codec::decode;
-use types::levels::PRESENT_RULES_LEVEL;
-use types::{Digest, LogTime, NamespaceId, Phase, Stamp};
+use types::{Digest, Feature, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -238,7 +237,7 @@ impl<R: Read> Recorder<R> {
     /// What entering `phase` does to the windows of an intent, also in shadow mode.
     pub(crate) fn window_change(&self, head: &Head, phase: Phase) -> Result<Change, Fault> {
         let is_held_again = (head.phase, phase) == (Phase::Allowed, Phase::Held)
-            && state::feature_level(&self.ledger)? >= PRESENT_RULES_LEVEL;
+            && state::has_feature(&self.ledger, Feature::PresentRules)?;
         Ok(if is_held_again { Change::HeldAgain } else { windows::change(head, phase) })
     }
 

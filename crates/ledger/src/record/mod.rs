@@ -32,8 +32,7 @@ use alloc::vec::Vec;
 use policy::PolicySet;
 use tlog::Edge;
 use types::codec::{decode, encode};
-use types::levels::FEWER_ROWS_LEVEL;
-use types::{Digest, IntentId, LogIndex, NamespaceId, Stamp};
+use types::{Digest, Feature, IntentId, LogIndex, NamespaceId, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -243,7 +242,7 @@ impl<R: Read> Recorder<R> {
     }
 
     pub(crate) fn stores_fewer_rows(&self) -> Result<bool, Fault> {
-        Ok(state::feature_level(&self.ledger)? >= FEWER_ROWS_LEVEL)
+        state::has_feature(&self.ledger, Feature::FewerRows)
     }
 }
 

@@ -4,9 +4,8 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
-use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::REQUEST_KEY_KEPT_MS;
-use types::{Digest, IntentId, NamespaceId, Phase, Stamp};
+use types::{Digest, Feature, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRevision};
@@ -119,7 +118,7 @@ impl<R: Read> Recorder<R> {
         head: &mut Head,
         content: &Content,
     ) -> Result<(), Fault> {
-        if state::feature_level(&self.ledger)? >= GUARDED_CALLS_LEVEL {
+        if state::has_feature(&self.ledger, Feature::GuardedCalls)? {
             let key = head.join_key.unwrap_or_else(|| join_key(head.agent, &content.proposal));
             self.ledger.put(table::joinable(namespace, &key, Some(head.id)), []);
             head.join_key = Some(key);

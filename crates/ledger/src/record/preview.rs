@@ -5,9 +5,8 @@ use alloc::boxed::Box;
 use alloc::string::String;
 
 use types::codec::encode;
-use types::levels::WRITE_EFFECTS_LEVEL;
 use types::limits::REQUEST_KEY_KEPT_MS;
-use types::{IntentId, LogTime, NamespaceId, Phase, Stamp};
+use types::{Feature, IntentId, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::{LeafDetail, LeafRows};
@@ -62,7 +61,7 @@ impl<R: Read> Recorder<R> {
             }
             PreviewEvent::RollbackBegan { intent, rollback, by, name } => {
                 let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
-                if state::feature_level(&self.ledger)? >= WRITE_EFFECTS_LEVEL {
+                if state::has_feature(&self.ledger, Feature::WriteEffects)? {
                     let earlier = rollbacks_of(&self.ledger, namespace, &head)?;
                     head.rollbacks = Some([earlier, alloc::vec![*rollback]].concat());
                 }

@@ -7,8 +7,7 @@
 //!
 //! Invariant: a removal at a time that is not marked finds the row that it was scheduled for.
 
-use types::levels::REMOVALS_LEVEL;
-use types::{Digest, LogTime, NamespaceId};
+use types::{Digest, Feature, LogTime, NamespaceId};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -114,6 +113,6 @@ impl<R: Read> Recorder<R> {
     }
 
     fn has_removals(&self) -> Result<bool, Fault> {
-        Ok(state::feature_level(&self.ledger)? >= REMOVALS_LEVEL)
+        state::has_feature(&self.ledger, Feature::Removals)
     }
 }

@@ -7,7 +7,7 @@ use alloc::collections::{BTreeMap, BTreeSet};
 
 use policy::budgets::{AccountGroup, Charge};
 use policy::{Facts, PolicySet, RuleKind};
-use types::{Outcome, Phase};
+use types::{Feature, Outcome, Phase};
 
 use crate::intents::judge::{Judged, judge_again, policy_in_force};
 use crate::intents::preview;
@@ -28,7 +28,7 @@ const LOOKUPS_CHANGED: &str = "The look-ups were read again before the intent ra
 
 /// Up to level 15, the votes of a standing approval need not meet the rule of what it covers.
 pub(super) fn standing_ignores_own_rule(ledger: &impl Read) -> Result<bool, Fault> {
-    Ok(!state::has_release_checks(ledger)?)
+    Ok(!state::has_feature(ledger, Feature::ReleaseChecks)?)
 }
 
 /// The transition that takes the place of a vote or a claim at level 16, if there is one.

@@ -18,8 +18,7 @@ pub(crate) mod undo;
 use alloc::vec::Vec;
 
 use policy::ApprovalRule;
-use types::levels::{PRESENT_RULES_LEVEL, RELEASE_CHECKS_LEVEL};
-use types::{Outcome, Reason};
+use types::{Feature, Outcome, Reason};
 
 pub(crate) use context::{Context, Stored};
 pub(crate) use review::Claimant;
@@ -138,8 +137,12 @@ fn judge_stored(
     let mut review = Review::new(context, head)?;
     review.reads_again = claimant.is_none() && review.content.decision.retries_lookups();
     let instead = match state::feature_level(context.ledger)? {
-        PRESENT_RULES_LEVEL.. => return rejudge::run(review, facts, claimant),
-        RELEASE_CHECKS_LEVEL => frozen::level_16(review, facts, claimant)?,
+        level if Feature::PresentRules.is_on_at(level) => {
+            return rejudge::run(review, facts, claimant);
+        }
+        level if Feature::ReleaseChecks.is_on_at(level) => {
+            frozen::level_16(review, facts, claimant)?
+        }
         _ => frozen::level_15(review, facts, claimant)?,
     };
     Ok(Verdict::released_unless(instead))

@@ -3,9 +3,8 @@
 //! A running leader commits an entry every hour even when it is idle. A gap of days between two
 //! entries therefore means that the cluster was stopped, and may have started with a wrong date.
 
-use types::LogTime;
 use types::codec::decode;
-use types::levels::TIME_JUMPS_LEVEL;
+use types::{Feature, LogTime};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -31,6 +30,6 @@ pub(crate) fn after_gap(
     next: LogTime,
 ) -> Result<Option<LogTime>, Fault> {
     let pauses =
-        next.since_ms(last) >= JUMP_MS_MIN && state::feature_level(ledger)? >= TIME_JUMPS_LEVEL;
+        next.since_ms(last) >= JUMP_MS_MIN && state::has_feature(ledger, Feature::TimeJumps)?;
     Ok(pauses.then(|| next.plus_ms(PAUSE_MS)))
 }

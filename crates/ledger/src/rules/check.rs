@@ -12,9 +12,10 @@ use failpoints::Bug;
 use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Window, shown_time};
 use policy::judge::{unchecked_reason, with_message};
 use policy::{PolicySet, RuleKind, ScopeRef};
-use types::levels::PRESENT_RULES_LEVEL;
 use types::limits::HITS_MAX;
-use types::{Cause, Digest, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
+use types::{
+    Cause, Digest, Feature, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource,
+};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -131,7 +132,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let is_unchecked = !stake.may_block
                 && stake.blocks(set)
                 && !matches!(stake.scope, ScopeRef::Shadow(_))
-                && state::has_release_checks(self.accounts.ledger)?;
+                && state::has_feature(self.accounts.ledger, Feature::ReleaseChecks)?;
             all.extend(is_unchecked.then(|| unchecked(&objection.reason)));
             all.push(objection);
         }
@@ -184,7 +185,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
     /// a value that only waiting intents have booked under earlier terms counts as new.
     fn asked_beyond_limit(&self, demand: Demand<'_>) -> Result<Quantity, Fault> {
         let (Accounts { ledger, namespace }, charge) = (&self.accounts, demand.charge);
-        if charge.values.is_empty() || state::feature_level(*ledger)? < PRESENT_RULES_LEVEL {
+        if charge.values.is_empty() || !state::has_feature(*ledger, Feature::PresentRules)? {
             return Ok(Quantity::ZERO);
         }
         let used = self.fit_with(demand.budget.window.at(self.now), charge, Quantity::ZERO)?.used;
@@ -253,7 +254,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             return Ok(marked.is_empty().then(|| (alloc::vec![charge.account], message())));
         }
         let key = if marked.is_empty() { " with a key that could not be read" } else { &key };
-        if marked.is_empty() || state::has_release_checks(self.accounts.ledger)? {
+        if marked.is_empty() || state::has_feature(self.accounts.ledger, Feature::ReleaseChecks)? {
             let unknown = AccountGroup::from_account(&charge.account).unknown_key();
             marked.extend(self.marked(&unknown, &window)?);
         }

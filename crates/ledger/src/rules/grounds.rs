@@ -46,7 +46,7 @@ pub struct Grounds {
     /// from feature level 16 on.
     #[n(9)]
     pub previous_lookups: Option<Digest>,
-    /// Whether its reasons get an identity; see [`Facts::has_level_17`].
+    /// Whether its reasons get an identity; see [`Facts::has_present_rules`].
     #[cbor(n(10), skip_if = "types::codec::is_false")]
     pub identifies_reasons: bool,
     /// See [`policy::Evidence::is_volatile`].
@@ -111,7 +111,7 @@ impl Grounds {
             objections: Vec::new(),
             bindings: Vec::new(),
             previous_lookups: None,
-            identifies_reasons: facts.has_level_17,
+            identifies_reasons: facts.has_present_rules,
             is_volatile: evidence.is_volatile,
             has_failed_lookup: evidence
                 .answers

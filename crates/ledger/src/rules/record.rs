@@ -11,7 +11,7 @@ use alloc::vec::Vec;
 
 use policy::RuleKind;
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Span, Window};
-use types::{Digest, Effect, IntentId, LogTime, LookupAnswer, NamespaceId, Phase, Stamp};
+use types::{Digest, Effect, Feature, IntentId, LogTime, LookupAnswer, NamespaceId, Phase, Stamp};
 
 use crate::audit::LeafBody;
 use crate::audit::leaf::LeafDetail;
@@ -231,7 +231,7 @@ impl<R: Read> Recorder<R> {
             let span = Window::Sliding(mark.keeps_ms).at(now);
             let id = (namespace, &mark.account);
             let mut row = self.with_booking(id, (span, version), Quantity::ONE, intent)?;
-            if !mark.needs_success && state::has_release_checks(&self.ledger)? {
+            if !mark.needs_success && state::has_feature(&self.ledger, Feature::ReleaseChecks)? {
                 row.add_marker(now, intent);
             } else {
                 row.last = intent;

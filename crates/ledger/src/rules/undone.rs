@@ -4,8 +4,7 @@
 //! is known to have changed nothing.
 
 use policy::budgets::Quantity;
-use types::levels::UNDONE_MARKS_LEVEL;
-use types::{Effect, IntentId, NamespaceId, Phase};
+use types::{Effect, Feature, IntentId, NamespaceId, Phase};
 
 use crate::query::state;
 use crate::read::{Fault, Read};
@@ -24,7 +23,7 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         if write.phase != Phase::Succeeded
             || write.booked_at.is_none()
-            || state::feature_level(&self.ledger)? < UNDONE_MARKS_LEVEL
+            || !state::has_feature(&self.ledger, Feature::UndoneMarks)?
         {
             return Ok(());
         }

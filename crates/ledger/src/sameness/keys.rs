@@ -6,9 +6,8 @@
 //! and put on the schedule again.
 
 use types::codec::decode;
-use types::levels::GUARDED_CALLS_LEVEL;
 use types::limits::{REQUEST_KEY_KEPT_MS, REQUEST_KEYS_MAX};
-use types::{Digest, IntentId, LogTime, NamespaceId};
+use types::{Digest, Feature, IntentId, LogTime, NamespaceId};
 
 use super::submission::identity_of;
 use crate::archive::catalog::may_be_archived;
@@ -167,7 +166,7 @@ pub(crate) fn needed_until(
     namespace: NamespaceId,
     intent: IntentId,
 ) -> Result<LogTime, Fault> {
-    if state::feature_level(ledger)? < GUARDED_CALLS_LEVEL {
+    if !state::has_feature(ledger, Feature::GuardedCalls)? {
         return Ok(LogTime::default());
     }
     // An intent is archived only after its keys have expired.

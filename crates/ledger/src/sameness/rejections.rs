@@ -10,9 +10,8 @@ use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use types::levels::REVIEW_LEVEL;
 use types::limits::REJECTION_KEPT_MS;
-use types::{AgentId, Digest, IntentId, LogTime, NamespaceId, Phase};
+use types::{AgentId, Digest, Feature, IntentId, LogTime, NamespaceId, Phase};
 
 use super::write::{Comparison, Sameness, Write};
 use crate::event::Event;
@@ -130,7 +129,7 @@ pub fn rejected_requests(
 }
 
 /// The keys of the rows that remember an intent's rejection. There are none below
-/// [`REVIEW_LEVEL`].
+/// [`types::Feature::Review`].
 pub(crate) fn keys(
     ledger: &impl Read,
     namespace: NamespaceId,
@@ -139,7 +138,7 @@ pub(crate) fn keys(
     let Some(decided) = head.decided.as_ref().filter(|_| head.phase == Phase::Rejected) else {
         return Ok(Vec::new());
     };
-    if state::feature_level(ledger)? < REVIEW_LEVEL {
+    if !state::has_feature(ledger, Feature::Review)? {
         return Ok(Vec::new());
     }
     let requests = rejected_requests(ledger, namespace, head)?;
@@ -160,7 +159,7 @@ pub(crate) fn forget(
 /// The value of [`Content::by_value`], if the cluster stores it.
 pub(crate) fn by_value(ledger: &impl Read, facts: &Facts) -> Result<Option<Digest>, Fault> {
     let Some(digest) = facts.by_value else { return Ok(None) };
-    Ok((state::feature_level(ledger)? >= REVIEW_LEVEL).then_some(digest))
+    Ok(state::has_feature(ledger, Feature::Review)?.then_some(digest))
 }
 
 fn key(namespace: NamespaceId, request: &Digest, at: LogTime, intent: IntentId) -> Vec<u8> {

@@ -1,7 +1,6 @@
 //! A submit as it is compared with earlier ones.
 
-use types::KeyId;
-use types::levels::AGENT_KEYS_LEVEL;
+use types::{Feature, KeyId};
 
 use super::write::Write;
 use crate::command::{Submit, SubmitIdentity};
@@ -38,5 +37,5 @@ pub(crate) fn identity_of<'c>(
     command: &'c Submit,
 ) -> Result<Option<&'c SubmitIdentity>, Fault> {
     let Some(identity) = command.identity.as_deref() else { return Ok(None) };
-    Ok((state::feature_level(ledger)? >= AGENT_KEYS_LEVEL).then_some(identity))
+    Ok(state::has_feature(ledger, Feature::AgentKeys)?.then_some(identity))
 }

@@ -8,12 +8,7 @@ use policy::declared::OWNER_MAY_CONFIRM;
 use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use policy::visibility::VISIBLE_TO;
-use types::levels::{
-    ACTIONS_LEVEL, CONDITIONS_LEVEL, DECLARATIONS_LEVEL, FORMER_NAMES_LEVEL, LOOKUP_OPTIONS_LEVEL,
-    PRIVACY_LEVEL, QUOTAS_LEVEL, RELEASE_CHECKS_LEVEL, REVIEW_LEVEL, SHADOW_LEVEL,
-    SHELL_TARGETS_LEVEL, SHORTER_POLICIES_LEVEL, STATEMENTS_LEVEL, VERIFIED_USERS_LEVEL,
-    WRITE_EFFECTS_LEVEL, WRITE_TIME_LEVEL,
-};
+use types::Feature;
 
 use super::Problem;
 use super::together::unmet_together;
@@ -74,49 +69,61 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         };
         Some(needs_level(word, needed, level))
     });
-    let quotas =
-        set.quotas.iter().map(|quotas| ("quotas", QUOTAS_LEVEL, quotas.document, quotas.line));
-    let lists =
-        set.named_lists.iter().map(|list| ("lists", CONDITIONS_LEVEL, list.document, list.line));
+    let quotas = set
+        .quotas
+        .iter()
+        .map(|quotas| ("quotas", Feature::Quotas.level(), quotas.document, quotas.line));
+    let lists = set
+        .named_lists
+        .iter()
+        .map(|list| ("lists", Feature::Conditions.level(), list.document, list.line));
     let lookups = set.lookups.iter().map(|lookup| {
         let (key, needed) = match lookup {
-            _ if lookup.schema.is_some() => ("schema", DECLARATIONS_LEVEL),
-            _ if !lookup.pins.is_empty() => ("pin", LOOKUP_OPTIONS_LEVEL),
-            _ if !lookup.options.accepted.is_empty() => ("accept", LOOKUP_OPTIONS_LEVEL),
-            _ if lookup.options.follows_links => ("follow_links", LOOKUP_OPTIONS_LEVEL),
-            _ if lookup.retry_for_ms.is_some() => ("retry_for", LOOKUP_OPTIONS_LEVEL),
-            _ => ("lookups", CONDITIONS_LEVEL),
+            _ if lookup.schema.is_some() => ("schema", Feature::Declarations.level()),
+            _ if !lookup.pins.is_empty() => ("pin", Feature::LookupOptions.level()),
+            _ if !lookup.options.accepted.is_empty() => ("accept", Feature::LookupOptions.level()),
+            _ if lookup.options.follows_links => ("follow_links", Feature::LookupOptions.level()),
+            _ if lookup.retry_for_ms.is_some() => ("retry_for", Feature::LookupOptions.level()),
+            _ => ("lookups", Feature::Conditions.level()),
         };
         (key, needed, lookup.document, lookup.line)
     });
     let conditions = set.gates.iter().filter_map(|gate| {
-        Some(("when", CONDITIONS_LEVEL, gate.rules.document, gate.when.as_ref()?.line))
+        Some(("when", Feature::Conditions.level(), gate.rules.document, gate.when.as_ref()?.line))
     });
     let declarations = set.gates.iter().filter_map(|gate| {
         let declared = gate.records.as_ref()?;
-        Some((declared.key(), STATEMENTS_LEVEL, gate.rules.document, declared.line))
+        Some((declared.key(), Feature::Statements.level(), gate.rules.document, declared.line))
     });
     let presentations = set.gates.iter().filter_map(|gate| {
         let declared = gate.presentation.as_ref()?;
         let key = if declared.title.is_some() { "title" } else { "key_fields" };
-        Some((key, REVIEW_LEVEL, gate.rules.document, declared.line))
+        Some((key, Feature::Review.level(), gate.rules.document, declared.line))
     });
     let shadows = set.shadow_gates.iter().map(|gate| &gate.rules);
-    let shadows = shadows.map(|list| ("mode: shadow", SHADOW_LEVEL, list.document, list.line));
+    let shadows =
+        shadows.map(|list| ("mode: shadow", Feature::Shadow.level(), list.document, list.line));
     let others = quotas.chain(lists).chain(lookups).chain(conditions).chain(shadows);
     let others = others.chain(declarations).chain(presentations).chain(newer_syntax(set));
     let renamed = set.gates.iter().chain(&set.shadow_gates).filter(|gate| gate.formerly.is_some());
-    let renamed =
-        renamed.map(|gate| ("formerly", FORMER_NAMES_LEVEL, gate.rules.document, gate.rules.line));
+    let renamed = renamed.map(|gate| {
+        ("formerly", Feature::FormerNames.level(), gate.rules.document, gate.rules.line)
+    });
     let others = others.chain(renamed);
     let others = others.chain(set.gates.iter().chain(&set.shadow_gates).filter_map(|gate| {
-        Some((VISIBLE_TO, PRIVACY_LEVEL, gate.rules.document, gate.visible_to.as_ref()?.line))
+        Some((
+            VISIBLE_TO,
+            Feature::Privacy.level(),
+            gate.rules.document,
+            gate.visible_to.as_ref()?.line,
+        ))
     }));
     let declared = set.declarations.iter();
-    let others =
-        others.chain(declared.map(|one| ("resources", DECLARATIONS_LEVEL, one.document, one.line)));
-    if let Some(place) = set.complete.clone().filter(|_| level < DECLARATIONS_LEVEL) {
-        let message = needs_level("resources_complete", DECLARATIONS_LEVEL, level);
+    let others = others.chain(
+        declared.map(|one| ("resources", Feature::Declarations.level(), one.document, one.line)),
+    );
+    if let Some(place) = set.complete.clone().filter(|_| !Feature::Declarations.is_on_at(level)) {
+        let message = needs_level("resources_complete", Feature::Declarations.level(), level);
         problems.push(Problem {
             file: place.file,
             line: place.line,
@@ -135,13 +142,13 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
 /// Each use of a variable or a syntax that is newer than conditions, with its level and place.
 fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
     const NEWER: [(&str, u32); 7] = [
-        ("shell", STATEMENTS_LEVEL),
-        ("sql", STATEMENTS_LEVEL),
-        ("user", VERIFIED_USERS_LEVEL),
-        ("rollback", RELEASE_CHECKS_LEVEL),
-        ("write_time", WRITE_TIME_LEVEL),
-        ("reversible", WRITE_EFFECTS_LEVEL),
-        ("actions", ACTIONS_LEVEL),
+        ("shell", Feature::Statements.level()),
+        ("sql", Feature::Statements.level()),
+        ("user", Feature::VerifiedUsers.level()),
+        ("rollback", Feature::ReleaseChecks.level()),
+        ("write_time", Feature::WriteTime.level()),
+        ("reversible", Feature::WriteEffects.level()),
+        ("actions", Feature::Actions.level()),
     ];
     let declarations = Declarations::new(&set.named_lists, &set.lookups);
     let mut found = BTreeSet::new();
@@ -150,9 +157,14 @@ fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
         found.extend(used.map(|(name, level)| (name, level, document, line)));
         let fields = expression.command_fields();
         let newer = payloads::shell::TARGET_FIELDS.into_iter().filter(|it| fields.contains(*it));
-        found.extend(newer.map(|name| (name, SHELL_TARGETS_LEVEL, document, line)));
+        found.extend(newer.map(|name| (name, Feature::ShellTargets.level(), document, line)));
         if expression.has_two_variable_macro {
-            found.insert(("macro(key, value, …)", SHORTER_POLICIES_LEVEL, document, line));
+            found.insert((
+                "macro(key, value, …)",
+                Feature::ShorterPolicies.level(),
+                document,
+                line,
+            ));
         }
     };
     let named = set.named_expressions.iter();
@@ -180,7 +192,7 @@ fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
         }
     }
     for (key, document, line) in keys {
-        found.insert((key, SHORTER_POLICIES_LEVEL, document, line));
+        found.insert((key, Feature::ShorterPolicies.level(), document, line));
     }
     found
 }

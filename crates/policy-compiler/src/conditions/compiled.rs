@@ -9,7 +9,7 @@ use policy::resources::MEANING_VARIABLES;
 use serde_json::Value;
 use types::codec::encode;
 use types::limits::LOOKUP_CHAIN_MAX;
-use types::{LookupAnswer, LookupResult};
+use types::{Feature, LookupAnswer, LookupResult};
 
 use crate::schema::StoredSchema;
 
@@ -52,10 +52,8 @@ pub(super) struct CompiledLookup {
 /// The lists and look-ups of a set, under the names of their variables.
 #[derive(Default)]
 pub(crate) struct Declarations {
-    /// Whether the cluster is below the feature level at which a UUID is one key in either case.
-    pub(crate) keeps_uuid_case: bool,
-    /// Whether the cluster is at feature level 16 or below, whose facts never change.
-    pub(crate) is_frozen: bool,
+    /// The feature level of the cluster that the facts are for; `None` for the newest.
+    pub(crate) level: Option<u32>,
     pub(super) lists: BTreeMap<String, SortedList>,
     pub(super) lookups: BTreeMap<String, CompiledLookup>,
     /// What each of them means, without its place in a file.
@@ -112,6 +110,10 @@ impl CompiledLookup {
 }
 
 impl Declarations {
+    pub(crate) fn has(&self, feature: Feature) -> bool {
+        self.level.is_none_or(|level| feature.is_on_at(level))
+    }
+
     pub(crate) fn new(lists: &[NamedList], lookups: &[Lookup]) -> Self {
         let mut all = Self::default();
         for list in lists {

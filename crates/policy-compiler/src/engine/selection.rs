@@ -11,6 +11,7 @@ use payloads::http::{resembled_routes, twins, why_unmapped};
 use policy::coverage::{Coverage, resembled_coverage};
 use policy::facts::{Misspelling, ScopeRef};
 use serde_json::Value;
+use types::Feature;
 
 use super::Engine;
 use crate::near::NearMatch;
@@ -44,7 +45,7 @@ impl Engine {
     /// The other resources whose rules judge an intent with this resource and metadata.
     #[must_use]
     pub fn resembled(&self, resource: &str, metadata: Option<&Value>) -> Vec<String> {
-        if self.declarations.is_frozen {
+        if !self.declarations.has(Feature::PresentRules) {
             return Vec::new();
         }
         self.resembled_with(&self.watched.near(&self.set, resource), metadata)
@@ -58,7 +59,7 @@ impl Engine {
             // The default is for names that no gate or entry watches.
             own.scopes.retain(|scope| *scope != ScopeRef::Default);
         }
-        if self.declarations.is_frozen {
+        if !self.declarations.has(Feature::PresentRules) {
             return Selection { coverage: own, unevaluated: near, ..Selection::default() };
         }
 

@@ -1,8 +1,8 @@
 //! Named expressions, macros with two variables, and lists as `resource`.
 
 use policy_compiler::beyond_level;
+use types::Feature;
 use types::Outcome::{Allow, Block};
-use types::levels::SHORTER_POLICIES_LEVEL;
 
 use crate::common::{Ask, compiled, engine, gate, problems, warnings};
 
@@ -95,8 +95,8 @@ fn new_syntax_waits_for_its_feature_level() {
             + &format!("\nlookups: {{x: {{destination: d, id: {pairs}}}}}"),
     ] {
         let set = compiled(&[("g.yaml", &text)]).set;
-        assert_eq!(beyond_level(&set, SHORTER_POLICIES_LEVEL - 1).len(), 1, "{text}");
-        assert!(beyond_level(&set, SHORTER_POLICIES_LEVEL).is_empty(), "{text}");
+        assert_eq!(beyond_level(&set, Feature::ShorterPolicies.level() - 1).len(), 1, "{text}");
+        assert!(beyond_level(&set, Feature::ShorterPolicies.level()).is_empty(), "{text}");
     }
 }
 

@@ -101,7 +101,7 @@ impl<W: LedgerView> Evaluation<'_, W> {
 
     fn add_own(&mut self, reason: Reason) {
         let identify = || identity::built_in(&reason.rule, Cause::Applies);
-        let identity = self.facts.has_level_17.then(identify);
+        let identity = self.facts.has_present_rules.then(identify);
         self.said.push((u32::MAX, Reason { identity, ..reason }));
     }
 }

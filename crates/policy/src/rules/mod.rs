@@ -30,11 +30,8 @@ mod threshold;
 use alloc::boxed::Box;
 
 use minicbor::{Decode, Encode};
-use types::Outcome;
-use types::levels::{
-    CLEAR_EXCEPTIONS_LEVEL, CONDITIONS_LEVEL, EXPIRY_LEVEL, FIRST_FEATURE_LEVEL,
-    NAMED_APPROVERS_LEVEL, PEOPLE_LEVEL, QUOTAS_LEVEL, REVIEW_LEVEL,
-};
+use types::levels::FIRST_FEATURE_LEVEL;
+use types::{Feature, Outcome};
 
 pub use allowed_recipients::AllowedRecipients;
 pub use allowed_types::AllowedTypes;
@@ -177,20 +174,24 @@ impl RuleKind {
     #[must_use]
     pub fn feature_level(&self) -> u32 {
         match self {
-            Self::ExpiresAfter(_) => EXPIRY_LEVEL,
-            Self::RequireApprovals(rule) if !rule.from.is_empty() => NAMED_APPROVERS_LEVEL,
-            Self::Condition(rule) if rule.owner_may_confirm => NAMED_APPROVERS_LEVEL,
-            Self::RequireApprovals(rule) if !rule.all_of.is_empty() => PEOPLE_LEVEL,
-            Self::RateLimits(rule) if rule.is_of_gate.is_some() => QUOTAS_LEVEL,
-            Self::RequireApprovalIfClears(rule) if rule.except.is_some() => CLEAR_EXCEPTIONS_LEVEL,
-            Self::FieldChecks(rule) if rule.has_messages() => CONDITIONS_LEVEL,
+            Self::ExpiresAfter(_) => Feature::Expiry.level(),
+            Self::RequireApprovals(rule) if !rule.from.is_empty() => {
+                Feature::NamedApprovers.level()
+            }
+            Self::Condition(rule) if rule.owner_may_confirm => Feature::NamedApprovers.level(),
+            Self::RequireApprovals(rule) if !rule.all_of.is_empty() => Feature::People.level(),
+            Self::RateLimits(rule) if rule.is_of_gate.is_some() => Feature::Quotas.level(),
+            Self::RequireApprovalIfClears(rule) if rule.except.is_some() => {
+                Feature::ClearExceptions.level()
+            }
+            Self::FieldChecks(rule) if rule.has_messages() => Feature::Conditions.level(),
             Self::Condition(_)
             | Self::Budget(_)
             | Self::Order(_)
             | Self::HoldDuring(_)
             | Self::AllowedRecipients(_)
-            | Self::BlockIfPii(_) => CONDITIONS_LEVEL,
-            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => REVIEW_LEVEL,
+            | Self::BlockIfPii(_) => Feature::Conditions.level(),
+            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => Feature::Review.level(),
             _ => FIRST_FEATURE_LEVEL,
         }
     }

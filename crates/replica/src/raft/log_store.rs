@@ -15,8 +15,8 @@ use openraft::{OptionalSend, RaftLogReader};
 use store::log::{LogStore, MetaKind};
 use store::state::StateStore;
 use tokio::sync::oneshot;
+use types::Feature;
 use types::codec::CodecError;
-use types::levels::ENCRYPTION_LEVEL;
 use types::limits::REPLICATION_BYTES_MAX;
 
 use crate::raft::ahead::Ahead;
@@ -78,7 +78,7 @@ impl RaftLog {
 /// entries long before its own state has that feature level.
 fn is_secret(entry: &Entry) -> bool {
     let Payload::Normal(batch) = &entry.payload else { return false };
-    ledger::batch_level(&batch.0) >= Some(ENCRYPTION_LEVEL)
+    ledger::batch_level(&batch.0).is_some_and(|level| Feature::Encryption.is_on_at(level))
 }
 
 fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {

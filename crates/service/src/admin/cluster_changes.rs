@@ -9,9 +9,8 @@ use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeade
 use cluster_log::{Change, PeerStatus, ReadPoint};
 use gate::{ChangedCluster, ErrorCode};
 use ledger::{Reply, RequestKey};
-use types::levels::ENCRYPTION_LEVEL;
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
-use types::{NodeId, Role};
+use types::{Feature, NodeId, Role};
 
 use crate::access::permission::{Permission, Scope};
 use crate::admin::cluster::level_of_all;
@@ -136,7 +135,7 @@ async fn raise_level(
     }
     let has_other_key = |seen: &PeerStatus| seen.has_other_data_key;
     let other = status.members.iter().find(|one| one.seen.as_ref().is_some_and(has_other_key));
-    if let Some(other) = other.filter(|_| level >= ENCRYPTION_LEVEL) {
+    if let Some(other) = other.filter(|_| Feature::Encryption.is_on_at(level)) {
         return Err(not_yet(format!(
             "nodes {} and {} have different data keys, so neither could read what the other \
              encrypts: give every node the cluster's data.key, and restart it",

@@ -4,8 +4,7 @@
 //! missed or repeated, however many are recorded meanwhile.
 
 use ledger::{Direction, Read, query};
-use types::levels::INDEXED_CURSORS_LEVEL;
-use types::{Digest, LogIndex, LogTime};
+use types::{Digest, Feature, LogIndex, LogTime};
 
 use crate::access::reader::Reader;
 use crate::audit::filter::{Matches, RequestedFilter};
@@ -122,7 +121,7 @@ impl Question {
         }
         let found = filter.search(state, reader, from..to, self.order, limit)?;
         let cursor = match found.next {
-            Some(last) if query::feature_level(state)? >= INDEXED_CURSORS_LEVEL => {
+            Some(last) if query::has_feature(state, Feature::IndexedCursors)? => {
                 Some(format!("{size}.{last}.{own}.{}", leaf_index(state, size - 1)?.0))
             }
             next => next.map(|last| format!("{size}.{last}.{own}")),

@@ -6,7 +6,7 @@ use gate::{Freshness, Until};
 use http::StatusCode;
 use ledger::{Head, Read, query};
 use types::limits::PAGE_ROWS_MAX;
-use types::{IntentId, NamespaceId, Phase, Role};
+use types::{Feature, IntentId, NamespaceId, Phase, Role};
 
 use crate::access::permission::Permission;
 use crate::admin::setting_view::carried_out_by;
@@ -171,7 +171,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             why_not,
             may_request_changes: head.phase == Phase::Held
                 && reader.role.may_decide()
-                && query::feature_level(state)? >= ledger::REVIEW_LEVEL,
+                && query::has_feature(state, Feature::Review)?,
             may_be_coverable: is_sample && kind.needs_people().is_none(),
             may_be_run_coverable: is_sample && kind.needs_people_in_run().is_none(),
             decider,

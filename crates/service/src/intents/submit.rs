@@ -11,11 +11,10 @@ use ledger::Reply;
 use payloads::Payload;
 use percent_encoding::percent_decode;
 use serde_json::Value;
-use types::levels::CONTEXT_LEVEL;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
-use types::{PayloadKind, Phase, Proposal, Role};
+use types::{Feature, PayloadKind, Phase, Proposal, Role};
 
 use crate::access::permission::Permission;
 use crate::audit::proofs::proof_of;
@@ -219,7 +218,7 @@ pub(crate) fn warning(body: &Value) -> Option<api::FieldWarning> {
 /// Whether the cluster stores a `context`. Older nodes ignore that member, so until all are
 /// upgraded it is ignored and not refused.
 pub(crate) async fn keeps_context(gate: &Gate) -> Result<bool, Problem> {
-    Ok(gate.level_for(CONTEXT_LEVEL).await? >= CONTEXT_LEVEL)
+    Ok(gate.supports(Feature::Context).await?)
 }
 
 /// Reads a proposal and its keys. `line` is its number in a batch.

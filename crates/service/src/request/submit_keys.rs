@@ -8,9 +8,8 @@ use api::{Field, IntentFields, field};
 use http::{HeaderName, HeaderValue};
 use ledger::{BoundKey, RequestKey, SubmitIdentity};
 use serde_json::Value;
-use types::levels::{AGENT_KEYS_LEVEL, CALL_KEYS_LEVEL};
 use types::limits::{REQUEST_KEY_KEPT_MS, WINDOW_MS_MAX};
-use types::{AgentId, Digest};
+use types::{AgentId, Digest, Feature};
 
 use crate::request::body::JsonBody;
 use crate::request::call::{Authed, only_one};
@@ -77,7 +76,7 @@ impl KeySettings {
             return Err(Problem::field("Gate-Call-Key", "needs the header `Idempotency-Key`"));
         }
         // Older nodes ignore this header, so it has no effect until all nodes are upgraded.
-        if call.app.gate.level_for(CALL_KEYS_LEVEL).await? >= CALL_KEYS_LEVEL {
+        if call.app.gate.supports(Feature::CallKeys).await? {
             let agent = settings.agent.0.to_be_bytes();
             let parts = [b"Gate-Call-Key", &agent[..], call_key.as_bytes()];
             settings.call_key = Some(Digest::of_parts(&parts));
@@ -92,7 +91,7 @@ impl KeySettings {
     pub(crate) async fn read_batch(call: &Authed) -> Result<Self, Problem> {
         let former_batch_key = call.query("former_key")?.map(str::to_owned);
         if former_batch_key.is_some() {
-            call.app.gate.need_level(AGENT_KEYS_LEVEL, "`former_key`").await?;
+            call.app.gate.need_feature(Feature::AgentKeys, "`former_key`").await?;
         }
         Ok(Self { former_batch_key, ..Self::read_query(call, INTENTS_ROUTE).await? })
     }
@@ -228,7 +227,10 @@ pub(crate) async fn read_lifetime_ms(
     let ms = yaml_reader::duration::parse_ms(text).filter(|ms| *ms <= WINDOW_MS_MAX);
     let ms = ms.ok_or_else(|| Problem::field(name, "expected a duration of at most 90d"))?;
     if ms > REQUEST_KEY_KEPT_MS {
-        call.app.gate.need_level(AGENT_KEYS_LEVEL, "a key that lasts more than 24 hours").await?;
+        call.app
+            .gate
+            .need_feature(Feature::AgentKeys, "a key that lasts more than 24 hours")
+            .await?;
     }
     Ok(Some(ms))
 }

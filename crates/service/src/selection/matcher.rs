@@ -9,9 +9,8 @@ use gate::GateError;
 use ledger::query::{self, IntentPage, TextReach};
 use ledger::{Fault, Head, Read};
 use payloads::text::person_name;
-use types::levels::SELECTION_LEVEL;
 use types::limits::PAGE_LOOKS_MAX;
-use types::{AgentId, IntentId, glob};
+use types::{AgentId, Feature, IntentId, glob};
 
 use crate::access::reader::{Reader, Visibility};
 use crate::response::problem::Problem;
@@ -72,9 +71,10 @@ impl<'s> Matcher<'s> {
         let reads_all = reader.role.may_read_all();
         let source = Source { state, namespace, policy, reads_all, bytes: Cell::new(0) };
         if selection.run.is_some()
-            && let level @ ..SELECTION_LEVEL = query::feature_level(state)?
+            && let level = query::feature_level(state)?
+            && !Feature::Selection.is_on_at(level)
         {
-            let (what, needed) = ("selecting by `run`", SELECTION_LEVEL);
+            let (what, needed) = ("selecting by `run`", Feature::Selection.level());
             return Err(GateError::LevelTooLow { what, needed, level }.into());
         }
         if let Some(subject) = &selection.subject {

@@ -11,7 +11,7 @@ use gate::{DecideRequest, Freshness, Gate, GateError};
 use ledger::{Head, Reply, query};
 use notifier::Click;
 use tokio::time::{Instant, sleep};
-use types::{AgentId, NamespaceId, Phase};
+use types::{AgentId, Feature, NamespaceId, Phase};
 
 use crate::intents::equals::refuse_unseen_repeat;
 use crate::intents::rejections::was_rejected_before;
@@ -126,7 +126,7 @@ async fn voter(
         let mut users =
             channel.and_then(|one| one.slack_app()).into_iter().flat_map(|app| &app.users);
         let may_approve = click.showed_values && channel.is_some_and(|one| one.shows_values)
-            || query::feature_level(state)? < ledger::REVIEW_LEVEL;
+            || !query::has_feature(state, Feature::Review)?;
         let user = users.find(|(user, _)| *user == click.user);
         Ok(user.map(|(_, person)| Voter { person: *person, may_approve }))
     });

@@ -14,8 +14,7 @@ use ledger::{FEATURE_LEVEL, PolicySet};
 use minicbor::{Decode, Encode};
 use parking_lot::Mutex;
 use types::codec::{CodecError, decode, encode};
-use types::levels::{ENCRYPTION_LEVEL, STATE_GUARD_LEVEL};
-use types::{Channel, Destination, NamespaceId};
+use types::{Channel, Destination, Feature, NamespaceId};
 
 use crate::engine::{self, DB, FlushOptions, ReadOptions, WriteBatch, family};
 use crate::error::{Context as _, StoreError};
@@ -47,10 +46,10 @@ const META_FORMAT: &[u8] = b"format";
 const META_KEYS: &[u8] = b"keys";
 /// The format of the tables and their rows. A database without one has format 1.
 pub(super) const FORMAT: u64 = 9;
-/// The same rows from [`STATE_GUARD_LEVEL`] on. Builds that know only [`FORMAT`] do not
+/// The same rows from [`types::Feature::StateGuard`] on. Builds that know only [`FORMAT`] do not
 /// look at the level of a state, and would go on with it by their older rules.
 const GUARDED_FORMAT: u64 = 10;
-/// Rows in the forms of [`super::layout`], from [`ENCRYPTION_LEVEL`] on.
+/// Rows in the forms of [`super::layout`], from [`types::Feature::Encryption`] on.
 const ENCRYPTED_FORMAT: u64 = 11;
 
 /// The column family of a row. Stored replies are few, and every command looks for one that does
@@ -196,8 +195,8 @@ impl Generation {
     /// encryption begins with this write.
     pub(super) fn add_format_of(&self, changes: &mut Changes<'_>, level: &[u8]) -> bool {
         let format = match decode::<u32>(level, "feature level") {
-            Ok(level) if level >= ENCRYPTION_LEVEL => ENCRYPTED_FORMAT,
-            Ok(level) if level >= STATE_GUARD_LEVEL => GUARDED_FORMAT,
+            Ok(level) if Feature::Encryption.is_on_at(level) => ENCRYPTED_FORMAT,
+            Ok(level) if Feature::StateGuard.is_on_at(level) => GUARDED_FORMAT,
             _ => return false,
         };
         changes.add_meta(META_FORMAT, Some(encode(&format)));

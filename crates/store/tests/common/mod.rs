@@ -8,6 +8,7 @@ use ledger::Writes;
 use ledger::table::{self, Meta, Table};
 use store::MasterKey;
 use store::state::{AppliedMeta, StateStore};
+use types::Feature;
 
 pub const MASTER: MasterKey = MasterKey::new([7; 32]);
 
@@ -49,7 +50,7 @@ pub fn copy_dir(from: &Path, to: &Path) {
 
 /// The write that raises the feature level to the one with encryption.
 pub fn raise_level() -> Writes {
-    let level = types::codec::encode(&types::levels::ENCRYPTION_LEVEL);
+    let level = types::codec::encode(&Feature::Encryption.level());
     let mut writes = Writes::from([(table::meta(Meta::FeatureLevel), Some(level))]);
     writes.chores.rotation = true;
     writes

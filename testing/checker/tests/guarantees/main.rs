@@ -26,9 +26,10 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::thread;
 
-use types::levels::{FEATURE_LEVEL, PRESENT_RULES_LEVEL, RELEASE_CHECKS_LEVEL};
+use types::levels::FEATURE_LEVEL;
 
 use campaign::Campaign;
+use types::Feature;
 
 /// Enough histories to produce every kind of rule and command.
 const SHORT_CAMPAIGN: u64 = 2_000;
@@ -103,7 +104,7 @@ fn known_faults_of_level_15_are_found_and_shrunk() {
         "an intent went ahead although a blocking rule could not be evaluated",
         "a write relied on a look-up from before the previous write in its queue",
     ];
-    find_and_shrink(RELEASE_CHECKS_LEVEL - 1, &faults);
+    find_and_shrink(Feature::ReleaseChecks.level() - 1, &faults);
 }
 
 #[test]
@@ -114,7 +115,7 @@ fn known_faults_of_level_16_are_found_and_shrunk() {
         "a blocking rule did not see the other fields of a record",
         "a near miss escaped a blocking rule",
     ];
-    find_and_shrink(PRESENT_RULES_LEVEL - 1, &faults);
+    find_and_shrink(Feature::PresentRules.level() - 1, &faults);
 }
 
 fn find_and_shrink(level: u32, faults: &[&str]) {

@@ -4,8 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use serde_json::{Value, json};
-use types::LookupResult;
-use types::levels::AGENT_SCOPE_LEVEL;
+use types::{Feature, LookupResult};
 
 use crate::support::TestApi;
 
@@ -47,7 +46,7 @@ fn payment(to: &str, amount: f64) -> Value {
 
 #[tokio::test]
 async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
-    let (api, key, reads) = after_a_payment(AGENT_SCOPE_LEVEL).await;
+    let (api, key, reads) = after_a_payment(Feature::AgentScope.level()).await;
     for route in ["/v1/intents", "/v1/policies/simulate"] {
         let answer = api.post(route, &key, payment("bob", 5000.0)).await.is(200).body;
         let rules: Vec<_> =
@@ -61,7 +60,9 @@ async fn a_forbidden_intent_has_no_other_reason_and_reads_no_lookup() {
 #[tokio::test]
 async fn a_forbidden_intent_is_stored_without_its_rules_and_stays_restricted() {
     // Below the level, nodes of the last release must store the same rows.
-    for (level, shows_total) in [(AGENT_SCOPE_LEVEL - 1, true), (AGENT_SCOPE_LEVEL, false)] {
+    for (level, shows_total) in
+        [(Feature::AgentScope.level() - 1, true), (Feature::AgentScope.level(), false)]
+    {
         let (api, key, _) = after_a_payment(level).await;
         let submitted = api.post("/v1/intents", &key, payment("bob", 5000.0)).await.is(200);
         let path = format!("/v1/intents/{}", submitted.text("intent_id"));

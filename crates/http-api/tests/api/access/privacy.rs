@@ -4,8 +4,7 @@ use std::sync::atomic::Ordering;
 
 use gate::Target;
 use serde_json::{Value, json};
-use types::levels::PRIVACY_LEVEL;
-use types::{LogTime, NamespaceId};
+use types::{Feature, LogTime, NamespaceId};
 
 use super::markers::marked_file;
 use crate::audit::signed::sign;
@@ -39,7 +38,10 @@ async fn submit(api: &TestApi, to: &str) -> String {
 
 #[tokio::test]
 async fn visible_to_needs_its_feature_level_and_its_groups() {
-    let cases = [(PRIVACY_LEVEL - 1, "`visible_to` needs"), (PRIVACY_LEVEL, "no group is named")];
+    let cases = [
+        (Feature::Privacy.level() - 1, "`visible_to` needs"),
+        (Feature::Privacy.level(), "no group is named"),
+    ];
     for (level, expected) in cases {
         let api = TestApi::at_level(level, false).await;
         let got = api.put("/v1/policies", &api.admin, json!({ "policies": { "g": POLICY } })).await;
@@ -242,7 +244,7 @@ async fn apply_warns_when_a_restriction_ends() {
 
 #[tokio::test]
 async fn a_limited_reviewer_stops_anything_and_resumes_only_their_resources() {
-    for (level, outside) in [(PRIVACY_LEVEL - 1, 200), (PRIVACY_LEVEL, 403)] {
+    for (level, outside) in [(Feature::Privacy.level() - 1, 200), (Feature::Privacy.level(), 403)] {
         let api = TestApi::at_level(level, false).await;
         let register = async |name: &str, role: &str, allowed: &[&str]| {
             let body = json!({ "name": name, "role": role, "allowed_destinations": allowed });

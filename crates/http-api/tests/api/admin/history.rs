@@ -1,7 +1,7 @@
 //! What a change of policies forgets, and how a renamed gate keeps it.
 
 use serde_json::json;
-use types::levels::FORMER_NAMES_LEVEL;
+use types::Feature;
 
 use crate::support::{TestApi, TestResponse};
 
@@ -74,7 +74,7 @@ async fn a_second_rename_is_told_the_name_that_has_the_history() {
 
 #[tokio::test]
 async fn a_former_name_needs_its_level_and_belongs_to_one_gate() {
-    let api = TestApi::at_level(FORMER_NAMES_LEVEL - 1, false).await;
+    let api = TestApi::at_level(Feature::FormerNames.level() - 1, false).await;
     let renamed = gate("second, formerly: first", DEDUP);
     for (other, expected) in [
         ("third", "`formerly` needs feature level"),

@@ -6,7 +6,7 @@ use futures::future::join_all;
 use ledger::table::{self, Meta};
 use serde_json::{Value, json};
 use tokio::time::Instant;
-use types::levels::HISTORY_LEVEL;
+use types::Feature;
 
 use crate::support::{BASIC, TestApi, basic};
 
@@ -143,7 +143,7 @@ async fn without_a_quorum_a_request_without_a_key_is_refused_at_once() {
 #[tokio::test]
 async fn nothing_is_proposed_below_the_level() {
     let api = TestApi::open().await;
-    let level = types::codec::encode(&(HISTORY_LEVEL - 1));
+    let level = types::codec::encode(&(Feature::History.level() - 1));
     api.log.state.lock().0.0.insert(table::meta(Meta::FeatureLevel), level);
     let applied = api.log.applied();
     api.get("/v1/intents", "").await.is(401);

@@ -1,5 +1,7 @@
 //! Random policies, and random edits of them.
 
+use types::Feature;
+
 use super::Dice;
 use crate::scenario::*;
 
@@ -19,23 +21,23 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         }
         gates.push(Gate { id: gates.len(), when, rules, ..gates[0] });
     }
-    if level >= types::levels::NAMED_APPROVERS_LEVEL {
+    if Feature::NamedApprovers.is_on_at(level) {
         name_approvers(dice, &mut gates);
     }
     let pin = dice.percent(35).then(|| dice.pick(&[Field::Payee, Field::Balance, Field::All]));
-    let pin = pin.filter(|_| level >= types::levels::LOOKUP_OPTIONS_LEVEL);
+    let pin = pin.filter(|_| Feature::LookupOptions.is_on_at(level));
     let mut policy = Policy { gates, pin, is_per_record: dice.percent(50), ..Policy::default() };
-    if level >= types::levels::LOOKUP_OPTIONS_LEVEL {
+    if Feature::LookupOptions.is_on_at(level) {
         policy.retries = dice.percent(40);
         if main != Resource::Debit && dice.percent(50) {
             policy.gates.iter_mut().for_each(exempt_rollbacks);
         }
     }
-    if level >= types::levels::PRIVACY_LEVEL && !needs_security(&policy) && dice.percent(30) {
+    if Feature::Privacy.is_on_at(level) && !needs_security(&policy) && dice.percent(30) {
         let chosen = dice.below(policy.gates.len());
         policy.gates[chosen].is_restricted = true;
     }
-    if level >= types::levels::DECLARATIONS_LEVEL && dice.percent(30) {
+    if Feature::Declarations.is_on_at(level) && dice.percent(30) {
         let incomplete = Declarations::AllBut(dice.pick(&RESOURCES));
         policy.declarations = dice.pick(&[Declarations::Meanings, incomplete]);
         policy.has_schema = dice.percent(50);

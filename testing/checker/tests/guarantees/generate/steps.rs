@@ -5,7 +5,7 @@ mod standing;
 
 use std::collections::VecDeque;
 
-use types::levels::{NAMED_APPROVERS_LEVEL, RUN_APPROVALS_LEVEL};
+use types::Feature;
 
 use super::Dice;
 use super::policies::{self, RESOURCES};
@@ -50,7 +50,7 @@ const OPTIONAL: [(usize, usize, Maker); 22] = [
     (55, 4, Steps::wait),
 ];
 
-/// The same for the steps that need [`NAMED_APPROVERS_LEVEL`].
+/// The same for the steps that need [`types::Feature::NamedApprovers`].
 const ON_APPROVERS: [(usize, usize, Maker); 4] = [
     (70, 12, Steps::change_manager),
     (80, 12, Steps::vote_as_owner),
@@ -82,11 +82,11 @@ impl Steps {
             chosen.map(|(_, weight, maker)| (weight, maker)).chain(PROGRESS).collect();
         let (oddness, prefers_text) = (dice.pick(&[0, 10, 30]), dice.percent(8));
         let (second_records, planned) = (dice.pick(&[0, 0, 50]), VecDeque::new());
-        let has_runs = level >= RUN_APPROVALS_LEVEL && dice.percent(20);
+        let has_runs = Feature::RunApprovals.is_on_at(level) && dice.percent(20);
         if has_runs {
             makers.push((15, Self::approve_run));
         }
-        if level >= NAMED_APPROVERS_LEVEL {
+        if Feature::NamedApprovers.is_on_at(level) {
             let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));
             makers.extend(chosen.map(|(_, weight, maker)| (weight, maker)));
         }

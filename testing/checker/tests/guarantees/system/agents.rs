@@ -5,7 +5,7 @@ use std::convert::Infallible;
 use gate::{Piece, SubmitRequest};
 use ledger::Reply;
 use serde_json::json;
-use types::{Digest, PayloadKind, Proposal};
+use types::{Digest, Feature, PayloadKind, Proposal};
 
 use super::views::phase;
 use super::{Submitted, System, accepted, answered, json};
@@ -18,7 +18,7 @@ impl System {
         request: Request,
         mode: SubmitMode,
     ) -> Option<()> {
-        let has_repeats = answered(self.gate.feature_level()) >= types::levels::REPEATS_LEVEL;
+        let has_repeats = answered(self.gate.has_feature(Feature::Repeats));
         let mode = if mode.joins() && !has_repeats { SubmitMode::Join } else { mode };
         let mut body =
             SubmitRequest { joins: mode.joins(), repeats: repeats(mode), ..body(request) };

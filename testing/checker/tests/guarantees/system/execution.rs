@@ -5,8 +5,7 @@ use ledger::{
     AttemptEnd, DiffCounts, KeptStates, Reply, ReportAttempt, Resolve, RowsRead, TargetRow,
     TargetRows,
 };
-use types::levels::GUARDED_ROLLBACKS_LEVEL;
-use types::{Effect, IntentId, Operation};
+use types::{Effect, Feature, IntentId, Operation};
 
 use super::views::phase;
 use super::{NS, Submitted, System, accepted, answered, json};
@@ -160,7 +159,7 @@ impl System {
                 executed_at: None,
             };
             answered(self.gate.report_by_key(&self.principals.admin, report, None).await);
-            if has_states && answered(self.gate.feature_level()) >= GUARDED_ROLLBACKS_LEVEL {
+            if has_states && answered(self.gate.has_feature(Feature::GuardedRollbacks)) {
                 self.emit(Event::StatesKept(name));
             }
         } else {

@@ -7,8 +7,7 @@ use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use gate::keys::ApiKey;
 use gate::{DocumentChecks, Gate, NewPrincipal, Settings};
-use types::levels::UNREACHABLE_WAITS_LEVEL;
-use types::{LogIndex, LogTime, Role};
+use types::{Feature, LogIndex, LogTime, Role};
 
 use super::log::{MemoryLog, NODE, State};
 use super::{Principals, System, Target, answered, yaml};
@@ -33,7 +32,7 @@ impl Snapshot {
         answered(gate.bootstrap_at(level, &log.status().cluster_id, &key).await);
         let principals = Arc::new(register_everybody(&gate, &key).await);
         let destinations = yaml::DESTINATIONS.map(|(name, text)| match level {
-            UNREACHABLE_WAITS_LEVEL.. => (name.into(), text.into()),
+            level if Feature::UnreachableWaits.is_on_at(level) => (name.into(), text.into()),
             _ => (name.into(), text.replace("if_unreachable: wait, ", "").into()),
         });
         answered(gate.apply_destinations(&principals.admin, destinations.into(), None).await);

@@ -3,7 +3,7 @@
 use gate::undo::{Advance, Confirmation, Draft, Plan};
 use ledger::{Head, Reply, Viewer, query};
 use serde_json::Value;
-use types::levels::UNDO_LEVEL;
+use types::Feature;
 
 use super::views::phase;
 use super::{NS, Submitted, System, accepted, answered, json};
@@ -42,7 +42,7 @@ impl System {
         request: Request,
         mut selected: Vec<Name>,
     ) -> Option<()> {
-        (answered(self.gate.feature_level()) >= UNDO_LEVEL).then_some(())?;
+        answered(self.gate.has_feature(Feature::Undo)).then_some(())?;
         let (starter, now) = (self.reviewer(STARTER), self.time_in(0));
         selected.retain(|name| {
             let id = self.intents[name].id;

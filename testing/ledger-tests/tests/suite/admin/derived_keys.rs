@@ -2,7 +2,7 @@
 
 use ledger::*;
 use serde_json::{Value, json};
-use types::levels::DERIVED_KEYS_LEVEL;
+use types::Feature;
 use types::limits::CONNECTOR_TIMEOUT_MS_MAX;
 use types::*;
 
@@ -24,7 +24,7 @@ fn destination(change: impl FnOnce(&mut HttpTarget)) -> Destination {
 
 fn scene(first: Destination) -> Scene {
     let mut scene = Scene::of(true);
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(DERIVED_KEYS_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::DerivedKeys.level()));
     let gates = "gates: [{name: calls, resource: phone, policies: [require_approval_over: 2]}]";
     scene.node.apply_policies(&[("gates.yaml", gates)]);
     scene.node.apply_destinations(vec![first]);

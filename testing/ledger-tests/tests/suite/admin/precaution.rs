@@ -2,8 +2,7 @@
 
 use ledger::{ChangeCluster, Command, Reply, RequestKey};
 use serde_json::json;
-use types::levels::PRECAUTION_LEVEL;
-use types::{Digest, KeyId, NodeId, Role};
+use types::{Digest, Feature, KeyId, NodeId, Role};
 
 use crate::admin::restore::command;
 use crate::support::{ADMIN, Node, word};
@@ -57,7 +56,7 @@ fn phases(node: &mut Node, agent: KeyId) -> [String; 4] {
 
 #[test]
 fn intents_are_held_for_as_long_as_a_lost_record_could_have_stopped_them() {
-    let (mut node, agent) = restored(PRECAUTION_LEVEL);
+    let (mut node, agent) = restored(Feature::Precaution.level());
     let mut expected = ["allowed", "held", "held", "held"];
     for (case, hours) in [(1, 2), (2, 22), (3, 29 * 24)] {
         node.wait_ms(hours * HOUR_MS - 1);
@@ -70,7 +69,7 @@ fn intents_are_held_for_as_long_as_a_lost_record_could_have_stopped_them() {
 
 #[test]
 fn an_operator_ends_the_precaution_until_the_next_restore() {
-    let (mut node, agent) = restored(PRECAUTION_LEVEL);
+    let (mut node, agent) = restored(Feature::Precaution.level());
     let end = || Command::ChangeCluster(ChangeCluster::EndPrecaution);
     assert_eq!(word(&node.send(Some(agent), end())), "refused: Role");
     assert_eq!(node.send(Some(ADMIN), end()), Reply::Done);
@@ -82,8 +81,8 @@ fn an_operator_ends_the_precaution_until_the_next_restore() {
 
 #[test]
 fn an_older_cluster_takes_the_precaution_once_its_level_is_raised() {
-    let (mut node, agent) = restored(PRECAUTION_LEVEL - 1);
+    let (mut node, agent) = restored(Feature::Precaution.level() - 1);
     assert_eq!(phases(&mut node, agent), ["allowed"; 4]);
-    node.send(Some(ADMIN), Command::RaiseFeatureLevel(PRECAUTION_LEVEL));
+    node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Precaution.level()));
     assert_eq!(phases(&mut node, agent), ["allowed", "held", "held", "held"]);
 }

@@ -11,8 +11,7 @@ use ledger::{
     SetRole, SigningKey, origin, query,
 };
 use serde_json::{Value, json};
-use types::levels::ARCHIVE_LEVEL;
-use types::{AgentId, Digest, IntentId, KeyId, LogIndex, Role, Salt};
+use types::{AgentId, Digest, Feature, IntentId, KeyId, LogIndex, Role, Salt};
 
 use crate::support::{ADMIN, NS, Node, accepted};
 
@@ -42,7 +41,7 @@ impl Scene {
     }
 
     fn raise_level(&mut self) {
-        self.node.send(Some(ADMIN), Command::RaiseFeatureLevel(ARCHIVE_LEVEL));
+        self.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Archive.level()));
     }
 
     fn submission(&mut self, request: &Value) -> Envelope {

@@ -5,8 +5,8 @@ use std::path::Path;
 
 use ledger::archived::Object;
 use ledger::*;
+use types::Feature;
 use types::codec::{decode, encode};
-use types::levels::ARCHIVE_LEVEL;
 use types::*;
 
 use super::scene::{Scene, WORD};
@@ -14,7 +14,7 @@ use crate::support::NS;
 
 #[test]
 fn stored_objects_stay_readable() {
-    for level in ARCHIVE_LEVEL..=FEATURE_LEVEL {
+    for level in Feature::Archive.level()..=FEATURE_LEVEL {
         let name = format!("tests/golden/archive-{level}.cbor");
         let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(name);
         // A sample is never replaced.

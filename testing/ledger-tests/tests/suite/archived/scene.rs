@@ -7,6 +7,7 @@ use ledger::archive::{self, ArchiveCommand, Bundle, ObjectRef};
 use ledger::archived::{self, Draft, Fetched, View};
 use ledger::*;
 use serde_json::{Value, json};
+use types::Feature;
 use types::codec::{decode, encode};
 use types::*;
 
@@ -38,7 +39,7 @@ impl Scene {
     /// Each round writes about 130 leaves. In the end, all pins have run out.
     pub(super) fn new(rounds: usize) -> Self {
         let mut node = Node::with_policies(&[("gates.yaml", GATES)]);
-        node.send(Some(ADMIN), Command::RaiseFeatureLevel(levels::ARCHIVE_LEVEL));
+        node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Archive.level()));
         let agent = node.register("bot", Role::Agent, None);
         let person = node.register("rita", Role::Reviewer, None);
         let worker = node.register("hand", Role::Worker, None);

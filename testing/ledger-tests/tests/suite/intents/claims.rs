@@ -4,6 +4,7 @@ use ledger::table::Table;
 use ledger::{Command, Reply, SubmitClaim, query};
 use proptest::prelude::*;
 use serde_json::{Value, json};
+use types::Feature;
 use types::limits::{TWINS_INDEXED_MAX, TWINS_LISTED_MAX};
 use types::*;
 
@@ -137,7 +138,7 @@ proptest! {
 
 #[test]
 fn a_repeat_window_begins_when_its_intent_ends_and_leaves_no_row() {
-    let (mut node, agent, _) = cluster(levels::REPEATS_LEVEL);
+    let (mut node, agent, _) = cluster(Feature::Repeats.level());
     let send = |node: &mut Node| {
         let Command::Submit(mut submit) = claiming(node, &call(1, true)) else { unreachable!() };
         submit.repeats = Some(ledger::Repeats { window_ms: 10_000, key: None });

@@ -3,9 +3,8 @@
 use ledger::table::Table;
 use ledger::{AttemptEnd, Command, Redact, Reply, query};
 use serde_json::{Value, json};
-use types::levels::HISTORY_LEVEL;
 use types::limits::EARLIER_PREVIEWS_MAX;
-use types::{IntentId, Salt};
+use types::{Feature, IntentId, Salt};
 
 use crate::intents::previews::{Scene, payload};
 use crate::support::decisions::rejection;
@@ -47,7 +46,7 @@ fn eventful(level: u32) -> (Scene, IntentId) {
 
 /// For the golden bytes.
 pub(crate) fn golden_log() -> Node {
-    eventful(HISTORY_LEVEL).0.node
+    eventful(Feature::History.level()).0.node
 }
 
 /// The phone that a reading found, if it is stored.
@@ -70,7 +69,7 @@ fn in_view(node: &Node, intent: IntentId) -> Vec<(&'static str, u32)> {
 
 #[test]
 fn every_reading_stays_and_each_decision_names_its_own() {
-    let (Scene { node, .. }, intent) = eventful(HISTORY_LEVEL);
+    let (Scene { node, .. }, intent) = eventful(Feature::History.level());
     let phones: Vec<_> = (1..=5).filter_map(|number| phone(&node, intent, number)).collect();
     assert_eq!(phones, ["first", "second", "second", "third"]);
     let stored = query::previews(&node.state, NS, intent).unwrap();
@@ -82,7 +81,7 @@ fn every_reading_stays_and_each_decision_names_its_own() {
 
 #[test]
 fn below_the_level_only_the_newest_reading_stays() {
-    let (Scene { node, .. }, intent) = eventful(HISTORY_LEVEL - 1);
+    let (Scene { node, .. }, intent) = eventful(Feature::History.level() - 1);
     assert_eq!([1, 2].map(|number| phone(&node, intent, number)), [Some("third".into()), None]);
     assert_eq!(in_view(&node, intent), []);
     let tables = [Table::PreviewChunks, Table::EarlierPreviews];
@@ -91,15 +90,15 @@ fn below_the_level_only_the_newest_reading_stays() {
 
 #[test]
 fn a_reading_from_before_the_level_was_raised_stays() {
-    let (mut scene, intent) = held(HISTORY_LEVEL - 1);
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(HISTORY_LEVEL));
+    let (mut scene, intent) = held(Feature::History.level() - 1);
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::History.level()));
     refresh(&mut scene, intent, "second");
     assert_eq!(phone(&scene.node, intent, 1).as_deref(), Some("first"));
 }
 
 #[test]
 fn refreshing_pushes_out_neither_the_first_reading_nor_one_that_was_voted_on() {
-    let (mut scene, intent) = held(HISTORY_LEVEL);
+    let (mut scene, intent) = held(Feature::History.level());
     refresh(&mut scene, intent, "voted");
     drift(&mut scene, intent, "voted");
     for at in 0..2 * EARLIER_PREVIEWS_MAX {
@@ -115,7 +114,7 @@ fn refreshing_pushes_out_neither_the_first_reading_nor_one_that_was_voted_on() {
 
 #[test]
 fn the_limit_also_applies_if_every_reading_was_voted_on() {
-    let (mut scene, intent) = held(HISTORY_LEVEL);
+    let (mut scene, intent) = held(Feature::History.level());
     for at in 0..=EARLIER_PREVIEWS_MAX {
         drift(&mut scene, intent, &at.to_string());
     }
@@ -126,7 +125,7 @@ fn the_limit_also_applies_if_every_reading_was_voted_on() {
 #[test]
 fn redaction_and_pruning_erase_every_reading() {
     for is_pruned in [false, true] {
-        let (Scene { mut node, .. }, intent) = eventful(HISTORY_LEVEL);
+        let (Scene { mut node, .. }, intent) = eventful(Feature::History.level());
         if is_pruned {
             node.apply_policies(&[("keep.yaml", "gate: {retain_payload_days: 1}")]);
             node.pass(2 * 86_400_000);

@@ -7,6 +7,7 @@ use ledger::{
     TargetRow, TargetRows, query, table,
 };
 use serde_json::{Value, json};
+use types::Feature;
 use types::codec::encode;
 use types::*;
 
@@ -174,7 +175,7 @@ fn policy_goes_by_what_the_target_holds_and_not_by_the_agents_word() {
 fn a_preview_after_a_restore_releases_nothing_that_may_have_run() {
     let mut scene = Scene::new();
     let older = scene.submit("leads", &[json!("")]);
-    crate::admin::precaution::restore(&mut scene.node, levels::PRECAUTION_LEVEL);
+    crate::admin::precaution::restore(&mut scene.node, Feature::Precaution.level());
     scene.epoch = scene.node.take_over();
     let payload = payload(&[json!("")], &json!(""));
     let retry = json!({"resource": "leads", "payload": payload, "idempotency_key": "lost"});
@@ -452,7 +453,7 @@ fn a_revised_payload_is_read_again_and_waits_for_a_person() {
 #[test]
 fn a_rollback_is_as_restricted_as_its_original() {
     let mut scene = Scene::new();
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(levels::PRIVACY_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Privacy.level()));
     let restricted = GATES.replace("resource: crm", "resource: crm\n    visible_to: [hr]");
     scene.node.apply_policies(&[("gates.yaml", &restricted)]);
     let first = scene.submit("crm", &[json!("1")]);

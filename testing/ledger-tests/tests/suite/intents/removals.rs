@@ -5,6 +5,7 @@ use ledger::*;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::json;
+use types::Feature;
 use types::limits::{REQUEST_KEY_KEPT_MS, TICK_ROWS_MAX};
 use types::*;
 
@@ -114,7 +115,7 @@ impl Scene {
 
 /// A window and two keys with their removals, and the mark of a window that was used again.
 pub(crate) fn golden_log() -> Node {
-    let mut scene = Scene::new(levels::REMOVALS_LEVEL);
+    let mut scene = Scene::new(Feature::Removals.level());
     scene.submit("chat", 1, 1);
     scene.node.wait_ms(WINDOW_MS);
     scene.submit("chat", 1, 2);
@@ -140,10 +141,10 @@ proptest! {
     /// Below the level of removals, a tick reads every row before it deletes it.
     #[test]
     fn removals_change_no_answer(
-        level in prop_oneof![Just(levels::REMOVALS_LEVEL - 1), Just(FEATURE_LEVEL)],
+        level in prop_oneof![Just(Feature::Removals.level() - 1), Just(FEATURE_LEVEL)],
         steps in prop::collection::vec(step(), 0..60),
     ) {
-        let mut reading = Scene::new(levels::REMOVALS_LEVEL - 1);
+        let mut reading = Scene::new(Feature::Removals.level() - 1);
         let mut removing = Scene::new(level);
         for step in &steps {
             let expected = if matches!(step, Step::RaiseLevel) { "" } else { reading.take(step) };

@@ -1,6 +1,7 @@
 //! How access ends: suspensions, refused sign-ins, logouts, and claims that are too old.
 
 use types::AgentStatus::{Active, Revoked, Suspended};
+use types::Feature;
 use types::limits::{REFUSED_SIGN_INS_MAX, REFUSED_SIGN_INS_WINDOW_MS};
 
 use super::*;
@@ -9,7 +10,7 @@ use crate::support::leaves;
 /// Sam has signed in, and is in the group `a` by a claim that counts for a minute.
 fn with_sam() -> (Scene, KeyId) {
     let mut scene = Scene::new("{group: a}");
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(REVIEW_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Review.level()));
     let (name, claims) = ("a".into(), vec!["sec".into()]);
     let row = GroupRow { name, members: vec![], claims, claims_max_age_seconds: Some(60) };
     scene.node.send(Some(ADMIN), Command::ChangeGroup(ChangeGroup::Set(row).into()));
@@ -187,7 +188,7 @@ fn api_keys_leave_with_their_person_except_that_of_the_last_admin() {
         [(RefusalCause::UnusableClaims, Active), (RefusalCause::NoRole, Suspended)]
     {
         let (mut scene, _) = with_sam();
-        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(LEAVER_KEYS_LEVEL));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::LeaverKeys.level()));
         let laptop = AgentId(scene.node.register("laptop", Role::Reviewer, None).0);
         let admin = query::key(&scene.node.state, ADMIN).unwrap().unwrap().agent;
         let SignIn { identity, name, .. } = scene.session("sam", Role::Reviewer, &[]);

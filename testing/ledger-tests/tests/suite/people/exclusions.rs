@@ -3,6 +3,7 @@
 
 use ledger::*;
 use policy::{ApprovalRule, RuleKind};
+use types::Feature;
 use types::codec::encode;
 use types::*;
 
@@ -12,7 +13,7 @@ use crate::support::{ADMIN, word};
 const NO_REVISER: &str = "1}, {reviser_may_approve: false";
 
 fn raise(scene: &mut Scene) {
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(REVIEW_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Review.level()));
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! Who can see an intent as policies and groups change, and the limits of recorded reads.
 
 use policy::visibility::{Restriction, VisibleTo};
+use types::Feature;
 use types::codec::encode;
-use types::levels::PRIVACY_LEVEL;
 use types::limits::{DISCLOSURES_PER_INTENT_MAX, DISCLOSURES_PER_PRINCIPAL_MAX};
 
 use super::*;
@@ -10,7 +10,7 @@ use super::*;
 /// Reviewers 0 and 1 are in the group `a`, and 1 and 2 are in `b`.
 fn scene(gates: &[&str]) -> Scene {
     let mut scene = Scene::new("1");
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(PRIVACY_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Privacy.level()));
     scene.group("a", &[0, 1], &[]);
     scene.group("b", &[1, 2], &[]);
     apply(&mut scene, gates);

@@ -1,6 +1,6 @@
 //! Feature level 13: refused actions, and the limits within which they are recorded.
 
-use types::levels::HISTORY_LEVEL;
+use types::Feature;
 use types::limits::{
     REFUSED_ACTIONS_MAX, REFUSED_ACTIONS_PER_INTENT_MAX, REFUSED_ACTIONS_PER_PRINCIPAL_MAX,
     STRING_BYTES_MAX,
@@ -53,7 +53,7 @@ fn recorded(node: &Node) -> Vec<(Option<IntentId>, bool)> {
 
 /// For the golden bytes.
 pub(crate) fn golden_log() -> Node {
-    let mut scene = scene(HISTORY_LEVEL);
+    let mut scene = scene(Feature::History.level());
     let (intent, legal_hold) = (Some(scene.held()), Some(LegalHoldId(7)));
     refuse(&mut scene.node, action(None, 0));
     refuse(&mut scene.node, RefusedAction { intent, legal_hold, ..action(Some(ADMIN), 0) });
@@ -65,12 +65,12 @@ pub(crate) fn golden_log() -> Node {
 
 #[test]
 fn nothing_is_recorded_below_the_level() {
-    assert_eq!(flood(&mut scene(HISTORY_LEVEL - 1).node, None), 0);
+    assert_eq!(flood(&mut scene(Feature::History.level() - 1).node, None), 0);
 }
 
 #[test]
 fn a_repeat_is_recorded_once_an_hour() {
-    let Scene { mut node, .. } = scene(HISTORY_LEVEL);
+    let Scene { mut node, .. } = scene(Feature::History.level());
     let waits = [0, 0, HOUR_MS - 1_000, 1_000, 0];
     let are_recorded = waits.map(|wait| {
         node.wait_ms(wait);
@@ -81,7 +81,7 @@ fn a_repeat_is_recorded_once_an_hour() {
 
 #[test]
 fn no_caller_uses_up_the_room_of_the_others() {
-    let mut scene = scene(HISTORY_LEVEL);
+    let mut scene = scene(Feature::History.level());
     assert_eq!(flood(&mut scene.node, None), REFUSED_ACTIONS_MAX);
     let share = REFUSED_ACTIONS_PER_PRINCIPAL_MAX;
     let counts = scene.people.map(|person| flood(&mut scene.node, Some(person)));
@@ -97,7 +97,7 @@ fn no_caller_uses_up_the_room_of_the_others() {
 
 #[test]
 fn the_history_of_an_intent_takes_a_limited_number() {
-    let mut scene = scene(HISTORY_LEVEL);
+    let mut scene = scene(Feature::History.level());
     let intent = scene.held();
     for (route, person) in scene.people.into_iter().cycle().take(25).enumerate() {
         let about = RefusedAction { intent: Some(intent), ..action(Some(person), route) };
@@ -114,5 +114,8 @@ fn the_history_of_an_intent_takes_a_limited_number() {
 fn a_text_that_a_leaf_has_no_room_for_is_refused() {
     let long = RefusedAction { route: "x".repeat(STRING_BYTES_MAX + 1), ..action(None, 0) };
     let command = Command::ChangeAccess(ChangeAccess::ActionRefused(long).into());
-    assert_eq!(word(&scene(HISTORY_LEVEL).node.send(None, command)), "refused: NameTooLong");
+    assert_eq!(
+        word(&scene(Feature::History.level()).node.send(None, command)),
+        "refused: NameTooLong"
+    );
 }

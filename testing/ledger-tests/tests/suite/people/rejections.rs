@@ -3,13 +3,14 @@
 use ledger::table::{Table, prefix};
 use policy::BoundsCheck;
 use policy::budgets::Quantity;
+use types::Feature;
 use types::limits::REJECTION_KEPT_MS;
 
 use super::*;
 
 impl Scene {
     fn raise_level(&mut self) {
-        self.node.send(Some(ADMIN), Command::RaiseFeatureLevel(REVIEW_LEVEL));
+        self.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Review.level()));
     }
 
     /// Gives a standing approval like a new intent, and returns that intent.

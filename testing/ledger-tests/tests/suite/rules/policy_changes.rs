@@ -1,12 +1,12 @@
 //! What a new policy means for the intents that are waiting.
 
-use types::levels::PRESENT_RULES_LEVEL;
+use types::Feature;
 
 use super::*;
 
 fn scene(rules: &str) -> Scene {
     let mut scene = Scene::new(rules);
-    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(PRESENT_RULES_LEVEL));
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::PresentRules.level()));
     scene
 }
 

@@ -1,6 +1,6 @@
 //! What is checked from feature level 16 on, before an intent is allowed and before it runs.
 
-use types::levels::RELEASE_CHECKS_LEVEL;
+use types::Feature;
 
 use super::*;
 use crate::support::http_destination;
@@ -10,7 +10,7 @@ const PAYMENT: &str = r#"{"order": "o1", "amount": 60}"#;
 impl Scene {
     fn checked(policy: &str, order: &Value) -> Self {
         let mut scene = Self::new("{require_approval: always}");
-        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(RELEASE_CHECKS_LEVEL));
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::ReleaseChecks.level()));
         scene.apply(policy);
         scene.set_order(order);
         scene

@@ -18,6 +18,7 @@ use payloads::{Payload, Subject};
 use policy::Finding;
 use policy_compiler::Engine;
 use serde_json::Value;
+use types::Feature;
 use types::codec::encode;
 use types::*;
 
@@ -301,7 +302,7 @@ impl Node {
         facts.destinations_version = version;
         // Older nodes did not explain the count, and the golden logs have their facts.
         facts.counted = None;
-        if query::feature_level(&self.state).unwrap() < levels::RELEASE_CHECKS_LEVEL {
+        if !query::has_feature(&self.state, Feature::ReleaseChecks).unwrap() {
             facts.evidence.iter_mut().for_each(|evidence| evidence.bindings.clear());
         }
         // In the facts of older nodes, judgement describes what exceeds a limit.
