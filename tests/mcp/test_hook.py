@@ -64,6 +64,26 @@ def test_a_call_is_claimed_before_it_runs_and_reported_after(processes, gate):
     assert hook.outcomes()[1:] == [("succeeded", None), ("failed", "unknown"), ("failed", "none")]
 
 
+@pytest.mark.parametrize(("status", "outcome"), [(200, "in place of the tool"), (400, "failed")])
+def test_a_model_learns_the_outcome_of_a_write_by_the_gate(processes, gate, status, outcome):
+    class Target(BaseHTTPRequestHandler):
+        def do_POST(self):
+            self.rfile.read(int(self.headers["Content-Length"]))
+            self.send_response(status)
+            self.end_headers()
+
+    hook = Hook(processes, gate)
+    with ThreadingHTTPServer(("127.0.0.1", 0), Target) as target:
+        threading.Thread(target=target.serve_forever, args=(0.02,), daemon=True).start()
+        request = {"method": "POST", "url": f"http://127.0.0.1:{target.server_port}", "body": "{}"}
+        document = json.dumps({"kind": "http", "request": request})
+        body = {"destinations": {f"{hook.prefix}.Write": document}}
+        gate.ask("/v1/destinations", body, key=gate.admin_key, method="PUT")
+        told = denial(hook.before("Write", {"a": 1}))
+        target.shutdown()
+    assert outcome in told and "did not run it again" not in told
+
+
 def test_a_request_for_changes_reaches_a_model_that_repeats_its_call(processes, gate):
     hook = Hook(processes, gate, prefix="reviewed")
     intent = intent_in(denial(hook.before("Write", {"a": 7})))

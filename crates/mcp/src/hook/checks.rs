@@ -24,7 +24,7 @@ use super::agent::Agent;
 use super::answer::{Answer, unusable};
 use super::earlier::Earlier;
 use super::uses::Uses;
-use super::{BEFORE, GATE_WAIT, HookSettings, PREVIEW_WAIT, call_key, input};
+use super::{BEFORE, GATE_WAIT, HookSettings, OUTCOME_WAIT, PREVIEW_WAIT, call_key, input};
 use crate::limits::CALLS_MAX;
 use crate::names::Patterns;
 use crate::tasks::Tasks;
@@ -215,6 +215,8 @@ impl Checks {
         caller: &mut Caller,
     ) -> Result<Order, String> {
         let ends = Instant::now() + caller.wait;
+        let is_own = intent.joined_in.is_none_or(Phase::is_waiting);
+        let mut is_gates_write = is_own && intent.runs_on_approval;
         caller.if_late = intent.runs_on_approval.then(|| intent.may_still_run());
         tokio::select! {
             now = self.gate.previewed(intent.clone(), PREVIEW_WAIT) => intent = now,
@@ -242,11 +244,17 @@ impl Checks {
             match claim.map_err(|error| intent.unanswered(error))? {
                 Claim::Granted(order) => return Ok(*order),
                 Claim::Deferred(why) => intent.held_back = Some(why),
-                Claim::Gone | Claim::RunByGate => {
+                claim @ (Claim::Gone | Claim::RunByGate) => {
+                    is_gates_write |= matches!(claim, Claim::RunByGate);
                     let now = self.gate.follow(&intent, Duration::ZERO).await;
                     intent = now.map_err(|error| intent.unanswered(error))?;
                 }
             }
+        }
+        if is_gates_write && intent.phase == Phase::Claimed {
+            // The model has no other way to learn that the write has failed.
+            let now = self.gate.follow(&intent, OUTCOME_WAIT).await;
+            intent = now.map_err(|_| intent.may_still_run())?;
         }
         let next = match intent.phase {
             Phase::Held | Phase::Allowed => {
@@ -261,6 +269,9 @@ impl Checks {
                     " Do not work around it; tell the user. Once it is approved, repeat the call \
                      with exactly the same arguments: it then runs, once."
                 }
+            }
+            Phase::Claimed | Phase::Succeeded if is_gates_write => {
+                " The gate makes this write in place of the tool. Do not repeat the call."
             }
             Phase::Claimed | Phase::Succeeded => {
                 " This call did not run it again. Do not repeat it."

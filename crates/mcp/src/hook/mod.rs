@@ -42,6 +42,8 @@ use checks::Checks;
 const GATE_WAIT: Duration = Duration::from_secs(20);
 /// How much of that time it gets for a preview.
 const PREVIEW_WAIT: Duration = Duration::from_secs(15);
+/// How long the outcome of a write that the gate has started is awaited, within the same time.
+const OUTCOME_WAIT: Duration = Duration::from_secs(10);
 /// With this header, `ask` names the agent whose event it passes on.
 const AGENT_HEADER: &str = "gate-hook-agent";
 
