@@ -255,6 +255,7 @@ impl Engine {
         let resembles = [&resembles[..], &selection.twins].concat();
         let marks = watchers.marks(&proposal.destination, &resembles, &evaluator);
         uses_before &= evaluator.needs_preview();
+        needs_evidence |= view.overwritten.is_some() && evaluator.has_failed();
         let evidence = evidence(evaluator, marks, needs_evidence).filter(|_| fits);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
@@ -405,7 +406,15 @@ impl Engine {
                 Some(written) if written::searches_payload(&rule.kind) => {
                     ready.facts(&rule.kind, written, place)
                 }
-                _ => ready.facts(&rule.kind, view, place),
+                _ => {
+                    let finding = ready.facts(&rule.kind, view, place);
+                    // No standing approval covers a statement whose values are unknown.
+                    let is_about_values = view.overwritten.is_some() && rule.kind.wants_rows();
+                    if is_about_values && matches!(finding, Finding::Failed(_)) {
+                        evaluator.note_failure();
+                    }
+                    finding
+                }
             },
             PreparedRule::Expressions(ready) => {
                 let finding = match ready.facts(&rule.kind, evaluator) {

@@ -14,6 +14,10 @@ pub struct OverwrittenField {
     /// `None` if the preview cannot compare its old values with the new ones.
     #[n(1)]
     pub changes: Option<ValueChanges>,
+    /// Whether it is a JSON column that the preview has not looked into, and so may have a member
+    /// of any name.
+    #[n(2)]
+    pub may_have_members: bool,
 }
 
 /// What happens to the values of one field, in all the rows of a statement.

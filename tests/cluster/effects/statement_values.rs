@@ -31,7 +31,7 @@ const TABLES: &str = r#"
         quoted text DEFAULT '100', currency text DEFAULT 'EUR', stock int DEFAULT 0,
         seen timestamptz DEFAULT '2020-01-01', token uuid DEFAULT gen_random_uuid(), fax text,
         tags text[] DEFAULT '{a}', profile jsonb DEFAULT '{"phone": "5", "age": 30}',
-        orders jsonb DEFAULT '[{"qty": 1}]');
+        orders jsonb DEFAULT '[{"qty": 1}]', deposit money DEFAULT 100);
     INSERT INTO contacts SELECT n, n || '@mail.example' FROM generate_series(1, 5) AS n;
     CREATE TABLE fixes AS SELECT id, 'new-' || email AS email FROM contacts WHERE id <= 2;
     GRANT ALL ON contacts, fixes TO open;
@@ -116,6 +116,7 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("any",     &format!("{upsert} email = excluded.email"),         UNKNOWN),
         ("any",     "email = upper(email), seen = now()",                ALLOWED),
         ("any",     "seen = clock_timestamp(), token = gen_random_uuid()", ALLOWED),
+        ("any",     "orders = orders || '[{\"qty\": 2}]'",               ALLOWED),
         ("any",     "fax = NULL, tags = '{}'",                           ALLOWED),
         ("any",     "profile = profile || '{\"fax\": \"6\"}'",           ALLOWED),
         ("any",     "email = DEFAULT WHERE id = 9",                      ALLOWED),
@@ -125,6 +126,11 @@ async fn the_rules_judge_the_values_that_the_preview_computes() {
         ("few",     "profile = NULL",                                    FIVE),
         ("few",     "profile = profile - 'age', note = DEFAULT",         ALLOWED),
         ("few",     &format!("{upsert} note = excluded.note"),           ALLOWED),
+        ("few",     "orders = '[]'",                                     ALLOWED),
+        ("few",     "profile = DEFAULT",                                 UNKNOWN),
+        ("price",   "orders['0'] = 'null'",                              UNKNOWN),
+        ("numbers", "deposit = deposit / 100",                           OVER),
+        ("numbers", "deposit = deposit * 1.05",                          ALLOWED),
         ("except",  "note = NULL",                                       ALLOWED),
         ("except",  "note = NULL, tags = '{}'",                          FIVE),
         ("numbers", "price = price * 1.1, email = id || '@b.example'",   ALLOWED),
@@ -181,6 +187,24 @@ async fn an_allowed_statement_is_held_if_it_would_clear_values_by_the_time_it_ru
     approve(&node.reviewer, &copy, &seen).await;
     node.in_phase(&copy, "succeeded").await;
     assert_eq!(scene.blank_addresses().await, 2);
+    scene.node.stop();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_standing_approval_does_not_cover_unknown_values() {
+    let mut scene = Scene::new().await;
+    let update = |value| format!("UPDATE contacts SET price = {value} WHERE id = 1");
+    let sample = scene.submit("price", &update("price * 2")).await;
+    let held = scene.settled(&sample).await;
+    let digest = held["approval_digest"].as_str().unwrap();
+    let words = ["standing", "create", &sample, "--digest", digest, "--for", "1h"];
+    let words = [&words[..], &["--max-intents", "5"]].concat();
+    let created = scene.node.qgate(&scene.node.keys[0], &words);
+    assert!(created.status.success(), "{created:?}");
+    for (value, phase) in [("price * 3", "succeeded"), ("DEFAULT", "held")] {
+        let intent = scene.settled(&scene.submit("price", &update(value)).await).await;
+        assert_eq!(intent["phase"], phase, "{value}");
+    }
     scene.node.stop();
 }
 

@@ -23,7 +23,7 @@ pub struct Grounds {
     /// What the intent asks of each budget and order rule.
     #[n(2)]
     pub stakes: Vec<Stake>,
-    /// Whether an expression could not be evaluated.
+    /// Whether an expression could not be evaluated, or the values of a statement are unknown.
     #[n(3)]
     pub has_failed: bool,
     /// The [digest](answers_digest) of the look-ups that it was judged with, if there were any.

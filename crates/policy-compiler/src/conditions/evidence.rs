@@ -37,6 +37,16 @@ impl Evaluator<'_> {
         self.bindings.borrow_mut().extend(values.finish(by));
     }
 
+    /// Whether a rule could not be evaluated so far.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed.get()
+    }
+
+    /// Notes that a rule without expressions could not be evaluated.
+    pub(crate) fn note_failure(&self) {
+        self.has_failed.set(true);
+    }
+
     /// What the expressions saw besides the payload. It has no marks yet.
     pub(crate) fn into_evidence(self) -> Evidence {
         let mut bindings = self.bindings.take();

@@ -33,19 +33,19 @@ pub(super) fn cleared(rule: &RequireApprovalIfClears, overwritten: &[Overwritten
         let is_exempt = rule.except.iter().flatten().any(|name| has_name(field, name));
         !is_exempt && is_listed(field, rule.fields.as_deref())
     };
-    let checked = match known(overwritten.iter().filter(is_checked), "clears") {
-        Ok(checked) => checked,
-        Err(why) => return Finding::Failed(why),
-    };
+    let checked = overwritten.iter().filter(is_checked);
     // As for records, an empty list counts only if the rule says which fields it is about.
     let counts_lists = rule.fields.is_some() || rule.except.is_some();
     let (mut hits, mut total) = (Hits::default(), 0_u64);
-    for (field, changes) in checked {
+    for (field, changes) in known(checked.clone()) {
         let count = changes.cleared + if counts_lists { changes.emptied_lists } else { 0 };
         if count > 0 {
             add_hit(&mut hits, field);
             total += count;
         }
+    }
+    if let Some(failure) = unknown(checked, "clears") {
+        return failure;
     }
     if total == 0 {
         return Finding::Silent;
@@ -58,13 +58,12 @@ pub(super) fn changed(
     rule: &RequireApprovalIfChangesOver,
     overwritten: &[OverwrittenField],
 ) -> Finding {
-    let listed = overwritten.iter().filter(|field| is_listed(field, rule.fields.as_deref()));
-    let checked = match known(listed, "changes") {
-        Ok(checked) => checked,
-        Err(why) => return Finding::Failed(why),
-    };
+    let checked = overwritten.iter().filter(|field| is_listed(field, rule.fields.as_deref()));
+    if let Some(failure) = unknown(checked.clone(), "changes") {
+        return failure;
+    }
     let mut hits = Hits::default();
-    for (field, changes) in checked {
+    for (field, changes) in known(checked) {
         let is_number = changes.has_numbers || rule.fields.is_some();
         if is_number && changes.largest_change_percent > rule.percent {
             add_hit(&mut hits, field);
@@ -83,20 +82,22 @@ pub(super) fn changed(
     Finding::Found(hits.found("the statement replaces a currency".into()))
 }
 
-/// The fields with their changes. The error says which one the rule cannot check.
 fn known<'f>(
     fields: impl Iterator<Item = &'f OverwrittenField>,
+) -> impl Iterator<Item = (&'f OverwrittenField, ValueChanges)> {
+    fields.filter_map(|field| Some((field, field.changes?)))
+}
+
+/// The finding of a rule that cannot check one of these fields.
+fn unknown<'f>(
+    mut fields: impl Iterator<Item = &'f OverwrittenField>,
     verb: &str,
-) -> Result<Vec<(&'f OverwrittenField, ValueChanges)>, String> {
-    let with_changes = |field: &'f OverwrittenField| match field.changes {
-        Some(changes) => Ok((field, changes)),
-        None => Err(format!(
-            "the preview cannot compare the old and new values of `{}`, so nobody can say what the \
-             statement {verb}",
-            excerpt(&field.path.join("."))
-        )),
-    };
-    fields.map(with_changes).collect()
+) -> Option<Finding> {
+    let name = excerpt(&fields.find(|field| field.changes.is_none())?.path.join("."));
+    Some(Finding::Failed(format!(
+        "the preview cannot compare the old and new values of `{name}`, so nobody can say what the \
+         statement {verb}"
+    )))
 }
 
 /// Whether the `fields` of a rule include a field. A path also includes the values around the one
@@ -107,7 +108,9 @@ fn is_listed(field: &OverwrittenField, names: Option<&[String]>) -> bool {
         let steps = path.split(['.', '[', ']']).filter(is_key);
         steps.zip(&field.path).all(|(step, key)| is_field(step, key))
     };
-    names.is_none_or(|names| names.iter().any(|name| has_name(field, name) || is_on_path(name)))
+    let may_be_member = |name: &str| field.may_have_members && !name.contains(['.', '[']);
+    let includes = |name: &String| has_name(field, name) || is_on_path(name) || may_be_member(name);
+    names.is_none_or(|names| names.iter().any(includes))
 }
 
 fn has_name(field: &OverwrittenField, name: &str) -> bool {

@@ -158,7 +158,8 @@ fn print(output: Output, diff: &api::Diff) -> Result<(), client::Error> {
             PreviewState::Claimed => {
                 "the payload names no records to compare; `qgate intent show` has it"
             }
-            _ => "no record would change",
+            PreviewState::Observed => "no record would change",
+            _ => "the changes are unknown until the target has been read",
         });
     } else {
         output.say(&table_of(&rows, CHANGES));

@@ -228,8 +228,11 @@ async fn groups(
 }
 
 fn cleared(impact: &api::Impact) -> Option<String> {
-    let is_unknown = impact.changed_fields.is_none() && impact.cleared_fields == 0;
-    if is_unknown { Some("unknown".into()) } else { cell(&impact.cleared_fields) }
+    match (impact.cleared_fields, impact.changed_fields) {
+        (0, None) => Some("unknown".into()),
+        (cleared, None) if impact.preview == "observed" => Some(format!("at least {cleared}")),
+        (cleared, _) => cell(&cleared),
+    }
 }
 
 fn shortened(name: &str) -> String {

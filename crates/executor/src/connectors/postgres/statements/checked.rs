@@ -112,7 +112,9 @@ impl<'s> Checked<'s> {
             }
         };
         let undone = self.session.perform("ROLLBACK TO optional; RELEASE optional");
-        Ok(pipeline!(self.session.perform("SAVEPOINT optional"), found, undone).await?.1)
+        // The planner overestimates a recursive query, and would take half a second to compile it.
+        let begun = self.session.perform("SAVEPOINT optional; SET LOCAL jit = off");
+        Ok(pipeline!(begun, found, undone).await?.1)
     }
 
     /// Runs the statement, and returns the number of rows that the server reports.

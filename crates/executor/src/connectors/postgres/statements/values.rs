@@ -7,7 +7,7 @@ use types::{Operation, OverwrittenField, ValueChanges};
 
 use super::checked::Checked;
 use super::outline::{Assignment, RowSource};
-use crate::connectors::postgres::sql::name;
+use crate::connectors::postgres::sql::{Spelling, name};
 use crate::connectors::records::Fault;
 
 /// The columns and members of JSON columns that are counted. With more, all columns are unknown.
@@ -15,9 +15,9 @@ const FIELDS_MAX: usize = 2_000;
 /// The characters of a JSON key that a path keeps.
 const KEY_CHARS_MAX: usize = 100;
 
-/// Spaces and invisible characters.
-const BLANK: &str = r"'^[\s\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f\u2060\u3000\ufeff]*$'";
-const NUMBER: &str = r"'^-?[0-9]{1,200}(\.[0-9]{1,200})?$'";
+/// Matches a text that has more than spaces and invisible characters.
+const VISIBLE: &str = r"'[^\s\u00a0\u00ad\u2000-\u200f\u2028-\u202f\u205f\u2060\u3000\ufeff]'";
+const NUMBER: &str = r"'^-?[0-9]+(\.[0-9]+)?$'";
 
 /// What an `INSERT` or an `UPDATE` does to the values that its table has.
 #[derive(Default)]
@@ -32,6 +32,7 @@ pub(super) struct NewValue<'c> {
     pub(super) assignment: &'c Assignment,
     /// Its expression, converted to the type of the column.
     pub(super) sql: String,
+    is_money: bool,
 }
 
 /// A row of [`query`].
@@ -42,8 +43,8 @@ struct Counted {
     keys: Vec<String>,
     changed: u64,
     overwritten: u64,
-    /// Whether it is a list of objects, whose items cannot be matched with the new ones.
-    has_items: bool,
+    /// Whether it is in an item of a list. The old items cannot be matched with the new ones.
+    is_item: bool,
     cleared: u64,
     emptied_lists: u64,
     has_numbers: bool,
@@ -70,8 +71,14 @@ impl Comparison {
         }
         for assignment in &outline.assignments {
             if !values.iter().any(|value| value.assignment.column == assignment.column) {
-                let path = vec![assignment.column.clone()];
-                comparison.overwritten.push(OverwrittenField { path, changes: None });
+                let column = checked.columns.0.get(&assignment.column);
+                comparison.overwritten.push(OverwrittenField {
+                    path: vec![assignment.column.clone()],
+                    changes: None,
+                    may_have_members: column.is_some_and(|column| {
+                        matches!(column.spelling, Spelling::Jsonb | Spelling::Opaque)
+                    }),
+                });
             }
         }
         Ok(Some(comparison))
@@ -89,7 +96,8 @@ impl Comparison {
         let column = values[counted.column - 1].assignment.column.clone();
         self.overwritten.push(OverwrittenField {
             path: [column].into_iter().chain(counted.keys).collect(),
-            changes: (!counted.has_items).then_some(changes),
+            changes: (!counted.is_item).then_some(changes),
+            may_have_members: false,
         });
     }
 }
@@ -98,7 +106,7 @@ pub(super) fn new_values<'c>(checked: &'c Checked<'_>) -> Vec<NewValue<'c>> {
     let values = checked.outline.assignments.iter().filter_map(|assignment| {
         let column = checked.columns.0.get(&assignment.column).filter(|column| column.may_read)?;
         let sql = format!("({})::{}", assignment.value.as_ref()?, column.kind);
-        Some(NewValue { assignment, sql })
+        Some(NewValue { assignment, sql, is_money: column.kind == "money" })
     });
     values.collect()
 }
@@ -114,42 +122,49 @@ async fn count(
     Ok(rows.and_then(|rows| rows.iter().map(|row| serde_json::from_str(row).ok()).collect()))
 }
 
-/// Returns a [`Counted`] for each field that changes. It follows the members of JSON objects, so
-/// that a member which disappears counts as cleared.
+/// Returns a [`Counted`] for each field that changes. It follows the members of JSON objects, also
+/// in lists, so that a member which disappears counts as cleared.
 fn query(values: &[NewValue<'_>], from: &str) -> String {
-    let list = |sql: fn(&NewValue<'_>) -> String| {
-        values.iter().map(|one| format!("to_jsonb({})", sql(one))).collect::<Vec<_>>().join(", ")
-    };
-    let (olds, news) = (list(|one| name(&one.assignment.column)), list(|one| one.sql.clone()));
-    let (limit, unbounded) = (FIELDS_MAX + 1, u64::MAX);
+    let (mut olds, mut news) = (Vec::new(), Vec::new());
+    for value in values {
+        // JSON has money as a text with the server's currency sign.
+        let cast = if value.is_money { "::numeric" } else { "" };
+        olds.push(format!("to_jsonb({}{cast})", name(&value.assignment.column)));
+        news.push(format!("to_jsonb({}{cast})", value.sql));
+    }
+    let (olds, news, limit, unbounded) =
+        (olds.join(", "), news.join(", "), FIELDS_MAX + 1, u64::MAX);
     format!(
-        "WITH RECURSIVE quorum_gate_changes(place, keys, old, new) AS ( \
-           SELECT place, ARRAY[]::text[], old, new \
+        "WITH RECURSIVE quorum_gate_changes(place, keys, is_item, old, new) AS ( \
+           SELECT place, ARRAY[]::text[], false, old, new \
            FROM (SELECT ARRAY[{olds}], ARRAY[{news}] FROM {from}) AS s(olds, news), \
              unnest(olds, news) WITH ORDINALITY AS v(old, new, place) \
            WHERE old IS DISTINCT FROM new \
            UNION ALL \
-           SELECT place, keys || left(key, {KEY_CHARS_MAX}), value, new -> key \
-           FROM quorum_gate_changes, jsonb_each(CASE jsonb_typeof(old) WHEN 'object' THEN old END) \
+           SELECT place, keys || left(key, {KEY_CHARS_MAX}), \
+             is_item OR jsonb_typeof(old) = 'array', value, new -> key \
+           FROM (SELECT * FROM quorum_gate_changes WHERE jsonb_typeof(old) IN ('object', 'array') \
+               AND NOT coalesce(new @> old, false) OFFSET 0) AS parents, \
+             jsonb_path_query(old, '$[*] ? (@.type() == \"object\")') AS item, jsonb_each(item) \
            WHERE value IS DISTINCT FROM new -> key) \
          SELECT json_build_object('column', place, 'keys', keys, 'changed', count(*), \
-           'overwritten', count(*) FILTER (WHERE had_value), \
-           'has_items', count(*) FILTER (WHERE old @> '[{{}}]') > 0, \
-           'cleared', count(*) FILTER (WHERE had_value AND after ~ {BLANK}), \
+           'overwritten', count(*) FILTER (WHERE had_value), 'is_item', bool_or(is_item), \
+           'cleared', count(*) FILTER (WHERE had_value AND after !~ {VISIBLE}), \
            'emptied_lists', count(*) FILTER (WHERE had_value AND new = '[]'), \
            'has_numbers', count(*) FILTER \
              (WHERE 'number' IN (jsonb_typeof(old), jsonb_typeof(new))) > 0, \
-           'largest_change_percent', least({unbounded}, max(CASE \
-             WHEN NOT had_value OR before || after !~ '[0-9]' THEN 0 \
-             WHEN before !~ {NUMBER} OR after !~ {NUMBER} THEN {unbounded} \
-             WHEN before::numeric = after::numeric THEN 0 \
-             WHEN before::numeric = 0 THEN {unbounded} \
-             ELSE ceil(abs(100 * (after::numeric - before::numeric) / before::numeric)) \
-           END)))::text \
-         FROM (SELECT *, jsonb_typeof(old) <> 'object' AND old <> '[]' AND before !~ {BLANK} \
+           'largest_change_percent', least({unbounded}, ceil(max(CASE WHEN NOT had_value THEN 0 \
+             WHEN jsonb_typeof(old) = 'number' AND jsonb_typeof(new) = 'number' \
+               OR before ~ {NUMBER} AND after ~ {NUMBER} THEN CASE \
+                 WHEN before::numeric = after::numeric THEN 0 \
+                 WHEN before::numeric = 0 THEN {unbounded} \
+                 ELSE abs(100 * (after::numeric - before::numeric) / before::numeric) END \
+             WHEN before || after ~ '[0-9]' THEN {unbounded} ELSE 0 END))))::text \
+         FROM (SELECT *, jsonb_typeof(old) <> 'object' AND old <> '[]' AND before ~ {VISIBLE} \
            FROM (SELECT *, coalesce(old #>> '{{}}', ''), coalesce(new #>> '{{}}', '') \
-             FROM quorum_gate_changes OFFSET 0) AS t(place, keys, old, new, before, after) \
-           OFFSET 0) AS c(place, keys, old, new, before, after, had_value) \
+             FROM quorum_gate_changes OFFSET 0) \
+             AS t(place, keys, is_item, old, new, before, after) \
+           OFFSET 0) AS c(place, keys, is_item, old, new, before, after, had_value) \
          GROUP BY place, keys ORDER BY place, keys LIMIT {limit}"
     )
 }
