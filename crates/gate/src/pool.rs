@@ -2,7 +2,7 @@
 //!
 //! A node may have one thread for requests, consensus and effects, so expensive work must not block
 //! it. Small work runs inline: switching threads would cost more than the work.
-//! Invariant: at most [`places`] large tasks run at a time, so that cores remain for the rest.
+//! Invariant: at most `places` large tasks run at a time, so that cores remain for the rest.
 
 use std::num::NonZero;
 use std::sync::Arc;

@@ -48,7 +48,7 @@ pub struct Vote {
     /// How the vote was cast, if not with the voter's key.
     #[n(5)]
     pub factor: Option<Factor>,
-    /// [`AgentRow::changes`] of the voter then: the vote counts until that changes.
+    /// [`crate::AgentRow::changes`] of the voter then: the vote counts until that changes.
     #[cbor(n(6), skip_if = "is_zero")]
     pub changes: u32,
     /// In whose place it was cast, if under a delegation.

@@ -1,7 +1,7 @@
 //! The judging core of policy: compiled sets, facts, and the decision that follows from them.
 //!
-//! `policy-compiler` makes a [`PolicySet`] of documents and [`Facts`] of an intent. Here [`judge`]
-//! makes a decision of facts, without clock, randomness, floats, parsing or patterns.
+//! `policy-compiler` makes a [`PolicySet`] of documents and [`Facts`] of an intent. Here
+//! [`judge()`] makes a decision of facts, without clock, randomness, floats, parsing or patterns.
 //! Invariant: a rule that errs never allows.
 #![no_std]
 #![forbid(unsafe_code)]

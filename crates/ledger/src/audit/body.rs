@@ -299,7 +299,7 @@ pub enum LeafBody {
         #[n(1)]
         digest: Digest,
     },
-    /// See [`crate::event::outward::OutwardEvent::ExecutorTookOver`]: its epoch, and the node on which it runs.
+    /// See [`crate::event::outward::OutwardEvent::ExecutorTookOver`]: its epoch and its node.
     #[n(20)]
     ExecutorTookOver(#[n(0)] LogIndex, #[n(1)] NodeId),
     /// See [`crate::event::outward::OutwardEvent::LeftToPeople`].
@@ -366,7 +366,7 @@ pub enum LeafBody {
     /// See [`crate::event::link::LinkEvent::LinkIssued`]: when it expires.
     #[n(27)]
     LinkIssued(#[n(0)] LogTime),
-    /// See [`crate::event::link::LinkEvent::LinkUsed`]: the link's key. The decision has a leaf of its own.
+    /// See [`crate::event::link::LinkEvent::LinkUsed`]: its key. The decision has its own leaf.
     #[n(28)]
     LinkUsed(#[n(0)] KeyId),
     /// See [`crate::event::cluster::ClusterEvent::NodeAdmitted`].
@@ -470,7 +470,7 @@ pub enum LeafBody {
     /// See [`crate::LeafRestore`].
     #[n(50)]
     Restored(#[n(0)] Box<LeafRestore>),
-    /// See [`crate::event::audit::SinkEvent`]: the version in force now, and the digest over its documents.
+    /// See [`crate::event::audit::SinkEvent`]: the new version, and the digest of its documents.
     #[n(55)]
     SinksApplied(#[n(0)] u64, #[n(1)] Digest),
     /// See [`crate::event::Event::ApprovalVoided`]: whose.

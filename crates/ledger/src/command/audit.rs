@@ -45,7 +45,7 @@ pub struct ReportSink {
     /// Its name.
     #[n(0)]
     pub sink: String,
-    /// Which of that name: see [`SinkRow::since`].
+    /// Which of that name: see [`crate::SinkRow::since`].
     #[n(1)]
     pub since: LogIndex,
     /// The first leaf that it has not received.

@@ -24,7 +24,7 @@ pub enum ChangeCluster {
     /// Issues a join token.
     #[n(5)]
     IssueJoinToken {
-        /// Its validity in milliseconds; at most [`JOIN_TOKEN_MS_MAX`].
+        /// Its validity in milliseconds; at most `JOIN_TOKEN_MS_MAX`.
         #[n(0)]
         valid_ms: u64,
     },

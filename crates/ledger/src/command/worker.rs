@@ -33,7 +33,7 @@ pub struct Heartbeat {
     pub token: Option<Digest>,
 }
 
-/// See [`Command::IssueOrder`].
+/// See [`crate::Command::IssueOrder`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct IssueOrder {
     /// Which intent.

@@ -412,7 +412,8 @@ pub(crate) fn report_attempt(
 }
 
 /// Whether a former leader's report that it sent nothing ends the doubt that the take-over began.
-/// Below [`types::Feature::UnsentWaits`], it does only for a destination with `if_unreachable: wait`.
+/// Below [`types::Feature::UnsentWaits`], it does only for a destination with `if_unreachable:
+/// wait`.
 fn waits_again(
     ledger: &impl Read,
     namespace: NamespaceId,

@@ -95,16 +95,16 @@ impl<'k> KindOf<'k> {
 
     /// What a standing approval covers: the kind, for the same person, who never approves.
     ///
-    /// Operations count from [`types::Feature::Review`] on. A standing approval from before was given without
-    /// them, so from then on it covers no intent that has any.
+    /// Operations count from [`types::Feature::Review`] on. A standing approval from before was
+    /// given without them, so from then on it covers no intent that has any.
     pub(crate) fn scope(&self, shape: Shape, level: u32) -> Digest {
         self.scope_with(shape, level, by_identity)
     }
 
     /// The scopes of all standing approvals that can cover it.
     ///
-    /// One that was given before [`types::Feature::Actions`] has no targets, and one whose sample was held
-    /// before reasons had an identity names its conditions by their messages.
+    /// One that was given before [`types::Feature::Actions`] has no targets, and one whose sample
+    /// was held before reasons had an identity names its conditions by their messages.
     pub(crate) fn scopes(&self, shape: Shape, level: u32) -> Vec<Digest> {
         let mut all = vec![self.scope_in_run(shape)];
         for shape in [shape, without_targets(shape)] {

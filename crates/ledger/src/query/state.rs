@@ -19,9 +19,7 @@ use crate::rows::{
     AgentRow, ApprovalWaits, ClusterRow, Content, ContentRow, Head, KeyRow, NamespaceRow,
     PayloadRow, PolicyHead, PolicySourceRow,
 };
-use crate::table;
-use crate::table::inline;
-use crate::table::{Meta, Table};
+use crate::table::{self, Meta, Table, inline};
 
 pub(crate) fn row<T>(
     ledger: &(impl Read + ?Sized),

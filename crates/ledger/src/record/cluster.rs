@@ -1,4 +1,5 @@
-//! Recording changes of the cluster: its start, its feature level, its nodes, and what operators ask.
+//! Recording changes of the cluster: its start, its feature level, its nodes, and what operators
+//! ask.
 
 use alloc::string::String;
 

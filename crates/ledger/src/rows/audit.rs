@@ -11,7 +11,7 @@ use types::{Digest, LogIndex, LogTime, NodeId};
 
 use crate::rows::ClusterRow;
 
-/// The signing key of a node. The rules for fields are those of [`crate::rows`].
+/// The signing key of a node. The rules for fields are those of `crate::rows`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct AuditKeyRow {
     /// Whose.
@@ -96,7 +96,7 @@ impl CheckpointRow {
     }
 }
 
-/// A signed head with its cosignatures. The rules for fields are those of [`crate::rows`]. Also the
+/// A signed head with its cosignatures. The rules for fields are those of `crate::rows`. Also the
 /// content of [`crate::Command::KeepCosigned`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct CosignedRow {
@@ -179,7 +179,7 @@ impl CosignedRow {
     }
 }
 
-/// The progress of a sink. The rules for fields are those of [`crate::rows`].
+/// The progress of a sink. The rules for fields are those of `crate::rows`.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SinkRow {
     /// Log index at which it came into force.

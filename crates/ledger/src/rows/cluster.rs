@@ -3,7 +3,7 @@
 use minicbor::{Decode, Encode};
 use types::LogTime;
 
-/// A node that belongs to the cluster, or did. The rules for fields are those of [`crate::rows`].
+/// A node that belongs to the cluster, or did. The rules for fields are those of `crate::rows`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
 pub struct NodeRow {
     /// Generated with its data directory; `None` if its admission was not recorded.

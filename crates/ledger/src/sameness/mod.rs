@@ -6,15 +6,15 @@
 //!
 //! | setting | module | finds an intent that | reply |
 //! |---|---|---|---|
-//! | `Idempotency-Key`, `Gate-Call-Key` | [`keys`] | has the key | the first reply |
-//! | `twins=refuse` | [`twins`] | is open, whatever its metadata | a refusal |
-//! | `repeat_window` | [`repeats`] | is equal, and has run | a duplicate |
-//! | `join` | [`join`] | is equal, and is open | that intent |
-//! | `idempotency_key` in the body | [`duplicates`] | has the key | a duplicate |
-//! | a dedup rule | [`windows`] | has the rule's values | a duplicate |
+//! | `Idempotency-Key`, `Gate-Call-Key` | `keys` | has the key | the first reply |
+//! | `twins=refuse` | `twins` | is open, whatever its metadata | a refusal |
+//! | `repeat_window` | `repeats` | is equal, and has run | a duplicate |
+//! | `join` | `join` | is equal, and is open | that intent |
+//! | `idempotency_key` in the body | `duplicates` | has the key | a duplicate |
+//! | a dedup rule | `windows` | has the rule's values | a duplicate |
 //!
 //! All commands have request keys, so a session looks at those before it runs one. Dedup windows
-//! are found by the judgement. [`recognise`] tries the others. For a new intent, [`rejections`]
+//! are found by the judgement. `recognise` tries the others. For a new intent, `rejections`
 //! says whether people have rejected an equal one.
 //!
 //! Invariant: the order and the digests are those of every release, because old logs must replay

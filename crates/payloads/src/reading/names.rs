@@ -1,7 +1,7 @@
 //! What the names of members say of their contents. Case and separators do not count:
 //! `lineItems`, `line_items` and `Line Items` are one name. Each list must be sorted.
 //!
-//! Only [`PARTS`] and [`COORDINATES`] can lower a count, and only within their bounds.
+//! Only `PARTS` and `COORDINATES` can lower a count, and only within their bounds.
 
 /// Below these a record has the fields that are written.
 #[rustfmt::skip]

@@ -1,7 +1,7 @@
 //! Counting the records of a payload.
 //!
 //! Invariant: size bounds the count. A list, a map or a text with N entries counts as at least N,
-//! wherever it is and whatever it is called. The exceptions are those of [`shapes`], and each has a
+//! wherever it is and whatever it is called. The exceptions are those of `shapes`, and each has a
 //! bound. What says which records are meant, but not how many, makes the count unknown.
 
 use policy::declared::RecordDeclaration;

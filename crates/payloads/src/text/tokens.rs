@@ -4,7 +4,7 @@
 //! starts with the first literal and ends with the nearest last literal, which `*` never crosses;
 //! hits do not overlap. Every scan is linear in the text for each pattern.
 //!
-//! Without patterns the default set applies ([`defaults`]).
+//! Without patterns the default set applies (`defaults`).
 
 mod defaults;
 mod encoded;

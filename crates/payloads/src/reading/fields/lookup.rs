@@ -111,7 +111,7 @@ pub(crate) fn at<'v>(value: &'v Value, dot_path: &str, found: &mut Vec<FieldValu
     below(value, None, Search { dot_path, is_exhaustive: false }, found)
 }
 
-/// As [`at`], but a value of an object's own does not hide those of the objects in it.
+/// As `at`, but a value of an object's own does not hide those of the objects in it.
 pub fn everywhere<'v>(value: &'v Value, dot_path: &str, found: &mut Vec<FieldValue<'v>>) -> bool {
     below(value, None, Search { dot_path, is_exhaustive: true }, found)
 }

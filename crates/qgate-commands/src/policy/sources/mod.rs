@@ -37,7 +37,7 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Reads every policy file of a directory and the folders below it; [`walk`] says which.
+    /// Reads every policy file of a directory and the folders below it; `walk` says which.
     ///
     /// # Errors
     /// A directory without policy files, and I/O errors.
