@@ -112,7 +112,7 @@ export class Attempt {
     this.intent = undefined;
     const [askedAt, { task, isStep, options }] = [performance.now(), this.#call];
     const { intent, order, isRepeat, hasJoined, isEarlier } = await noteSubmit(
-      task,
+      this.#call,
       submitAndClaim(this.#client, this.#memory, this.#call),
     );
     this.intent = intent;

@@ -1,7 +1,7 @@
-// Refuses to replay a step of a LangGraph task if a failed attempt may have reversed it.
+// Refuses to replay a step of a LangGraph task if an unfinished attempt may have reversed it.
 //
 // A later write to its resource counts if it followed a hold, or if it was another function's and
-// the node then failed.
+// the node then failed. If the node paused, fewer holds count: see `mayCauseCleanup`.
 //
 // Invariant: an intent of the run is the task's, unless this process knows that it was another's.
 
@@ -9,22 +9,30 @@ import type { Client } from "../client/client.js";
 import type { Intent } from "../client/models.js";
 import { Misconfigured } from "../errors.js";
 import { Recent } from "./memory.js";
-import type { Task } from "./steps.js";
+import type { Ending, Task } from "./steps.js";
+
+interface Submitter extends Pick<Task, "namespace" | "isSubtask"> {
+  run: WeakRef<object>;
+  isToolCall: boolean;
+}
 
 /** By intent: the task that submitted it. A program may create a client for each request. */
-const submitters = new Recent<Pick<Task, "namespace" | "isSubtask"> & { run: WeakRef<object> }>();
+const submitters = new Recent<Submitter>();
+/** By run of a task: the actions of its calls so far. */
+const actions = new WeakMap<object, Set<unknown>>();
 const submitting = new Set<Promise<unknown>>();
 
 /** Notes which task a submit belongs to. */
 export async function noteSubmit<Submitted extends { intent: Intent; isEarlier?: boolean }>(
-  task: Task | undefined,
+  { task, isToolCall }: { task?: Task | undefined; isToolCall: boolean },
   submit: Promise<Submitted>,
 ): Promise<Submitted> {
   if (!task) return submit;
   const noting = submit.then((submitted) => {
     const { namespace, isSubtask } = task;
-    const submitter = { namespace, isSubtask, run: new WeakRef(task.run) };
+    const submitter = { namespace, isSubtask, isToolCall, run: new WeakRef(task.run) };
     if (!submitted.isEarlier) submitters.set(submitted.intent.id, submitter);
+    actions.set(task.run, (actions.get(task.run) ?? new Set()).add(submitted.intent.raw.action));
     return submitted;
   });
   submitting.add(noting);
@@ -36,7 +44,7 @@ export async function refuseIfReversed(client: Client, task: Task, step: Intent)
   const { resource, action, run, undone_by } = step.raw;
   if (run === undefined || undone_by) return;
   const ending = await task.earlierEnding();
-  if (ending === "paused") return;
+  if (ending.kind === "finished") return;
   const listed: Intent[] = [];
   for await (const intent of client.intents({ run })) {
     if (intent.id === step.id) break;
@@ -47,8 +55,10 @@ export async function refuseIfReversed(client: Client, task: Task, step: Intent)
   const later = listed.filter(({ id }) => mayBeOfFailedAttempt(id, task)).reverse();
   for (const [index, write] of later.entries()) {
     if (write.raw.resource !== resource || !mayHaveWritten(write)) continue;
-    const isSuspect = ending === "failed" && write.raw.action !== action;
-    if (!isSuspect && !(await followsHold(client, write, later.slice(0, index)))) continue;
+    let earlier = later.slice(0, index);
+    if (ending.kind === "paused") earlier = mayCauseCleanup(earlier, write, task, ending);
+    const isSuspect = ending.kind === "failed" && write.raw.action !== action;
+    if (!isSuspect && !(await followsHold(client, write, earlier))) continue;
     throw step.explain(
       Misconfigured,
       "an unfinished attempt of this LangGraph node made this write, and the later write " +
@@ -61,6 +71,20 @@ export async function refuseIfReversed(client: Client, task: Task, step: Intent)
 
 function mayHaveWritten({ phase, raw }: Intent): boolean {
   return ["claimed", "in_doubt", "succeeded", "failed"].includes(phase) && raw.effect !== "none";
+}
+
+/**
+ * The earlier intents whose hold would make `write` a cleanup, although the node then paused.
+ *
+ * A loop that goes on after a hold calls the same functions for its next item, and a model's other
+ * tool calls run while the adapter holds one. Neither is a cleanup.
+ */
+function mayCauseCleanup(earlier: Intent[], write: Intent, task: Task, ending: Ending): Intent[] {
+  if (actions.get(task.run)?.has(write.raw.action)) return [];
+  const firstUse = earlier.findIndex(({ raw }) => raw.action === write.raw.action);
+  return earlier
+    .slice(0, firstUse < 0 ? undefined : firstUse)
+    .filter(({ id }) => !(submitters.get(id)?.isToolCall ?? ending.pausedFor.includes(id)));
 }
 
 /** Whether one of the earlier intents was held, and not yet written when `write` was made. */

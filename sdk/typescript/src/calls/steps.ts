@@ -4,6 +4,7 @@
 // without the adapter.
 
 import type { AsyncLocalStorage } from "node:async_hooks";
+import { isPlainObject } from "../json.js";
 
 interface Configurable {
   thread_id?: unknown;
@@ -34,8 +35,13 @@ export interface Task {
   earlierEnding(): Promise<Ending>;
 }
 
-/** How the earlier attempts of a task ended. `stopped` is a crash, or a `Held` that it threw. */
-export type Ending = "paused" | "stopped" | "failed";
+/** How the earlier attempts of a task ended. */
+export interface Ending {
+  /** `stopped` is a crash, or a `Held` that the task threw. */
+  kind: "finished" | "paused" | "stopped" | "failed";
+  /** The intents that its last pause names in the way of the adapter. */
+  pausedFor: unknown[];
+}
 
 export interface Step {
   /** The call's position among equal calls, from 1. */
@@ -46,6 +52,7 @@ export interface Step {
 
 const STORAGE = Symbol.for("ls:tracing_async_local_storage");
 const CONFIG = Symbol.for("lc:child_config");
+const PAUSE_CHANNELS = ["__interrupt__", "__resume__"];
 
 const runs = new WeakMap<object, Map<string, Set<number>>>();
 
@@ -89,6 +96,19 @@ async function earlierEnding(config: Configurable): Promise<Ending> {
   const { pendingWrites = [] } = (await __pregel_checkpointer?.getTuple({ configurable })) ?? {};
   const own = pendingWrites.filter(([task]) => task === __pregel_task_id);
   const error = own.findLast(([, channel]) => channel === "__error__");
-  if (!error) return own.length > 0 ? "paused" : "stopped";
-  return (error[2] as { name?: unknown } | null)?.name === "Held" ? "stopped" : "failed";
+  const pauses = own.filter(([, channel]) => channel === "__interrupt__");
+  const pausedFor = pauses.flatMap(([, , interrupts]) => [interrupts].flat().flatMap(heldIntents));
+  if (error) {
+    const isHeld = (error[2] as { name?: unknown } | null)?.name === "Held";
+    return { kind: isHeld ? "stopped" : "failed", pausedFor };
+  }
+  if (own.some(([, channel]) => !PAUSE_CHANNELS.includes(channel))) {
+    return { kind: "finished", pausedFor };
+  }
+  return { kind: own.length > 0 ? "paused" : "stopped", pausedFor };
+}
+
+function heldIntents(interrupt: unknown): unknown[] {
+  const value = isPlainObject(interrupt) ? interrupt.value : undefined;
+  return isPlainObject(value) && "url" in value && "reason" in value ? [value.intentId] : [];
 }

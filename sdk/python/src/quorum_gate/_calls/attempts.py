@@ -11,6 +11,7 @@ import asyncio
 import hashlib
 import uuid
 from collections.abc import Mapping
+from enum import IntEnum
 from typing import Any
 
 from .._failures import log
@@ -20,6 +21,18 @@ _FOLLOWED = "quorum_gate_followed"
 # A checkpoint has the `repr` of an error. After these, the node itself has not failed.
 _STOPPED = ("Held(", "CancelledError(")
 _storing: set[asyncio.Future[None]] = set()
+
+
+class Suspicion(IntEnum):
+    """How likely a later write is to have reversed a step. Checkpoints store the numbers."""
+
+    NONE = 0
+    OTHER_FUNCTION = 1
+    """It counts if the node then fails."""
+    AFTER_HOLD = 2
+    """It counts unless the node then pauses."""
+    CLEANUP = 3
+    """It counts however the attempt ends."""
 
 
 class Attempts:
@@ -39,10 +52,10 @@ class Attempts:
         notes = (v for _, channel, v in writes if channel == _NOTE and isinstance(v, dict))
         self._notes = [note for note in notes if note.get(_FOLLOWED) == self._task]
 
-    def note_followed(self, steps: list[str], *, is_cleanup: bool) -> None:
+    def note_followed(self, steps: list[str], suspicion: Suspicion) -> None:
         """Notes that this attempt has written to the resource of these steps after them."""
         last = self._last_interrupt()
-        note = {_FOLLOWED: self._task, "steps": steps, "interrupt": last, "is_cleanup": is_cleanup}
+        note = {_FOLLOWED: self._task, "steps": steps, "interrupt": last, "level": int(suspicion)}
         arguments = (self._checkpoint, [(_NOTE, note)], str(uuid.uuid4()))
         try:
             # An async checkpointer's blocking method would wait for the loop that it blocks.
@@ -60,16 +73,19 @@ class Attempts:
             log.warning("a retry of this node may skip a call that it has reversed: %r", error)
 
     def may_have_reversed(self, step: str) -> bool:
-        """Whether an attempt that did not pause made a cleanup, or another write and failed."""
+        """Whether an unfinished attempt made a later write that counts, given how it ended."""
         if self._own.keys() - {_INTERRUPT, _ERROR, _RESUME}:
             return False
+        notes = [one for one in self._notes if step in one["steps"]]
+        if any(note.get("level") == Suspicion.CLEANUP for note in notes):
+            return True
         if _INTERRUPT in self._own and _ERROR not in self._own:
             return False
         # A checkpoint keeps both the last error and the last interrupt, without their order.
         last = self._last_interrupt()
-        notes = [one for one in self._notes if step in one["steps"] and one["interrupt"] == last]
-        # The notes of release f03a59e do not say whether the write was a cleanup.
-        return any(note.get("is_cleanup") or self._has_failed() for note in notes)
+        # The notes of release f03a59e have no level.
+        levels = [note.get("level") for note in notes if note["interrupt"] == last]
+        return Suspicion.AFTER_HOLD in levels or (bool(levels) and self._has_failed())
 
     def _has_failed(self) -> bool:
         error = self._own.get(_ERROR)

@@ -19,9 +19,9 @@ from typing import Any
 from .._inference import without_objects
 from .._json import canonical
 from ..call import Call, current_scope
-from ..errors import Misconfigured
+from ..errors import Held, Misconfigured
 from ..models import Intent
-from .attempts import Attempts
+from .attempts import Attempts, Suspicion
 
 
 @dataclass
@@ -32,11 +32,19 @@ class Step:
     settings: Mapping[str, Any]
     is_taken: bool = True
     """False after a call that did not succeed, so that its retry is the same step."""
-    noted: set[bool] = field(default_factory=set)
-    """The values of `is_cleanup` in the checkpoint's notes about it."""
+    noted: Suspicion = Suspicion.NONE
+    """The highest in this attempt's notes about it."""
 
     def is_equal_to(self, other: Step | None) -> bool:
         return other is not None and self.name.partition("-")[0] == other.name.partition("-")[0]
+
+
+@dataclass(frozen=True)
+class _Hold:
+    actions: frozenset[str | None]
+    """Those of the held call and of the calls before it."""
+    made_count: int
+    """How many steps were made before it."""
 
 
 @dataclass
@@ -45,49 +53,62 @@ class _TaskRun:
     """By the digest of equal calls."""
     made: list[Step] = field(default_factory=list)
     """Those whose call has returned the result of a write, in that order."""
-    holds: dict[str, int] = field(default_factory=dict)
-    """By held intent whose call has ended without a write: how many steps were made before that."""
+    actions: set[str | None] = field(default_factory=set)
+    """Those of the calls that have ended."""
+    holds: dict[str, _Hold] = field(default_factory=dict)
+    """By held intent whose call has ended without a write."""
+    carried_out: set[str] = field(default_factory=set)
+    """The intents that were in `holds` until a repeat made their write."""
 
 
 class Position:
-    """Where a call is among the calls of its task.
-
-    A later write may reverse a step. It is taken to be a cleanup if it follows a hold, or is made
-    while the node handles an exception. Otherwise it counts only if it is another function's, and
-    the node then fails.
-    """
+    """Where a call is among the calls of its task. Its write may reverse an earlier step."""
 
     def __init__(self, call: Call, task: _TaskRun, step: Step | None) -> None:
         self.step = step
         self._call, self._task = call, task
         self._made_count, self._holds = len(task.made), dict(task.holds)
-        self._is_in_handler = _is_handling_exception()
+        self._handled = _handled_exceptions() - task.carried_out
 
     def note_end(self, intent_id: str | None, *, is_made: bool, was_held: bool) -> None:
         """Leaves the call's step to a retry, unless the write has been made."""
         with _lock:
+            self._task.actions.add(self._call.action)
             if self.step is not None:
                 self.step.is_taken = is_made
                 self._task.made += [self.step] * is_made
-            if is_made:
-                self._task.holds.pop(intent_id or "", None)
-            elif was_held and intent_id:
-                self._task.holds[intent_id] = len(self._task.made)
+            if intent_id and is_made:
+                if self._task.holds.pop(intent_id, None):
+                    self._task.carried_out.add(intent_id)
+            elif intent_id and was_held:
+                hold = _Hold(frozenset(self._task.actions), len(self._task.made))
+                self._task.holds[intent_id] = hold
 
     def note_write(self, intent_id: str | None) -> None:
         """After a call that wrote, or may have."""
-        before_hold = max((n for held, n in self._holds.items() if held != intent_id), default=0)
-        followed: dict[bool, list[str]] = {}
+        followed: dict[Suspicion, list[str]] = {}
         for index, step in enumerate(self._task.made[: self._made_count]):
-            is_cleanup = self._is_in_handler or index < before_hold
-            is_suspect = is_cleanup or step.action != self._call.action
-            if not is_suspect or is_cleanup in step.noted or step.resource != self._call.resource:
+            if step.resource != self._call.resource or step.is_equal_to(self.step):
                 continue
-            if not step.is_equal_to(self.step):
-                step.noted.add(is_cleanup)
-                followed.setdefault(is_cleanup, []).append(step.name)
-        for is_cleanup, names in followed.items():
-            Attempts(_configurable()).note_followed(names, is_cleanup=is_cleanup)
+            if (suspicion := self._suspicion(step, index, intent_id)) > step.noted:
+                step.noted = suspicion
+                followed.setdefault(suspicion, []).append(step.name)
+        for suspicion, names in followed.items():
+            Attempts(_configurable()).note_followed(names, suspicion)
+
+    def _suspicion(self, step: Step, index: int, intent_id: str | None) -> Suspicion:
+        # A call that carries out a held call does not clean up after it.
+        if self._handled - {intent_id}:
+            return Suspicion.CLEANUP
+        action = self._call.action
+        others = (hold for held, hold in self._holds.items() if held != intent_id)
+        holds = [hold for hold in others if index < hold.made_count]
+        # A loop that goes on after a hold calls the same functions for its next item.
+        if any(action not in hold.actions for hold in holds):
+            return Suspicion.CLEANUP
+        if holds:
+            return Suspicion.AFTER_HOLD
+        return Suspicion.NONE if action == step.action else Suspicion.OTHER_FUNCTION
 
 
 _lock = threading.Lock()
@@ -107,7 +128,7 @@ def take_position(call: Call) -> Position | None:
 
 
 def refuse_stale_replay(step: str, call: Call, intent: Intent) -> None:
-    """A node that fails may undo its write first, and its retry then has to write again."""
+    """A node may undo its write before it fails or pauses, and then has to write again."""
     if not call.replay and Attempts(_configurable()).may_have_reversed(step):
         raise intent.explain(
             Misconfigured,
@@ -147,16 +168,23 @@ def _own_step(call: Call, config: Mapping[str, Any], task: _TaskRun) -> Step | N
         return steps[-1]
 
 
-def _is_handling_exception() -> bool:
-    """Only a handler inside the node counts, since a program may resume its graph in another."""
-    traceback, frame = sys.exc_info()[2], inspect.currentframe()
-    while traceback is not None and frame is not None:
+def _handled_exceptions() -> set[str]:
+    """The intent id of each `Held` that the node is handling, and "" for any other exception."""
+    # Only a handler inside the node counts, since a program may resume its graph in another.
+    frames, frame = set(), inspect.currentframe()
+    error = sys.exc_info()[1]
+    while error is not None and frame is not None:
         if str(frame.f_globals.get("__name__")).startswith("langgraph."):
             break
-        if frame is traceback.tb_frame:
-            return True
+        frames.add(id(frame))
         frame = frame.f_back
-    return False
+    handled, seen = set(), set()
+    while error is not None and id(error) not in seen:
+        seen.add(id(error))
+        if error.__traceback__ is not None and id(error.__traceback__.tb_frame) in frames:
+            handled.add((error.intent_id or "") if isinstance(error, Held) else "")
+        error = error.__context__
+    return handled
 
 
 def _configurable() -> Mapping[str, Any]:
