@@ -15,8 +15,9 @@ const marked = (tone, words) => [el("span", { class: `mark ${tone}` }, words), "
 /** What would be lost or would fail comes first. */
 export function impactOf(impact) {
     const { records, cleared_fields: cleared, missing_records: missing, template_errors: broken, preview } = impact;
+    const atLeast = preview === "observed" && impact.changed_fields === null ? "At least " : "";
     return [
-        cleared > 0 && marked("bad", `${counted(cleared, "field")} cleared`),
+        cleared > 0 && marked("bad", `${atLeast}${counted(cleared, "field")} cleared`),
         missing > 0 && marked("bad", `${count(missing)} not found`),
         broken > 0 && marked("bad", counted(broken, "template error")),
         preview in PREVIEWS && marked("warn", PREVIEWS[preview]),
