@@ -64,7 +64,7 @@ def test_a_call_is_claimed_before_it_runs_and_reported_after(processes, gate):
     assert hook.outcomes()[1:] == [("succeeded", None), ("failed", "unknown"), ("failed", "none")]
 
 
-@pytest.mark.parametrize(("status", "outcome"), [(200, "in place of the tool"), (400, "failed")])
+@pytest.mark.parametrize(("status", "outcome"), [(200, "in place of the tool"), (400, "in doubt")])
 def test_a_model_learns_the_outcome_of_a_write_by_the_gate(processes, gate, status, outcome):
     class Target(BaseHTTPRequestHandler):
         def do_POST(self):
