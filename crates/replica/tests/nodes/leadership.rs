@@ -86,10 +86,12 @@ async fn a_transfer_to_a_node_that_hangs_ends_in_an_election() {
 
     // It says that it is ready, and cannot store its vote.
     disks[usize::from(other == 2)].set(true);
-    let unknown =
-        cluster.running[&leader].change(Change::TransferLeader(Some(NodeId(other)))).await;
-    let Err(ChangeError::Unknown(why)) = unknown else { panic!("{unknown:?}") };
-    assert!(why.contains("did not take over"), "{why}");
+    match cluster.running[&leader].change(Change::TransferLeader(Some(NodeId(other)))).await {
+        Err(ChangeError::Unknown(why)) => assert!(why.contains("did not take over"), "{why}"),
+        // No clock keeps a node from being elected, so the third one may win before that.
+        Err(ChangeError::Refused(why)) => assert_eq!(why, "node 3 leads instead"),
+        ended => panic!("{ended:?}"),
+    }
     cluster.propose(leader, create_namespace(3)).await;
 }
 
