@@ -4,7 +4,7 @@
 //! refusal names the place in the body; the size of an answer is in proportion to its request.
 #![cfg(test)]
 
-#[path = "../../crates/http-api/tests/support/mod.rs"]
+#[path = "../../crates/server/http-api/tests/support/mod.rs"]
 #[allow(dead_code, reason = "this test uses its part of it")]
 mod api;
 mod support;

@@ -426,7 +426,7 @@ fn facts_that_decode_are_judged() {
 /// Compiled sets travel in commands too.
 #[test]
 fn sets_that_decode_take_facts_and_judge() {
-    let golden = include_str!("../../crates/policy-compiler/tests/golden/incident.cbor.hex");
+    let golden = include_str!("../../crates/policy/policy-compiler/tests/golden/incident.cbor.hex");
     let seeds = vec![bytes_of_hex(&golden.replace('\n', "")), encode(&**engine().set())];
     let bodies = corpus("judge");
     let target = Target {

@@ -8,7 +8,7 @@ from processes import DEADLINE, HERE, QGATE, Gate
 
 def test_a_standing_approval_of_another_push_does_not_cover_a_forced_one(processes, tmp_path):
     (policies := tmp_path / "policies").mkdir()
-    shutil.copy(HERE / "../../crates/qgate-commands/packs/coding-agent.yaml", policies)
+    shutil.copy(HERE / "../../crates/cli/qgate-commands/packs/coding-agent.yaml", policies)
     gate = Gate(processes, policies)
 
     def push(arguments):

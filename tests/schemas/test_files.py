@@ -7,7 +7,7 @@ import reference
 from documents import KINDS, ROOT, errors, load, parts, resolved, schema
 from jsonschema import Draft7Validator
 
-FOLDERS = ["examples", "crates/qgate-commands/packs", "deploy", "tests/fixtures/released"]
+FOLDERS = ["examples", "crates/cli/qgate-commands/packs", "deploy", "tests/fixtures/released"]
 # The first pattern that matches the end of a path gives its schema. None is another tool's file.
 PATTERNS = {
     "deploy/compose.yaml": None,
@@ -68,7 +68,7 @@ def test_files_are_valid(folder: str) -> None:
     "name", schema("proxy", "#/definitions/service/properties/use/anyOf/0")["enum"]
 )
 def test_service_files_of_the_proxy_are_valid(name: str) -> None:
-    [service] = load((ROOT / f"crates/proxy/services/{name}.yaml").read_text())
+    [service] = load((ROOT / f"crates/clients/proxy/services/{name}.yaml").read_text())
     assert not errors("proxy", service | {"use": name}, "#/definitions/service")
 
 

@@ -1,7 +1,7 @@
 // Reads the bytes of a leaf, which are what the gate signs, and compares its entry with them.
 //
 // Promise: a field is listed as compared only if its value was read from those bytes.
-// The numbers here are those of `LeafBody` in crates/ledger, and never change.
+// The numbers here are those of `LeafBody` in crates/core/ledger, and never change.
 
 import { exact } from "../words.js";
 

@@ -204,7 +204,7 @@ def test_a_doubt_is_reported_only_if_the_gate_does_not_settle_it(real, idempoten
 
 
 def test_each_wait_outlasts_the_gates_pause_before_that_attempt():
-    source = (ROOT / "crates/executor/src/scheduler/dispatch.rs").read_text()
+    source = (ROOT / "crates/server/executor/src/scheduler/dispatch.rs").read_text()
     table = re.search(r"const AGAIN_AFTER.*?= \[(.*?)\];", source, re.DOTALL)[1]
     pauses = [int(seconds) for seconds in re.findall(r"from_secs\((\d+)\)", table)]
     assert list(RETRY_SECONDS) == [1, 2, 3, 4]

@@ -15,6 +15,9 @@ use std::{
 
 const FOLDERS: [&str; 9] =
     ["benches", "crates", "deploy", "docs", "examples", "proto", "scripts", "testing", "tests"];
+/// The folders of `crates`. A crate imports only from its own group and from those before it.
+const GROUPS: [&str; 8] =
+    ["support", "network", "policy", "core", "cluster", "server", "clients", "cli"];
 const FILE_LINES_MAX: usize = 500;
 const LINE_COLUMNS_MAX: usize = 100;
 
@@ -203,6 +206,21 @@ fn crates_import_only_along_the_arrows() {
     assert_none(&faults);
 }
 
+#[test]
+fn groups_import_only_from_earlier_groups() {
+    let group_of = |name: &str| {
+        GROUPS.iter().position(|group| root().join("crates").join(group).join(name).exists())
+    };
+    let mut faults = Vec::new();
+    for row in TABLE {
+        let Some(group) = group_of(row.name) else { continue };
+        for import in row.may.iter().filter(|import| group_of(import) > Some(group)) {
+            faults.push(format!("{} imports {import}, which is in a later group", row.name));
+        }
+    }
+    assert_none(&faults);
+}
+
 /// The code map of ARCHITECTURE.md says of each crate what the table says, as far as it exists.
 #[test]
 fn the_code_map_is_the_table() {
@@ -237,14 +255,13 @@ fn the_code_map_is_the_table() {
 fn pure_crates_keep_the_world_out() {
     let mut faults = Vec::new();
     for (name, line) in NO_STD {
-        let folder = root().join("crates").join(name).join("src");
-        if !read(&folder.join("lib.rs")).lines().any(|found| found == *line) {
-            faults.push(format!("crates/{name}/src/lib.rs lacks the line {line}"));
+        let file = sources_of(name).join("lib.rs");
+        if !read(&file).lines().any(|found| found == *line) {
+            faults.push(format!("{} lacks the line {line}", shown(&file)));
         }
     }
     for name in NO_STD.iter().map(|(name, _)| name).chain(PURE_WITH_STD) {
-        let folder = root().join("crates").join(name).join("src");
-        for file in rust_files(&folder) {
+        for file in rust_files(&sources_of(name)) {
             for (number, text) in numbered(&file) {
                 let code = text.split("//").next().unwrap_or_default();
                 for word in IMPURE_WORDS.iter().filter(|word| code.contains(*word)) {
@@ -377,9 +394,15 @@ fn root() -> PathBuf {
 
 fn crate_folders() -> Vec<PathBuf> {
     let mut folders = [entries(&root().join("crates")), entries(&root().join("testing"))].concat();
+    folders.extend(GROUPS.iter().flat_map(|group| entries(&root().join("crates").join(group))));
     folders.retain(|path| path.join("Cargo.toml").exists());
     assert!(!folders.is_empty(), "no crates below {}", root().display());
     folders
+}
+
+fn sources_of(name: &str) -> PathBuf {
+    let folder = crate_folders().into_iter().find(|folder| file_name(folder) == name);
+    folder.unwrap_or_else(|| panic!("no crate is named {name}")).join("src")
 }
 
 fn all_rust_files() -> Vec<PathBuf> {

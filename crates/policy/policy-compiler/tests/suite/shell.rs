@@ -1,0 +1,71 @@
+//! The variable `shell`: where a payload has its command line, and what conditions make of it.
+
+use serde_json::json;
+use types::Outcome::{Allow, Block, Hold};
+
+use crate::common::{Ask, compiled, engine, gate, says};
+
+#[test]
+fn the_example_of_the_manual_decides_as_the_manual_says() {
+    let page = include_str!("../../../../../docs/guides/policy/shell.md");
+    let policy = page.split("```yaml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
+    let engine = engine(&[("shell.yaml", policy)]);
+    let table = page.split("| decision |\n|---|---|\n").nth(1).unwrap();
+    for row in table.lines().take_while(|row| !row.is_empty()) {
+        let (line, decision) = row.trim_matches(['|', ' ', '`']).split_once("` | ").unwrap();
+        let payload = json!({ "command": line.replace("\\|", "|") }).to_string();
+        let outcome = Ask::to("claude.Bash").json(&payload).judged(&engine).outcome;
+        assert_eq!(format!("{outcome:?}").to_lowercase(), decision, "{line}");
+    }
+}
+
+#[test]
+#[rustfmt::skip]
+fn the_command_line_is_found_in_every_documented_place() {
+    let condition = "shell.exists(c, c.program == 'rm' && '-r' in c.flags)";
+    let engine = gate(&json!({"block_when": {"if": condition, "message": "No."}}).to_string());
+    let unknown = |why| format!("The condition could not be evaluated: `shell` is unknown: {why}");
+    says(&engine, &[
+        ("rm -r a", Block, "No."),
+        (r#"["rm", "-r", "a"]"#, Block, "No."),
+        (r#"{"command": "ls", "description": "rm -r a"}"#, Allow, ""),
+        (r#"{"command": "ls", "input": {"script": "rm -r a"}}"#, Block, "No."),
+        (r#"{"cmd": ["bash", "-lc", "rm -r a"]}"#, Block, "No."),
+        (r#"{"argv": ["echo", "it's; rm -r a"]}"#, Allow, ""),
+        (r#"{"command": "rm", "args": ["-r", 7]}"#, Block, "No."),
+        (r#"{"command": ["cd a", "rm -r b"]}"#, Block, "No."),
+        (r#"{"commands": ["ls", "rm -r b"]}"#, Block, "No."),
+        (r#"{"commands": [["ls"], {"command": "rm -r b"}]}"#, Block, "No."),
+        (r#"{"line": "rm -r a"}"#, Hold, &unknown("the payload has no command line")),
+        (r#"{"command": "ls 'a"}"#, Hold, &unknown("the command line cannot be parsed as Bash")),
+    ]);
+}
+
+#[test]
+fn only_the_newer_fields_of_a_command_need_level_16() {
+    let cases = [
+        ("shell.exists(c, size(c.files) > 0)", [1, 0]),
+        ("shell\n  .exists(c, size(c['files']) > 0)", [1, 0]),
+        ("shell.filter(c, c.text != '').exists(d, size(d.files) > 0)", [1, 0]),
+        ("cel.bind(first, shell[0], size(first.files) > 0)", [1, 0]),
+        ("shell.exists(i, c, size(c.files) > i)", [2, 0]),
+        ("shell.exists(c, c.text in payload.files)", [0, 0]),
+        ("shell.exists(c, c.text == 'cat c.files')", [0, 0]),
+        ("shell.exists(c, payload.commits.exists(c, has(c.files)))", [0, 0]),
+    ];
+    for (test, expected) in cases {
+        let rule = json!({"block_when": test});
+        let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
+        let set = compiled(&[("p.yaml", &text.to_string())]).set;
+        let problems = [15, 16].map(|level| policy_compiler::beyond_level(&set, level).len());
+        assert_eq!(problems, expected, "{test}");
+    }
+}
+
+#[test]
+fn actions_need_level_17() {
+    let rule = json!({"block_when": "actions.exists(a, size(a.targets) > 0)"});
+    let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
+    let set = compiled(&[("p.yaml", &text.to_string())]).set;
+    assert_eq!([16, 17].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
+}

@@ -1,0 +1,221 @@
+//! Sorts the selected intents into those to restore, those to withdraw, and the rest.
+
+use ledger::{AgentRow, Head, Read, Sight, UndoRow, UndoTarget, Viewer, query};
+use policy::ApprovalRule;
+use policy::visibility::Restriction;
+use types::{Effect, IntentId, LogIndex, LogTime, NamespaceId, Phase};
+
+use crate::errors::GateError;
+use crate::rollbacks::{History, Unrestorable};
+use crate::undo::earlier;
+use crate::undo::exceptions::Exception;
+use crate::undo::plan::{Cause, Omitted, Plan, Step, Work, side_effect_reason};
+
+/// The bytes of payloads and earlier values that one plan is made from.
+const LOADED_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The intents that one command withdraws.
+const WITHDRAWN_MAX: usize = 10_000;
+/// How much a plan shows of the arguments of a call.
+const ARGUMENT_CHARS_MAX: usize = 200;
+
+pub(super) const NO_ROOM: &str = "It does not fit into this undo; repeat the undo afterwards";
+const TOO_LARGE: &str = "The selection is too large; undo its earlier part with `until` afterwards";
+const HIDDEN: &str = "It is hidden from the person who planned the undo; ask somebody who sees it";
+const RUNNING: &str = "It was still running; repeat the undo once it has ended";
+const IN_DOUBT: &str = "Its outcome is unknown; check the target, resolve it, and repeat the undo";
+const UNKNOWN_EFFECT: &str = "It failed with an unknown effect; check the target";
+const UNCLAIMED: &str = "It was allowed but never claimed; check whether its agent made the write";
+const DELIVERED: &str = "It was handed to another system, so the gate does not know what changed";
+const NO_DESTINATION: &str = "Its destination no longer writes records; restore the destination";
+const ATTEMPTED: &str = "Another rollback of it is open or may have run; check that rollback";
+
+/// What the ledger knows about the intents of a selection.
+#[derive(Default)]
+pub struct Draft {
+    /// The restricted intents whose content the plan discloses.
+    pub restricted: Vec<IntentId>,
+    /// The records that the plan is to leave out.
+    pub except: Vec<Exception>,
+    pub(super) plan: Plan,
+    pub(super) row: UndoRow,
+    /// A rule with the restrictions of the intents.
+    pub(super) rule: ApprovalRule,
+    /// The intents that are not hidden from the starter.
+    pub(super) intents: Vec<IntentId>,
+    pub(super) history: History,
+    /// The guarded calls, each with the position of its claim in the log.
+    pub(super) calls: Vec<(LogIndex, Step)>,
+    call_bytes: usize,
+    /// The size of the audit log when it was read.
+    pub(super) leaves_seen: u64,
+}
+
+/// Why an intent is left out, if it is.
+type Omission = Option<(Cause, &'static str)>;
+
+impl Draft {
+    /// Reads the selected intents, which come newest first.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn read(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        starter: &AgentRow,
+        now: LogTime,
+        selected: &[Head],
+    ) -> Result<Self, GateError> {
+        let (mut draft, viewer) = (Self::default(), Viewer::new(state, namespace, starter, now)?);
+        draft.leaves_seen = query::tree_size(state)?;
+        for head in selected.iter().filter(|head| head.undo.is_none()) {
+            let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
+            let (resource, policy) = (proposal.destination, proposal.policy);
+            let serving = query::serving(state, namespace, &resource)?;
+            let is_open = matches!(head.phase, Phase::Held | Phase::Allowed);
+            let mut omission = match head.phase {
+                _ if proposal.undoes.is_some() && is_open => None,
+                // Undoing a rollback would bring the damage back.
+                _ if proposal.undoes.is_some() => continue,
+                Phase::Allowed | Phase::Expired if head.was_allowed && serving.is_none() => {
+                    Some((Cause::InDoubt, UNCLAIMED))
+                }
+                _ if is_open || head.has_written() => None,
+                _ if query::is_under_way(state, namespace, head)? => {
+                    Some((Cause::Running, RUNNING))
+                }
+                Phase::InDoubt => Some((Cause::InDoubt, IN_DOUBT)),
+                Phase::Failed if head.effect != Some(Effect::None) => {
+                    Some((Cause::InDoubt, UNKNOWN_EFFECT))
+                }
+                Phase::Delivered => Some((Cause::Irreversible, DELIVERED)),
+                _ => continue,
+            };
+            match viewer.sight(head)? {
+                Sight::Hidden(_) => {
+                    draft.omit(head.id, "", Cause::Deferred, HIDDEN);
+                    continue;
+                }
+                Sight::Admitted if head.has_written() => draft.restricted.push(head.id),
+                Sight::Admitted | Sight::Open => {}
+            }
+            if head.has_written() {
+                omission = draft.add_write(state, namespace, head, &resource)?;
+            } else if is_open && draft.plan.withdraws.len() < WITHDRAWN_MAX {
+                draft.plan.withdraws.push(head.id.to_string());
+            } else if is_open {
+                omission = Some((Cause::Deferred, NO_ROOM));
+            }
+            if let Some((cause, reason)) = omission {
+                draft.omit(head.id, &resource, cause, reason);
+            }
+            draft.rule.restrict(head.approval.rule.restrictions.iter().map(Restriction::settled));
+            draft.intents.push(head.id);
+            draft.row.has_own_writes |= head.agent == starter.id;
+            let destination = serving.map(|found| found.digest);
+            let target = UndoTarget { resource, policy, destination };
+            if !draft.row.targets.contains(&target) {
+                draft.row.targets.push(target);
+            }
+        }
+        Ok(draft)
+    }
+
+    pub(super) fn omit(&mut self, id: IntentId, resource: &str, cause: Cause, reason: &str) {
+        let (intent, resource, reason) = (id.to_string(), resource.into(), reason.into());
+        self.plan.omitted.push(Omitted { intent, resource, cause, reason, rows: None });
+    }
+
+    fn omit_rows(&mut self, id: IntentId, resource: &str, reason: String, rows: Option<u64>) {
+        let (intent, resource, cause) = (id.to_string(), resource.into(), Cause::Irreversible);
+        self.plan.omitted.push(Omitted { intent, resource, cause, reason, rows });
+    }
+
+    /// Adds the records of a write, and lists what an undo cannot restore of it.
+    fn add_records(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: &Head,
+        resource: &str,
+    ) -> Result<(), GateError> {
+        match self.history.add(state, namespace, head)? {
+            Some(Unrestorable::Statement { rows: 0, .. }) | None => {}
+            Some(Unrestorable::Statement { rows, reason }) => {
+                self.omit_rows(head.id, resource, reason, Some(rows));
+            }
+            Some(why) => self.omit(head.id, resource, Cause::Irreversible, why.reason()),
+        }
+        let summary = self.history.summary(head.id).cloned().unwrap_or_default();
+        if let Some(reason) = summary.irreversible {
+            self.omit_rows(head.id, resource, reason, None);
+        }
+        for effect in summary.side_effects {
+            if effect.overwritten() > 0 {
+                let reason = side_effect_reason("the write", &effect);
+                self.omit_rows(head.id, resource, reason, Some(effect.overwritten()));
+            }
+            if effect.inserted > 0 {
+                *self.plan.added_rows.entry(effect.table).or_default() += effect.inserted;
+            }
+        }
+        Ok(())
+    }
+
+    fn add_write(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        head: &Head,
+        resource: &str,
+    ) -> Result<Omission, GateError> {
+        if let Some((cause, reason)) = earlier::obstacle(state, namespace, head, &self.plan)? {
+            self.omit(head.id, resource, cause, &reason);
+            return Ok(None);
+        }
+        if self.history.bytes() + self.call_bytes > LOADED_BYTES_MAX {
+            return Ok(Some((Cause::Deferred, TOO_LARGE)));
+        }
+        let Some(kept) = query::kept_states(state, namespace, head)? else {
+            let serving = query::serving(state, namespace, resource)?;
+            if !serving.is_some_and(|found| found.reads_rows())
+                && query::preview(state, namespace, head.id)?.is_some()
+            {
+                return Ok(Some((Cause::Irreversible, NO_DESTINATION)));
+            }
+            self.add_records(state, namespace, head, resource)?;
+            return Ok(None);
+        };
+        let rollback = head.undone_by.map(|id| query::head(state, namespace, id)).transpose()?;
+        let is_restored = rollback.flatten().is_some_and(|one| one.phase == Phase::Succeeded);
+        if is_restored || kept.before == kept.after {
+            return Ok(None);
+        }
+        if !query::may_restore_call(&state, namespace, head.id)? {
+            return Ok(Some((Cause::InDoubt, ATTEMPTED)));
+        }
+        self.call_bytes += kept.before.len() + kept.after.len();
+        let payload = query::payload(state, namespace, head.id, head.revision)?.unwrap_or_default();
+        let mut arguments = String::from_utf8_lossy(&payload).into_owned();
+        if let Some((end, _)) = arguments.char_indices().nth(ARGUMENT_CHARS_MAX) {
+            arguments = format!("{}…", &arguments[..end]);
+        }
+        let work = Work::Call {
+            arguments,
+            function: kept.function,
+            from: serde_json::from_str(&kept.after).unwrap_or_default(),
+            to: serde_json::from_str(&kept.before).unwrap_or_default(),
+        };
+        let order = head.execution.map(|id| query::order(state, namespace, id)).transpose()?;
+        let claimed_at = order.flatten().map_or(head.changed_index, |order| order.fence);
+        let step = Step {
+            resource: resource.into(),
+            writes: vec![head.id.to_string()],
+            work,
+            warning: None,
+            follows_alias: false,
+            columns: Vec::new(),
+        };
+        self.calls.push((claimed_at, step));
+        Ok(None)
+    }
+}
