@@ -14,11 +14,12 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use ledger::table::Table;
-use ledger::{
-    ApplyPolicies, BatchHeader, Bootstrap, Command, Envelope, FirstKey, Reply, RequestKey, Session,
-    SourceFile, Submit, Writes, encode_batch,
-};
+use ledger::forms::cluster::{Bootstrap, FirstKey};
+use ledger::forms::intents::Submit;
+use ledger::forms::rules::{ApplyPolicies, SourceFile};
+use ledger::forms::table::Table;
+use ledger::forms::{BatchHeader, Command, Envelope, Reply, RequestKey, Writes, encode_batch};
+use ledger::session::Session;
 use payloads::{Payload, Subject, json};
 use policy_compiler::{Engine, compile};
 use store::state::{AppliedMeta, StateStore};
@@ -115,7 +116,7 @@ impl Node {
         let mut node = Self { _dir: dir, state, engine, index: 0, submits: 0 };
         let admin =
             FirstKey { agent: AgentId(1), name: "a".into(), key: KEY, key_hash: Digest::of(b"a") };
-        let level = Some(ledger::FEATURE_LEVEL);
+        let level = Some(types::levels::FEATURE_LEVEL);
         let first = Bootstrap { cluster_id: "c".repeat(32), admin, node: None, level };
         node.apply(&[node.envelope(None, Command::Bootstrap(first))])?;
         let sources = vec![SourceFile { name: source().name, bytes: source().bytes }];
@@ -259,7 +260,7 @@ impl Node {
             .with_live(|base| {
                 let mut session = Session::open(base)?;
                 let replies = session.apply(LogIndex(self.index), &batch)?;
-                Ok::<_, ledger::Fault>((replies, session.finish()?))
+                Ok::<_, ledger::forms::Fault>((replies, session.finish()?))
             })
             .map_err(|fault| fault.to_string())?;
         Ok((began.elapsed(), replies, writes))

@@ -157,7 +157,7 @@ test("the audit page", async (t) => {
     });
 
     await t.test("offers every kind that the gate has, and has a sentence for it", async (t) => {
-        const source = fs.readFileSync(path.join(ROOT, "crates/core/ledger/src/audit/kinds.rs"), "utf8");
+        const source = fs.readFileSync(path.join(ROOT, "crates/core/ledger/src/forms/audit/kinds.rs"), "utf8");
         const kinds = /const KINDS[^=]*=([^;]*);/.exec(source)[1].match(/\w+/g);
         await alter(t, "entries", (json) => {
             const [entry] = json.entries, metadata = EVERY_DETAIL;

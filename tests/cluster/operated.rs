@@ -13,8 +13,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use client::{Client, Error, Refusal, Request, Verdict};
-use ledger::table;
-use ledger::{Direction, Read, Writes};
+use ledger::forms::{Writes, table};
+use ledger::query::{Direction, Read};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use types::{Digest, NamespaceId};

@@ -6,11 +6,18 @@
 
 mod support;
 
-use ledger::{
-    AgentRow, ApprovalState, BatchHeader, ClusterRow, Command, ContentRow, Envelope, Fault, Head,
-    KeyRow, Leaf, LeafDetail, MapState, NamespaceRow, OrderRow, PayloadRow, PolicyHead, PolicySet,
-    PolicySourceRow, Reply, Session, WindowRow, Writes, decode_batch, encode_batch,
+use ledger::forms::access::{AgentRow, KeyRow};
+use ledger::forms::audit::{Leaf, LeafDetail};
+use ledger::forms::cluster::{ClusterRow, NamespaceRow};
+use ledger::forms::execution::OrderRow;
+use ledger::forms::intents::{ApprovalState, ContentRow, Head, PayloadRow};
+use ledger::forms::rules::{PolicyHead, PolicySet, PolicySourceRow};
+use ledger::forms::sameness::WindowRow;
+use ledger::forms::{
+    BatchHeader, Command, Envelope, Fault, Reply, Writes, decode_batch, encode_batch,
 };
+use ledger::query::MapState;
+use ledger::session::Session;
 use minicbor::{Decode, Encode};
 use support::random::Random;
 use support::{Target, bytes_of_hex, cbor, mutate, shape};

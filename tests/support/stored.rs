@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use cluster_keys::seal::DataKey;
-use ledger::{Direction, Read};
+use ledger::query::{Direction, Read};
 use store::MasterKey;
 use store::log::{LogOptions, LogStore};
 use store::state::StateStore;

@@ -78,7 +78,7 @@ impl Build {
 
     /// The newest that it supports.
     pub(crate) fn feature_level(self) -> u32 {
-        self.release().map_or(ledger::FEATURE_LEVEL, |release| release.feature_level)
+        self.release().map_or(types::levels::FEATURE_LEVEL, |release| release.feature_level)
     }
 
     /// `None` for the current build.

@@ -9,8 +9,8 @@ use std::path::{Path, PathBuf};
 
 use audit_json::readable::{JoinedMembers, SubmitMembers, partition};
 use audit_json::times::iso;
-use ledger::Leaf;
-use ledger::archived::Submission;
+use ledger::forms::audit::Leaf;
+use ledger::query::archive::Submission;
 use tlog::{Checkpoint, Edge, Hash, Note};
 use types::{IntentId, LogTime, NamespaceId};
 

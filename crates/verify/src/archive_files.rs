@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use audit_json::readable::{JoinedMembers, SubmitMembers, entry_line};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::LeafDetail;
+use ledger::forms::audit::LeafDetail;
 use ledger::query::LeafEntry;
 use serde_json::{Value, json};
 use tlog::{Edge, Hash, Note};

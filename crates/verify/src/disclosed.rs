@@ -7,7 +7,7 @@ use std::io::Read as _;
 use std::path::Path;
 
 use audit_json::disclosure::{Field, Opening, VALUE_BYTES_MAX, commitments};
-use ledger::{Leaf, LeafBody};
+use ledger::forms::audit::{Leaf, LeafBody};
 use serde_json::Value;
 use types::name::visible;
 

@@ -7,7 +7,7 @@ use std::io::BufRead;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::{Leaf, LeafBody, LeafRestore, Lineage};
+use ledger::forms::audit::{Leaf, LeafBody, LeafRestore, Lineage};
 use tlog::{CHECKPOINT_LINE, Checkpoint, Edge, ExportHead, ExportedLeaf, Hash, Note, NoteError};
 use types::codec::decode;
 

@@ -6,9 +6,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{
-    Leaf, LeafApprovers, LeafBody, LeafPeople, LeafRestore, LeafRetention, LeafRevision, LeafUndo,
-};
+use ledger::forms::audit::{Leaf, LeafBody, LeafRestore, LeafRetention, LeafRevision};
+use ledger::forms::people::{LeafApprovers, LeafPeople};
+use ledger::forms::undo::LeafUndo;
 use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, LogTime, Outcome, Phase};
 
 use crate::fault::Fault;

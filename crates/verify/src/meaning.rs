@@ -1,7 +1,7 @@
 //! Checks the leaves of a log as a whole: log index and time never decrease, and every intent has a
 //! valid life cycle.
 
-use ledger::Leaf;
+use ledger::forms::audit::Leaf;
 use types::{LogIndex, LogTime};
 
 use crate::fault::Fault;

@@ -4,7 +4,7 @@
 use std::io::BufRead;
 
 use audit_json::disclosure::{FIRST_LINE, Opening, VALUE_BYTES_MAX, commitments};
-use ledger::Leaf;
+use ledger::forms::audit::Leaf;
 use tlog::{Receipt, ReceiptError};
 use types::codec::decode;
 use types::limits::RECEIPT_LEAVES_MAX;

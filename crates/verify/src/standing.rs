@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{LeafPeople, StandingLimits};
+use ledger::forms::people::{LeafPeople, StandingLimits};
 use types::{AgentId, LogTime, StandingId};
 
 /// Those whose creation was seen.

@@ -5,9 +5,10 @@
 
 use audit_json::disclosure::{Field, commitments};
 use audit_json::times::iso;
-use ledger::{
-    Leaf, LeafAccess, LeafBody, LeafPeople, LeafReason, LeafRetention, LeafRows, LeafUndo,
-};
+use ledger::forms::access::LeafAccess;
+use ledger::forms::audit::{Leaf, LeafBody, LeafReason, LeafRetention, LeafRows};
+use ledger::forms::people::LeafPeople;
+use ledger::forms::undo::LeafUndo;
 use types::codec::decode;
 use types::name::visible;
 use types::{Effect, LookupAnswer, Outcome, Phase, Proposal, RuleSource};
@@ -161,13 +162,23 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
                 action.route, action.cause
             ),
         },
-        LeafPeople::Access(LeafAccess::Disclosed(ledger::Disclosed::Intent(_), ..)) => {
+        LeafPeople::Access(LeafAccess::Disclosed(
+            ledger::forms::access::Disclosed::Intent(_),
+            ..,
+        )) => {
             format!("{who} opened it.")
         }
-        LeafPeople::Access(LeafAccess::Disclosed(ledger::Disclosed::Receipt(_), ..)) => {
+        LeafPeople::Access(LeafAccess::Disclosed(
+            ledger::forms::access::Disclosed::Receipt(_),
+            ..,
+        )) => {
             format!("{who} got a receipt that discloses its content.")
         }
-        LeafPeople::ApproversNamed(ledger::LeafApprovers { count, approvers, .. }) => {
+        LeafPeople::ApproversNamed(ledger::forms::people::LeafApprovers {
+            count,
+            approvers,
+            ..
+        }) => {
             let kind = if approvers.is_fallback { "fallback group" } else { "group" };
             let groups = approvers.groups.iter().map(|name| format!("the {kind} {name}"));
             let all: Vec<_> =

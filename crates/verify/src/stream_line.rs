@@ -4,8 +4,8 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use ledger::forms::audit::{Leaf, LeafDetail};
 use ledger::query::{JoinedFields, LeafEntry};
-use ledger::{Leaf, LeafDetail};
 use serde_json::{Map, Value};
 use tlog::{Edge, Hash, Note, leaf_hash};
 use types::codec::decode;

@@ -7,8 +7,9 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use gate::Gate;
-use ledger::archive::{self as catalog, IntentSegment, ObjectRef, SEAL_ALIGNMENT};
-use ledger::{Fault, Read};
+use ledger::forms::Fault;
+use ledger::forms::archive::{IntentSegment, ObjectRef, SEAL_ALIGNMENT};
+use ledger::query::{Read, archive as catalog};
 use parking_lot::Mutex;
 use replica::Replica;
 use types::{IntentId, NamespaceId};

@@ -50,7 +50,8 @@ fn reachable<'a>(
     seen
 }
 
-fn imports(sources: &Path) -> BTreeMap<Module, BTreeSet<Module>> {
+/// The modules that each module below a folder imports.
+pub(crate) fn imports(sources: &Path) -> BTreeMap<Module, BTreeSet<Module>> {
     let module = |file: &Path| -> Module {
         let path = file.strip_prefix(sources).unwrap_or(file).with_extension("");
         let names = path.iter().map(|name| name.to_string_lossy().into_owned());

@@ -5,6 +5,7 @@
 #![cfg(test)]
 
 mod cycles;
+mod layers;
 mod manual;
 
 use std::{

@@ -5,7 +5,7 @@
 
 use std::path::PathBuf;
 
-use ledger::RestoreOptions;
+use ledger::forms::cluster::RestoreOptions;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
 use qgate_terminal::output::{Column, Output, cell, note};

@@ -7,7 +7,7 @@ use std::io;
 use std::path::Path;
 
 use cluster_keys::seal::DataKey;
-use ledger::SigningKey;
+use ledger::forms::audit::SigningKey;
 
 use crate::failure::Failure;
 use crate::files;

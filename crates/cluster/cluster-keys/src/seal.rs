@@ -10,7 +10,7 @@ use std::sync::Arc;
 use chacha20poly1305::aead::{Aead, KeyInit, Payload};
 use chacha20poly1305::{Key, XChaCha20Poly1305, XNonce};
 use hmac::{Hmac, Mac};
-use ledger::SigningKey;
+use ledger::forms::audit::SigningKey;
 use sha2::Sha256;
 use types::Digest;
 

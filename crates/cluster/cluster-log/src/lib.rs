@@ -8,7 +8,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use ledger::{Effect, Fault, Read, Reply};
+use ledger::forms::{Effect, Fault, Reply};
+use ledger::query::Read;
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{Digest, LogIndex, LogTime, NodeId};
 
@@ -284,8 +285,8 @@ pub struct PeerStatus {
 
 /// The replicated log and the state that it produces.
 pub trait Log: Send + Sync + 'static {
-    /// Queues one encoded command ([`ledger::Envelope`]) without waiting. The receiver gets the
-    /// reply once the command is durable and applied.
+    /// Queues one encoded command ([`ledger::forms::Envelope`]) without waiting. The receiver gets
+    /// the reply once the command is durable and applied.
     ///
     /// # Errors
     /// [`ProposeError::QueueFull`], [`ProposeError::NoLeader`], [`ProposeError::Stopping`] or

@@ -8,7 +8,8 @@ use cluster_log::{
     ReadPoint, Status,
 };
 use futures::future::BoxFuture;
-use ledger::{Effect, Fault, Read};
+use ledger::forms::{Effect, Fault};
+use ledger::query::Read;
 use tokio::sync::{broadcast, watch};
 use types::{LogIndex, LogTime, NodeId};
 

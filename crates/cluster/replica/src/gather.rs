@@ -96,7 +96,7 @@ impl Drop for ReplySlot {
 
 #[cfg(test)]
 mod tests {
-    use ledger::Reply;
+    use ledger::forms::Reply;
     use tokio::sync::Semaphore;
     use types::LogIndex;
 

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use cluster_log::{Committed, ProposeError};
-use ledger::{BatchHeader, encode_batch, level_needed};
+use ledger::forms::{BatchHeader, encode_batch, level_needed};
 use openraft::errors::ClientWriteError;
 use openraft::raft::ClientWriteResult;
 use parking_lot::Mutex;

@@ -154,7 +154,7 @@ impl Queue {
         if command.len() > LOG_COMMAND_BYTES_MAX {
             return Err((ProposeError::TooLarge, answer));
         }
-        let sender = ledger::sender_of(&command);
+        let sender = ledger::forms::sender_of(&command);
         let mut waiting = self.waiting.lock();
         if waiting.is_closed {
             return Err((ProposeError::Stopping, answer));
@@ -169,7 +169,7 @@ impl Queue {
         }
         waiting.bytes = bytes;
         let queued_at = Instant::now();
-        let start = waiting.senders.start(sender, ledger::unpacked_bytes(&command));
+        let start = waiting.senders.start(sender, ledger::forms::unpacked_bytes(&command));
         let at = waiting.items.partition_point(|item| item.start <= start);
         waiting
             .items
@@ -267,7 +267,7 @@ impl Waiting {
         let ends = self.senders.round_ends(self.items.front().map_or(0, |first| first.start));
         while let Some(next) = self.items.front() {
             // Packed commands are unpacked where they are applied.
-            bytes += ledger::unpacked_bytes(&next.command);
+            bytes += ledger::forms::unpacked_bytes(&next.command);
             let is_full = batch.len() >= BATCH_COMMANDS_MAX || bytes > BATCH_BYTES_MAX;
             if is_full && !batch.is_empty() {
                 break;

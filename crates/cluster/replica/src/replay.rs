@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use cluster_keys::seal::DataKey;
-use ledger::{Read, query};
+use ledger::query::{self, Read};
 use rustix::fs::{FlockOperation, fcntl_lock};
 use store::StoreError;
 use store::log::{LogOptions, LogStore, MetaKind};

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use ledger::Fault;
+use ledger::forms::Fault;
 use types::codec::CodecError;
 
 use crate::engine::{Error, ErrorKind};

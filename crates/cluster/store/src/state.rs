@@ -29,8 +29,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use failpoints::{Bug, crash_point};
-use ledger::table::{self, Meta, Table};
-use ledger::{Direction, Read, Writes};
+use ledger::forms::Writes;
+use ledger::forms::table::{self, Meta, Table};
+use ledger::query::{Direction, Read};
 use parking_lot::{Mutex, RwLock};
 use sha2::{Digest as _, Sha256};
 use types::Digest;

@@ -11,7 +11,8 @@ use std::fmt;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::{LeafBody, LeafPeople, LeafRestore, LeafRetention};
+use ledger::forms::audit::{LeafBody, LeafRestore, LeafRetention};
+use ledger::forms::people::LeafPeople;
 use types::{Digest, Salt};
 
 /// The first line of a receipt with a disclosure.

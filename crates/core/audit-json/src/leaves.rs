@@ -1,6 +1,8 @@
 //! Converts the body of a leaf to the metadata of its entry.
 
-use ledger::{DiffCounts, LeafBody, LeafRestore, LeafRetention, LeafTree, LeafUndo};
+use ledger::forms::audit::{LeafBody, LeafRestore, LeafRetention, LeafTree};
+use ledger::forms::previews::DiffCounts;
+use ledger::forms::undo::LeafUndo;
 use types::{Effect, Outcome, Quota, QuotaSubject};
 
 use crate::members::{Metadata, PreviewCounts, RunningCall, ShadowRule};

@@ -17,7 +17,7 @@ use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::LeafBody;
+use ledger::forms::audit::LeafBody;
 use ledger::query::{JoinedFields, LeafEntry};
 use serde::Serialize;
 use serde_json::Value;

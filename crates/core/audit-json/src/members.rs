@@ -294,8 +294,8 @@ pub(crate) struct ShadowRule<'a> {
     line: u32,
 }
 
-impl<'a> From<&'a ledger::LeafReason> for ShadowRule<'a> {
-    fn from(reason: &'a ledger::LeafReason) -> Self {
+impl<'a> From<&'a ledger::forms::audit::LeafReason> for ShadowRule<'a> {
+    fn from(reason: &'a ledger::forms::audit::LeafReason) -> Self {
         let gate = match &reason.source {
             types::RuleSource::Gate(name) => Some(name.as_str()),
             _ => None,

@@ -1,6 +1,7 @@
 //! The fields of leaves about groups, standing approvals, delegations and sessions.
 
-use ledger::{LeafAccess, LeafPeople};
+use ledger::forms::access::LeafAccess;
+use ledger::forms::people::LeafPeople;
 use serde::Serialize;
 
 use crate::times::iso;

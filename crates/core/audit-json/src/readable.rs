@@ -9,9 +9,9 @@ use std::ops::Range;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::archived::{self, Submission};
-use ledger::query::{self, JoinedFields, LeafEntry};
-use ledger::{DAY_MS, Fault, Read};
+use ledger::forms::Fault;
+use ledger::query::archive::{self, Submission};
+use ledger::query::{self, DAY_MS, JoinedFields, LeafEntry, Read};
 use serde::Deserialize;
 use serde_json::{Value, json};
 use types::LogTime;
@@ -71,7 +71,7 @@ pub fn file(ledger: &dyn Read, Range { start, end }: Range<u64>) -> Result<File,
 /// # Errors
 /// [`Fault`] if state cannot be read, or if no signed head covers the file.
 pub fn lines(ledger: &dyn Read, file: &File, from: u64) -> Result<(String, u64), Fault> {
-    let (edge, leaves) = archived::readable_leaves(ledger, from..file.leaves.end)?;
+    let (edge, leaves) = archive::readable_leaves(ledger, from..file.leaves.end)?;
     let (mut lines, next) = (Vec::new(), from + leaves.len() as u64);
     if from == file.leaves.start {
         let edge = BASE64_STANDARD.encode(edge.encode());
@@ -116,7 +116,7 @@ pub fn entry_line(
     if let Some(count) = joined.record_count {
         row["record_count"] = count.into();
     }
-    row["leaf_hash"] = BASE64_STANDARD.encode(ledger::leaf_hash(&entry.bytes)).into();
+    row["leaf_hash"] = BASE64_STANDARD.encode(ledger::forms::audit::leaf_hash(&entry.bytes)).into();
     row.to_string()
 }
 

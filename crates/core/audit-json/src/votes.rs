@@ -1,6 +1,7 @@
 //! How a reviewer sent an approval or a rejection.
 
-use ledger::{NO_KEY, VoteOrigin};
+use ledger::decide::NO_KEY;
+use ledger::forms::intents::VoteOrigin;
 use serde::Serialize;
 use types::KeyId;
 

@@ -9,8 +9,7 @@ use std::time::Duration;
 
 use futures::future::{join_all, join4};
 use gate::Gate;
-use ledger::query::ClusterMode;
-use ledger::{Read, archive, query};
+use ledger::query::{self, ClusterMode, Read, archive};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use types::Feature;

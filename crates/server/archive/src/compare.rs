@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use gate::Freshness;
-use ledger::archive::ObjectCursor;
+use ledger::query::archive::ObjectCursor;
 
 use crate::check::find_missing;
 use crate::error::ArchiveError;

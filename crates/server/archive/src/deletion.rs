@@ -4,8 +4,8 @@
 //! Invariant: an object is deleted only if this cluster wrote it, and a committed entry replaced
 //! it. No later state refers to it again, so a deposed leader can do no harm.
 
-use ledger::archive::{self, ArchiveCommand};
-use ledger::query;
+use ledger::forms::archive::ArchiveCommand;
+use ledger::query::{self, archive};
 use types::LogIndex;
 
 use crate::error::ArchiveError;

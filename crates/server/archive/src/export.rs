@@ -9,7 +9,8 @@ use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::MultiGzDecoder;
 use flate2::write::GzEncoder;
-use ledger::archive::{self, ArchiveCommand};
+use ledger::forms::archive::ArchiveCommand;
+use ledger::query::archive;
 use serde_json::{Map, Value};
 
 use crate::error::{ArchiveError, blocking};

@@ -7,8 +7,8 @@
 //! CLUSTER-CREATED/continues/ANCESTOR         a marker of a restored cluster
 //! ```
 
-use ledger::ClusterRow;
-use ledger::archive::AuditSegment;
+use ledger::forms::archive::AuditSegment;
+use ledger::forms::cluster::ClusterRow;
 use types::Digest;
 
 /// Keeps directories small.

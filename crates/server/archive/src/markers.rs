@@ -7,7 +7,7 @@
 use bytes::Bytes;
 use futures::TryStreamExt as _;
 use gate::Freshness;
-use ledger::{archive, query};
+use ledger::query::{self, archive};
 
 use crate::error::ArchiveError;
 use crate::folder::Folder;

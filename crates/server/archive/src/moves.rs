@@ -4,9 +4,10 @@
 
 use std::ops::{ControlFlow, RangeInclusive};
 
-use ledger::archive::{self, Bundle, IntentSegment};
-use ledger::archived::draft_move;
-use ledger::{Direction, Fault, Read, query, table};
+use ledger::forms::archive::{Bundle, IntentSegment};
+use ledger::forms::{Fault, table};
+use ledger::query::archive::{self, draft_move};
+use ledger::query::{self, Direction, Read};
 use types::{IntentId, LogTime, NamespaceId};
 
 use crate::error::ArchiveError;

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use bucket::Bucket;
 use gate::{Gate, GateError, Reader};
-use ledger::archive::{self, AuditSegment};
-use ledger::archived::View;
-use ledger::{Fault, Read};
+use ledger::forms::Fault;
+use ledger::forms::archive::AuditSegment;
+use ledger::query::Read;
+use ledger::query::archive::{self, View};
 use types::{LogTime, NamespaceId};
 
 use crate::error::ArchiveError;

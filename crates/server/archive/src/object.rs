@@ -6,8 +6,7 @@
 
 use bucket::Bucket;
 use bytes::Bytes;
-use ledger::archive::ObjectRef;
-use ledger::archived::Object;
+use ledger::forms::archive::{Object, ObjectRef};
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use types::Digest;
 use types::codec::{decode, encode};
@@ -66,7 +65,7 @@ fn nonce() -> Nonce {
 
 #[cfg(test)]
 mod tests {
-    use ledger::archive::Bundle;
+    use ledger::forms::archive::Bundle;
     use types::IntentId;
 
     use super::*;

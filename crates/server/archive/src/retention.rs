@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 
 use gate::Gate;
-use ledger::archive::{self, IntentSegment};
-use ledger::archived::{self, View};
-use ledger::{DAY_MS, Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::archive::IntentSegment;
+use ledger::query::archive::{self, View};
+use ledger::query::{self, DAY_MS, Read};
 use types::ids::unix_ms_of;
 use types::{IntentId, LegalHoldId, LogTime, NamespaceId};
 
@@ -125,8 +126,8 @@ fn pruning_times(
 ) -> Result<Vec<(IntentId, LogTime)>, Fault> {
     let mut times = Vec::new();
     if let Some(segment) = archive::intent_segment(view, namespace, last)? {
-        for bundle in archived::bundles(view, &segment)? {
-            let due = archive::prune_at(archived::live(view), namespace, &bundle)?;
+        for bundle in archive::bundles(view, &segment)? {
+            let due = archive::prune_at(query::live(view), namespace, &bundle)?;
             times.extend(due.map(|at| (bundle.intent, at)));
         }
     }

@@ -3,9 +3,10 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use ledger::archive::{self, SEAL_ALIGNMENT};
-use ledger::archived::{draft_seal, first_live_leaf_since};
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::archive::SEAL_ALIGNMENT;
+use ledger::query::archive::{self, draft_seal, first_live_leaf_since};
+use ledger::query::{self, Read};
 use types::LogTime;
 
 use crate::error::ArchiveError;

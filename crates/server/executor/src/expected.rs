@@ -1,7 +1,7 @@
 //! What rows must still hold when an intent is written over them.
 
 use gate::{GateError, JudgedFields, ValueRules, Work};
-use ledger::{AffectedTable, TargetRow};
+use ledger::forms::previews::{AffectedTable, TargetRow};
 use types::{Destination, NamespaceId};
 
 use crate::scheduler::attempt::LeaderTerm;

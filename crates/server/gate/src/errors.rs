@@ -1,7 +1,7 @@
 //! Errors without an answer of the ledger, and the error codes of all interfaces.
 
 use cluster_log::{ChangeError, ProposeError};
-use ledger::Fault;
+use ledger::forms::Fault;
 use platform::TaskError;
 use types::FreezeId;
 
@@ -38,7 +38,7 @@ pub enum GateError {
     #[error("the API key is not valid; ask an admin for one")]
     UnknownKey,
     /// The principal was suspended or revoked.
-    #[error("this principal is {status}{next}", status = .0, next = ledger::what_next(.0))]
+    #[error("this principal is {status}{next}", status = .0, next = ledger::forms::what_next(.0))]
     Inactive(&'static str),
     /// The role does not allow it.
     #[error("{0}")]
@@ -91,7 +91,7 @@ pub enum GateError {
     },
     /// A quota is exhausted.
     #[error(transparent)]
-    Quota(Box<ledger::Exhausted>),
+    Quota(Box<ledger::forms::quotas::Exhausted>),
     /// It does not exist.
     #[error("{0}")]
     NotFound(&'static str),

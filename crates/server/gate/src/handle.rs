@@ -6,9 +6,9 @@ use std::time::Duration;
 use cluster_keys::random;
 use cluster_keys::seal::DataKey;
 use cluster_log::{Log, ProposeError, Reach};
-use ledger::{
-    Command, Envelope, LowSpace, Reply, RequestKey, Sender, WitnessKey, encode_command, query,
-};
+use ledger::forms::audit::WitnessKey;
+use ledger::forms::{Command, Envelope, LowSpace, Reply, RequestKey, Sender, encode_command};
+use ledger::query;
 use parking_lot::Mutex;
 use platform::FairPool;
 use tokio::time::Instant;

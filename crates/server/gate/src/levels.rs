@@ -15,10 +15,10 @@ impl Gate {
         // No command can change the newest level that this build knows, so only that is cached.
         let changed = Some(self.log.cache_version().changed);
         if *self.newest_level_at.lock() == changed {
-            return Ok(ledger::FEATURE_LEVEL);
+            return Ok(types::levels::FEATURE_LEVEL);
         }
         let (level, _) = self.look(|state, _| Ok(query::feature_level(state)?))?;
-        if level == ledger::FEATURE_LEVEL {
+        if level == types::levels::FEATURE_LEVEL {
             *self.newest_level_at.lock() = changed;
         }
         Ok(level)

@@ -77,7 +77,7 @@ pub use intents::sameness::review_sameness;
 pub use intents::stored::History;
 pub use intents::submit::DecideRequest;
 pub use intents::watch::Until;
-pub use ledger::{SigningKey, WitnessKey};
+pub use ledger::forms::audit::{SigningKey, WitnessKey};
 pub use long_reads::{Reader, long_read_threads};
 pub use payload_views::describe::{Audience, Description, KeyField};
 pub use payload_views::diff::is_same;

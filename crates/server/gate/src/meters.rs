@@ -5,7 +5,9 @@
 use std::time::{Duration, Instant};
 
 use cluster_log::{ProposeError, Status};
-use ledger::{COMMANDS, Command, Fault, Read, Reply, WitnessKey, query};
+use ledger::forms::audit::WitnessKey;
+use ledger::forms::{COMMANDS, Command, Fault, Reply};
+use ledger::query::{self, Read};
 use telemetry::{Counter, Gauge, Histogram, number};
 use types::{LogTime, Outcome, Phase};
 
@@ -155,7 +157,7 @@ impl GateMeters {
 
     /// Counts the bytes of a command before and after compression.
     pub(crate) fn packed(&self, command: &[u8]) {
-        let raw = ledger::unpacked_bytes(command);
+        let raw = ledger::forms::unpacked_bytes(command);
         if raw > command.len() {
             let [before, after] = &self.packed;
             before.increment(raw as u64);
@@ -261,7 +263,7 @@ impl GateMeters {
 /// When the oldest doubt began, among the newest [`DOUBTS_MAX`] of each namespace.
 fn oldest_doubt(
     state: &dyn Read,
-    namespaces: &[ledger::NamespaceRow],
+    namespaces: &[ledger::forms::cluster::NamespaceRow],
 ) -> Result<Option<LogTime>, Fault> {
     let mut oldest: Option<LogTime> = None;
     for namespace in namespaces {

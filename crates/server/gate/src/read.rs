@@ -9,9 +9,10 @@
 use std::sync::Arc;
 
 use cluster_log::{Consistency, Progress, ReadPoint};
-use ledger::archive::ObjectRef;
-use ledger::archived::View;
-use ledger::{Fault, Read, TreeFault};
+use ledger::forms::Fault;
+use ledger::forms::archive::ObjectRef;
+use ledger::query::archive::View;
+use ledger::query::{Read, TreeFault};
 use platform::PoolShare;
 use types::LogIndex;
 

@@ -3,7 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{Command, Reply, query};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use types::NamespaceId;
 
 use crate::handle::Gate;

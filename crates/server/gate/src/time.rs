@@ -1,7 +1,8 @@
 //! Log time as requests see it, and an operator's confirmation that it may jump.
 
 use cluster_log::{CLOCK_GAP_MS_MAX, ChangeError};
-use ledger::{ChangeCluster, Command, RequestKey};
+use ledger::forms::cluster::ChangeCluster;
+use ledger::forms::{Command, RequestKey};
 use types::{Feature, LogTime};
 
 use crate::errors::GateError;

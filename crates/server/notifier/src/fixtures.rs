@@ -1,7 +1,7 @@
 //! Notifications for the tests of every kind of message.
 
 use gate::{Dispatch, NotifiedNeed, TargetChanges};
-use ledger::DiffCounts;
+use ledger::forms::previews::DiffCounts;
 use types::{AgentId, Notice, Outcome, Reason, RuleSource, SourceLocation};
 
 use crate::message::sample;

@@ -6,7 +6,8 @@
 use std::cmp::Reverse;
 
 use gate::{Dispatch, NotifiedIntent, NotifiedNeed, TargetChanges};
-use ledger::{DeliveryRow, DeliveryStatus, DiffCounts, Receiver};
+use ledger::forms::outward::{DeliveryRow, DeliveryStatus, Receiver};
+use ledger::forms::previews::DiffCounts;
 use serde_json::{Value, json};
 use types::words::counted;
 use types::{AgentId, DeliveryId, Digest, IntentId, LogTime, NamespaceId, Notice, Outcome, Phase};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ledger::Receiver;
+use ledger::forms::outward::Receiver;
 use telemetry::{Counter, Gauge, Histogram, number};
 
 /// All of the notifier's metrics.

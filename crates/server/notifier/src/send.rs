@@ -2,7 +2,7 @@
 
 use gate::ids::unix_ms;
 use gate::{Dispatch, Target};
-use ledger::PostedMessage;
+use ledger::forms::outward::PostedMessage;
 use outbound::{OutboundRequest, Secrets};
 use types::{Channel, ChannelKind, ChannelSettings};
 

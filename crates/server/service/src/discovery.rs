@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use gate::Freshness;
 use http::HeaderValue;
 use http::header::ACCESS_CONTROL_ALLOW_ORIGIN;
-use ledger::{Factor, query};
+use ledger::forms::intents::Factor;
+use ledger::query;
 use policy::PolicySet;
 use types::NamespaceId;
 use types::limits::{

@@ -1,6 +1,9 @@
 //! Votes count against the approvers that data has named, and a confirmation stands alone.
 
-use ledger::{LeafApprovers, LeafBody, LeafPeople, NamedApprovers, VoteChannel, VoteOrigin};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::{VoteChannel, VoteOrigin};
+use ledger::forms::people::{LeafApprovers, LeafPeople};
+use ledger::forms::rules::NamedApprovers;
 use types::{AgentId, LogTime};
 
 use crate::log::{HELD, Step, allowed, approved, delegated, held, leaves, made, revised};

@@ -5,7 +5,8 @@
 
 use std::convert::Infallible;
 
-use ledger::{CopyOf, Leaf, LeafBody, LeafLists, LeafRestore, LeafRevision, Lineage};
+use ledger::forms::audit::{Leaf, LeafBody, LeafLists, LeafRestore, LeafRevision, Lineage};
+use ledger::forms::cluster::CopyOf;
 use tlog::{
     CHECKPOINT_LINE, Checkpoint, Edge, ExportHead, ExportedLeaf, Hash, LogKey, LogKeys, Nodes,
     Note, NoteSignature, ProvenLeaf, Receipt, SigningKey, VerifierKey, inclusion_proof, leaf_hash,
@@ -74,7 +75,8 @@ pub(crate) fn continued(intent: IntentId) -> Step {
 
 /// The next vote, of this person, is in the place of another.
 pub(crate) fn delegated(by: Option<AgentId>, from: Option<AgentId>) -> Step {
-    let used = ledger::LeafPeople::DelegationUsed(types::DelegationId(1), from.unwrap());
+    let used =
+        ledger::forms::people::LeafPeople::DelegationUsed(types::DelegationId(1), from.unwrap());
     step(HELD, by, LeafBody::People(used.into()))
 }
 

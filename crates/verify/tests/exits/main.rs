@@ -16,7 +16,7 @@ mod undo;
 use std::fs;
 use std::process::Command;
 
-use ledger::Leaf;
+use ledger::forms::audit::Leaf;
 use tempfile::TempDir;
 use tlog::{ExportedLeaf, Note};
 use types::{LogIndex, LogTime};

@@ -3,7 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use ledger::{LeafBody, LeafReason, LeafRows, PREVIEW_PENDING};
+use ledger::forms::audit::{LeafBody, LeafReason, LeafRows};
+use ledger::forms::previews::PREVIEW_PENDING;
 use tempfile::TempDir;
 use types::{Outcome, RuleSource, SourceLocation};
 
@@ -26,7 +27,7 @@ fn the_judgement_with_the_preview_says_whether_an_intent_was_held() {
         let rows = LeafRows {
             number: 1,
             rows: None,
-            counts: Some(ledger::DiffCounts::default()),
+            counts: Some(ledger::forms::previews::DiffCounts::default()),
             fault: None,
             outcome: Some(outcome),
             approval_digest: Some(*approval_digest),

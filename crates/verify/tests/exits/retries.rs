@@ -1,6 +1,6 @@
 //! A judgement with retried look-ups can allow an intent, unless a reviewer has voted.
 
-use ledger::LeafBody;
+use ledger::forms::audit::LeafBody;
 use types::{Digest, Outcome};
 
 use crate::log::{HELD, Step, allowed, approved, bytes, export, held, leaves, made};

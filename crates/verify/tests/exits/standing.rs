@@ -1,6 +1,7 @@
 //! The votes of a standing approval count against the rule of each intent that it allows.
 
-use ledger::{LeafBody, LeafPeople, StandingLimits};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::people::{LeafPeople, StandingLimits};
 use types::{AgentId, KeyId, LogTime, Phase, StandingId};
 
 use crate::log::{FREE, HELD, Step, leaves, made, submitted};

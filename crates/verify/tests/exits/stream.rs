@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use audit_json::times::iso;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::{Leaf, LeafBody};
+use ledger::forms::audit::{Leaf, LeafBody};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tlog::{

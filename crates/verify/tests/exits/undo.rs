@@ -1,6 +1,7 @@
 //! The starter of an undo may approve it, and its steps need that approval.
 
-use ledger::{LeafBody, LeafUndo};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::undo::LeafUndo;
 use types::Phase;
 
 use crate::log::{AGENT, FREE, HELD, Step, allowed, approved, held, leaves, made, submitted};

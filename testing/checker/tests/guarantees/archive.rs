@@ -5,12 +5,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::archive::{self, ArchiveCommand, ArchiveState, Bundle, IntentSegment, ObjectRef};
-use ledger::table::{self, Meta, Table};
-use ledger::{
-    BatchHeader, Command, Envelope, MapState, PeopleRefusal, Refusal, Reply, Session, Writes,
-    decode_batch, encode_batch, query,
+use ledger::decide;
+use ledger::forms::archive::{ArchiveCommand, ArchiveState, Bundle, IntentSegment, ObjectRef};
+use ledger::forms::people::PeopleRefusal;
+use ledger::forms::table::{self, Meta, Table};
+use ledger::forms::{
+    BatchHeader, Command, Envelope, Refusal, Reply, Writes, decode_batch, encode_batch,
 };
+use ledger::query::{self, MapState, archive};
+use ledger::session::Session;
 use policy::{RuleKind, RuleList};
 use types::codec::encode;
 use types::levels::FEATURE_LEVEL;
@@ -39,7 +42,7 @@ fn archiving_changes_nothing_in_random_histories() {
         // A new rate limit counts only live submits, so nothing moves before it is in force.
         let last_limit = entries.iter().rposition(applies_rate_limit);
         for (number, entry) in entries.iter().enumerate() {
-            node.now = ledger::batch_time(&entry.batch).unwrap();
+            node.now = ledger::forms::batch_time(&entry.batch).unwrap();
             if Some(number) > last_limit {
                 node.move_all();
             }
@@ -117,7 +120,7 @@ impl Archiving {
 
     /// Returns whether any of the intents was archived.
     fn recall(&mut self, ids: &[IntentId]) -> bool {
-        let commands = archive::recalls(&self.rows, NS, ids, |_, id| Ok(self.archived.remove(&id)));
+        let commands = decide::recalls(&self.rows, NS, ids, |_, id| Ok(self.archived.remove(&id)));
         let commands = commands.unwrap();
         let has_any = !commands.is_empty();
         commands.into_iter().for_each(|command| self.send(command));
@@ -256,7 +259,7 @@ fn assert_same_rows(recalled: &MapState, expected: &MapState) {
 /// The same state with the terms of its newest leaves in the index.
 fn indexed(rows: &MapState) -> MapState {
     let mut all = rows.clone();
-    all.write(&ledger::with_recent_terms(rows).unwrap().into_writes());
+    all.write(&query::with_recent_terms(rows).unwrap().into_writes());
     all
 }
 

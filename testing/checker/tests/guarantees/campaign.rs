@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use ledger::MapState;
+use ledger::query::MapState;
 use tokio::runtime::{Builder, Runtime};
 
 use crate::coverage::{Meetings, Pairs};

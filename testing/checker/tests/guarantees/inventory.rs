@@ -3,7 +3,7 @@
 //! The tables become exhaustive matches, so a new variant does not compile until it is listed.
 //! A campaign fails if it never produces a kind that is listed as generated.
 
-use ledger::Command;
+use ledger::forms::Command;
 use policy::RuleKind;
 
 macro_rules! inventory {

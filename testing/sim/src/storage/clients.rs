@@ -9,7 +9,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use checker::questions::{RequestKind, gates};
-use ledger::Receipt;
+use ledger::forms::audit::Receipt;
 use rand::RngExt as _;
 use rand::seq::IteratorRandom as _;
 use serde_json::{Value, json};

@@ -113,7 +113,7 @@ async fn if_releasable(
     let mut objections =
         intent.reasons.iter().filter(|reason| reason.outcome != api::Outcome::Allow).peekable();
     let is_releasable = objections.peek().is_some()
-        && objections.all(|reason| ledger::is_precaution(&reason.rule, &reason.message))
+        && objections.all(|reason| ledger::decide::is_precaution(&reason.rule, &reason.message))
         && intent.rejected_before.is_none()
         && intent.summary.approval_digest == row.summary.approval_digest;
     Ok(is_releasable.then_some(row))

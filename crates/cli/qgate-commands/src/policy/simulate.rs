@@ -11,7 +11,10 @@ use clap::Args;
 use client::{Request, TypedBody, Verdict};
 use gate::SubmitRequest;
 use gate::ids::unix_ms;
-use ledger::{Grounds, MapState, Refusal, query};
+use ledger::decide;
+use ledger::forms::Refusal;
+use ledger::forms::rules::Grounds;
+use ledger::query::MapState;
 use payloads::{AgentView, Inputs, Subject};
 use policy::approvers::{NamedApprovers, Nominees};
 use policy::{Context, Facts, Finding, GroupNeed, LedgerView, OpenWindow};
@@ -213,7 +216,7 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
     if let Some(mut grounds) = Grounds::from_facts(&facts).filter(|all| !all.stakes.is_empty()) {
         let (at, verdict) =
             ((NamespaceId::DEFAULT, now), (&mut judgement.outcome, &mut judgement.reasons));
-        query::check_accounts(&MapState::default(), at, engine.set(), &mut grounds, verdict)
+        decide::check_accounts(&MapState::default(), at, engine.set(), &mut grounds, verdict)
             .map_err(|fault| Failure::refused(fault.to_string()))?;
         note.push_str(ACCOUNTS_NOTE);
     }

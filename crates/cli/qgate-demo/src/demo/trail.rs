@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use client::{Client, Request, TypedBody};
-use ledger::Leaf;
+use ledger::forms::audit::Leaf;
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{Column, cell, table_of};
 use serde_json::{Value, json};

@@ -3,8 +3,10 @@
 use std::path::Path;
 
 use cluster_keys::seal::DataKey;
-use ledger::archive::{self, ObjectCursor, ObjectRef};
-use ledger::{Fault, Read};
+use ledger::forms::Fault;
+use ledger::forms::archive::ObjectRef;
+use ledger::query::Read;
+use ledger::query::archive::{self, ObjectCursor};
 use store::state::StateStore;
 use types::LogIndex;
 

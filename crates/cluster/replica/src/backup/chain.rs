@@ -8,8 +8,8 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use failpoints::Bug;
-use ledger::query::ClusterMode;
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, ClusterMode, Read};
 use parking_lot::Mutex;
 use store::log::LogStore;
 use types::{Digest, LogTime};

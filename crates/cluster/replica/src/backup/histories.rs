@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use bucket::Bucket;
 use cluster_keys::seal::DataKey;
-use ledger::ClusterRow;
+use ledger::forms::cluster::ClusterRow;
 use types::LogTime;
 
 use crate::backup::chain::HEARTBEAT_MS;

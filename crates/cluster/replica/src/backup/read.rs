@@ -266,7 +266,7 @@ impl Replay<'_> {
             let stored = Bytes::from(Vec::<u8>::from(stored));
             let entry = codec::decode_entry(index, &stored).map_err(BackupError::other)?;
             if let (Some(until), Payload::Normal(batch)) = (self.until, &entry.payload)
-                && ledger::batch_time(&batch.0) > Some(until)
+                && ledger::forms::batch_time(&batch.0) > Some(until)
             {
                 return self.write(chunk).map(|()| false);
             }

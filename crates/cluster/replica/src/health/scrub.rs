@@ -8,7 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{Scrub, TreeFault};
+use ledger::query::{Scrub, TreeFault};
 use store::log::MetaKind;
 use store::state::StateStore;
 use tokio::time::Instant;

@@ -9,7 +9,9 @@ use std::time::Duration;
 
 use cluster_keys::join_token;
 use cluster_log::{ProposeError, Reach};
-use ledger::{ChangeCluster, Command, Envelope, NewNode, query};
+use ledger::forms::cluster::{ChangeCluster, NewNode};
+use ledger::forms::{Command, Envelope};
+use ledger::query;
 use openraft::ChangeMembers;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::join_reply::Reply;
@@ -257,8 +259,10 @@ impl Core {
             Ok(Err(_)) | Err(_) => return Err(later(ProposeError::Unknown)),
         };
         match committed.reply {
-            ledger::Reply::Done => Ok(()),
-            ledger::Reply::Refused(refusal) => Err(Status::already_exists(refusal.to_string())),
+            ledger::forms::Reply::Done => Ok(()),
+            ledger::forms::Reply::Refused(refusal) => {
+                Err(Status::already_exists(refusal.to_string()))
+            }
             other => Err(Status::internal(format!("an answer of another command: {other:?}"))),
         }
     }

@@ -1,6 +1,7 @@
 //! Rehearses a restore from a bucket in a scratch directory, and verifies the restored audit log.
 
-use ledger::{CopyOf, Read, TreeFault, archive, query};
+use ledger::forms::cluster::CopyOf;
+use ledger::query::{self, Read, TreeFault, archive};
 use types::{LogTime, NodeId};
 
 use crate::backup::read::{BucketSource, ReadProgress};

@@ -11,10 +11,9 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use cluster_keys::seal::UnsealError;
-use ledger::{
-    BatchHeader, Command, CopyOf, Effect, Envelope, Fault, NewNode, Read, Reply, RestoreCluster,
-    RestoreOptions, TreeFault, query,
-};
+use ledger::forms::cluster::{CopyOf, NewNode, RestoreCluster, RestoreOptions};
+use ledger::forms::{BatchHeader, Command, Effect, Envelope, Fault, Reply};
+use ledger::query::{self, Read, TreeFault};
 use openraft::impls::leader_id_adv::LeaderId;
 use store::StoreError;
 use store::log::{LogStore, MetaKind};
@@ -406,7 +405,7 @@ impl<'s> Writer<'s> {
             request_key: None,
             command,
         };
-        let batch = ledger::encode_batch(&self.header, &[encode(&envelope)]);
+        let batch = ledger::forms::encode_batch(&self.header, &[encode(&envelope)]);
         let outcome = self.entry(Payload::Normal(BatchBytes(batch.into())))?;
         let moved = |effect: &&Effect| matches!(effect, Effect::PhaseChanged(_));
         self.in_doubt += outcome.effects.iter().filter(moved).count() as u64;

@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cluster_log::{Committed, ProposeError};
-use ledger::Reply;
+use ledger::forms::Reply;
 use parking_lot::Mutex;
 use proto::peer;
 use proto::peer::command_reply::Result as Outcome;

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use cluster_log::PeerStatus;
 use futures::future::join_all;
-use ledger::WriteHash;
+use ledger::forms::WriteHash;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use proto::peer::{ProbeReply, ProbeRequest};
 use tonic::Status;
@@ -70,7 +70,7 @@ impl Core {
             hash: hash.into(),
             disk_free_bytes: disk.map_or(0, |disk| disk.free_bytes),
             disk_size_bytes: disk.map_or(0, |disk| disk.size_bytes),
-            feature_level: ledger::FEATURE_LEVEL,
+            feature_level: types::levels::FEATURE_LEVEL,
             healthy: self.is_healthy(),
             has_room: self.disk.has_room(),
             sync_us: self.strain.usual_us().unwrap_or(0),

@@ -224,7 +224,8 @@ impl Shared {
 
 #[cfg(test)]
 mod tests {
-    use ledger::{BatchHeader, Bootstrap, Command, CreateNamespace, Envelope, FirstKey};
+    use ledger::forms::cluster::{Bootstrap, CreateNamespace, FirstKey};
+    use ledger::forms::{BatchHeader, Command, Envelope};
     use openraft::impls::leader_id_adv::LeaderId;
     use types::codec::encode;
     use types::{AgentId, Digest, KeyId, LogTime, NamespaceId, NodeId};
@@ -263,7 +264,7 @@ mod tests {
             })
             .collect();
         let header = BatchHeader { level: 1, time: LogTime(index), proposer: NodeId(1) };
-        let batch = BatchBytes(ledger::encode_batch(&header, &commands).into());
+        let batch = BatchBytes(ledger::forms::encode_batch(&header, &commands).into());
         let log_id = LogId { leader_id: LeaderId { term, node_id: 1 }, index };
         Entry { log_id, payload: Payload::Normal(batch) }
     }

@@ -5,8 +5,10 @@
 //! entry that this build does not know stops the node.
 
 use failpoints::Bug;
-use ledger::table::Meta;
-use ledger::{Effect, Fault, Read, Reply, Session, WriteHash, Writes, table};
+use ledger::forms::table::{self, Meta};
+use ledger::forms::{Effect, Fault, Reply, WriteHash, Writes};
+use ledger::query::Read;
+use ledger::session::Session;
 use store::StoreError;
 use store::state::{AppliedMeta, StateStore};
 use types::codec::{decode, encode};
@@ -97,7 +99,7 @@ impl Chunk {
     /// Adds an entry and says whether the chunk is full. Only an awaited one gets its replies.
     pub(crate) fn push(&mut self, entry: Entry, is_awaited: bool) -> bool {
         if let Payload::Normal(batch) = &entry.payload {
-            let work = ledger::batch_work(&batch.0);
+            let work = ledger::forms::batch_work(&batch.0);
             self.bytes += work.bytes;
             self.is_more_than_submits |= !work.is_only_submits;
         }

@@ -78,7 +78,7 @@ impl RaftLog {
 /// entries long before its own state has that feature level.
 fn is_secret(entry: &Entry) -> bool {
     let Payload::Normal(batch) = &entry.payload else { return false };
-    ledger::batch_level(&batch.0).is_some_and(|level| Feature::Encryption.is_on_at(level))
+    ledger::forms::batch_level(&batch.0).is_some_and(|level| Feature::Encryption.is_on_at(level))
 }
 
 fn half_open(range: &impl RangeBounds<u64>) -> Range<u64> {

@@ -12,7 +12,7 @@ use std::time::Instant;
 
 use cluster_log::Progress;
 use futures::{Stream, TryStreamExt as _};
-use ledger::{Effect, WriteHash};
+use ledger::forms::{Effect, WriteHash};
 use openraft::alias::{LogIdOf, SnapshotMetaOf, SnapshotOf, StoredMembershipOf};
 use openraft::storage::{EntryResponder, RaftStateMachine};
 use openraft::{OptionalSend, RaftSnapshotBuilder, SnapshotMeta};

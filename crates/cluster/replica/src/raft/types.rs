@@ -6,7 +6,7 @@
 use std::fmt;
 
 use bytes::Bytes;
-use ledger::Reply;
+use ledger::forms::Reply;
 use openraft::alias::{EntryOf, LogIdOf, StoredMembershipOf, VoteOf};
 use openraft::impls::leader_id_adv::LeaderId;
 use openraft::impls::{BoxedErrorSource, InlineBatch};
@@ -15,7 +15,7 @@ use openraft::{EntryPayload, OptionalSend, RaftTypeConfig, TokioRuntime};
 
 use crate::raft::responder::Call;
 
-/// A batch of commands as [`ledger::encode_batch`] made it.
+/// A batch of commands as [`ledger::forms::encode_batch`] made it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct BatchBytes(pub Bytes);
 

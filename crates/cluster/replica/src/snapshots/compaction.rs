@@ -3,7 +3,8 @@
 use std::error::Error;
 use std::time::Duration;
 
-use ledger::{Fault, Read, archive, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read, archive};
 use store::state::StateStore;
 
 /// Fewer intents are not worth a compaction.

@@ -127,7 +127,7 @@ fn can_stay(log: &LogStore, state: &StateStore, index: u64) -> bool {
         Ok(Payload::Blank | Payload::Membership(_)) => true,
         Ok(Payload::Normal(batch)) => {
             let is_free =
-                state.with_view(|view, _| ledger::query::is_free_of_erased_text(view, &batch.0));
+                state.with_view(|view, _| ledger::decide::is_free_of_erased_text(view, &batch.0));
             matches!(is_free, Ok(Ok(true)))
         }
         Err(_) => false,

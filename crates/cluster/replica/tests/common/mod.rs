@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use cluster_keys::seal::DataKey;
 use cluster_log::{Committed, Log as _, Reach};
-use ledger::{
-    Bootstrap, ChangeCluster, Checkpoint, Command, CreateNamespace, EndorseKey, Envelope, FirstKey,
-    KeepCheckpoint, Reply, SigningKey, Writes, origin, query, table,
-};
+use ledger::forms::audit::{Checkpoint, EndorseKey, KeepCheckpoint, SigningKey, origin};
+use ledger::forms::cluster::{Bootstrap, ChangeCluster, CreateNamespace, FirstKey};
+use ledger::forms::{Command, Envelope, Reply, Writes, table};
+use ledger::query;
 use replica::raft::NodeAddress;
 use replica::{Config, Replica};
 use store::state::StateStore;
@@ -70,9 +70,10 @@ pub fn change_cluster(number: u64, change: ChangeCluster) -> Vec<u8> {
 
 /// Ends the freeze of a restored cluster.
 pub async fn take_over(replica: &Replica) {
-    let read = |view: &dyn ledger::Read, _| query::freezes(view, NamespaceId::DEFAULT, LogTime(0));
+    let read = |view: &dyn query::Read, _| query::freezes(view, NamespaceId::DEFAULT, LogTime(0));
     let freeze = replica.state().with_view(read).expect("view").expect("read")[0].id;
-    let command = ledger::Unfreeze { freeze, reason: None, salt: Salt([1; 32]), who: None };
+    let command =
+        ledger::forms::freezes::Unfreeze { freeze, reason: None, salt: Salt([1; 32]), who: None };
     let ended = propose(replica, envelope(freeze.0, Some(KeyId(1)), Command::Unfreeze(command)));
     assert!(matches!(ended.await.reply, Reply::Unfreeze { ended: true, .. }));
 }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use cluster_log::{Log as _, Status};
-use ledger::ChangeCluster;
+use ledger::forms::cluster::ChangeCluster;
 use replica::clock::{MachineTime, Reading, TimeSource};
 use tokio::net::TcpListener;
 

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use cluster_log::{Change, ChangeError, Consistency, Log as _, ProposeError, Reach};
 use futures::future::join_all;
-use ledger::table::{self, Meta};
-use ledger::{ChangeCluster, NewNode, Reply, WriteHash, Writes, query};
+use ledger::forms::cluster::{ChangeCluster, NewNode};
+use ledger::forms::table::{self, Meta};
+use ledger::forms::{Reply, WriteHash, Writes};
+use ledger::query;
 use replica::Config;
 use types::codec::encode;
 use types::{LogIndex, NodeId};

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use cluster_log::Log as _;
-use ledger::{ChangeCluster, NewNode};
+use ledger::forms::cluster::{ChangeCluster, NewNode};
 use replica::clock::{MachineTime, Reading, TimeSource};
 use replica::{
     Begin, Config, Replica, RestoreError, RestoreReason, Source, StartError, restore_cluster,

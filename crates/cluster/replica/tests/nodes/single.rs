@@ -9,7 +9,8 @@ use cluster_keys::seal::DataKey;
 use cluster_log::{Consistency, Log as _, ProposeError, Reach};
 use futures::future::join_all;
 use gate::{DocumentChecks, Gate, Settings};
-use ledger::{Reply, query};
+use ledger::forms::Reply;
+use ledger::query;
 use replica::clock::{Reading, TimeSource};
 use replica::{Config, ReplayError, ReplayReport, ReplayVerdict, Replica, StartError};
 use types::{LogIndex, LogTime, NodeId};
@@ -144,7 +145,7 @@ async fn a_replay_of_the_log_gives_the_same_state() {
     let state =
         store::state::StateStore::open(dir.path(), &store::MasterKey::new([7; 32])).expect("open");
     let applied = state.applied().expect("applied");
-    let forged = ledger::Writes::from([(vec![0, 0, 0, 9, 30, 1], Some(vec![1]))]);
+    let forged = ledger::forms::Writes::from([(vec![0, 0, 0, 9, 30, 1], Some(vec![1]))]);
     state.write(&forged, &applied).expect("write");
     state.flush().expect("flush");
     drop(state);

@@ -5,7 +5,10 @@
 
 use std::path::{Path, PathBuf};
 
-use ledger::{CheckpointRow, ClusterRow, Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::audit::CheckpointRow;
+use ledger::forms::cluster::ClusterRow;
+use ledger::query::{self, Read};
 use minicbor::{Decode, Encode};
 use types::Digest;
 use types::codec::{decode, encode};

@@ -5,8 +5,9 @@
 //! cleared only after the files are gone.
 
 use failpoints::crash_point;
-use ledger::table::{self, Meta};
-use ledger::{Chores, Read as _, Writes};
+use ledger::forms::table::{self, Meta};
+use ledger::forms::{Chores, Writes};
+use ledger::query::Read as _;
 use minicbor::{Decode, Encode};
 use types::LogTime;
 use types::codec::{decode, encode};

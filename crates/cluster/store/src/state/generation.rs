@@ -9,11 +9,12 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use failpoints::Bug;
-use ledger::table::{self, Meta, Table};
-use ledger::{FEATURE_LEVEL, PolicySet};
+use ledger::forms::rules::PolicySet;
+use ledger::forms::table::{self, Meta, Table};
 use minicbor::{Decode, Encode};
 use parking_lot::Mutex;
 use types::codec::{CodecError, decode, encode};
+use types::levels::FEATURE_LEVEL;
 use types::{Channel, Destination, Feature, NamespaceId};
 
 use crate::engine::{self, DB, FlushOptions, ReadOptions, WriteBatch, family};

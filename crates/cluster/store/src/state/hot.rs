@@ -5,7 +5,7 @@
 //! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
 //! the cache only until the next write.
 
-use ledger::table::{self, Table};
+use ledger::forms::table::{self, Table};
 use parking_lot::Mutex;
 
 use super::row_map::RowMap;

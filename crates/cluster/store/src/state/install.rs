@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use failpoints::{Bug, crash_point};
-use ledger::table::Table;
+use ledger::forms::table::Table;
 use minicbor::{Decode, Encode};
 use types::codec::{decode, encode};
 

@@ -5,7 +5,7 @@
 //! Invariant: the form of a row follows from its key alone, and a table is encrypted unless it is
 //! listed in [`PLAIN`]. docs/development/decisions/0010-what-a-submit-costs.md gives the reasons.
 
-use ledger::table::Table;
+use ledger::forms::table::Table;
 
 /// Begins the key of a row that is encrypted on its own. No namespace begins with it.
 pub(super) const SINGLES: u8 = 0xfe;
@@ -131,7 +131,7 @@ impl Paging {
 
 #[cfg(test)]
 mod tests {
-    use ledger::table;
+    use ledger::forms::table;
     use types::{Digest, IntentId, NamespaceId, hex};
 
     use super::*;

@@ -8,9 +8,9 @@ use std::cell::RefCell;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 
-use ledger::PolicySet;
-use ledger::table;
-use ledger::{Direction, Fault, Read, Visit};
+use ledger::forms::rules::PolicySet;
+use ledger::forms::{Fault, table};
+use ledger::query::{Direction, Read, Visit};
 use minicbor::Decode;
 use minicbor::bytes::ByteVec;
 use types::codec::{decode, encode};

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use failpoints::crash_point;
-use ledger::table;
+use ledger::forms::table;
 use minicbor::{Decode, Encode};
 use types::codec::encode;
 

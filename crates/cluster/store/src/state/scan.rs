@@ -4,7 +4,7 @@
 
 use std::ops::ControlFlow;
 
-use ledger::{Direction, Visit};
+use ledger::query::{Direction, Visit};
 
 use crate::engine::DBRawIterator;
 use crate::error::{Context as _, StoreError};

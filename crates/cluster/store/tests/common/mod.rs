@@ -4,8 +4,8 @@
 use std::fs;
 use std::path::Path;
 
-use ledger::Writes;
-use ledger::table::{self, Meta, Table};
+use ledger::forms::Writes;
+use ledger::forms::table::{self, Meta, Table};
 use store::MasterKey;
 use store::state::{AppliedMeta, StateStore};
 use types::Feature;

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
-use ledger::table::{self, Table};
-use ledger::{Direction, MapState, Read, Writes};
+use ledger::forms::Writes;
+use ledger::forms::table::{self, Table};
+use ledger::query::{Direction, MapState, Read};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use store::state::StateStore;

@@ -3,8 +3,9 @@
 use std::path::Path;
 use std::sync::mpsc;
 
-use ledger::table::{self, Meta, Table};
-use ledger::{Read, Writes};
+use ledger::forms::Writes;
+use ledger::forms::table::{self, Meta, Table};
+use ledger::query::Read;
 use store::log::{LogOptions, LogStore};
 use store::state::{StateStore, Unerased};
 use store::{MasterKey, StoreError};

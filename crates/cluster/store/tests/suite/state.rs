@@ -6,8 +6,9 @@ use std::fs;
 use std::ops::ControlFlow;
 
 use common::{MASTER, applied, key, row, write};
-use ledger::table::Table;
-use ledger::{Direction, MapState, Read, Writes};
+use ledger::forms::Writes;
+use ledger::forms::table::Table;
+use ledger::query::{Direction, MapState, Read};
 use store::StoreError;
 use store::state::{MissingFile, Snapshot, StateStore};
 use tempfile::TempDir;
@@ -129,11 +130,13 @@ fn a_restart_gives_back_rows_and_applied_entry() {
 
 #[test]
 fn a_state_of_a_newer_feature_level_is_not_opened() {
-    for (level, opens) in [(ledger::FEATURE_LEVEL, true), (ledger::FEATURE_LEVEL + 1, false)] {
+    for (level, opens) in
+        [(types::levels::FEATURE_LEVEL, true), (types::levels::FEATURE_LEVEL + 1, false)]
+    {
         let dir = tempfile::tempdir().expect("dir");
         let store = StateStore::open(dir.path(), &MASTER).expect("open");
         let mut writes = Writes::new();
-        let key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+        let key = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
         writes.insert(&key, Some(&types::codec::encode(&level)));
         let applied = store::state::AppliedMeta { index: 1, applied: vec![1], membership: vec![] };
         store.write(&writes, &applied).expect("written");

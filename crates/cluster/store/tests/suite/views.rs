@@ -1,7 +1,8 @@
 //! Views of the state while it is written.
 
-use ledger::table::Table;
-use ledger::{Direction, Read, Writes};
+use ledger::forms::Writes;
+use ledger::forms::table::Table;
+use ledger::query::{Direction, Read};
 use store::state::StateStore;
 
 use crate::common::{MASTER, applied, key};
@@ -15,7 +16,7 @@ fn views_see_whole_writes_while_they_share_cached_rows() {
     let store = StateStore::open(dir.path(), &MASTER).expect("open");
     let [hot, viewed, cold, freeze] =
         [Table::Agents, Table::Intents, Table::Payloads, Table::Freezes].map(|t| key(1, t, 1));
-    let (from, to) = (&freeze[..5], ledger::table::end_of(&freeze[..5]));
+    let (from, to) = (&freeze[..5], ledger::forms::table::end_of(&freeze[..5]));
     let value = |index: u64| index.to_be_bytes().to_vec();
     let look = |view: &dyn Read, index: Option<u64>| {
         for row in [&hot, &viewed, &cold, &viewed, &hot] {

@@ -1,35 +1,38 @@
 //! Queries on freezes.
 
+use alloc::rc::Rc;
 use alloc::vec::Vec;
 
+use failpoints::Bug;
 use types::codec::decode;
-use types::{FreezeId, IntentId, LogIndex, LogTime, NamespaceId, Phase};
+use types::{
+    AgentId, Feature, Freezable, FreezeId, FreezeScope, IntentId, LogIndex, LogTime, NamespaceId,
+    Phase,
+};
 
-use crate::admin::freeze;
-use crate::command::freeze::Settled;
-use crate::query::claims::executor_claims;
-use crate::query::holdups::has_freezes;
-use crate::query::intents;
-use crate::query::intents::IntentFilter;
-use crate::query::state;
-use crate::read::{Direction, Fault, Read, live};
-use crate::rows::Head;
-use crate::rows::freeze::{FreezeRow, Running};
-use crate::table;
-use crate::table::Table;
+use crate::forms::freezes::{FreezeRow, Running, Settled};
+use crate::forms::intents::{Content, Head};
+use crate::forms::table::{self, Table};
+use crate::forms::{Fault, Refusal, Stop};
+use crate::query::execution::claims::executor_claims;
+use crate::query::execution::holdups::has_freezes;
+use crate::query::intents::lists::{IntentFilter, intents};
+use crate::query::read::{Direction, Read, live};
+use crate::query::undo::undos::undo_row;
+use crate::query::{outward, state};
 
 /// The freezes that a namespace's people can see, oldest first: those of the whole cluster, then
 /// its own.
 ///
 /// # Errors
-/// See [`crate::query::state::cluster`]; so for every function here.
+/// See [`crate::query::cluster`]; so for every function here.
 pub fn freezes(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     now: LogTime,
 ) -> Result<Vec<FreezeRow>, Fault> {
-    let mut rows = freeze::in_force(ledger, NamespaceId::CLUSTER)?;
-    rows.extend(freeze::in_force(ledger, namespace)?);
+    let mut rows = in_force(ledger, NamespaceId::CLUSTER)?;
+    rows.extend(in_force(ledger, namespace)?);
     rows.retain(|row| row.stands(now));
     Ok(rows)
 }
@@ -43,9 +46,9 @@ pub fn freeze(
     namespace: NamespaceId,
     id: FreezeId,
 ) -> Result<Option<FreezeRow>, Fault> {
-    match freeze::find(ledger, namespace, id)? {
+    match find(ledger, namespace, id)? {
         Some(row) => Ok(Some(row)),
-        None => freeze::find(ledger, NamespaceId::CLUSTER, id),
+        None => find(ledger, NamespaceId::CLUSTER, id),
     }
 }
 
@@ -63,7 +66,7 @@ pub fn frozen_by(
         return Ok(None);
     }
     match state::head(ledger, namespace, intent)? {
-        Some(head) => freeze::covering(ledger, now, namespace, &head),
+        Some(head) => covering(ledger, now, namespace, &head),
         None => Ok(None),
     }
 }
@@ -98,7 +101,7 @@ pub fn unsettled_freezes(
 ) -> Result<Vec<Settled>, Fault> {
     let mut unsettled = Vec::new();
     for (home, id, settled) in freeze_marks(ledger)? {
-        let row = freeze::find(ledger, home, id)?.filter(|_| !settled);
+        let row = find(ledger, home, id)?.filter(|_| !settled);
         unsettled.extend(row.map(|row| (row, Vec::new())));
     }
     if unsettled.is_empty() {
@@ -113,7 +116,7 @@ pub fn unsettled_freezes(
         }
         let head = state::expect_head(ledger, namespace, order.intent)?;
         for (row, running) in &mut unsettled {
-            if freeze::covers(ledger, row, namespace, &head)? {
+            if covers(ledger, row, namespace, &head)? {
                 running.push(Running { execution, intent: order.intent });
             }
         }
@@ -201,6 +204,174 @@ fn still_runs(
         || order.follows_a_doubt()
         || order.executor.is_none()
         || row.running.contains(&one);
-    let counts = runs && !order.waits() && freeze::covers(ledger, row, namespace, head)?;
+    let counts = runs && !order.waits() && covers(ledger, row, namespace, head)?;
     Ok(counts.then_some(one))
+}
+
+/// Lets an intent be claimed only while no freeze covers it.
+///
+/// # Errors
+/// Refused while one does.
+pub(crate) fn not_frozen(
+    ledger: &impl Read,
+    now: LogTime,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<(), Stop> {
+    match covering(ledger, now, namespace, head)? {
+        Some(_) if Bug::FreezeIgnored.is_planted() => Ok(()),
+        None => Ok(()),
+        Some(freeze) => {
+            let (id, reason) = (head.id, freeze.reason);
+            Err(Refusal::Frozen { id, freeze: freeze.id, reason, until: freeze.until }.into())
+        }
+    }
+}
+
+/// A freeze that covers an intent now.
+pub(crate) fn covering(
+    ledger: &(impl Read + ?Sized),
+    now: LogTime,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<FreezeRow>, Fault> {
+    let mut standing = in_force(ledger, NamespaceId::CLUSTER)?;
+    standing.extend(in_force(ledger, namespace)?);
+    standing.retain(|row| row.stands(now));
+    if standing.is_empty() {
+        return Ok(None);
+    }
+    let intent = Subject::of(ledger, namespace, head)?;
+    for row in standing {
+        if intent.is_under(ledger, &row)? {
+            return Ok(Some(row));
+        }
+    }
+    Ok(None)
+}
+
+/// Whether one freeze covers an intent of a namespace.
+pub(crate) fn covers(
+    ledger: &(impl Read + ?Sized),
+    row: &FreezeRow,
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<bool, Fault> {
+    Subject::of(ledger, namespace, head)?.is_under(ledger, row)
+}
+
+/// An intent with everything that determines its environment and destination.
+struct Subject {
+    namespace: NamespaceId,
+    agent: AgentId,
+    content: Rc<Content>,
+    /// The version of the destinations in force.
+    version: Option<u64>,
+    /// The one that its newest order was made under.
+    claimed: Option<u64>,
+    /// Whether it is a step of an undo of its own agent's writes.
+    undoes_own_writes: bool,
+    ignores_case: bool,
+}
+
+impl Subject {
+    fn of(
+        ledger: &(impl Read + ?Sized),
+        namespace: NamespaceId,
+        head: &Head,
+    ) -> Result<Self, Fault> {
+        let order = match head.execution {
+            Some(execution) => state::order(ledger, namespace, execution)?,
+            None => None,
+        };
+        Ok(Self {
+            namespace,
+            agent: head.agent,
+            content: state::shared_content(ledger, namespace, head)?,
+            version: outward::destinations_version(ledger, namespace)?,
+            claimed: order.and_then(|order| order.executor?.version),
+            undoes_own_writes: match head.step_of() {
+                Some(undo) => undo_row(ledger, namespace, undo)?.has_own_writes,
+                None => false,
+            },
+            ignores_case: state::has_feature(ledger, Feature::PresentRules)?,
+        })
+    }
+
+    /// Documents may change during a freeze, or between a claim and its call. The earlier ones
+    /// count too, so that a change of documents ends no freeze.
+    fn is_under(&self, ledger: &(impl Read + ?Sized), row: &FreezeRow) -> Result<bool, Fault> {
+        if row.scope != FreezeScope::All && row.namespace != self.namespace {
+            return Ok(false);
+        }
+        if self.undoes_own_writes && matches!(row.scope, FreezeScope::Agent(_)) {
+            return Ok(false);
+        }
+        if self.fits(ledger, &row.scope, self.version, true)? {
+            return Ok(true);
+        }
+        for earlier in [row.destinations, self.claimed] {
+            if earlier != self.version && self.fits(ledger, &row.scope, earlier, false)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether a scope covers it, or a resource that it resembles, under one version of the
+    /// documents, also where that is unclear.
+    fn fits(
+        &self,
+        ledger: &(impl Read + ?Sized),
+        scope: &FreezeScope,
+        version: Option<u64>,
+        or_unclear: bool,
+    ) -> Result<bool, Fault> {
+        for resource in
+            [&self.content.proposal.destination].into_iter().chain(&self.content.resembles)
+        {
+            let serving = outward::serving_in(ledger, self.namespace, version, resource)?;
+            let declared = serving.as_ref().and_then(|found| found.environment.as_deref());
+            let environment = declared.or(self.content.environment.as_deref());
+            let is_unclear = environment.is_none() && matches!(scope, FreezeScope::Environment(_));
+            let intent = Freezable {
+                agent: self.agent,
+                resource,
+                destination: serving.as_ref().map(|found| found.name.as_str()),
+                environment,
+                ignores_case: self.ignores_case,
+            };
+            if (or_unclear || !is_unclear) && scope.covers(&intent) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// A freeze by its id.
+pub(crate) fn find(
+    ledger: &(impl Read + ?Sized),
+    home: NamespaceId,
+    id: FreezeId,
+) -> Result<Option<FreezeRow>, Fault> {
+    state::row(ledger, &table::freeze(home, id), |bytes| decode(bytes, "freeze"))
+}
+
+/// Every freeze whose rows a namespace holds, oldest first; also an expired one that no tick has
+/// ended yet.
+pub(crate) fn in_force(
+    ledger: &(impl Read + ?Sized),
+    home: NamespaceId,
+) -> Result<Vec<FreezeRow>, Fault> {
+    let prefix = table::prefix(home, Table::Freezes);
+    let (mut rows, mut broken) = (Vec::new(), None);
+    ledger.scan(&prefix, &table::end_of(&prefix), Direction::Ascending, &mut |_, bytes| {
+        match decode::<FreezeRow>(bytes, "freeze") {
+            Ok(row) => rows.push(row),
+            Err(error) => broken = Some(error),
+        }
+        state::go_on(broken.is_none())
+    })?;
+    broken.map_or(Ok(rows), |error| Err(error.into()))
 }

@@ -1,29 +1,35 @@
-//! Queries on previews and rollbacks.
+//! Queries on previews, and on what writes were measured to do.
 
+use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::{IntentId, NamespaceId};
+use types::{IntentId, NamespaceId, Outcome, Reason, RuleSource, SourceLocation};
 
-use crate::intents::preview;
-use crate::intents::rollback;
+use crate::forms::Fault;
+use crate::forms::intents::{Decision, Head};
+use crate::forms::previews::{
+    EarlierPreview, MEASURED, PREVIEW_PENDING, PreviewRow, RowsRead, TargetRow, TargetRows,
+};
+use crate::forms::table::{self, Table};
 use crate::query::outward::keys;
-use crate::read::{Fault, Read};
-use crate::rows::Head;
-use crate::rows::preview::{PreviewRow, RowsRead, TargetRow, TargetRows};
-use crate::table;
-use crate::table::Table;
+use crate::query::read::{Direction, Read};
+use crate::query::state::{self, go_on};
+use crate::query::undo::rollbacks;
+
+/// The rule that the reason names.
+pub(crate) const INVALID_STATEMENT: &str = "invalid_statement";
 
 /// The state of the reading of a target's rows for an intent; `None` if it was never requested.
 ///
 /// # Errors
-/// See [`crate::query::state::cluster`]; so for every function here.
+/// See [`crate::query::cluster`]; so for every function here.
 pub fn preview(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     intent: IntentId,
 ) -> Result<Option<PreviewRow>, Fault> {
-    preview::row(ledger, namespace, intent)
+    preview_row(ledger, namespace, intent)
 }
 
 /// Every reading of an intent that has ended and is still stored, oldest first. Below feature level
@@ -36,8 +42,8 @@ pub fn previews(
     namespace: NamespaceId,
     intent: IntentId,
 ) -> Result<Vec<PreviewRow>, Fault> {
-    let earlier = preview::earlier(ledger, namespace, intent)?.into_iter().map(|one| one.row);
-    let newest = preview::row(ledger, namespace, intent)?.filter(|row| row.number > 0);
+    let earlier = earlier(ledger, namespace, intent)?.into_iter().map(|one| one.row);
+    let newest = preview_row(ledger, namespace, intent)?.filter(|row| row.number > 0);
     Ok(earlier.chain(newest.map(|row| PreviewRow { wanted: None, ..row })).collect())
 }
 
@@ -81,7 +87,7 @@ pub fn preview_chunk(
     intent: IntentId,
     (number, chunk): (u32, u32),
 ) -> Result<Option<Vec<u8>>, Fault> {
-    let earlier = preview::earlier(ledger, namespace, intent)?;
+    let earlier = earlier(ledger, namespace, intent)?;
     let found = earlier.iter().find(|one| one.row.number == number);
     let stored_as = found.map_or(number, |one| one.stored_as);
     ledger.get(&table::preview_chunk(namespace, intent, stored_as, chunk))
@@ -129,7 +135,7 @@ pub fn rolled_back_by(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Option<IntentId>, Fault> {
-    rollback::standing(ledger, namespace, head)
+    rollbacks::standing(ledger, namespace, head)
 }
 
 /// Intents whose targets are to be read, after `after` if that is given, at most `limit`.
@@ -149,4 +155,85 @@ pub fn rows_wanted(
     let keys = keys(ledger, &from, &table::end_of(&prefix), limit)?;
     let parts = keys.iter().filter_map(|key| table::last_in_namespace(key));
     Ok(parts.map(|(namespace, id)| (namespace, IntentId(id))).collect())
+}
+
+/// One chunk of a write's effect, from 0, if it was kept.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn effect_chunk(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+    chunk: u32,
+) -> Result<Option<TargetRows>, Fault> {
+    let bytes = ledger.get(&table::preview_chunk(namespace, intent, MEASURED, chunk))?;
+    Ok(bytes.map(|bytes| decode(&bytes, "effect chunk")).transpose()?)
+}
+
+/// The number of chunks of a write's effect.
+///
+/// # Errors
+/// Fails if the ledger cannot be read.
+pub fn effect_chunks(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<u32, Fault> {
+    let [from, to] = [0, u32::MAX].map(|at| table::preview_chunk(namespace, intent, MEASURED, at));
+    let mut chunks = 0_u32;
+    ledger.scan(&from, &to, Direction::Ascending, &mut |_, _| {
+        chunks = chunks.saturating_add(1);
+        go_on(true)
+    })?;
+    Ok(chunks)
+}
+
+/// A reason that tells people what the intent waits for.
+pub(crate) fn pending_reason() -> Reason {
+    reason(
+        PREVIEW_PENDING,
+        "The target's rows are read; then it is judged with them in view".into(),
+    )
+}
+
+/// A reason for which the ledger itself holds an intent.
+pub(crate) fn reason(rule: &str, message: String) -> Reason {
+    Reason {
+        source: RuleSource::System,
+        rule: rule.into(),
+        outcome: Outcome::Hold,
+        message,
+        place: SourceLocation::default(),
+        hits: Vec::new(),
+        hits_total: 0,
+        identity: None,
+    }
+}
+
+/// The state of the reading for an intent.
+pub(crate) fn preview_row(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<Option<PreviewRow>, Fault> {
+    state::row(ledger, &table::preview(namespace, intent), |bytes| decode(bytes, "preview"))
+}
+
+/// The readings that are kept besides the newest one, oldest first.
+pub(crate) fn earlier(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    intent: IntentId,
+) -> Result<Vec<EarlierPreview>, Fault> {
+    let key = table::outward::earlier_previews(namespace, intent);
+    Ok(state::row(ledger, &key, |bytes| decode(bytes, "earlier previews"))?.unwrap_or_default())
+}
+
+/// Whether [`block`] made this decision.
+pub(crate) fn is_invalid_statement(decision: &Decision) -> bool {
+    decision
+        .reasons
+        .iter()
+        .any(|one| one.source == RuleSource::System && one.rule == INVALID_STATEMENT)
 }

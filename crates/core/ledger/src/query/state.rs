@@ -10,16 +10,16 @@ use types::codec::{CodecError, decode};
 use types::limits::TICK_PAUSE_MS;
 use types::{AgentId, Digest, ExecutionId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
-use crate::decoded;
-use crate::read::{Direction, Fault, Read, missing};
-use crate::reply::Reply;
-use crate::rows::order::OrderRow;
-use crate::rows::outward::SettingsHead;
-use crate::rows::{
-    AgentRow, ApprovalWaits, ClusterRow, Content, ContentRow, Head, KeyRow, NamespaceRow,
-    PayloadRow, PolicyHead, PolicySourceRow,
-};
-use crate::table::{self, Meta, Table, inline};
+use crate::forms::access::{AgentRow, KeyRow};
+use crate::forms::cluster::{ClusterRow, NamespaceRow};
+use crate::forms::execution::OrderRow;
+use crate::forms::intents::{ApprovalWaits, Content, ContentRow, Head, PayloadRow};
+use crate::forms::outward::SettingsHead;
+use crate::forms::rules::{PolicyHead, PolicySourceRow};
+use crate::forms::table::{self, Meta, Table, inline, phase_byte};
+use crate::forms::{Fault, Reply, missing};
+use crate::query::decoded;
+use crate::query::read::{Direction, Read};
 
 pub(crate) fn row<T>(
     ledger: &(impl Read + ?Sized),
@@ -363,12 +363,6 @@ pub fn find_order(
     }
     let order = order(ledger, namespace, id)?.ok_or_else(|| missing("an order"))?;
     Ok(Some((namespace, order)))
-}
-
-/// The byte of a phase in keys: its number in the durable form.
-pub(crate) fn phase_byte(phase: Phase) -> u8 {
-    let mut byte = [0];
-    minicbor::encode(phase, byte.as_mut_slice()).map_or(0, |()| byte[0])
 }
 
 /// The number of intents in each phase.

@@ -1,16 +1,17 @@
 //! What must be true whenever rows change: the permitted changes of phase, and counts that never go
 //! below zero.
 //!
-//! Only a [checked session](crate::Session::checked) enforces them. A node does not, because the
-//! log of an older release may contain a fault, and must still replay.
+//! Only a [checked session](crate::session::Session::checked) enforces them. A node does not,
+//! because the log of an older release may contain a fault, and must still replay.
 
 use alloc::format;
 
 use types::{Phase, Stamp};
 
-use crate::read::{Fault, Read};
+use crate::forms::Fault;
+use crate::forms::intents::Head;
+use crate::query::Read;
 use crate::record::Recorder;
-use crate::rows::Head;
 
 impl<R: Read> Recorder<R> {
     /// Notes on a head that it has changed, and is now in this phase.

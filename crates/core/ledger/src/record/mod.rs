@@ -2,28 +2,25 @@
 //!
 //! Invariant: rows follow from events alone; what an event does not say is not written.
 
-mod agent;
-pub(crate) mod cluster;
-mod earlier_previews;
-pub(crate) mod freeze;
-pub(crate) mod intent;
+mod access;
+mod archive;
+mod audit;
+mod cluster;
+mod execution;
+mod freezes;
+mod intents;
 mod invariants;
-pub(crate) mod kept_replies;
-mod labels;
-mod leaves;
-pub(crate) mod legal_hold;
-pub(crate) mod link;
-pub(crate) mod namespace;
-pub(crate) mod open;
-pub(crate) mod order;
-pub(crate) mod outward;
-pub(crate) mod preview;
-mod removals;
-pub(crate) mod restore;
-pub(crate) mod retention;
-pub(crate) mod submit;
-
-pub(crate) use leaves::About;
+mod outward;
+mod people;
+mod previews;
+mod quotas;
+mod retention;
+mod retries;
+mod rules;
+mod sameness;
+mod secrets;
+mod trial;
+mod undo;
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;
@@ -34,19 +31,14 @@ use tlog::Edge;
 use types::codec::{decode, encode};
 use types::{Digest, Feature, IntentId, LogIndex, NamespaceId, Stamp};
 
-use crate::audit::LeafBody;
-use crate::audit::leaf::LeafDetail;
-use crate::audit::recent_terms::collect_terms;
-use crate::audit::terms::{NamedTerms, Postings};
-use crate::event::Event;
-use crate::overlay::Overlay;
-use crate::query::state;
-use crate::read::{Fault, Read};
-use crate::reply::Effect;
-use crate::rows::{Decided, PolicySourceRow};
-use crate::table;
-use crate::table::due::Schedule;
-use crate::table::{DueKind, Meta};
+use crate::forms::audit::{LeafBody, LeafDetail, NamedTerms, Postings};
+use crate::forms::intents::Decided;
+use crate::forms::rules::PolicySourceRow;
+use crate::forms::table::due::{DueKind, Schedule};
+use crate::forms::table::{self, Meta};
+use crate::forms::{Effect, Event, Fault};
+use crate::query::audit::recent_terms::collect_terms;
+use crate::query::{Overlay, Read, state};
 
 /// Writes events into an overlay and the audit tree.
 pub(crate) struct Recorder<R> {

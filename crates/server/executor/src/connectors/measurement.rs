@@ -1,7 +1,7 @@
 //! What a connector has measured of a write, and where it is kept.
 
 use futures::future::BoxFuture;
-use ledger::{EffectSummary, TargetRow};
+use ledger::forms::previews::{EffectSummary, TargetRow};
 use types::limits::ROWS_BYTES_MAX;
 
 use crate::connectors::records::Fault;

@@ -22,7 +22,7 @@ use std::future;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use ledger::TargetRows;
+use ledger::forms::previews::TargetRows;
 use outbound::{SecretError, Secrets};
 use serde_json::Value;
 use templates::data::TemplateData;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use gate::rollbacks::{CurrentRows, RecordsToRead, TableFacts};
 use gate::{Asker, Gate, LookupReader, woken};
-use ledger::Effect;
+use ledger::forms::Effect;
 use types::{Destination, LookupRequest, LookupResult, NamespaceId};
 
 use super::Lookups;

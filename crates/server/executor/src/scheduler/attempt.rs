@@ -11,8 +11,8 @@ use std::time::{Duration, Instant};
 
 use failpoints::Bug;
 use gate::{Claimed, EarlyClaim, Gate, GateError, Pending};
-use ledger::query::Step;
-use ledger::{AttemptEnd, OrderRow, ReportAttempt, Serving};
+use ledger::forms::execution::{AttemptEnd, OrderRow, ReportAttempt};
+use ledger::query::{Serving, Step};
 use parking_lot::Mutex;
 use types::{Destination, ExecutionId, IntentId, LogIndex, NamespaceId};
 

@@ -5,7 +5,8 @@ use std::borrow::Cow;
 use futures::future::BoxFuture;
 use gate::Work;
 use gate::rollbacks::StatementTable;
-use ledger::{OrderRow, TargetRows};
+use ledger::forms::execution::OrderRow;
+use ledger::forms::previews::TargetRows;
 use types::limits::ROWS_CHUNK_BYTES;
 use types::{Connector, Destination, Feature, IntentId, NamespaceId, PostgresTarget};
 

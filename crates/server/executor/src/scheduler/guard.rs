@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use ledger::OrderRow;
+use ledger::forms::execution::OrderRow;
 use types::NamespaceId;
 
 use crate::connectors::retry::CallGuard;

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeSet, HashSet};
 
-use ledger::Settled;
+use ledger::forms::freezes::Settled;
 use parking_lot::Mutex;
 use types::ExecutionId;
 
@@ -62,7 +62,7 @@ impl InFlight {
 
 #[cfg(test)]
 mod tests {
-    use ledger::Running;
+    use ledger::forms::freezes::Running;
     use types::{FreezeId, IntentId, NamespaceId};
 
     use super::*;

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use gate::rollbacks::StatementTable;
 use gate::{Gate, GateError, Read, Work, count_changes};
-use ledger::{AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows};
+use ledger::forms::previews::{
+    AffectedTable, DiffCounts, Reading, RowsRead, TargetRow, TargetRows,
+};
 use tokio::time::{sleep, timeout};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
 use types::{Connector, Digest, Feature, IntentId, NamespaceId, Operation};

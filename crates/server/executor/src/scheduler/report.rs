@@ -1,7 +1,7 @@
 //! What the ledger, the log and the metrics are told of a connector's outcome.
 
 use gate::Gate;
-use ledger::{AttemptEnd, OrderRow, ReportAttempt};
+use ledger::forms::execution::{AttemptEnd, OrderRow, ReportAttempt};
 use serde_json::{Value, json};
 use types::{Destination, Effect, Feature};
 

@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use gate::{Collector, GateError};
-use ledger::Effect;
+use ledger::forms::Effect;
 use ledger::query::PendingCursor;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;

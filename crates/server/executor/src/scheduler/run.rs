@@ -93,7 +93,8 @@ mod tests {
     };
     use futures::future::BoxFuture;
     use gate::{DocumentChecks, Settings};
-    use ledger::{Effect, Fault, Read};
+    use ledger::forms::{Effect, Fault};
+    use ledger::query::Read;
     use outbound::{AddressRule, Client, Roots, Secrets};
     use tokio::sync::{broadcast, oneshot};
     use types::{LogIndex, LogTime, NodeId};

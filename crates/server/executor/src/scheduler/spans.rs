@@ -1,7 +1,7 @@
 //! The spans of an attempt and of a preview, which continue the trace of the intent's submit.
 
 use gate::Work;
-use ledger::{AttemptEnd, OrderRow};
+use ledger::forms::execution::{AttemptEnd, OrderRow};
 use traces::{Span, SpanKind, TraceContext};
 use tracing::Instrument as _;
 use types::Destination;

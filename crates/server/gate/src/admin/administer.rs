@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use ledger::{
-    ApplyPolicies, Bootstrap, Command, CreateNamespace, CreateTemporaryNamespace, FirstKey,
-    PolicySourceRow, RegisterAgent, Reply, RequestKey, RotateKey, SetAgentStatus, SetRole,
-    SourceFile, query,
-};
+use ledger::forms::access::{RegisterAgent, RotateKey, SetAgentStatus, SetRole};
+use ledger::forms::cluster::{Bootstrap, CreateNamespace, CreateTemporaryNamespace, FirstKey};
+use ledger::forms::rules::{ApplyPolicies, PolicySourceRow, SourceFile};
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use policy_compiler::Compiled;
 use types::{AgentId, AgentStatus, Feature, KeyId, NamespaceId, Role};
 use yaml_reader::Problem;
@@ -97,7 +97,7 @@ impl Gate {
     /// # Errors
     /// [`GateError::Log`].
     pub async fn bootstrap(&self, cluster_id: &str, key: &ApiKey) -> Result<bool, GateError> {
-        self.bootstrap_at(ledger::FEATURE_LEVEL, cluster_id, key).await
+        self.bootstrap_at(types::levels::FEATURE_LEVEL, cluster_id, key).await
     }
 
     /// The same at an earlier feature level, as the build of that level would do it.
@@ -314,8 +314,10 @@ impl Gate {
     ) -> Result<Vec<Problem>, GateError> {
         let mut problems = policy_compiler::beyond_level(set, self.feature_level()?);
         if !problems.is_empty() {
-            problems =
-                policy_compiler::beyond_level(set, self.level_for(ledger::FEATURE_LEVEL).await?);
+            problems = policy_compiler::beyond_level(
+                set,
+                self.level_for(types::levels::FEATURE_LEVEL).await?,
+            );
         }
         if problems.is_empty() {
             problems = self.beyond_groups(namespace, set).await?;
@@ -359,7 +361,7 @@ impl Gate {
             applied.created = !existed;
             let moved = matches!(
                 applied.answer.reply,
-                Reply::Refused(ledger::Refusal::VersionMismatch { .. })
+                Reply::Refused(ledger::forms::Refusal::VersionMismatch { .. })
             );
             if !moved || change.if_version.is_some() {
                 return Ok(applied);

@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use cluster_keys::join_token;
 use cluster_log::{Backup, Change, ChangeError};
-use ledger::{ChangeCluster, Command, NewNode, Reply, RequestKey, query};
+use ledger::forms::cluster::{ChangeCluster, NewNode};
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use types::limits::{BACKUP_MS_MAX, CLUSTER_CHANGE_MS_MAX};
 use types::{Feature, LogIndex, LogTime, NodeId};
 

@@ -6,10 +6,9 @@
 
 use std::time::Duration;
 
-use ledger::{
-    Command, Effect, Freeze, FreezeRow, Refusal, Reply, RequestKey, SettleFreezes, Settled,
-    Unfreeze, query,
-};
+use ledger::forms::freezes::{Freeze, FreezeRow, SettleFreezes, Settled, Unfreeze};
+use ledger::forms::{Command, Effect, Refusal, Reply, RequestKey};
+use ledger::query;
 use tokio::time::Instant;
 use types::limits::FREEZE_WAIT_MS_MAX;
 use types::{ExecutionId, FreezeId, FreezeScope, IntentId, LogIndex, LogTime, NamespaceId};

@@ -2,7 +2,8 @@
 //!
 //! Invariant: no route calls this. The node does, for someone who has access to its files.
 
-use ledger::{Command, FirstKey, Reply};
+use ledger::forms::cluster::FirstKey;
+use ledger::forms::{Command, Reply};
 use types::{AgentId, Digest, Feature, KeyId, NamespaceId};
 
 use crate::errors::GateError;

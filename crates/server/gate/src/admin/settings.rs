@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use ledger::{
-    ApplyChannels, ApplyDestinations, Command, Fault, Read, Refusal, Reply, SetHead, query,
-};
+use ledger::forms::outward::{ApplyChannels, ApplyDestinations, SetHead};
+use ledger::forms::{Command, Fault, Refusal, Reply};
+use ledger::query::{self, Read};
 use types::limits::POLICY_PROBLEMS_MAX;
 use types::{Channel, Destination, Feature, NamespaceId, Notice, Role, destination};
 use yaml_reader::Problem;
@@ -185,7 +185,7 @@ impl Gate {
     ) -> Result<Vec<T>, GateError> {
         let name = self.namespace_name(namespace)?;
         let checks = self.settings().documents.clone();
-        let level = self.level_for(ledger::FEATURE_LEVEL).await?;
+        let level = self.level_for(types::levels::FEATURE_LEVEL).await?;
         // A hostile document can take long to parse, so this never runs on a request thread.
         let reading = self.pool().large(move || {
             let (mut set, mut problems) = (Vec::new(), Vec::new());

@@ -6,8 +6,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use futures::future::{BoxFuture, try_join_all};
-use ledger::archive::ObjectRef;
-use ledger::archived::{Fetched, Object};
+use ledger::forms::archive::{Fetched, Object, ObjectRef};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout;

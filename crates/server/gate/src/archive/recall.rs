@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use cluster_keys::random;
 use cluster_log::Warning;
-use ledger::archive::{self, ArchiveCommand};
-use ledger::archived::Object;
-use ledger::{Command, Envelope, Fault, Read, Refusal, Reply, encode_command, query};
+use ledger::decide;
+use ledger::forms::archive::{ArchiveCommand, Object};
+use ledger::forms::{Command, Envelope, Fault, Refusal, Reply, encode_command};
+use ledger::query::{self, Read, archive};
 use types::{ExecutionId, IntentId, KeyId, NamespaceId};
 
 use crate::archive::fetch::{ArchiveSource, Fetches, RECALL_TRIES_MAX, overtaken};
@@ -122,7 +123,7 @@ impl Gate {
         loop {
             let mut missed = Vec::new();
             let found = self.look(|state, _| {
-                Ok(archive::recalls(state, namespace, ids, |segment, id| {
+                Ok(decide::recalls(state, namespace, ids, |segment, id| {
                     let Some(object) = &segment.object else { return Ok(None) };
                     let fetched = fetches.objects.get(&object.hash).map(Arc::as_ref);
                     let Some(Object::Intents { bundles, .. }) = fetched else {

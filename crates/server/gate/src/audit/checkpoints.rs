@@ -8,9 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use failpoints::Bug;
-use ledger::{
-    Checkpoint, Command, EndorseKey, KeepCheckpoint, Refusal, Reply, SigningKey, origin, query,
-};
+use ledger::forms::audit::{Checkpoint, EndorseKey, KeepCheckpoint, SigningKey, origin};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use tokio::time::Instant;
 use types::NamespaceId;
 use types::limits::{CHECKPOINT_LEAVES_MAX, CHECKPOINT_MS};

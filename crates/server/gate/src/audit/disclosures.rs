@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use cluster_log::ProposeError;
-use ledger::{ChangeAccess, Command, Disclosed, Disclosure, query};
+use ledger::decide;
+use ledger::forms::Command;
+use ledger::forms::access::{ChangeAccess, Disclosed, Disclosure};
 use tokio::time::timeout;
 use types::NamespaceId;
 use types::limits::READ_WAIT_MS_MAX;
@@ -25,7 +27,7 @@ impl Gate {
     ) -> Result<(), GateError> {
         let now = self.now();
         let (is_new, _) = self.look(|state, _| {
-            Ok(query::disclosure_has_effect(state, namespace, disclosure, now)?)
+            Ok(decide::disclosure_has_effect(state, namespace, disclosure, now)?)
         })?;
         if !is_new {
             return Ok(());

@@ -1,6 +1,8 @@
 //! Signed heads of the audit tree for witnesses, and their cosignatures.
 
-use ledger::{CheckpointRow, Command, CosignedRow, Fault, Note, ProofError, query};
+use ledger::forms::audit::{CheckpointRow, CosignedRow, Note, ProofError};
+use ledger::forms::{Command, Fault};
+use ledger::query;
 use types::NamespaceId;
 
 use crate::errors::GateError;

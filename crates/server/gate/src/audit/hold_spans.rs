@@ -7,7 +7,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use ledger::{Fault, Leaf, LeafBody, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::audit::{Leaf, LeafBody};
+use ledger::query::{self, Read};
 use traces::{Span, TraceContext};
 use types::{IntentId, LogTime, Phase};
 

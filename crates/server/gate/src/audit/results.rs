@@ -4,7 +4,7 @@
 
 use std::borrow::Cow;
 
-use ledger::{Leaf, LeafBody, LeafDetail};
+use ledger::forms::audit::{Leaf, LeafBody, LeafDetail};
 
 /// The text next to a leaf. If it tells what a call returned, detected secrets are masked.
 #[must_use]

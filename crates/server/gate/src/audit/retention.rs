@@ -1,6 +1,7 @@
 //! Redaction of intents that have ended, and legal holds that prevent it.
 
-use ledger::{Command, LegalScope, LiftLegalHold, PlaceLegalHold, Redact, RequestKey};
+use ledger::forms::retention::{LegalScope, LiftLegalHold, PlaceLegalHold, Redact};
+use ledger::forms::{Command, RequestKey};
 use types::{IntentId, LegalHoldId};
 
 use crate::errors::GateError;

@@ -9,9 +9,10 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{
-    ApplySinks, Command, Fault, Read, ReportSink, SetHead, SinkRow, StreamedLeaf, TreeFault, query,
-};
+use ledger::forms::audit::{ApplySinks, ReportSink, SinkRow};
+use ledger::forms::outward::SetHead;
+use ledger::forms::{Command, Fault};
+use ledger::query::{self, Read, StreamedLeaf, TreeFault};
 use telemetry::number;
 use types::limits::{SINK_BYTES_MAX, SINK_LEAVES_MAX};
 use types::{LogTime, NamespaceId, Sink};

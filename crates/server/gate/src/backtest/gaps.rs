@@ -3,7 +3,7 @@
 //! A gap can only make a rule find less than there was. So it can silence a limit, or make
 //! `require_earlier` object, and a change of either kind is not reported while the gap is in view.
 
-use ledger::TrialVerdict;
+use ledger::forms::trial::TrialVerdict;
 use policy::budgets::REQUIRE_EARLIER;
 use policy::{PolicySet, RuleKind};
 use types::{LogTime, RuleSource};

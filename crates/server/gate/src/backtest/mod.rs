@@ -14,8 +14,10 @@ mod waiting;
 
 use std::sync::Arc;
 
-use ledger::archived::first_live_leaf_since;
-use ledger::{Counters, Direction, Leaf, LeafBody, Read, Term, archive, query};
+use ledger::forms::audit::{Leaf, LeafBody, Term};
+use ledger::query::archive::{self, first_live_leaf_since};
+use ledger::query::{self, Direction, Read};
+use ledger::session::Counters;
 use policy::PolicySet;
 use policy_compiler::Engine;
 use types::limits::{BACKTEST_ROWS_MAX, BACKTEST_STEP_BYTES_MAX, BACKTEST_STEP_LEAVES_MAX};

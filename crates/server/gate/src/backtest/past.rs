@@ -1,9 +1,11 @@
 //! What policy said about an intent at the time, according to the audit log.
 
-use ledger::{
-    Head, Leaf, LeafBody, LeafReason, PREVIEW_PENDING, RULES_OUTSIDE_POLICY, Read, TrialVerdict,
-    query,
-};
+use ledger::decide::RULES_OUTSIDE_POLICY;
+use ledger::forms::audit::{Leaf, LeafBody, LeafReason};
+use ledger::forms::intents::Head;
+use ledger::forms::previews::PREVIEW_PENDING;
+use ledger::forms::trial::TrialVerdict;
+use ledger::query::{self, Read};
 use types::{NamespaceId, Outcome, RuleSource};
 
 use crate::errors::GateError;

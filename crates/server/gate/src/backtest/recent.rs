@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use ledger::{Direction, Read, Term, Viewer, query};
+use ledger::forms::audit::Term;
+use ledger::query::{self, Direction, Read, Viewer};
 use policy_compiler::{Engine, Traffic};
 use types::limits::{RECENT_BYTES_MAX, RECENT_INTENTS_MAX};
 use types::{LogTime, LookupResult, NamespaceId};
@@ -23,7 +24,7 @@ pub fn recent_traffic(
     version: u64,
     viewer: &Viewer<'_, impl Read + ?Sized>,
 ) -> Result<Traffic, GateError> {
-    let state = ledger::archived::live(state);
+    let state = query::live(state);
     let set = state.compiled(namespace, version)?;
     let (mut traffic, mut bytes) = (Traffic::new(&set), 0);
     for scope in set.scopes().chain(set.shadow_scopes()) {

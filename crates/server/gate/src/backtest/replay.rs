@@ -6,10 +6,12 @@
 use std::collections::HashMap;
 use std::ops::Range;
 
-use ledger::{
-    CounterSession, Head, Leaf, LeafBody, LeafReason, Occasion, Read, Share, TrialVerdict,
-    needs_preview, query,
-};
+use ledger::decide::needs_preview;
+use ledger::forms::audit::{Leaf, LeafBody, LeafReason};
+use ledger::forms::intents::Head;
+use ledger::forms::trial::{Share, TrialVerdict};
+use ledger::query::{self, Read};
+use ledger::session::{CounterSession, Occasion};
 use policy::Facts;
 use policy_compiler::Traffic;
 use types::{

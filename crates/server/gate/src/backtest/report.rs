@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Head, LeafReason, TrialVerdict};
+use ledger::forms::audit::LeafReason;
+use ledger::forms::intents::Head;
+use ledger::forms::trial::TrialVerdict;
 use types::limits::BACKTEST_EXAMPLES_MAX;
 use types::{IntentId, LogTime, Outcome, Phase, RuleSource};
 use yaml_reader::Problem;

@@ -4,7 +4,8 @@
 
 use std::sync::Arc;
 
-use ledger::{Read, Rehearsal, query};
+use ledger::query::{self, Read};
+use ledger::session::Rehearsal;
 use policy::{Facts, PolicySet};
 use policy_compiler::Engine;
 use types::limits::{REHEARSED_BYTES_MAX, REHEARSED_INTENTS_MAX};

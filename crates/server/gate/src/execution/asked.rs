@@ -4,7 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{AgentRow, Decision, Head, Read, Viewer, query};
+use ledger::forms::access::AgentRow;
+use ledger::forms::intents::{Decision, Head};
+use ledger::query::{self, Read, Viewer};
 use policy::GroupNeed;
 use types::{AgentId, LogTime, NamespaceId};
 

@@ -5,8 +5,7 @@ use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 
-use ledger::query;
-use ledger::query::ClaimFilter;
+use ledger::query::{self, ClaimFilter};
 use parking_lot::Mutex;
 use tokio::sync::{Mutex as Turn, Notify};
 use types::IntentId;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use cluster_keys::random;
 use cluster_log::ProposeError;
-use ledger::{Command, Envelope, encode_command};
+use ledger::forms::{Command, Envelope, encode_command};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use traces::{Span, SpanKind};

@@ -5,7 +5,10 @@
 //! Invariant: each early claim takes a slot that the executor has offered, and is handed to it.
 
 use cluster_keys::random;
-use ledger::{Claim, Command, Envelope, Serving, Submit, encode_command, query};
+use ledger::forms::execution::Claim;
+use ledger::forms::intents::Submit;
+use ledger::forms::{Command, Envelope, encode_command};
+use ledger::query::{self, Serving};
 use types::{Destination, ExecutionId, NamespaceId};
 
 use crate::errors::GateError;

@@ -1,9 +1,9 @@
 //! Execution orders: issued with a token that is stored encrypted and valid for one report.
 
-use ledger::{
-    ClaimOrder, Command, Heartbeat, IssueOrder, KeptStates, OrderRow, Reply, ReportOrder,
-    RequestKey, Resolve, Starter,
+use ledger::forms::execution::{
+    ClaimOrder, Heartbeat, IssueOrder, KeptStates, OrderRow, ReportOrder, Resolve, Starter,
 };
+use ledger::forms::{Command, Reply, RequestKey};
 use types::{Digest, Effect, ExecutionId, Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;

@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Head, query};
+use ledger::forms::intents::Head;
+use ledger::query;
 use serde_json::{Map, Value};
 use types::{IntentId, LookupAnswer, LookupResult, LookupSource, NamespaceId};
 

@@ -3,10 +3,11 @@
 //! Invariant: the secret of a webhook is encrypted before it is sent to the log, and decrypted only
 //! to sign with it.
 
-use ledger::{
-    Command, DeliveryRow, DiffCounts, Head, Read, Receiver, RegisterWebhook, ReportDelivery,
-    RequestDigests, RequestKey, Viewer, query,
-};
+use ledger::forms::intents::Head;
+use ledger::forms::outward::{DeliveryRow, Receiver, RegisterWebhook, ReportDelivery};
+use ledger::forms::previews::DiffCounts;
+use ledger::forms::{Command, RequestKey};
+use ledger::query::{self, Read, RequestDigests, Viewer};
 use payload_views::describe::{Audience, Description};
 use payload_views::listing;
 use payloads::Payload;

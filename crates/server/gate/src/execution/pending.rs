@@ -1,8 +1,9 @@
 //! What the executor's scheduler reads about waiting intents, each time from one view of the state.
 
 use failpoints::Bug;
-use ledger::query::{self, PendingCursor, PendingPage, Step};
-use ledger::{Fault, Head, Read, Serving};
+use ledger::forms::Fault;
+use ledger::forms::intents::Head;
+use ledger::query::{self, PendingCursor, PendingPage, Read, Serving, Step};
 use types::{AgentId, AgentStatus, FreezeId, IntentId, LogIndex, LogTime, NamespaceId};
 
 use crate::errors::GateError;

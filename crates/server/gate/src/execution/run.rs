@@ -6,10 +6,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{
-    Claim, Command, Content, Effect, Head, OrderRow, Refusal, Reply, ReportAttempt, Serving,
-    SwitchBreaker, TakeOver, query,
-};
+use ledger::forms::execution::{Claim, OrderRow, ReportAttempt, SwitchBreaker, TakeOver};
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::{Command, Effect, Refusal, Reply};
+use ledger::query::{self, Serving};
 use tokio::sync::broadcast;
 use types::{Destination, ExecutionId, Feature, FreezeId, IntentId, LogIndex, NamespaceId, Phase};
 

@@ -5,7 +5,9 @@
 //! refresh token of the configuration.
 
 use cluster_keys::seal::DataKey;
-use ledger::{ChangeTokens, Command, Fault, ReportSecrets, TokenChange, TokenRow, query};
+use ledger::forms::secrets::{ChangeTokens, ReportSecrets, TokenChange, TokenRow};
+use ledger::forms::{Command, Fault};
+use ledger::query;
 use types::{Digest, Feature, IntentId, LogIndex, NamespaceId};
 
 use crate::errors::GateError;

@@ -4,7 +4,9 @@
 //! not part of that answer. Invariant: an order is returned only for the nonce that claimed it.
 
 use failpoints::Bug;
-use ledger::{Content, Head, OrderRow, SubmitClaim, query};
+use ledger::forms::execution::{OrderRow, SubmitClaim};
+use ledger::forms::intents::{Content, Head};
+use ledger::query;
 use types::{Digest, ExecutionId, Feature, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;

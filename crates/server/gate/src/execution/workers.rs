@@ -10,8 +10,9 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::query::ClaimFilter;
-use ledger::{Effect, RESTORE_MODE, Refusal, Reply, RequestKey, query};
+use ledger::forms::undo::RESTORE_MODE;
+use ledger::forms::{Effect, Refusal, Reply, RequestKey};
+use ledger::query::{self, ClaimFilter};
 use tokio::sync::broadcast;
 use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::Instant;

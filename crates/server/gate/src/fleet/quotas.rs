@@ -6,7 +6,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use ledger::{Command, Exhausted, QuotaRow, RequestKey, SetQuota, SubmitIdentity, query};
+use ledger::forms::intents::SubmitIdentity;
+use ledger::forms::quotas::{Exhausted, QuotaRow, SetQuota};
+use ledger::forms::{Command, RequestKey};
+use ledger::query;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use types::{Feature, NamespaceId, Quota, QuotaSubject};

@@ -7,9 +7,10 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use cluster_keys::random;
-use ledger::{
-    AgentRow, Command, Envelope, RequestKey, Submit, SubmitClaim, SubmitIdentity, encode_command,
-};
+use ledger::forms::access::AgentRow;
+use ledger::forms::execution::SubmitClaim;
+use ledger::forms::intents::{Submit, SubmitIdentity};
+use ledger::forms::{Command, Envelope, RequestKey, encode_command};
 use payloads::{AgentView, Inputs, Payload, Subject};
 use policy::Facts;
 use serde_json::Value;
@@ -202,7 +203,7 @@ impl Candidate {
     pub(crate) fn wanted(&self) -> &[LookupRequest] {
         // The ledger will block it, and such an agent must not make the gate read anything.
         let (proposal, resembles) = (&self.submit().proposal, &self.facts().resembles);
-        if !ledger::scope_reasons(&self.agent, proposal, resembles).is_empty() {
+        if !ledger::decide::scope_reasons(&self.agent, proposal, resembles).is_empty() {
             return &[];
         }
         match (self.facts().wanted(), &self.submit().shadow) {
@@ -378,7 +379,7 @@ pub struct SubmitRequest {
     /// See [`Submit::continues`].
     pub continues: Option<IntentId>,
     /// Creates no intent if an equal one has run. It needs `joins`.
-    pub repeats: Option<ledger::Repeats>,
+    pub repeats: Option<ledger::forms::intents::Repeats>,
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// What else later submits recognise it by; the gate sets its place.

@@ -2,7 +2,9 @@
 
 use std::sync::Arc;
 
-use ledger::{Content, Fault, Read};
+use ledger::forms::Fault;
+use ledger::forms::intents::Content;
+use ledger::query::Read;
 use payload_views::describe::{Audience, Described, Description};
 use policy::PolicySet;
 use types::NamespaceId;

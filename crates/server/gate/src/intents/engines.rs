@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use cluster_log::Log;
-use ledger::{Read, StandingBounds, StandingRow, query};
+use ledger::forms::people::{StandingBounds, StandingRow};
+use ledger::query::{self, Read};
 use parking_lot::Mutex;
 use payload_views::{Declared, Outline};
 use payloads::{Inputs, Payload, Subject};
@@ -254,7 +255,8 @@ impl Engines {
         log.with_state(&mut |state, _| {
             found = look_up(state, namespace, kept.as_ref()).map(Some);
         })?;
-        let found: InForce = found?.ok_or_else(|| ledger::Fault("state was not read".into()))?;
+        let found: InForce =
+            found?.ok_or_else(|| ledger::forms::Fault("state was not read".into()))?;
         let mut kept = self.kept.lock();
         if kept.len() > NAMESPACES_MAX as usize {
             // Some are of removed namespaces.

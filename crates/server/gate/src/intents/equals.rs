@@ -8,10 +8,10 @@ use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use ledger::archived::live;
-use ledger::query::{self, LeafSearch};
-use ledger::sameness::Sameness;
-use ledger::{Content, Direction, Head, LeafBody, Read, Term};
+use ledger::forms::audit::{LeafBody, Term};
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::sameness::Sameness;
+use ledger::query::{self, Direction, LeafSearch, Read, live};
 use parking_lot::Mutex;
 use types::{AgentId, Effect, IntentId, NamespaceId, Outcome, Phase};
 

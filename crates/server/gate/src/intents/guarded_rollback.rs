@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Head, Read, query};
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
 use serde_json::value::RawValue;
@@ -72,7 +73,7 @@ pub(crate) fn request(
         continues: None,
         repeats: None,
         request_key: None,
-        identity: ledger::SubmitIdentity::default(),
+        identity: ledger::forms::intents::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: bytes.len() + kept.before.len() + kept.after.len(),
     }))

@@ -5,7 +5,7 @@
 
 use std::borrow::Cow;
 
-use ledger::{Label, Labels};
+use ledger::forms::intents::{Label, Labels};
 use payload_views::{Number, declaration_of, with_reader};
 use payloads::reading::names::split_last_word;
 use payloads::{Payload, variable};

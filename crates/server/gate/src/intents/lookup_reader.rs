@@ -1,7 +1,7 @@
 //! What the gate needs of the code that reads destinations.
 
 use futures::future::BoxFuture;
-use ledger::AgentRow;
+use ledger::forms::access::AgentRow;
 use serde_json::{Map, Value};
 use types::{
     Destination, IntentId, LookupRequest, LookupResult, NamespaceId, PostgresTarget, Proposal,

@@ -6,7 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{Direction, Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Direction, Read};
 use types::{IntentId, NamespaceId, Phase};
 
 /// Leaves that are read to catch up; after more, the list is scanned again.

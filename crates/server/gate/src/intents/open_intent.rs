@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use ledger::{Head, Read, query};
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use payload_views::Declared;
 use policy::{Facts, PolicySet, Shape};
 use types::{IntentId, LogTime, LookupAnswer, NamespaceId};

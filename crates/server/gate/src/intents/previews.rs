@@ -2,10 +2,12 @@
 //!
 //! Invariant: facts about a target's rows are extracted from rows that are stored in the log.
 
-use ledger::{
-    AffectedTable, Command, DiffCounts, EndReading, KeepRows, PreviewRow, Reading, Refusal, Reply,
-    RequestKey, RowsRead, TargetRow, TargetRows, query,
+use ledger::forms::previews::{
+    AffectedTable, DiffCounts, EndReading, KeepRows, PreviewRow, Reading, RowsRead, TargetRow,
+    TargetRows,
 };
+use ledger::forms::{Command, Refusal, Reply, RequestKey};
+use ledger::query;
 use payload_views::diff::{needs_row, record_changes};
 use serde_json::{Map, Value};
 use types::codec::encode;

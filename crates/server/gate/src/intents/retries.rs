@@ -3,7 +3,9 @@
 //! Invariant: a retry that fails again adds nothing to the log.
 
 use cluster_log::ProposeError;
-use ledger::{Command, RetryLookups, query};
+use ledger::forms::Command;
+use ledger::forms::retries::RetryLookups;
+use ledger::query;
 use types::{IntentId, NamespaceId};
 
 use crate::errors::GateError;

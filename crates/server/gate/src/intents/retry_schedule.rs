@@ -12,7 +12,8 @@ use std::time::Duration;
 
 use futures::future::{join_all, try_join_all};
 use futures::stream::{FuturesUnordered, StreamExt as _};
-use ledger::{LookupRetry, query};
+use ledger::forms::retries::LookupRetry;
+use ledger::query;
 use tokio::time::{Instant, MissedTickBehavior};
 use types::{IntentId, NamespaceId};
 

@@ -3,7 +3,9 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ledger::{Command, PayloadChange, Refusal, Reply, RequestKey, Revise, query};
+use ledger::forms::intents::{PayloadChange, Revise};
+use ledger::forms::{Command, Refusal, Reply, RequestKey};
+use ledger::query;
 use payloads::Payload;
 use types::limits::RECORDS_MAX;
 use types::{Digest, Feature, IntentId};

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use ledger::{Read, Refusal, Reply, RequestKey, query};
+use ledger::forms::{Refusal, Reply, RequestKey};
+use ledger::query::{self, Read};
 use payloads::Payload;
 use policy::coverage::ROLLBACK_TRIGGER;
 use serde_json::{Map, Value, json};
@@ -202,7 +203,7 @@ pub(crate) fn rollback_request(
         continues: None,
         repeats: None,
         request_key: None,
-        identity: ledger::SubmitIdentity::default(),
+        identity: ledger::forms::intents::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: 0,
     }

@@ -1,6 +1,6 @@
 //! Puts the rows of a preview into a payload, where rules read them as `before`.
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use payload_views::diff::operation;
 use payloads::Payload;
 use payloads::json::{is_dense, parse_str};

@@ -1,11 +1,11 @@
 //! The parts of a write's identity that need JSON, which the ledger does not read.
 //!
-//! [`ledger::sameness`] compares writes by them.
+//! [`ledger::decide::sameness`] compares writes by them.
 
 use std::borrow::Cow;
 
-use ledger::sameness::{Comparison, Sameness, Write};
-use ledger::{Content, SubmitIdentity};
+use ledger::forms::intents::{Content, SubmitIdentity};
+use ledger::forms::sameness::{Comparison, Sameness, Write};
 use payloads::Payload;
 use payloads::http::{lasting_digest, lasting_metadata};
 use payloads::json::{canonical, digest_with_plain_numbers, text_with_plain_numbers};

@@ -3,7 +3,12 @@
 use std::borrow::Cow;
 use std::sync::Arc;
 
-use ledger::{AgentRow, Content, Head, LeafBody, Read, StandingRow, TargetRow, query};
+use ledger::forms::access::AgentRow;
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::people::StandingRow;
+use ledger::forms::previews::TargetRow;
+use ledger::query::{self, Read};
 use payloads::{Inputs, Payload, Subject};
 use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};

@@ -4,8 +4,10 @@
 use std::sync::Arc;
 
 use failpoints::Bug;
-use ledger::sameness::{self, Answer};
-use ledger::{Approve, Cancel, Command, Refusal, Reject, ReplayGuard, Reply, RequestKey, query};
+use ledger::decide::{self, Answer};
+use ledger::forms::intents::{Approve, Cancel, Reject, ReplayGuard};
+use ledger::forms::{Command, Refusal, Reply, RequestKey};
+use ledger::query;
 use traces::logs::note_intent;
 use types::{Digest, Feature, IntentId, NamespaceId, TraceContext};
 
@@ -44,7 +46,7 @@ pub struct DecideRequest {
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// The channel that the client stated.
-    pub channel: ledger::VoteChannel,
+    pub channel: ledger::forms::intents::VoteChannel,
     /// A rejection asks the agent for changes.
     pub requests_changes: bool,
 }
@@ -139,7 +141,7 @@ impl Gate {
         if matches!(reply, Reply::Submitted(..)) {
             return Ok(Answer::New);
         }
-        Ok(self.look(|state, _| Ok(sameness::answer(state, namespace, reply)?))?.0)
+        Ok(self.look(|state, _| Ok(decide::answer(state, namespace, reply)?))?.0)
     }
 
     /// Those of these intents that were not submitted with the caller's API key.
@@ -171,7 +173,7 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         ids: &[IntentId],
-        test: impl Fn(&ledger::Head) -> bool,
+        test: impl Fn(&ledger::forms::intents::Head) -> bool,
     ) -> Result<Vec<IntentId>, GateError> {
         let (selected, _) = self.look(|state, _| {
             let mut selected = Vec::new();
@@ -190,7 +192,7 @@ impl Gate {
     /// [`GateError::Fault`].
     pub fn engine_in_view(
         &self,
-        state: &dyn ledger::Read,
+        state: &dyn query::Read,
         namespace: NamespaceId,
     ) -> Result<Arc<policy_compiler::Engine>, GateError> {
         self.engines.engine_in_view(state, namespace)
@@ -311,8 +313,8 @@ impl Gate {
     /// The channel of a decision for its command, if the cluster records channels.
     pub(crate) async fn stated_channel(
         &self,
-        channel: ledger::VoteChannel,
-    ) -> Result<Option<ledger::VoteChannel>, GateError> {
+        channel: ledger::forms::intents::VoteChannel,
+    ) -> Result<Option<ledger::forms::intents::VoteChannel>, GateError> {
         Ok(self.supports(Feature::Review).await?.then_some(channel))
     }
 

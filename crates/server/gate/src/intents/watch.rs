@@ -7,7 +7,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster_log::ReadPoint;
-use ledger::{Effect, Head, query};
+use ledger::forms::Effect;
+use ledger::forms::intents::Head;
+use ledger::query;
 use tokio::sync::broadcast;
 use types::{AgentId, IntentId, NamespaceId, Phase};
 

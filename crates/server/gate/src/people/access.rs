@@ -2,10 +2,11 @@
 //!
 //! Invariant: what would not change the ledger is not proposed, however often it is sent.
 
-use ledger::{
-    AgentRow, ChangeAccess, Command, Identity, Logout, Read, RefusalCause, RefusedSignIn,
-    RequestKey, SaltedReason, query,
-};
+use ledger::decide;
+use ledger::forms::access::{AgentRow, ChangeAccess, Logout, RefusalCause, RefusedSignIn};
+use ledger::forms::people::{Identity, SaltedReason};
+use ledger::forms::{Command, RequestKey};
+use ledger::query::{self, Read};
 use types::{Digest, Feature, LogTime, NamespaceId};
 
 use crate::errors::GateError;
@@ -54,7 +55,7 @@ impl Gate {
             let known = known.into_iter().map(|(namespace, row)| (namespace, Some(row)));
             let mut changes = Vec::new();
             for (namespace, person) in known.chain(default) {
-                if !query::refusal_has_effect(state, namespace, &refusal, now)? {
+                if !decide::refusal_has_effect(state, namespace, &refusal, now)? {
                     continue;
                 }
                 let mut refusal = refusal.clone();
@@ -90,7 +91,7 @@ impl Gate {
                 let token = Digest::of_parts(&[whose.as_bytes(), id.as_bytes()]);
                 let logout =
                     Logout { agent, provider_session: sid, token, expires_at: *expires_at };
-                if query::logout_has_effect(state, &logout)? {
+                if decide::logout_has_effect(state, &logout)? {
                     changes.push((namespace, ChangeAccess::LoggedOut(logout)));
                 }
             }

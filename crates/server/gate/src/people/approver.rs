@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster_log::ProposeError;
-use ledger::{
-    Approve, Ballot, DelegationRow, Exclusion, Exclusions, Head, Identities, KeyRow, Read, Refusal,
-    Roster, StandingRow, Tally, Viewer, Vote, query,
-};
+use ledger::decide::{self, Exclusions};
+use ledger::forms::Refusal;
+use ledger::forms::access::KeyRow;
+use ledger::forms::intents::{Approve, Exclusion, Head, Identities, Vote};
+use ledger::forms::people::{DelegationRow, StandingRow};
+use ledger::query::{self, Ballot, Read, Roster, Tally, Viewer};
 use types::limits::READ_WAIT_MS_MAX;
 use types::{AgentId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
@@ -191,7 +193,7 @@ impl<'l> Approver<'l> {
             channel: None,
         };
         let at = (self.namespace, now);
-        Ok(query::approval_objection(&self.state, at, (person, key.id), &approve)?)
+        Ok(decide::approval_objection(&self.state, at, (person, key.id), &approve)?)
     }
 
     /// Whether a principal's person has cast one of these votes, or delegated to who did.

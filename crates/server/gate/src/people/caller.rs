@@ -3,7 +3,8 @@
 use std::sync::Arc;
 
 use cluster_log::{Committed, ProposeError};
-use ledger::{AgentRow, Reply};
+use ledger::forms::Reply;
+use ledger::forms::access::AgentRow;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use types::{AgentId, KeyId, LogIndex, NamespaceId, Quota, QuotaSubject, Role};

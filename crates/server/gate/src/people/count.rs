@@ -3,7 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{AgentRow, Ballot, Content, Head, Read, Roster, Viewer, query};
+use ledger::forms::access::AgentRow;
+use ledger::forms::intents::{Content, Head};
+use ledger::query::{self, Ballot, Read, Roster, Viewer};
 use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
 use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, LogTime, NamespaceId};

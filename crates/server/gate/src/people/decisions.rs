@@ -1,8 +1,9 @@
 //! Decisions on many intents at once, and decisions from Slack.
 
-use ledger::{
-    Command, DecideInSlack, DecideMany, NO_KEY, PeopleRefusal, Refusal, Reply, Selected, query,
-};
+use ledger::decide::NO_KEY;
+use ledger::forms::people::{DecideInSlack, DecideMany, PeopleRefusal, Selected};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use types::codec::encode;
 use types::limits::BODY_BYTES_MAX;
 use types::{AgentId, Digest, Feature, IntentId, NamespaceId};

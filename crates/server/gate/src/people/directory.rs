@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AgentRow, GroupRow, Read, SuspendedBy, query};
+use ledger::forms::access::AgentRow;
+use ledger::forms::people::{GroupRow, SuspendedBy};
+use ledger::query::{self, Read};
 use types::{AgentId, AgentStatus, LogTime, NamespaceId};
 
 use crate::errors::GateError;

@@ -1,9 +1,11 @@
 //! Groups, standing approvals and delegations: requests become commands.
 
-use ledger::{
-    ChangeDelegation, ChangeGroup, ChangeStanding, Command, NewDelegation, NewStanding, Reply,
-    RequestKey, SaltedReason, StandingBounds, StandingLimits, query,
+use ledger::forms::people::{
+    ChangeDelegation, ChangeGroup, ChangeStanding, NewDelegation, NewStanding, SaltedReason,
+    StandingBounds, StandingLimits,
 };
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use types::{AgentId, DelegationId, Digest, Feature, IntentId, LogTime, StandingId};
 
 use crate::errors::GateError;
@@ -21,7 +23,7 @@ pub struct GrantRequest {
     /// The `Idempotency-Key` header.
     pub request_key: Option<RequestKey>,
     /// The channel that the client stated.
-    pub channel: ledger::VoteChannel,
+    pub channel: ledger::forms::intents::VoteChannel,
 }
 
 /// What a new standing approval covers.

@@ -5,7 +5,9 @@
 //! moment; the ledger checks both again at apply.
 
 use cluster_log::ReadPoint;
-use ledger::{Command, Content, DecideByLink, Head, IssueLink, LinkRow, Refusal, Reply, query};
+use ledger::forms::intents::{Content, DecideByLink, Head, IssueLink, LinkRow};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use types::IntentId;
 
 use crate::errors::GateError;

@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AgentRow, Read, Roster, Viewer, query};
+use ledger::forms::access::AgentRow;
+use ledger::query::{self, Read, Roster, Viewer};
 use payloads::text::{excerpt, person_name};
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
 use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};

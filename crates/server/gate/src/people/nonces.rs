@@ -6,7 +6,7 @@
 
 use cluster_keys::random;
 use cluster_keys::seal::{DataKey, has_mac, mac};
-use ledger::NonceClaim;
+use ledger::forms::intents::NonceClaim;
 use types::LogTime;
 use types::ids::ID_EPOCH_MS;
 use types::limits::NONCE_MS;

@@ -9,8 +9,10 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 use std::sync::Arc;
 
-use ledger::query::{self, LeafSearch};
-use ledger::{Content, Direction, LeafBody, LeafPeople, Read, StandingRow, Term};
+use ledger::forms::audit::{LeafBody, Term};
+use ledger::forms::intents::Content;
+use ledger::forms::people::{LeafPeople, StandingRow};
+use ledger::query::{self, Direction, LeafSearch, Read};
 use payload_views::Outline;
 use payloads::Payload;
 use payloads::json::parse;

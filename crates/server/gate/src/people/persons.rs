@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{AgentRow, Head};
+use ledger::forms::access::AgentRow;
+use ledger::forms::intents::Head;
 use types::AgentId;
 
 /// Who requested an intent, and on whose behalf.

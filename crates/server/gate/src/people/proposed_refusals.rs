@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use ledger::{RecentActions, RefusedAction};
+use ledger::forms::access::{RecentActions, RefusedAction};
 use parking_lot::Mutex;
 use types::limits::REFUSED_ACTION_REPEAT_MS;
 use types::{LogTime, NamespaceId};

@@ -7,8 +7,10 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use ledger::query::{self, LeafSearch};
-use ledger::{Direction, Fault, Head, Read, RejectedRequests, Term};
+use ledger::forms::Fault;
+use ledger::forms::audit::Term;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Direction, LeafSearch, Read, RejectedRequests};
 use parking_lot::Mutex;
 use payload_views::describe::Description;
 use types::codec::encode;
@@ -236,7 +238,7 @@ fn rejected_between(
     let (namespaces, terms) = (&[namespace], &[Term::kind("rejected")]);
     let (order, limit) = (Direction::Ascending, REJECTIONS_MAX);
     let search = LeafSearch { namespaces, terms, intent: None, from, to, order, limit };
-    let page = query::search(ledger::archived::live(state), search)?;
+    let page = query::search(query::live(state), search)?;
     if page.next.is_some() {
         return Ok(None);
     }

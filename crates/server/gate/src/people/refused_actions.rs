@@ -7,9 +7,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use ledger::{
-    ChangeAccess, Command, Envelope, Read, RefusedAction, RefusedPrincipal, encode_command, query,
-};
+use ledger::decide;
+use ledger::forms::access::{ChangeAccess, RefusedAction, RefusedPrincipal};
+use ledger::forms::{Command, Envelope, encode_command};
+use ledger::query::{self, Read};
 use types::limits::REFUSED_ACTION_WAIT_MS_MAX;
 use types::{Digest, ExecutionId, IntentId, KeyId, LegalHoldId, NamespaceId};
 
@@ -84,7 +85,7 @@ impl Gate {
         let now = self.now();
         let (found, _) = self.look(|state, _| {
             let (namespace, action) = action(state, request)?;
-            let has_effect = query::refused_action_has_effect(state, namespace, &action, now)?;
+            let has_effect = decide::refused_action_has_effect(state, namespace, &action, now)?;
             Ok(has_effect.then_some((namespace, action)))
         })?;
         let Some((namespace, action)) = found else { return Ok(None) };
@@ -121,7 +122,7 @@ fn action(
         Some(((namespace, _), RequestSubject::Intent(id))) => {
             // Recording must not depend on the bucket, so an id in an archived range is believed.
             let is_known = query::head(state, namespace, id)?.is_some()
-                || ledger::archive::may_be_archived(state, namespace, id)?;
+                || query::archive::may_be_archived(state, namespace, id)?;
             is_known.then_some(id)
         }
         Some(((namespace, _), RequestSubject::Order(id))) => {

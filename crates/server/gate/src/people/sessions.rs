@@ -1,6 +1,8 @@
 //! Beginning and ending sessions of principals of the identity provider.
 
-use ledger::{Command, Identity, Reply, SignIn, query};
+use ledger::forms::people::{Identity, SignIn};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use types::{AgentId, Digest, Feature, KeyId, LogTime, Role};
 
 use crate::errors::GateError;

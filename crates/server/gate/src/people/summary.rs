@@ -2,7 +2,10 @@
 
 use std::sync::OnceLock;
 
-use ledger::{Content, Head, KindOf, PreviewRow, Read, RequestDigests, query};
+use ledger::decide::KindOf;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::previews::PreviewRow;
+use ledger::query::{self, Read, RequestDigests};
 use payload_views::describe::{Audience, Description};
 use payload_views::{Declared, Figure, Outline};
 use payloads::Payload;

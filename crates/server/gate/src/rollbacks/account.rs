@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Fault, Head, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use serde_json::{Map, Value};
 use types::{NamespaceId, Phase};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{StatementEffect, TargetRow};
+use ledger::forms::previews::{StatementEffect, TargetRow};
 use payload_views::diff::operation;
 use serde_json::{Map, Value};
 use types::Operation;

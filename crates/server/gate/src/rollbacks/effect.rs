@@ -1,8 +1,10 @@
 //! What a write was measured to do: the executor keeps it in the ledger, and undos read it.
 
-use ledger::{
-    Command, EffectSummary, Head, KeepEffect, OrderRow, Read, Reply, TargetRow, TargetRows, query,
-};
+use ledger::forms::execution::OrderRow;
+use ledger::forms::intents::Head;
+use ledger::forms::previews::{EffectSummary, KeepEffect, TargetRow, TargetRows};
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, Read};
 use types::codec::encode;
 use types::{IntentId, NamespaceId};
 
@@ -44,7 +46,7 @@ pub fn effect_summary(
     state: &dyn Read,
     namespace: NamespaceId,
     head: &Head,
-) -> Result<Option<EffectSummary>, ledger::Fault> {
+) -> Result<Option<EffectSummary>, ledger::forms::Fault> {
     if !head.has_written() {
         return Ok(None);
     }
@@ -60,7 +62,7 @@ pub fn statement_rows(
     state: &dyn Read,
     namespace: NamespaceId,
     head: &Head,
-) -> Result<u64, ledger::Fault> {
+) -> Result<u64, ledger::forms::Fault> {
     if head.has_written() {
         let report = Report::read(state, namespace, head)?;
         if report.is_final && report.result.is_some() {

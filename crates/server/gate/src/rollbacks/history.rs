@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{EffectSummary, Head, LeafBody, Read, query};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::Head;
+use ledger::forms::previews::EffectSummary;
+use ledger::query::{self, Read};
 use types::{IntentId, LogIndex, NamespaceId};
 
 use super::aliases::Aliases;

@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::{Direction, Head, Read, Term, query};
+use ledger::forms::audit::Term;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Direction, Read};
 use payload_views::diff::operation;
 use serde_json::{Value, json};
 use types::{Connector, Feature, IntentId, NamespaceId, Operation, Phase};

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use ledger::EffectSummary;
+use ledger::forms::previews::EffectSummary;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use templates::members::MembersRead;
@@ -35,7 +35,7 @@ pub struct StatementTable {
     schema: String,
     name: String,
     key: Vec<String>,
-    /// See [`ledger::StatementEffect::root`].
+    /// See [`ledger::forms::previews::StatementEffect::root`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     root: Option<String>,
     /// The tables that the statement has changed through triggers and cascades.

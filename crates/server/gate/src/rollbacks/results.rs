@@ -1,7 +1,9 @@
 //! The state of each record of a rollback: by the target's values before it runs, and by its report
 //! afterwards.
 
-use ledger::{Head, Read, SideEffect, query};
+use ledger::forms::intents::Head;
+use ledger::forms::previews::SideEffect;
+use ledger::query::{self, Read};
 use payload_views::diff::{is_same, operation};
 use serde_json::{Map, Value};
 use types::{NamespaceId, Operation, Phase};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::{Map, Value, json};
 use types::{IntentId, Phase};
 

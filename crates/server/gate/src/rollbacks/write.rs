@@ -1,6 +1,8 @@
 //! An executed intent as an undo reads it from the ledger.
 
-use ledger::{Head, Read, TargetRow, query};
+use ledger::forms::intents::Head;
+use ledger::forms::previews::TargetRow;
+use ledger::query::{self, Read};
 use types::{Digest, IntentId, NamespaceId};
 
 use super::account::Report;

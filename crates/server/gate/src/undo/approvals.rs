@@ -5,7 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Head, Read, UndoRow, UndoScopes, UndoTarget, query};
+use ledger::decide::UndoScopes;
+use ledger::forms::intents::Head;
+use ledger::forms::undo::{UndoRow, UndoTarget};
+use ledger::query::{self, Read};
 use policy::approvers::Nomination;
 use policy::rules::RequireApprovals;
 use policy::visibility::Restriction;

@@ -1,6 +1,10 @@
 //! Sorts the selected intents into those to restore, those to withdraw, and the rest.
 
-use ledger::{AgentRow, Head, Read, Sight, UndoRow, UndoTarget, Viewer, query};
+use ledger::decide;
+use ledger::forms::access::AgentRow;
+use ledger::forms::intents::Head;
+use ledger::forms::undo::{UndoRow, UndoTarget};
+use ledger::query::{self, Read, Sight, Viewer};
 use policy::ApprovalRule;
 use policy::visibility::Restriction;
 use types::{Effect, IntentId, LogIndex, LogTime, NamespaceId, Phase};
@@ -190,7 +194,7 @@ impl Draft {
         if is_restored || kept.before == kept.after {
             return Ok(None);
         }
-        if !query::may_restore_call(&state, namespace, head.id)? {
+        if !decide::may_restore_call(&state, namespace, head.id)? {
             return Ok(Some((Cause::InDoubt, ATTEMPTED)));
         }
         self.call_bytes += kept.before.len() + kept.after.len();

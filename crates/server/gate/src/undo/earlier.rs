@@ -1,6 +1,8 @@
 //! The earlier undos and rollbacks that keep a write out of a plan, so that none is restored twice.
 
-use ledger::{Head, LeafBody, Read, query};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;

@@ -4,7 +4,9 @@
 
 use std::collections::BTreeMap;
 
-use ledger::{Head, Read, SideEffect, query};
+use ledger::forms::intents::Head;
+use ledger::forms::previews::SideEffect;
+use ledger::query::{self, Read};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use types::words::counted;

@@ -8,7 +8,10 @@ use std::time::Duration;
 
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
-use ledger::{AdvanceUndo, Command, Head, Read, Reply, UndoAction, UndoRow, query};
+use ledger::forms::intents::Head;
+use ledger::forms::undo::{AdvanceUndo, UndoAction, UndoRow};
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, Read};
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;

@@ -3,7 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use ledger::{Command, PeopleRefusal, Refusal, Reply, RequestKey, StartUndo, UndoRow, query};
+use ledger::forms::people::PeopleRefusal;
+use ledger::forms::undo::{StartUndo, UndoRow};
+use ledger::forms::{Command, Refusal, Reply, RequestKey};
+use ledger::query;
 use policy::ApprovalRule;
 use policy::coverage::UNDO_RESOURCE;
 use serde_json::{Map, Value, json};

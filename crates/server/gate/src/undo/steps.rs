@@ -6,7 +6,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Read, query};
+use ledger::decide;
+use ledger::query::Read;
 use policy::judge::BLOCK_UNCHECKED;
 use types::limits::BODY_BYTES_MAX;
 use types::{Connector, Destination, IntentId, LogTime, Outcome};
@@ -131,8 +132,8 @@ impl Cutter<'_> {
         let proposal = request.proposal.clone();
         let candidate = Candidate::new(IntentId(0), starter, request, in_force, None, now);
         let facts = candidate.facts();
-        let mut objection = query::step_objection(&state, namespace, agent, now, facts.clone())?;
-        query::explain_blocked_rollback(state, namespace, &proposal, objection.as_mut_slice())?;
+        let mut objection = decide::step_objection(&state, namespace, agent, now, facts.clone())?;
+        decide::explain_blocked_rollback(state, namespace, &proposal, objection.as_mut_slice())?;
         Ok(match objection {
             None if facts.is_volatile() => Forecast::Unknown,
             None => Forecast::Passes,

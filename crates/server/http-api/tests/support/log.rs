@@ -11,7 +11,9 @@ use cluster_log::{
 };
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use ledger::{BatchHeader, Effect, Fault, MapState, Read, Session, encode_batch};
+use ledger::forms::{BatchHeader, Effect, Fault, encode_batch};
+use ledger::query::{MapState, Read};
+use ledger::session::Session;
 use parking_lot::Mutex;
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{LogIndex, LogTime, NodeId};
@@ -149,7 +151,7 @@ impl MemoryLog {
         let mut state = self.state.lock();
         let index = LogIndex(state.1.index.0 + 1);
         let time = LogTime(self.clock_ms.load(Ordering::SeqCst));
-        let header = BatchHeader { level: ledger::FEATURE_LEVEL, time, proposer: NodeId(1) };
+        let header = BatchHeader { level: types::levels::FEATURE_LEVEL, time, proposer: NodeId(1) };
         let batch = encode_batch(&header, &[command]);
         let mut session = Session::open(&state.0).expect("state is readable").checked();
         let mut replies = session.apply(index, &batch).expect("the batch applies");
@@ -328,7 +330,7 @@ fn own(applied: LogIndex) -> PeerStatus {
         applied,
         disk_free_bytes: 1,
         disk_size_bytes: 2,
-        feature_level: ledger::FEATURE_LEVEL,
+        feature_level: types::levels::FEATURE_LEVEL,
         healthy: true,
         behind: false,
         has_room: false,

@@ -69,7 +69,7 @@ impl TestApi {
 
     /// A cluster with one of each, where anybody may register or not.
     pub(crate) async fn with(open_registration: bool) -> Self {
-        Self::at_level(ledger::FEATURE_LEVEL, open_registration).await
+        Self::at_level(types::levels::FEATURE_LEVEL, open_registration).await
     }
 
     /// The same for a cluster that an earlier build created, at this feature level.
@@ -126,12 +126,12 @@ impl TestApi {
 
     /// Processes what is due, as the leader does.
     pub(crate) async fn tick(&self) {
-        let tick = ledger::Envelope {
+        let tick = ledger::forms::Envelope {
             request: cluster_keys::random(),
             credential: None,
             namespace: types::NamespaceId::CLUSTER,
             request_key: None,
-            command: ledger::Command::Tick,
+            command: ledger::forms::Command::Tick,
         };
         let receiver =
             self.log.propose(types::codec::encode(&tick), Reach::Leader).expect("the log takes it");

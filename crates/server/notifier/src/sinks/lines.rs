@@ -7,7 +7,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use gate::SinkPart;
-use ledger::StreamedLeaf;
+use ledger::query::StreamedLeaf;
 use serde_json::{Value, json};
 use types::{LogTime, TraceContext};
 

@@ -19,7 +19,8 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::{Gate, GateError, woken};
-use ledger::{Effect, ReportSink};
+use ledger::forms::Effect;
+use ledger::forms::audit::ReportSink;
 use outbound::{Client, Secrets};
 use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use ledger::{ReportSink, SinkRow};
+use ledger::forms::audit::{ReportSink, SinkRow};
 use tokio::time::Instant;
 use types::LogIndex;
 use types::limits::{SINK_AHEAD_MAX, SINK_CURSOR_MS, SINK_LEAVES_MAX, SINK_PAUSE_MS_MAX};

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use audit_json::times::iso;
 use gate::Dispatch;
-use ledger::PostedMessage;
+use ledger::forms::outward::PostedMessage;
 use outbound::{OutboundAnswer, OutboundRequest};
 use serde_json::{Value, json};
 use types::{Channel, LogTime, Notice, SlackApp};

@@ -1,6 +1,6 @@
 //! The permission that an operation declares: a credential, roles and a scope.
 
-use ledger::Refusal;
+use ledger::forms::Refusal;
 use types::{IntentId, NamespaceId, Role};
 
 use crate::response::problem::Problem;

@@ -4,7 +4,10 @@ use std::ops::Deref;
 
 use cluster_log::ReadPoint;
 use gate::{Credentials, Freshness, RequestSubject, TOKEN_PREFIX};
-use ledger::{Disclosed, Disclosure, LinkRow, Refusal, query};
+use ledger::forms::Refusal;
+use ledger::forms::access::{Disclosed, Disclosure};
+use ledger::forms::intents::LinkRow;
+use ledger::query;
 use types::ExecutionId;
 
 use crate::access::permission::Credential;

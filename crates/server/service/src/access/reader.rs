@@ -8,7 +8,12 @@ use std::cell::Cell;
 use std::ops::Deref;
 
 use gate::RequestSubject;
-use ledger::{AgentRow, Fault, Head, OrderRow, PeopleRefusal, Read, Refusal, Sight, Viewer, query};
+use ledger::forms::access::AgentRow;
+use ledger::forms::execution::OrderRow;
+use ledger::forms::intents::Head;
+use ledger::forms::people::PeopleRefusal;
+use ledger::forms::{Fault, Refusal};
+use ledger::query::{self, Read, Sight, Viewer};
 use types::{AgentId, ExecutionId, IntentId, LogTime, NamespaceId};
 
 use crate::access::permission::{Permission, Scope, other_agent};

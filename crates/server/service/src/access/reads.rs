@@ -7,7 +7,8 @@
 
 use cluster_log::{Progress, ReadPoint};
 use gate::{Freshness, GateError, RequestSubject};
-use ledger::{Disclosed, Disclosure, Read, query};
+use ledger::forms::access::{Disclosed, Disclosure};
+use ledger::query::{self, Read};
 use platform::PoolShare;
 use serde::Serialize;
 use types::limits::INLINE_BYTES_MAX;

@@ -2,7 +2,8 @@
 
 use cluster_log::{HandOver, Member, PeerStatus, ReadPoint, Status, Warning};
 use gate::Freshness;
-use ledger::{Fault, Read, archive, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read, archive};
 use types::limits::PAGE_LOOKS_MAX;
 use types::{NodeId, Role};
 
@@ -161,7 +162,7 @@ fn build(seen: &PeerStatus) -> (u32, Vec<u64>) {
 /// # Errors
 /// The first node whose level is unknown.
 pub(crate) fn level_of_all(status: &Status) -> Result<u32, NodeId> {
-    let mut known = ledger::FEATURE_LEVEL;
+    let mut known = types::levels::FEATURE_LEVEL;
     for member in status.members.iter().filter(|member| member.node != status.node) {
         let seen = member.seen.as_ref().ok_or(member.node)?;
         known = known.min(seen.feature_level);

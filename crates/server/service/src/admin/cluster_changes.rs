@@ -8,7 +8,7 @@ use std::time::Duration;
 use api::{Field, JoinTokenRequest, NodeRequest, RaiseLevelRequest, TransferLeaderRequest, field};
 use cluster_log::{Change, PeerStatus, ReadPoint};
 use gate::{ChangedCluster, ErrorCode};
-use ledger::{Reply, RequestKey};
+use ledger::forms::{Reply, RequestKey};
 use types::limits::{JOIN_TOKEN_MS_DEFAULT, JOIN_TOKEN_MS_MAX};
 use types::{Feature, NodeId, Role};
 
@@ -125,7 +125,7 @@ async fn raise_level(
     })?;
     let level = wanted.and_then(|level| u32::try_from(level).ok()).unwrap_or(known);
     // Success would say that the upgrade is complete.
-    let is_in_vain = wanted.is_none() && known < ledger::FEATURE_LEVEL && {
+    let is_in_vain = wanted.is_none() && known < types::levels::FEATURE_LEVEL && {
         call.read(|state, _, _| Ok(ledger::query::feature_level(state)?)).await?.0 >= known
     };
     if level > known || is_in_vain {

@@ -1,6 +1,7 @@
 //! Deliveries of a channel's notifications.
 
-use ledger::{DeliveryRow, DeliveryStatus, query};
+use ledger::forms::outward::{DeliveryRow, DeliveryStatus};
+use ledger::query;
 use types::DeliveryId;
 use types::limits::PAGE_ROWS_DEFAULT;
 

@@ -6,7 +6,10 @@
 use api::field;
 use gate::{FreezeRequest, Freshness};
 use http::StatusCode;
-use ledger::{FreezeRow, Read, Refusal, Reply, Running, Vote, query};
+use ledger::forms::freezes::{FreezeRow, Running};
+use ledger::forms::intents::Vote;
+use ledger::forms::{Refusal, Reply};
+use ledger::query::{self, Read};
 use serde_json::Value;
 use types::limits::{
     DESTINATION_NAME_CHARS_MAX, ENVIRONMENT_CHARS_MAX, FREEZE_MS_MAX, PAGE_LOOKS_MAX, PAGE_ROWS_MAX,

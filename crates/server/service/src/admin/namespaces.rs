@@ -4,7 +4,9 @@
 use api::{NamespaceRequest, field};
 use gate::Freshness;
 use http::StatusCode;
-use ledger::{NamespaceRow, Refusal, Reply, query};
+use ledger::forms::cluster::NamespaceRow;
+use ledger::forms::{Refusal, Reply};
+use ledger::query;
 use types::limits::NAMESPACE_NAME_CHARS_MAX;
 use types::{AgentId, LogIndex, NamespaceId, Role};
 

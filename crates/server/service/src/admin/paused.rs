@@ -1,7 +1,8 @@
 //! The warnings of the cluster's status about destinations whose circuit breaker is open.
 
 use cluster_log::{Status, Warning};
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read};
 
 /// An outage of the network can pause every destination, and a few of them show the cause.
 const WARNINGS_MAX: usize = 20;

@@ -4,7 +4,8 @@
 
 use http::HeaderValue;
 use http::header::ETAG;
-use ledger::{PolicyHead, PolicySourceRow, Read, SourceFile, query};
+use ledger::forms::rules::{PolicyHead, PolicySourceRow, SourceFile};
+use ledger::query::{self, Read};
 use types::limits::{PAGE_ROWS_DEFAULT, POLICY_VERSIONS_PAGE_MAX};
 use types::{Digest, NamespaceId};
 

@@ -6,7 +6,8 @@ use api::{Field, PoliciesRequest, field};
 use gate::{NewPolicies, PolicyChange};
 use http::StatusCode;
 use http::header::{ETAG, IF_MATCH};
-use ledger::{Refusal, Reply, SourceFile};
+use ledger::forms::rules::SourceFile;
+use ledger::forms::{Refusal, Reply};
 use serde_json::Value;
 use types::Role;
 

@@ -4,7 +4,9 @@ use std::collections::BTreeMap;
 
 use api::{QuotaRequest, field};
 use gate::Sent;
-use ledger::{QuotaRow, Read, Reply, query};
+use ledger::forms::Reply;
+use ledger::forms::quotas::QuotaRow;
+use ledger::query::{self, Read};
 use types::limits::{PAGE_ROWS_DEFAULT, QUOTA_MAX};
 use types::{AgentId, NamespaceId, Quota, QuotaSubject, Role};
 
@@ -162,7 +164,7 @@ fn in_force(
     let policy = query::policy_set(state, namespace)?;
     if let Some(id) = agent {
         let agent = query::agent(state, namespace, id)?;
-        let agent = agent.ok_or_else(|| refused(&ledger::Refusal::UnknownAgent { id }))?;
+        let agent = agent.ok_or_else(|| refused(&ledger::forms::Refusal::UnknownAgent { id }))?;
         return Ok(query::quotas_of(state, namespace, &policy, &agent)?);
     }
     let set = query::quotas_set(state, namespace)?.into_iter().map(|row| row.subject);

@@ -7,7 +7,7 @@ use api::{ChannelsRequest, DestinationsRequest, Field, field};
 use gate::{ErrorCode, GateError, NewSetting, NewSettings, SettingChange};
 use http::StatusCode;
 use http::header::ETAG;
-use ledger::{Refusal, Reply};
+use ledger::forms::{Refusal, Reply};
 use serde::Serialize;
 use serde_json::Value;
 use types::{Digest, Role};

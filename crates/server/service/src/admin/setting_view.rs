@@ -2,7 +2,7 @@
 //!
 //! Texts are shown as written: they contain only the names of secrets.
 
-use ledger::BreakerRow;
+use ledger::forms::execution::BreakerRow;
 use serde_json::{Map, Value};
 use types::{
     AnswerCheck, Channel, ChannelKind, ChannelSettings, Connector, Destination, HttpTarget,

@@ -2,7 +2,8 @@
 
 use cluster_log::ReadPoint;
 use http::header::ETAG;
-use ledger::{Read, SetHead, query};
+use ledger::forms::outward::SetHead;
+use ledger::query::{self, Read};
 use serde::Serialize;
 use types::{Channel, Destination, NamespaceId};
 

@@ -3,7 +3,8 @@
 use api::{SinksRequest, field};
 use gate::GateError;
 use http::header::ETAG;
-use ledger::{Read, SetHead, query};
+use ledger::forms::outward::SetHead;
+use ledger::query::{self, Read};
 use types::{NamespaceId, Sink, SinkTarget};
 
 use crate::admin::policies::etag;

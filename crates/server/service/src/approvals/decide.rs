@@ -6,7 +6,9 @@ use api::legacy::aliases::{IGNORED_IN_DECISIONS, INTENT_ID, PROPOSAL_ID};
 use api::{Field, field};
 use gate::{DecideRequest, ErrorCode, Freshness, Gate};
 use http::StatusCode;
-use ledger::{Refusal, Reply, Vote, query};
+use ledger::forms::intents::Vote;
+use ledger::forms::{Refusal, Reply};
+use ledger::query;
 use types::{Digest, IntentId, LogIndex, NamespaceId, Phase, Role};
 
 use crate::access::permission::{Permission, Scope};

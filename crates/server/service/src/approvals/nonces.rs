@@ -4,7 +4,7 @@
 
 use api::{DecideRequest, field};
 use gate::Gate;
-use ledger::{ClaimedTime, NonceClaim, ReplayGuard};
+use ledger::forms::intents::{ClaimedTime, NonceClaim, ReplayGuard};
 use serde_json::Value;
 
 use crate::access::permission::Permission;

@@ -5,7 +5,10 @@
 use api::field;
 use api::legacy::aliases::{OF_REVISIONS, REVISED_RECORD_COUNT};
 use gate::{ErrorCode, Freshness, ReviseRequest};
-use ledger::{Content, PreviewRow, Refusal, Reply, RevisionFault, query};
+use ledger::forms::intents::{Content, RevisionFault};
+use ledger::forms::previews::PreviewRow;
+use ledger::forms::{Refusal, Reply};
+use ledger::query;
 use payloads::Payload;
 use payloads::http::Encoding;
 use serde_json::{Map, Value};

@@ -6,7 +6,10 @@
 use std::fmt::Write as _;
 
 use audit_json::disclosure::{FIRST_LINE, Field, Opening, VALUE_BYTES_MAX, commitments};
-use ledger::{Content, Fault, Leaf, LeafBody, LeafDetail, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::audit::{Leaf, LeafBody, LeafDetail};
+use ledger::forms::intents::Content;
+use ledger::query::{self, Read};
 use types::IntentId;
 use types::codec::encode;
 

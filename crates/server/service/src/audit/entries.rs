@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use ledger::LeafBody;
+use ledger::forms::audit::LeafBody;
 use ledger::query::{JoinedFields, LeafEntry};
 use serde_json::value::to_raw_value;
 

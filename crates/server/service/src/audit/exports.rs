@@ -5,7 +5,9 @@
 
 use std::ops::Range;
 
-use ledger::{Disclosed, ExportHead, ExportedLeaf, Leaf, Read, query};
+use ledger::forms::access::Disclosed;
+use ledger::forms::audit::{ExportHead, ExportedLeaf, Leaf};
+use ledger::query::{self, Read};
 use types::codec::decode;
 use types::limits::{PAGE_BYTES_MAX, PAGE_ROWS_DEFAULT};
 
@@ -75,7 +77,7 @@ fn page(
     let (before, leaves) = query::tree_leaves(state, from, end)?;
     let (viewer, namespaces) = (reader.viewer(state)?, query::shown_to(reader.namespace));
     let line = |(sequence, bytes): (u64, Vec<u8>)| {
-        let leaf: Leaf = decode(&bytes, "audit leaf").map_err(ledger::Fault::from)?;
+        let leaf: Leaf = decode(&bytes, "audit leaf").map_err(ledger::forms::Fault::from)?;
         let mut line = ExportedLeaf::of(sequence, bytes);
         let is_shown = namespaces.contains(&leaf.namespace) && viewer.sees_leaf(&leaf)?;
         line.bytes = line.bytes.filter(|_| is_shown);

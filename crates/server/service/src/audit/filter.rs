@@ -6,8 +6,11 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::ops::Range;
 
-use ledger::query::{self, FoundLeaves, JoinedFields, LeafEntry, LeafSearch};
-use ledger::{Direction, Fault, Read, Term, archive};
+use ledger::forms::Fault;
+use ledger::forms::audit::Term;
+use ledger::query::{
+    self, Direction, FoundLeaves, JoinedFields, LeafEntry, LeafSearch, Read, archive,
+};
 use types::limits::PAGE_LOOKS_MAX;
 use types::{IntentId, NamespaceId};
 

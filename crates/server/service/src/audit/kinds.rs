@@ -3,7 +3,7 @@
 //!
 //! Invariant: a kind of leaf selects exactly the leaves of that kind, whatever else uses its name.
 
-use ledger::LeafBody;
+use ledger::forms::audit::LeafBody;
 use types::Phase;
 
 /// A name for some events.

@@ -3,7 +3,9 @@
 use api::{Field, LegalHoldRequest, RequiredReason, field};
 use audit_json::times::TimeError;
 use http::StatusCode;
-use ledger::{LegalHold, LegalScope, Refusal, Reply, query};
+use ledger::forms::retention::{LegalHold, LegalScope};
+use ledger::forms::{Refusal, Reply};
+use ledger::query;
 use types::limits::DESTINATION_NAME_CHARS_MAX;
 use types::{LegalHoldId, LogTime, Role};
 

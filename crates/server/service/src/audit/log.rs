@@ -1,6 +1,7 @@
 //! The audit trail of an intent, the entries of a namespace, and the tree's head.
 
-use ledger::{CosignedRow, Read, WitnessKey, query};
+use ledger::forms::audit::{CosignedRow, WitnessKey};
+use ledger::query::{self, Read};
 use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 use types::{IntentId, Role};
 

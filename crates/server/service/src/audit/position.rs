@@ -4,8 +4,8 @@
 //! reader saw with its position therefore says which cluster the position came from.
 
 use cluster_log::{Consistency, Progress};
-use ledger::query::{self, LeafSearch};
-use ledger::{Direction, Leaf, Read, Term};
+use ledger::forms::audit::{Leaf, Term};
+use ledger::query::{self, Direction, LeafSearch, Read};
 use types::{LogIndex, NamespaceId};
 
 use crate::request::call::Call;
@@ -98,7 +98,7 @@ fn restores(state: &dyn Read) -> Result<Vec<Leaf>, Problem> {
     let mut leaves = Vec::new();
     loop {
         // Leaves about no intent stay live.
-        let found = query::search(ledger::archived::live(state), search)?;
+        let found = query::search(query::live(state), search)?;
         leaves.extend(found.entries.into_iter().map(|entry| entry.leaf));
         let Some(last) = found.next else { return Ok(leaves) };
         search.from = last + 1;

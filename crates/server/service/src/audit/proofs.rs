@@ -9,9 +9,10 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use cluster_log::ReadPoint;
 use gate::ErrorCode;
-use ledger::{
-    CheckpointRow, ClusterRow, Disclosed, ProofError, ProvenLeaf, Read, Receipt, origin, query,
-};
+use ledger::forms::access::Disclosed;
+use ledger::forms::audit::{CheckpointRow, ProofError, ProvenLeaf, Receipt, origin};
+use ledger::forms::cluster::ClusterRow;
+use ledger::query::{self, Read};
 use serde::Serialize;
 use tokio::time::{Instant, sleep, timeout_at};
 use types::limits::{
@@ -98,7 +99,7 @@ fn proof(
         leaf,
         size,
         root: root.to_string(),
-        leaf_hash: BASE64_STANDARD.encode(ledger::leaf_hash(&proven.bytes)),
+        leaf_hash: BASE64_STANDARD.encode(ledger::forms::audit::leaf_hash(&proven.bytes)),
         proof: base64(&proven.proof),
         checkpoint: None,
     })

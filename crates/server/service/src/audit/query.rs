@@ -3,7 +3,7 @@
 //! Invariant: all pages of one query show the tree as it was at the first one, so that no entry is
 //! missed or repeated, however many are recorded meanwhile.
 
-use ledger::{Direction, Read, query};
+use ledger::query::{self, Direction, Read};
 use types::{Digest, Feature, LogIndex, LogTime};
 
 use crate::access::reader::Reader;

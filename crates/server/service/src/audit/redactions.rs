@@ -4,7 +4,9 @@
 
 use api::RequiredReason;
 use gate::Freshness;
-use ledger::{Redacted, Reply, archive};
+use ledger::forms::Reply;
+use ledger::forms::retention::Redacted;
+use ledger::query::archive;
 use types::Role;
 
 use crate::access::permission::{Permission, Scope};

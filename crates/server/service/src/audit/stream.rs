@@ -11,7 +11,7 @@ use cluster_log::{Consistency, Progress};
 use futures::stream;
 use gate::Freshness;
 use http::HeaderName;
-use ledger::{Direction, archive, query};
+use ledger::query::{self, Direction, archive};
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout_at};
 use types::LogIndex;

@@ -5,7 +5,7 @@
 //! Invariant: only content that the newest signed head covers, and that hashes to it, is served,
 //! and the content of a path never changes, except for the head.
 
-use ledger::{Read, query};
+use ledger::query::{self, Read};
 use types::Role;
 
 use crate::access::permission::{Credential, Permission, Scope};
@@ -162,7 +162,7 @@ async fn tile(call: Principal) -> Answered<Binary> {
         tile.read(state)
     });
     let (bytes, _) = read.await?;
-    call.record(has_leaves.then_some(ledger::Disclosed::Export)).await?;
+    call.record(has_leaves.then_some(ledger::forms::access::Disclosed::Export)).await?;
     Ok(tile.file(bytes, PRIVATE))
 }
 

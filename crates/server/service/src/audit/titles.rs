@@ -6,8 +6,8 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use gate::{Audience, describe, judging_policies};
-use ledger::query::{JoinedFields, LeafEntry};
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, JoinedFields, LeafEntry, Read};
 use types::limits::LIST_DESCRIBED_BYTES_MAX;
 
 use crate::access::reader::Reader;

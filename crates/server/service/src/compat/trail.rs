@@ -4,7 +4,8 @@
 
 use api::EventDetails;
 use audit_json::votes::Origin;
-use ledger::{Content, Leaf, LeafBody, LeafDetail};
+use ledger::forms::audit::{Leaf, LeafBody, LeafDetail};
+use ledger::forms::intents::Content;
 use serde::Serialize;
 use serde_json::Value;
 use types::{IntentId, Outcome, Phase};

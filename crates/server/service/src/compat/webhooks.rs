@@ -7,7 +7,8 @@ use api::field;
 use api::legacy::aliases::{OF_WEBHOOKS, WEBHOOK_INTENT_ID};
 use gate::{ErrorCode, WebhookRequest};
 use http::Uri;
-use ledger::{Refusal, Reply, WebhookRow};
+use ledger::forms::outward::WebhookRow;
+use ledger::forms::{Refusal, Reply};
 use types::{IntentId, Notice};
 
 use crate::compat::spellings::respell_by;

@@ -7,7 +7,10 @@
 use api::legacy::aliases::{IGNORED_IN_EXECUTIONS, OF_REPORTS};
 use api::{ExecuteRequest, Field, OrderStatus, ResolveRequest, field};
 use gate::{ErrorCode, ReportRequest};
-use ledger::{KeptStates, Refusal, Reply, Resolve, Starter, USUAL_MODE, query};
+use ledger::decide::USUAL_MODE;
+use ledger::forms::execution::{KeptStates, Resolve, Starter};
+use ledger::forms::{Refusal, Reply};
+use ledger::query;
 use serde_json::Value;
 use types::limits::{KEPT_STATE_BYTES_MAX, STRING_BYTES_MAX};
 use types::{Effect, ExecutionId, Phase, Role};

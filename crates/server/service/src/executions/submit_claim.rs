@@ -7,7 +7,8 @@ use std::ops::RangeInclusive;
 
 use gate::SubmitOrder;
 use http::{HeaderMap, HeaderName};
-use ledger::{Reply, SubmitClaim};
+use ledger::forms::Reply;
+use ledger::forms::execution::SubmitClaim;
 use types::{Digest, NamespaceId};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};

@@ -4,7 +4,8 @@
 
 use api::Field;
 use http::StatusCode;
-use ledger::{Content, OrderRow, OrderStatus};
+use ledger::forms::execution::{OrderRow, OrderStatus};
+use ledger::forms::intents::Content;
 use serde_json::Value;
 use types::LogTime;
 

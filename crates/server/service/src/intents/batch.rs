@@ -14,7 +14,7 @@ use cluster_log::Consistency;
 use futures::stream;
 use gate::{Caller, Charge, ErrorCode, Freshness, Gate, NotJudged, Piece, SubmitRequest};
 use http::StatusCode;
-use ledger::{Refusal, Reply};
+use ledger::forms::{Refusal, Reply};
 use parking_lot::Mutex;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;

@@ -2,7 +2,8 @@
 //!
 //! Invariant: amounts are exact decimal strings, since a JSON number may be rounded by its reader.
 
-use ledger::{BudgetPage, BudgetState, Fault, query};
+use ledger::forms::Fault;
+use ledger::query::{self, BudgetPage, BudgetState};
 use policy::budgets::Measure;
 use types::{Digest, Role};
 

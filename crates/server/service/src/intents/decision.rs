@@ -1,6 +1,7 @@
 //! The policy's decision about an intent, rule by rule.
 
-use ledger::{Content, Head, query};
+use ledger::forms::intents::{Content, Head};
+use ledger::query;
 use serde::Serialize;
 use types::{Outcome, Phase};
 

@@ -5,8 +5,9 @@
 use std::sync::Arc;
 
 use gate::{Audience, describe, outline};
+use ledger::decide::NO_KEY;
+use ledger::forms::intents::{Content, Delegated, Head, Vote, VoteOrigin};
 use ledger::query::{Holdup, TrailPage};
-use ledger::{Content, Delegated, Head, NO_KEY, Vote, VoteOrigin};
 use policy::PolicySet;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -148,7 +149,7 @@ impl Rows {
         json_bytes(&view, VIEW_BYTES + self.bytes())
     }
 
-    fn decided(&self, decided: &ledger::Decided) -> api::Decided {
+    fn decided(&self, decided: &ledger::forms::intents::Decided) -> api::Decided {
         let (head, rejection) = (&self.head, decided.rejection);
         let origin = rejection.map(|one| origin_view(one.credential, Some(one.origin)));
         api::Decided {

@@ -5,7 +5,8 @@
 use std::sync::Arc;
 
 use gate::{ErrorCode, Freshness, Gate, GateError, may_approve};
-use ledger::{Content, Head, Read};
+use ledger::forms::intents::{Content, Head};
+use ledger::query::Read;
 use types::{IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::intents::rejections::rejected_before;

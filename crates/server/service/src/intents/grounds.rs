@@ -7,8 +7,13 @@ use std::collections::BTreeSet;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use ledger::query::TrailPage;
-use ledger::{BudgetState, Content, Fault, Head, LeafBody, LookupsRow, Read, ShadowVerdict, query};
+use ledger::decide;
+use ledger::forms::Fault;
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::rules::LookupsRow;
+use ledger::forms::trial::ShadowVerdict;
+use ledger::query::{self, BudgetState, Read, TrailPage};
 use policy::bindings::BoundField;
 use types::limits::BUDGET_KEYS_MAX;
 use types::{LogTime, LookupAnswer, LookupResult, NamespaceId, Outcome};
@@ -71,7 +76,7 @@ impl GroundsRows {
             lookups,
             lookups_before_run,
             shadow,
-            budgets: query::budgets_of(state, (namespace, now), (head, content), BUDGET_KEYS_MAX)?,
+            budgets: decide::budgets_of(state, (namespace, now), (head, content), BUDGET_KEYS_MAX)?,
         })
     }
 

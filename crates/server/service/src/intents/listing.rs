@@ -7,7 +7,9 @@ use std::collections::HashMap;
 use std::collections::hash_map::Entry;
 
 use gate::{Audience, Description, describe};
-use ledger::{Content, Fault, Head, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::query::{self, Read};
 use policy::PolicySet;
 use serde::Serialize;
 use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};

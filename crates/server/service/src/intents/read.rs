@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use gate::{Freshness, Until};
 use http::StatusCode;
-use ledger::{Head, Read, query};
+use ledger::decide;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use types::limits::PAGE_ROWS_MAX;
 use types::{Feature, IntentId, NamespaceId, Phase, Role};
 
@@ -141,7 +143,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let trail = query::trail_of(state, namespace, &head, None, limit)?;
         let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
-        let void_votes = query::void_votes(state, namespace, &head, progress.time)?;
+        let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
         let too_few = equals::too_few(state, namespace, &head, &content)?;
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, (&head, resource), progress.time)?;
@@ -161,7 +163,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let (now, reads_all) = (now.max(progress.time), reader.role.may_read_all());
         let grounds =
             reads_all.then(|| GroundsRows::read(state, namespace, now, &head, &content, &trail));
-        let kind = ledger::KindOf::stored(head.agent, &content, None);
+        let kind = decide::KindOf::stored(head.agent, &content, None);
         let is_sample = head.phase == Phase::Held
             && call.app.gate.has_current_rules(state, namespace, &content)?;
         Ok(Box::new(Rows {

@@ -4,7 +4,9 @@
 //! an intent is not approved unless the request says so.
 
 use gate::{Freshness, Gate, GateError};
-use ledger::{Content, Fault, Head, Read, RequestDigests, Viewer, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::query::{self, Read, RequestDigests, Viewer};
 use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase};
 
 use crate::intents::view::changes_requested;

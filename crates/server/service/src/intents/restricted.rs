@@ -2,7 +2,7 @@
 //!
 //! It is made from an empty intent, so that a new member of lists reveals nothing by default.
 
-use ledger::{ApprovalState, Content, Decision, Head};
+use ledger::forms::intents::{ApprovalState, Content, Decision, Head};
 use policy::ApprovalRule;
 use types::{Digest, Outcome, PayloadKind, Proposal, Risk, RiskLevel, Salt};
 

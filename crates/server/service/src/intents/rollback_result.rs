@@ -2,7 +2,9 @@
 
 use gate::GateError;
 use gate::rollbacks::{RecordResult, RecordState, RollbackOutcome, effect_summary};
-use ledger::{Content, Head, Read, SideEffect, query};
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::previews::SideEffect;
+use ledger::query::{self, Read};
 use types::NamespaceId;
 use types::limits::DIFFERENCES_MAX;
 

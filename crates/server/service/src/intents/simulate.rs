@@ -12,7 +12,11 @@ use std::sync::Arc;
 
 use api::{SimulateRequest, field};
 use gate::{Asker, Candidates, ErrorCode, History, Nominator, SubmitRequest, agent_view};
-use ledger::{AgentRow, Grounds, Read, Refusal, Sight, query};
+use ledger::decide;
+use ledger::forms::Refusal;
+use ledger::forms::access::AgentRow;
+use ledger::forms::rules::Grounds;
+use ledger::query::{self, Read, Sight};
 use payloads::http::twins;
 use payloads::{Inputs, Subject};
 use policy::{Applies, Context, Facts, LedgerView, OpenWindow};
@@ -133,7 +137,7 @@ async fn simulate(
     let cost = if candidate.is_some() { usize::MAX } else { bytes };
     let prepare = move || Ok::<_, Problem>(Arc::new((described(trial), rules(candidate, engine)?)));
     let both = call.app.gate.pool().run(cost, prepare).await??;
-    let forbidden = ledger::scope_reasons(&call.caller.agent, &both.0.request.proposal, &resembles);
+    let forbidden = decide::scope_reasons(&call.caller.agent, &both.0.request.proposal, &resembles);
     if !forbidden.is_empty() && !call.caller.agent.role.may_read_all() {
         let answer = move || Answer::ok(&out_of_scope(&both.0, &both.1, &forbidden));
         return Ok(call.app.gate.pool().run(cost, answer).await?.at(point));
@@ -324,7 +328,7 @@ fn judged(
         skips_accounts =
             Grounds::from_facts(facts).is_some_and(|all| all.stakes.len() > grounds.stakes.len());
         let verdict = (&mut judgement.outcome, &mut judgement.reasons);
-        query::check_accounts(state, (trial.namespace, now), set, &mut grounds, verdict)?;
+        decide::check_accounts(state, (trial.namespace, now), set, &mut grounds, verdict)?;
     }
     let (mut not_consulted, mut note) = (vec!["windows", "rates", "agent_scope"], NOTE.to_owned());
     if !facts.wanted().is_empty() {

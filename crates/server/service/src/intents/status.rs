@@ -2,7 +2,8 @@
 //!
 //! Invariant: each member has the name and the value that it has in the full view.
 
-use ledger::{Head, Read, query};
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use types::{Effect, LogTime, NamespaceId};
 
 use crate::response::problem::Problem;

@@ -7,7 +7,7 @@ use api::{Field, IntentFields, field};
 use bytes::Bytes;
 use gate::{Gate, SubmitRequest};
 use http::HeaderMap;
-use ledger::Reply;
+use ledger::forms::Reply;
 use payloads::Payload;
 use percent_encoding::percent_decode;
 use serde_json::Value;
@@ -173,14 +173,19 @@ async fn read_request(
     Ok((call.app.gate.pool().run(bytes, reading).await??, extras))
 }
 
-pub(crate) async fn read_repeats(call: &Authed) -> Result<Option<ledger::Repeats>, Problem> {
+pub(crate) async fn read_repeats(
+    call: &Authed,
+) -> Result<Option<ledger::forms::intents::Repeats>, Problem> {
     let key = call.query("repeat_key")?;
     let Some(window_ms) = read_lifetime_ms(call, "repeat_window").await? else {
         let missing =
             || Problem::field("repeat_window", "expected a duration, as `repeat_key` is sent");
         return key.map_or(Ok(None), |_| Err(missing()));
     };
-    Ok(Some(ledger::Repeats { window_ms, key: key.map(|key| types::Digest::of(key.as_bytes())) }))
+    Ok(Some(ledger::forms::intents::Repeats {
+        window_ms,
+        key: key.map(|key| types::Digest::of(key.as_bytes())),
+    }))
 }
 
 /// The response with the notes of a held intent, a proof, or an order.
@@ -307,7 +312,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         continues: None,
         repeats: None,
         request_key,
-        identity: ledger::SubmitIdentity::default(),
+        identity: ledger::forms::intents::SubmitIdentity::default(),
         body_as_sent,
         body_bytes,
     })

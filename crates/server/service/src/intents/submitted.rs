@@ -6,9 +6,10 @@
 use api::legacy::{LegacyCreated, LegacyDuplicate, LegacyIds};
 use gate::ErrorCode;
 use http::{HeaderMap, HeaderName, StatusCode};
+use ledger::decide;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::{Duplicate, OpenIntent};
 use ledger::query::Holdup;
-use ledger::sameness;
-use ledger::{Content, Duplicate, Head, OpenIntent};
 use types::{IntentId, Phase, Proposal};
 
 use crate::compat::approval_asks::PROVIDER;
@@ -46,7 +47,7 @@ impl AnswerForm {
     }
 
     /// A minimal answer has no room to say that a write is in doubt or undone.
-    pub(crate) fn for_answer(self, meaning: sameness::Answer) -> Self {
+    pub(crate) fn for_answer(self, meaning: decide::Answer) -> Self {
         if caveat(meaning).is_some() { Self::Full } else { self }
     }
 }
@@ -82,9 +83,9 @@ impl SubmitOutcome {
     }
 
     /// Says so if the submit repeats a write that is in doubt or undone.
-    pub(crate) fn with_meaning(mut self, meaning: sameness::Answer) -> Self {
+    pub(crate) fn with_meaning(mut self, meaning: decide::Answer) -> Self {
         let undone_by = match meaning {
-            sameness::Answer::Undone(rollback) => Some(rollback.to_string()),
+            decide::Answer::Undone(rollback) => Some(rollback.to_string()),
             _ => None,
         };
         match &mut self {
@@ -162,10 +163,10 @@ impl SubmitOutcome {
     }
 }
 
-fn caveat(meaning: sameness::Answer) -> Option<String> {
+fn caveat(meaning: decide::Answer) -> Option<String> {
     let state = match meaning {
-        sameness::Answer::InDoubt => "whose outcome is unknown until a reviewer resolves it".into(),
-        sameness::Answer::Undone(rollback) => format!("that {rollback} has undone, or may have"),
+        decide::Answer::InDoubt => "whose outcome is unknown until a reviewer resolves it".into(),
+        decide::Answer::Undone(rollback) => format!("that {rollback} has undone, or may have"),
         _ => return None,
     };
     Some(format!("this repeats a write {state}; no new intent was created"))

@@ -1,7 +1,7 @@
 //! What the caller of a submit is told: the ledger's reply, and what has happened since.
 
 use gate::{Caller, CommandReply, Gate};
-use ledger::Reply;
+use ledger::forms::Reply;
 use ledger::query::Holdup;
 use types::{IntentId, NamespaceId, Phase};
 

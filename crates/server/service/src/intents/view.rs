@@ -3,7 +3,7 @@
 //! Invariant: no server paths, link tokens or keys; unknown values are null.
 
 use gate::Description;
-use ledger::{Content, Decision, Factor, Head};
+use ledger::forms::intents::{Content, Decision, Factor, Head};
 use serde_json::{Number, Value};
 use types::limits::HITS_MAX;
 use types::{
@@ -67,7 +67,7 @@ pub(crate) fn explanation(decision: &Decision) -> Option<&str> {
 pub(crate) fn reason_code(decision: &Decision) -> &str {
     let rule = decision.reasons.first().map_or("", |reason| reason.rule.as_str());
     match (decision.outcome, rule) {
-        (Outcome::Allow, ledger::STANDING_RULE) => "standing_approval_applied",
+        (Outcome::Allow, ledger::decide::STANDING_RULE) => "standing_approval_applied",
         (Outcome::Allow, _) => "approved_by_policy",
         (
             Outcome::Hold,

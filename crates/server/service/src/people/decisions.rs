@@ -8,7 +8,9 @@ use std::collections::hash_map::Entry;
 
 use api::{DecideManyRequest, Field, SelectedIntent, field};
 use gate::{DecideRequest, ErrorCode, GateError, approved_since, has_effect, review_sameness};
-use ledger::{Counted, Head, Read, Refusal, Reply, query};
+use ledger::forms::intents::Head;
+use ledger::forms::{Counted, Refusal, Reply};
+use ledger::query::{self, Read};
 use serde_json::Value;
 use types::limits::SELECTION_MAX;
 use types::{Digest, IntentId, NamespaceId, Phase, Role};

@@ -5,7 +5,9 @@ use std::cmp::Reverse;
 use api::{DelegationRequest, OptionalReason, field};
 use gate::{CommandReply, Freshness};
 use http::StatusCode;
-use ledger::{DelegationRow, Read, Reply, Roster, query};
+use ledger::forms::Reply;
+use ledger::forms::people::DelegationRow;
+use ledger::query::{self, Read, Roster};
 use types::LogTime;
 
 use crate::operation::{Operation, READ, get, post};

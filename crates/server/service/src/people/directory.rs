@@ -1,7 +1,8 @@
 //! The list of people: every principal that is not a program, with its groups.
 
 use gate::{Directory, Membership};
-use ledger::{AgentRow, SuspendedBy};
+use ledger::forms::access::AgentRow;
+use ledger::forms::people::SuspendedBy;
 use types::limits::PAGE_ROWS_MAX;
 use types::{AgentId, LogTime};
 

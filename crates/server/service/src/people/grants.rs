@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use api::Field;
 use gate::GrantRequest;
-use ledger::{Read, Roster};
+use ledger::query::{Read, Roster};
 use serde_json::Value;
 use types::{AgentId, LogTime, Role};
 

@@ -1,7 +1,10 @@
 //! Groups of people that approval rules name.
 
 use api::{GroupRequest, field};
-use ledger::{AgentRow, ChangeGroup, GroupRow, Reply, Roster, query};
+use ledger::forms::Reply;
+use ledger::forms::access::AgentRow;
+use ledger::forms::people::{ChangeGroup, GroupRow};
+use ledger::query::{self, Roster};
 use serde::Serialize;
 use serde_json::Value;
 use types::group::{GROUP_NAME, is_group_name};

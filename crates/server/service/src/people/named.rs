@@ -1,6 +1,7 @@
 //! The approvers that a look-up or a table names, as JSON.
 
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read};
 use policy::ApprovalRule;
 use policy::approvers::NamedApprovers;
 use types::{AgentId, NamespaceId};

@@ -3,7 +3,11 @@
 use std::collections::BTreeMap;
 
 use gate::{Approver, Caller};
-use ledger::{Content, Fault, Head, PeopleRefusal, Read, Refusal, RuleCause, query};
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::people::PeopleRefusal;
+use ledger::forms::rules::RuleCause;
+use ledger::forms::{Fault, Refusal};
+use ledger::query::{self, Read};
 use types::{AgentId, LogTime, Phase, Role};
 
 use crate::people::named::approvers_view;

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
-use ledger::{Read, query};
+use ledger::query::{self, Read};
 use payload_views::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value};
 use types::{AgentId, NamespaceId, Reason, RuleSource};

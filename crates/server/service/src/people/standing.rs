@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 use api::{Field, OptionalReason, StandingApprovalRequest, TotalLimit, field};
 use gate::{Approver, CommandReply, Freshness, StandingTerms};
 use http::StatusCode;
-use ledger::{
-    Ballot, Fault, Read, Reply, StandingBounds, StandingLimits, StandingRow, StandingTotal, query,
-};
+use ledger::forms::people::{StandingBounds, StandingLimits, StandingRow, StandingTotal};
+use ledger::forms::{Fault, Reply};
+use ledger::query::{self, Ballot, Read};
 use payload_views::Declared;
 use payloads::Payload;
 use policy_compiler::quantity_from_json;

@@ -12,7 +12,8 @@ use cluster_log::{Consistency, ProposeError, ReadPoint};
 use gate::{Caller, Credentials, ErrorCode, Freshness, GateError, RequestSubject};
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderName, HeaderValue, Uri};
-use ledger::{Fault, Read};
+use ledger::forms::Fault;
+use ledger::query::Read;
 use types::limits::{PAGE_ROWS_MAX, READ_WAIT_MS_MAX};
 use types::{Digest, KeyId, LogIndex, NamespaceId, ParseIdError};
 
@@ -98,11 +99,11 @@ impl Call {
     }
 
     /// What the client says that it is. This is recorded with a decision, and grants nothing.
-    pub(crate) fn channel(&self) -> ledger::VoteChannel {
+    pub(crate) fn channel(&self) -> ledger::forms::intents::VoteChannel {
         match self.headers.get("qgate-channel").map(HeaderValue::as_bytes) {
-            Some(b"page") => ledger::VoteChannel::Page,
-            Some(b"cli") => ledger::VoteChannel::Cli,
-            _ => ledger::VoteChannel::Api,
+            Some(b"page") => ledger::forms::intents::VoteChannel::Page,
+            Some(b"cli") => ledger::forms::intents::VoteChannel::Cli,
+            _ => ledger::forms::intents::VoteChannel::Api,
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! A submit has [further keys](super::submit_keys).
 
-use ledger::RequestKey;
+use ledger::forms::RequestKey;
 use types::limits::IDEMPOTENCY_KEY_CHARS_MAX;
 use types::{AgentId, Digest, KeyId};
 

@@ -6,7 +6,8 @@
 use api::legacy::aliases::REQUEST_KEY_ALIAS;
 use api::{Field, IntentFields, field};
 use http::{HeaderName, HeaderValue};
-use ledger::{BoundKey, RequestKey, SubmitIdentity};
+use ledger::forms::intents::SubmitIdentity;
+use ledger::forms::{BoundKey, RequestKey};
 use serde_json::Value;
 use types::limits::{REQUEST_KEY_KEPT_MS, WINDOW_MS_MAX};
 use types::{AgentId, Digest, Feature};

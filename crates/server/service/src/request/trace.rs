@@ -2,7 +2,7 @@
 
 use gate::Caller;
 use http::HeaderMap;
-use ledger::Reply;
+use ledger::forms::Reply;
 use traces::{Span, TRACEPARENT, TraceContext};
 
 /// The caller's context. It has none if it sent an invalid header, or more than one.

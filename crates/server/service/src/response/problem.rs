@@ -11,7 +11,7 @@ use cluster_log::{ChangeError, ProposeError, ReadPoint};
 use gate::{ErrorCode, GateError};
 use http::header::{RETRY_AFTER, WWW_AUTHENTICATE};
 use http::{HeaderValue, StatusCode, Uri};
-use ledger::TreeFault;
+use ledger::query::TreeFault;
 use types::limits::LOG_COMMAND_BYTES_MAX;
 
 use crate::response::answer::{Answer, Encoded};
@@ -146,7 +146,7 @@ impl Problem {
     }
 
     /// 429 until a quota lets the request pass.
-    pub(crate) fn quota_exceeded(exhausted: &ledger::Exhausted) -> Self {
+    pub(crate) fn quota_exceeded(exhausted: &ledger::forms::quotas::Exhausted) -> Self {
         Self::new(ErrorCode::QuotaExceeded, exhausted.to_string())
             .retry_after(u32::try_from(exhausted.wait_seconds()).unwrap_or(u32::MAX))
             .with(|body| &mut body.scope, exhausted.subject.kind())

@@ -1,6 +1,6 @@
 //! The redaction mark that every view of an intent shows.
 
-use ledger::Redaction;
+use ledger::forms::retention::Redaction;
 
 use crate::response::times::iso;
 

@@ -5,7 +5,9 @@
 use api::{FreezeRequest, LegalHoldRequest, field};
 use cluster_log::ProposeError;
 use gate::{ErrorCode, GateError};
-use ledger::{PeopleRefusal, Refusal, Reply, RetentionRefusal};
+use ledger::forms::people::PeopleRefusal;
+use ledger::forms::retention::RetentionRefusal;
+use ledger::forms::{Refusal, Reply};
 use policy::ProfileFault;
 
 use crate::request::fields::path;

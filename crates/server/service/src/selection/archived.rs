@@ -5,8 +5,8 @@
 
 use std::cmp::Reverse;
 
-use ledger::query::{self, IntentFilter, IntentPage};
-use ledger::{Fault, Read, archive, archived};
+use ledger::forms::Fault;
+use ledger::query::{self, IntentFilter, IntentPage, Read, archive};
 use types::limits::PAGE_LOOKS_MAX;
 use types::{IntentId, LogTime, NamespaceId, Role};
 
@@ -42,12 +42,12 @@ pub(super) fn page(
     before: Option<IntentId>,
 ) -> Result<IntentPage, Fault> {
     let filter = IntentFilter { before, limit: PAGE_LOOKS_MAX, ..IntentFilter::default() };
-    let mut page = query::intents(archived::live(state), namespace, filter)?;
+    let mut page = query::intents(query::live(state), namespace, filter)?;
     let newest_archived = archive::last_intent_segment(state, namespace)?.map(|one| one.last);
     if page.next > newest_archived {
         return Ok(page);
     }
-    let segment = archived::intents(state, namespace, before)?;
+    let segment = archive::intents(state, namespace, before)?;
     page.heads.extend(segment.heads);
     // Each of the two is complete only down to its own cursor.
     page.next = page.next.max(segment.next);

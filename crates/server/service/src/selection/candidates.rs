@@ -5,9 +5,10 @@
 
 use std::ops::Range;
 
-use ledger::archived::live;
-use ledger::query::{self, IntentFilter, IntentPage};
-use ledger::{Fault, Head, Label, Term};
+use ledger::forms::Fault;
+use ledger::forms::audit::Term;
+use ledger::forms::intents::{Head, Label};
+use ledger::query::{self, IntentFilter, IntentPage, live};
 use policy::PolicySet;
 use policy::resources::ResourceDeclaration;
 use types::{AgentId, IntentId, LogTime, Phase};

@@ -6,8 +6,9 @@
 use std::cell::Cell;
 
 use gate::GateError;
-use ledger::query::{self, IntentPage, TextReach};
-use ledger::{Fault, Head, Read};
+use ledger::forms::Fault;
+use ledger::forms::intents::Head;
+use ledger::query::{self, IntentPage, Read, TextReach};
 use payloads::text::person_name;
 use types::limits::PAGE_LOOKS_MAX;
 use types::{AgentId, Feature, IntentId, glob};

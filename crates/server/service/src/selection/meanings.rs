@@ -7,7 +7,9 @@ use std::cell::{Cell, OnceCell};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ledger::{Content, Fault, Head, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::query::{self, Read};
 use payload_views::{Number, declaration_of, with_reader};
 use payloads::meanings::{Meaning, Money};
 use payloads::{Payload, variable};

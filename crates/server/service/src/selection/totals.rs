@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read};
 use payload_views::with_decimals;
 use types::{IntentId, NamespaceId, Phase};
 

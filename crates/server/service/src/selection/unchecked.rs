@@ -4,7 +4,9 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{Fault, Head, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use types::{Effect, IntentId, LogTime, Phase};
 
 use crate::access::reader::Reader;

@@ -3,7 +3,7 @@
 //! Invariant: a name that no principal has, or that several have, is an error. It never selects
 //! nothing, or the intents of the wrong agent.
 
-use ledger::{Read, query};
+use ledger::query::{self, Read};
 use types::limits::PAGE_ROWS_MAX;
 use types::{AgentId, LogTime, Phase};
 

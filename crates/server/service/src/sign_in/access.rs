@@ -7,7 +7,7 @@ use api::{LogoutForm, RedactSignInsRequest, field};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use gate::ProviderLogout;
-use ledger::Reply;
+use ledger::forms::Reply;
 use oidc::LogoutToken;
 use serde_json::Value;
 use types::Role;

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use cluster_keys::random;
 use futures::future::BoxFuture;
 use http::StatusCode;
-use ledger::Reply;
+use ledger::forms::Reply;
 use oidc::{Callback, PendingSignIn, Provider, SignInError};
 use serde::{Deserialize, Serialize};
 use types::limits::SIGN_IN_MS_MAX;

@@ -8,7 +8,10 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use gate::{Caller, CommandReply, Credentials, ErrorCode, Freshness, GateError, NewSession};
-use ledger::{AgentRow, Identity, RefusalCause, Reply, query};
+use ledger::forms::Reply;
+use ledger::forms::access::{AgentRow, RefusalCause};
+use ledger::forms::people::Identity;
+use ledger::query;
 use oidc::{Issuer, Principal, Provider, RefusedCaller, SignInError};
 use parking_lot::Mutex;
 use types::limits::READ_WAIT_MS_MAX;

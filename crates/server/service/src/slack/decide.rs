@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use cluster_log::ProposeError;
 use gate::{DecideRequest, Freshness, Gate, GateError};
-use ledger::{Head, Reply, query};
+use ledger::forms::Reply;
+use ledger::forms::intents::Head;
+use ledger::query;
 use notifier::Click;
 use tokio::time::{Instant, sleep};
 use types::{AgentId, Feature, NamespaceId, Phase};
@@ -142,7 +144,8 @@ async fn told(
     let id = click.intent;
     let otherwise = match &answer.reply {
         Reply::Approved { already: false, votes, .. } => {
-            let is_confirmation = votes.iter().flatten().any(ledger::Vote::is_confirmation);
+            let is_confirmation =
+                votes.iter().flatten().any(ledger::forms::intents::Vote::is_confirmation);
             return format!("You {} {id}.", if is_confirmation { "confirmed" } else { "approved" });
         }
         Reply::Ended { phase: Phase::Rejected, .. } if !click.approves => {

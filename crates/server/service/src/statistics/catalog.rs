@@ -5,7 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::{Fault, Read, query};
+use ledger::forms::Fault;
+use ledger::query::{self, Read};
 use policy::budgets::Order;
 use policy::declared::WHEN;
 use policy::{GateRules, PolicySet, Rule, RuleKind, RuleList};

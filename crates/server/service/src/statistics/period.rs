@@ -7,8 +7,8 @@ use std::ops::{ControlFlow, Range};
 use std::time::Duration;
 
 use gate::Freshness;
-use ledger::query::{self, LeafScan};
-use ledger::{Fault, Read, archive};
+use ledger::forms::Fault;
+use ledger::query::{self, LeafScan, Read, archive};
 use tokio::time::Instant;
 use types::limits::{
     PAGE_LOOKS_MAX, STATISTICS_ENTRIES_MAX, STATISTICS_INTERVALS_MAX, STATISTICS_MS_MAX,

@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use gate::backtest::recent_traffic;
-use ledger::{Fault, PolicyHead, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::rules::PolicyHead;
+use ledger::query::{self, Read};
 use types::limits::{PAGE_BYTES_MAX, PAGE_ROWS_DEFAULT, POLICY_VERSIONS_PAGE_MAX};
 use types::{Digest, NamespaceId, Role};
 

@@ -9,7 +9,10 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap};
 use std::ops::ControlFlow;
 
-use ledger::{Fault, Leaf, LeafBody, LeafPeople, LeafReason, LeafShadow, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::audit::{Leaf, LeafBody, LeafReason, LeafShadow};
+use ledger::forms::people::LeafPeople;
+use ledger::query::{self, Read};
 use types::limits::{STATISTICS_AGENTS_MAX, STATISTICS_RULES_MAX};
 use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase};
 

@@ -5,7 +5,10 @@ use std::time::Duration;
 
 use cluster_log::{Log as _, Reach};
 use gate::{FreezeRequest, GateError, GrantRequest, NewPolicies};
-use ledger::{ChangeGroup, Command, Envelope, GroupRow, Reply, SourceFile, encode_command, query};
+use ledger::forms::people::{ChangeGroup, GroupRow};
+use ledger::forms::rules::SourceFile;
+use ledger::forms::{Command, Envelope, Reply, encode_command};
+use ledger::query;
 use types::{AgentStatus, NamespaceId, Role};
 
 use super::{NS, System, accepted, answered};

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 
 use gate::{Piece, SubmitRequest};
-use ledger::Reply;
+use ledger::forms::Reply;
 use serde_json::json;
 use types::{Digest, Feature, PayloadKind, Proposal};
 
@@ -106,9 +106,12 @@ impl System {
     }
 }
 
-pub(super) fn repeats(mode: SubmitMode) -> Option<ledger::Repeats> {
+pub(super) fn repeats(mode: SubmitMode) -> Option<ledger::forms::intents::Repeats> {
     let SubmitMode::Once(key) = mode else { return None };
-    Some(ledger::Repeats { window_ms: WINDOW * 1_000, key: key.map(|key| Digest::of(&[key])) })
+    Some(ledger::forms::intents::Repeats {
+        window_ms: WINDOW * 1_000,
+        key: key.map(|key| Digest::of(&[key])),
+    })
 }
 
 fn body(request: Request) -> SubmitRequest {
@@ -144,7 +147,7 @@ fn body(request: Request) -> SubmitRequest {
         run: request.run.map(|run| format!("run-{run}")),
         repeats: None,
         request_key: None,
-        identity: ledger::SubmitIdentity::default(),
+        identity: ledger::forms::intents::SubmitIdentity::default(),
         body_as_sent: None,
         body_bytes: 0,
     }

@@ -1,6 +1,8 @@
 //! Reading what the audit log says about the approvers of an intent.
 
-use ledger::{Leaf, LeafApprovers, LeafBody, LeafPeople, query};
+use ledger::forms::audit::{Leaf, LeafBody};
+use ledger::forms::people::{LeafApprovers, LeafPeople};
+use ledger::query;
 use types::IntentId;
 
 use super::System;

@@ -1,10 +1,9 @@
 //! The calls of whoever makes the write: the agent, a worker or the executor.
 
 use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
-use ledger::{
-    AttemptEnd, DiffCounts, KeptStates, Reply, ReportAttempt, Resolve, RowsRead, TargetRow,
-    TargetRows,
-};
+use ledger::forms::Reply;
+use ledger::forms::execution::{AttemptEnd, KeptStates, ReportAttempt, Resolve};
+use ledger::forms::previews::{DiffCounts, RowsRead, TargetRow, TargetRows};
 use types::{Effect, Feature, IntentId, Operation};
 
 use super::views::phase;
@@ -70,9 +69,13 @@ impl System {
     pub(super) async fn claim(&mut self, name: Name) -> Option<()> {
         let Submitted { id, request, .. } = *self.intents.get(&name)?;
         if request.resource == Resource::Payout {
-            let (agent, mode) = (&self.principals.agents[request.agent], ledger::USUAL_MODE.into());
+            let (agent, mode) =
+                (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
             let call = self.intents[&name].mode;
-            let starter = ledger::Starter { run: None, repeats: super::agents::repeats(call) };
+            let starter = ledger::forms::execution::Starter {
+                run: None,
+                repeats: super::agents::repeats(call),
+            };
             let order =
                 answered(self.gate.issue_order(agent, id, mode, None, &starter, None).await);
             // An agent never gets a rollback, so the model expects its phase to stay as it is.

@@ -8,9 +8,9 @@ use cluster_log::{
     ReadPoint, Status,
 };
 use futures::future::{BoxFuture, ready};
-use ledger::{
-    BatchHeader, Effect, Fault, MapState, Read, Reply, Session, decode_batch, encode_batch,
-};
+use ledger::forms::{BatchHeader, Effect, Fault, Reply, decode_batch, encode_batch};
+use ledger::query::{MapState, Read};
+use ledger::session::Session;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{LogIndex, LogTime, NodeId};
@@ -53,7 +53,7 @@ impl MemoryLog {
     fn apply(&self, command: &[u8]) -> Result<Committed, Fault> {
         let mut state = self.state.write();
         let (index, time) = (LogIndex(state.applied.index.0 + 1), state.now);
-        let header = BatchHeader { level: ledger::FEATURE_LEVEL, time, proposer: NODE };
+        let header = BatchHeader { level: types::levels::FEATURE_LEVEL, time, proposer: NODE };
         let batch = encode_batch(&header, &[command]);
         state.kinds.extend(inventory::kinds_in(&decode_batch(&batch)?.1[0].command));
 

@@ -21,7 +21,9 @@ use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
 use gate::{Caller, CommandReply, GateError, LookupReader};
-use ledger::{Leaf, MapState, Reply};
+use ledger::forms::Reply;
+use ledger::forms::audit::Leaf;
+use ledger::query::MapState;
 use parking_lot::Mutex;
 use types::{
     DelegationId, Destination, Digest, FreezeId, IntentId, LogIndex, LogTime, LookupRequest,

@@ -1,7 +1,8 @@
 //! The calls of reviewers.
 
 use gate::{DecideRequest, GateError, GrantRequest, ReviseRequest, StandingTerms};
-use ledger::{PeopleRefusal, Refusal, Reply, StandingBounds, StandingLimits, StandingTotal};
+use ledger::forms::people::{PeopleRefusal, StandingBounds, StandingLimits, StandingTotal};
+use ledger::forms::{Refusal, Reply};
 use policy::budgets::Quantity;
 use types::limits::GRANT_KEPT_MS;
 

@@ -1,7 +1,9 @@
 //! The calls of the reviewer who starts an undo, and of the leader that runs it.
 
 use gate::undo::{Advance, Confirmation, Draft, Plan};
-use ledger::{Head, Reply, Viewer, query};
+use ledger::forms::Reply;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Viewer};
 use serde_json::Value;
 use types::Feature;
 

@@ -1,6 +1,8 @@
 //! Reading what the review page would show of an intent.
 
-use ledger::{Content, Fault, Head, Read, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::query::{self, Read};
 use serde_json::Value;
 use types::{IntentId, Outcome, RuleSource};
 

@@ -1,6 +1,10 @@
 //! Keys that a restored cluster derives again, and when they replace the precaution for keys.
 
-use ledger::*;
+use ledger::decide::is_precaution;
+use ledger::forms::cluster::{ChangeCluster, RestoreCluster, RestoreOptions};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::Feature;
 use types::limits::CONNECTOR_TIMEOUT_MS_MAX;
@@ -152,7 +156,7 @@ fn refusal_of_a_key_that_a_lost_write_may_have_used_leaves_a_doubt() {
         }
         let intent = accepted(&submit(&mut scene, "a"));
         while let Ok(order) = scene.claim(intent) {
-            scene.node.report_attempt(order.id, AttemptEnd::Failed(types::Effect::None));
+            scene.node.report_attempt(order.id, AttemptEnd::Failed(Effect::None));
         }
         assert_eq!(scene.phase(intent), phase);
     }

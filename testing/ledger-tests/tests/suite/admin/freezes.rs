@@ -1,10 +1,10 @@
 //! Freezes: from one log position on nothing that is covered is claimed, and the reply to a freeze
 //! names the calls that were in flight.
 
-use ledger::{
-    AttemptEnd, Command, Freeze, FreezeRow, Refusal, Reply, Running, SettleFreezes, Settled,
-    Unfreeze, query,
-};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::freezes::{Freeze, FreezeRow, Running, SettleFreezes, Settled, Unfreeze};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use types::*;
 
 use crate::support::phone::{GATES, Scene, issue};

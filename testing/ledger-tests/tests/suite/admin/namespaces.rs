@@ -2,9 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use ledger::table::Table;
-use ledger::*;
+use ledger::forms::access::{RegisterAgent, RotateKey};
+use ledger::forms::audit::{LeafBody, Term};
+use ledger::forms::cluster::{CreateNamespace, CreateTemporaryNamespace, FirstKey};
+use ledger::forms::execution::ReportOrder;
+use ledger::forms::freezes::Freeze;
+use ledger::forms::outward::{ApplyChannels, ApplyDestinations};
+use ledger::forms::rules::ApplyPolicies;
+use ledger::forms::table::{self, Table};
+use ledger::forms::{Command, Envelope, Refusal, Reply, RequestKey};
+use ledger::query::Read;
+use ledger::query::{self, Direction};
 use serde_json::json;
+use types::levels::FEATURE_LEVEL;
 use types::limits::{NAMESPACES_MAX, REMOVAL_ROWS_MAX};
 use types::*;
 

@@ -1,6 +1,11 @@
 //! Nodes of the cluster: which are admitted, which ids were used, and who may request changes.
 
-use ledger::*;
+use ledger::forms::audit::LeafBody;
+use ledger::forms::cluster::{
+    ChangeCluster, ClusterChange, CreateNamespace, FirstKey, NewNode, NodeRow,
+};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use types::limits::JOIN_TOKEN_MS_MAX;
 use types::*;
 

@@ -1,6 +1,7 @@
 //! Which intents a restored cluster holds because they may repeat a lost write, and for how long.
 
-use ledger::{ChangeCluster, Command, Reply, RequestKey};
+use ledger::forms::cluster::ChangeCluster;
+use ledger::forms::{Command, Reply, RequestKey};
 use serde_json::json;
 use types::{Digest, Feature, KeyId, NodeId, Role};
 

@@ -1,6 +1,7 @@
 //! Principals from the outside: who may suspend whom, that an admin stays, and the limit of keys.
 
-use ledger::{Command, Read, Reply, query};
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, Read};
 use types::*;
 
 use crate::support::{ADMIN, NS, Node, word};
@@ -8,7 +9,9 @@ use crate::support::{ADMIN, NS, Node, word};
 #[test]
 fn the_last_admin_stays() {
     let mut node = Node::new();
-    let suspend = |agent, status| Command::SetAgentStatus(ledger::SetAgentStatus { agent, status });
+    let suspend = |agent, status| {
+        Command::SetAgentStatus(ledger::forms::access::SetAgentStatus { agent, status })
+    };
     let own = suspend(AgentId(1), AgentStatus::Suspended);
     assert_eq!(word(&node.send(Some(ADMIN), own.clone())), "refused: LastAdmin");
     let second = node.register("second", Role::Admin, None);
@@ -22,14 +25,15 @@ fn admins_are_counted_as_they_come_and_go() {
     let mut node = Node::new();
     let set = |agent: KeyId, status| {
         let agent = AgentId(agent.0);
-        Command::SetAgentStatus(ledger::SetAgentStatus { agent, status })
+        Command::SetAgentStatus(ledger::forms::access::SetAgentStatus { agent, status })
     };
-    let role =
-        |agent: KeyId, role| Command::SetRole(ledger::SetRole { agent: AgentId(agent.0), role });
+    let role = |agent: KeyId, role| {
+        Command::SetRole(ledger::forms::access::SetRole { agent: AgentId(agent.0), role })
+    };
     let (second, third) =
         (node.register("second", Role::Admin, None), node.register("third", Role::Reviewer, None));
     let counted = |node: &Node| {
-        let bytes = node.state.get(&ledger::table::admin_count(NS)).unwrap().unwrap();
+        let bytes = node.state.get(&ledger::forms::table::admin_count(NS)).unwrap().unwrap();
         codec::decode::<u64>(&bytes, "count").unwrap()
     };
     assert_eq!(counted(&node), 2);
@@ -48,7 +52,7 @@ fn admins_are_counted_as_they_come_and_go() {
     }
     assert_eq!(word(&node.send(Some(ADMIN), role(ADMIN, Role::Agent))), "refused: LastAdmin");
     // State from before they were counted.
-    node.state.0.remove(&ledger::table::admin_count(NS));
+    node.state.0.remove(&ledger::forms::table::admin_count(NS));
     assert_eq!(word(&node.send(Some(ADMIN), role(ADMIN, Role::Agent))), "refused: LastAdmin");
     node.send(Some(ADMIN), role(third, Role::Admin));
     assert_eq!(counted(&node), 2);
@@ -63,7 +67,7 @@ fn who_reviews_stops_agents_and_no_admin() {
     for status in [AgentStatus::Suspended, AgentStatus::Active, AgentStatus::Revoked] {
         let set = |agent: KeyId| {
             let agent = AgentId(agent.0);
-            Command::SetAgentStatus(ledger::SetAgentStatus { agent, status })
+            Command::SetAgentStatus(ledger::forms::access::SetAgentStatus { agent, status })
         };
         assert_eq!(word(&node.send(Some(person), set(admin))), "refused: Role");
         assert!(matches!(node.send(Some(person), set(agent)), Reply::Agent(_)));
@@ -82,7 +86,7 @@ fn a_principal_has_only_so_many_keys_at_a_time() {
     let rotate = |node: &mut Node, overlap_ms| {
         let key = KeyId(node.draw());
         let key_hash = Digest::of(&key.0.to_be_bytes());
-        let rotate = ledger::RotateKey { agent: id, key, key_hash, overlap_ms };
+        let rotate = ledger::forms::access::RotateKey { agent: id, key, key_hash, overlap_ms };
         node.send(Some(ADMIN), Command::RotateKey(rotate))
     };
     let keys = |node: &Node| query::agent(&node.state, NS, id).unwrap().unwrap().keys.len();

@@ -1,6 +1,8 @@
 //! Daily quotas, and rate limits that count what their gate covers.
 
-use ledger::{Command, QuotaRow, Reply, SetQuota, query};
+use ledger::forms::quotas::{QuotaRow, SetQuota};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::{AgentId, KeyId, LogTime, NamespaceId, Quota, QuotaSubject, Role};
 
@@ -113,7 +115,7 @@ fn a_rate_limit_of_a_gate_counts_neither_other_resources_nor_what_it_blocked() {
         assert_eq!(words(&mut node, agent, "crm", 1), ["blocked"]);
         node.now = ends;
         assert_eq!(words(&mut node, agent, "crm", 1), ["allowed"]);
-        let counted = ledger::table::Table::ScopeSubmits as u8;
+        let counted = ledger::forms::table::Table::ScopeSubmits as u8;
         rows.push(node.state.0.keys().filter(|key| key[4] == counted).count());
         node.wait_ms(25 * HOUR_MS);
     }

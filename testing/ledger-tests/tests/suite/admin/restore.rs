@@ -3,8 +3,16 @@
 
 use std::cell::Cell;
 
-use ledger::table::Table;
-use ledger::*;
+use ledger::forms::audit::{EndorseKey, LeafBody, LeafRestore, Lineage, origin};
+use ledger::forms::cluster::{ChangeCluster, CopyOf, FirstKey, NewNode, RestoreCluster};
+use ledger::forms::execution::{AttemptEnd, Resolve};
+use ledger::forms::freezes::{FreezeRow, Unfreeze};
+use ledger::forms::intents::IssueLink;
+use ledger::forms::outward::RegisterWebhook;
+use ledger::forms::table::Table;
+use ledger::forms::{BatchHeader, Command, Fault, Reply, encode_batch};
+use ledger::query::{self, Direction, MapState, Read, Visit};
+use ledger::session::Session;
 use types::codec::{decode, encode};
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::*;

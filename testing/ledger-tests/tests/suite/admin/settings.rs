@@ -1,6 +1,11 @@
 //! Keys, principals, namespaces and policies from the outside, and the bounds of the tick.
 
-use ledger::*;
+use ledger::forms::access::{RegisterAgent, RotateKey, SetAgentStatus, SetRole};
+use ledger::forms::cluster::{CreateNamespace, FirstKey};
+use ledger::forms::rules::ApplyPolicies;
+use ledger::forms::{Command, Refusal, Reply, RequestKey, table};
+use ledger::query;
+use ledger::query::Read;
 use serde_json::json;
 use types::*;
 

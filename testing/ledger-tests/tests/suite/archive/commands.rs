@@ -1,7 +1,10 @@
 //! Seals, moves and recalls: what refuses them, and what they leave behind.
 
-use ledger::query::is_free_of_erased_text;
-use ledger::{Cancel, CosignedRow, Direction, Term};
+use ledger::decide::is_free_of_erased_text;
+use ledger::forms::archive::ArchiveState;
+use ledger::forms::audit::{CosignedRow, Term};
+use ledger::forms::intents::Cancel;
+use ledger::query::Direction;
 use types::codec::encode;
 use types::limits::PRUNING_MS;
 use types::{ExecutionId, LogTime, Phase, hex};
@@ -98,7 +101,9 @@ fn a_recall_writes_no_rows_of_anything_else() {
     let intent = scene.blocked();
     scene.seal();
     scene.move_all();
-    for key in [ledger::table::agent(NS, AgentId(1)), ledger::table::intent(NS, IntentId(1))] {
+    for key in
+        [ledger::forms::table::agent(NS, AgentId(1)), ledger::forms::table::intent(NS, IntentId(1))]
+    {
         let mut recall = scene.recall_of(intent);
         let ArchiveCommand::Recall { bundles, .. } = &mut recall else { unreachable!() };
         bundles[0].rows.push((key.into(), vec![0_u8].into()));
@@ -198,7 +203,7 @@ fn a_range_ends_at_its_count_or_at_its_size() {
 
     // No recall could carry this intent, so it stays.
     scene.seal();
-    scene.node.state.0.insert(ledger::table::payload(NS, ids[0], 1), vec![0; 32 << 20]);
+    scene.node.state.0.insert(ledger::forms::table::payload(NS, ids[0], 1), vec![0; 32 << 20]);
     assert_eq!(next(&scene, 4), Ok(Some((IntentId(0)..=ids[0], true))));
     scene.move_all();
     assert_eq!(ids.map(|id| scene.is_live(id)), [true, false, false]);
@@ -238,7 +243,7 @@ fn the_catalog_and_its_commands_keep_their_bytes() {
             "821878818204818101",
         ]
     );
-    let state = archive::ArchiveState {
+    let state = ArchiveState {
         step: 1,
         sealed_to: 2,
         live_since: Some(time),

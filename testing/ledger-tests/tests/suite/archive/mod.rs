@@ -5,11 +5,16 @@ mod pins;
 
 use std::collections::BTreeMap;
 
-use ledger::archive::{self, ArchiveCommand, AuditSegment, Bundle, IntentSegment, ObjectRef};
-use ledger::{
-    Checkpoint, Command, EndorseKey, Envelope, KeepCheckpoint, Redact, Refusal, Reply, Session,
-    SetRole, SigningKey, origin, query,
+use ledger::decide;
+use ledger::forms::access::SetRole;
+use ledger::forms::archive::{
+    ArchiveCommand, AuditSegment, Bundle, IntentSegment, ObjectRef, SEAL_ALIGNMENT,
 };
+use ledger::forms::audit::{Checkpoint, EndorseKey, KeepCheckpoint, SigningKey, origin};
+use ledger::forms::retention::Redact;
+use ledger::forms::{Command, Envelope, Refusal, Reply};
+use ledger::query::{self, archive};
+use ledger::session::Session;
 use serde_json::{Value, json};
 use types::{AgentId, Digest, Feature, IntentId, KeyId, LogIndex, Role, Salt};
 
@@ -62,7 +67,7 @@ impl Scene {
     fn fill_segment(&mut self) -> AuditSegment {
         let node = &mut self.node;
         let size = query::tree_size(&node.state).unwrap();
-        let end = size.next_multiple_of(archive::SEAL_ALIGNMENT);
+        let end = size.next_multiple_of(SEAL_ALIGNMENT);
         let agent = AgentId(node.register(&format!("filler {end}"), Role::Agent, None).0);
         let roles = (size..end).zip([Role::Auditor, Role::Agent].into_iter().cycle());
         let changes = roles.map(|(_, role)| Command::SetRole(SetRole { agent, role }));
@@ -114,7 +119,7 @@ impl Scene {
 
     fn recall_of(&self, intent: IntentId) -> ArchiveCommand {
         let find = |_: &IntentSegment, id: IntentId| Ok(self.uploaded.get(&id).cloned());
-        archive::recalls(&self.node.state, NS, &[intent], find).unwrap().remove(0)
+        decide::recalls(&self.node.state, NS, &[intent], find).unwrap().remove(0)
     }
 
     fn recall(&mut self, intent: IntentId) {

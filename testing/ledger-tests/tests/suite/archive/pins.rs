@@ -1,6 +1,7 @@
 //! The pins that random histories do not reach, each on both sides of its end.
 
-use ledger::{LegalScope, LiftLegalHold, PlaceLegalHold, RequestKey};
+use ledger::forms::RequestKey;
+use ledger::forms::retention::{LegalScope, LiftLegalHold, PlaceLegalHold};
 use types::Notice;
 use types::limits::REDACTION_ROWS_MAX;
 

@@ -2,9 +2,13 @@
 
 use std::fmt::Debug;
 
-use ledger::archive::{self, Owner};
-use ledger::query::{IntentFilter, LeafSearch, TextReach};
-use ledger::*;
+use ledger::forms::Fault;
+use ledger::forms::archive::{Owner, owner};
+use ledger::forms::audit::{ProofError, Term};
+use ledger::forms::intents::{Head, Label};
+use ledger::query::{
+    self, Direction, IntentFilter, LeafSearch, MapState, Read, TextReach, TreeFault, archive,
+};
 use types::*;
 
 use super::scene::{Scene, WORD};
@@ -110,7 +114,7 @@ fn proven<T>(result: Result<T, ProofError<TreeFault>>) -> Result<T, Fault> {
 #[test]
 fn every_row_and_receipt_is_the_same() {
     let both = Comparison::new();
-    let is_owned = |key: &&Vec<u8>| !matches!(archive::owner(key), Owner::Live | Owner::Term);
+    let is_owned = |key: &&Vec<u8>| !matches!(owner(key), Owner::Live | Owner::Term);
     for key in both.before.0.keys().filter(is_owned) {
         assert!(both.same(|state| state.get(key)) <= 12);
     }
@@ -196,7 +200,7 @@ fn proofs_tiles_sinks_and_exports_are_the_same() {
         Ok((leaves, next))
     });
     both.same_pages(|state, from| {
-        let (before, leaves) = archived::readable_leaves(state, from.unwrap_or(0)..both.size)?;
+        let (before, leaves) = archive::readable_leaves(state, from.unwrap_or(0)..both.size)?;
         let next = next(before.size(), leaves.len());
         Ok((leaves, next))
     });
@@ -209,7 +213,7 @@ fn each_intent_is_in_the_live_lists_or_in_the_list_of_the_archive() {
     let (live, moved): (Vec<_>, Vec<_>) =
         heads.into_iter().partition(|head| query::head(state, NS, head.id).unwrap().is_some());
     let listed = all_pages(|before| {
-        let (page, _) = after.read(|view| archived::intents(view, NS, before.map(IntentId)));
+        let (page, _) = after.read(|view| archive::intents(view, NS, before.map(IntentId)));
         Ok((page.heads, page.next.map(|id| id.0)))
     });
     assert!(listed == moved);

@@ -3,10 +3,13 @@
 use std::fs;
 use std::path::Path;
 
-use ledger::archived::Object;
-use ledger::*;
+use ledger::forms::archive::Object;
+use ledger::forms::audit::{Term, leaf_hash};
+use ledger::forms::table;
+use ledger::query::{self, MapState, archive};
 use types::Feature;
 use types::codec::{decode, encode};
+use types::levels::FEATURE_LEVEL;
 use types::*;
 
 use super::scene::{Scene, WORD};
@@ -50,7 +53,7 @@ fn stored_objects_stay_readable() {
 /// The first leaves of a log, and one intent that was approved and carried out.
 fn sample() -> Vec<Object> {
     let mut scene = Scene::new(0);
-    let audit = archived::draft_seal(&scene.node.state, 0..24).unwrap().object.unwrap();
+    let audit = archive::draft_seal(&scene.node.state, 0..24).unwrap().object.unwrap();
     scene.archive();
     let segment = archive::intent_segment(&scene.node.state, NS, scene.long).unwrap().unwrap();
     let mut intents = scene.bucket[&segment.object.unwrap().hash].as_ref().clone();

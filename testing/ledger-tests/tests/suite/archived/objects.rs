@@ -1,9 +1,10 @@
 //! What objects may contain, and what works without them.
 
-use ledger::archived::Object;
-use ledger::query::TextReach;
-use ledger::table::{self, Table};
-use ledger::*;
+use ledger::forms::archive::Object;
+use ledger::forms::audit::{SinkRow, Term};
+use ledger::forms::intents::Label;
+use ledger::forms::table::{self, Table};
+use ledger::query::{self, MapState, Read, Scrub, TextReach, TreeFault, archive};
 use types::codec::encode;
 use types::*;
 
@@ -51,7 +52,7 @@ fn the_archived_copy_of_a_redacted_intent_is_never_read_or_copied() {
     let id = query::intents(&scene.node.state, NS, rejected).unwrap().heads[0].id;
     scene.archive();
     let read = |scene: &Scene| {
-        let view = archived::View::new(&scene.node.state, &scene.bucket);
+        let view = archive::View::new(&scene.node.state, &scene.bucket);
         let head = query::head(&view, NS, id).unwrap().unwrap();
         let is_word = |text: &[u8]| contains(text, WORD.as_bytes());
         let has_word = query::has_text(&view, NS, &head, TextReach::All, &is_word).unwrap();
@@ -109,6 +110,6 @@ fn moved_leaves_are_not_reported_as_damage() {
 fn a_damaged_leaf_is_not_sealed() {
     let mut state = Scene::new(0).node.state;
     state.0.insert(table::leaf(100), state.0[&table::leaf(101)].clone());
-    let fault = archived::draft_seal(&state, 0..256).err().unwrap();
+    let fault = archive::draft_seal(&state, 0..256).err().unwrap();
     assert!(fault.0.contains("damaged"), "{fault}");
 }

@@ -3,9 +3,14 @@
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use ledger::archive::{self, ArchiveCommand, Bundle, ObjectRef};
-use ledger::archived::{self, Draft, Fetched, View};
-use ledger::*;
+use ledger::decide;
+use ledger::forms::archive::{ArchiveCommand, Bundle, Fetched, IntentSegment, ObjectRef};
+use ledger::forms::audit::{Checkpoint, EndorseKey, KeepCheckpoint, SigningKey, origin};
+use ledger::forms::intents::{Label, Labels};
+use ledger::forms::retention::Redact;
+use ledger::forms::{Command, Envelope, Fault, Reply};
+use ledger::query;
+use ledger::query::archive::{self, Draft, View};
 use serde_json::{Value, json};
 use types::Feature;
 use types::codec::{decode, encode};
@@ -131,7 +136,7 @@ impl Scene {
         let signed = query::checkpoint(&self.node.state).unwrap().unwrap().size;
         let sealed_to = archive::state(&self.node.state).unwrap().sealed_to;
         for from in (sealed_to..signed - 256).step_by(256) {
-            self.store(archived::draft_seal(&self.node.state, from..from + 256).unwrap());
+            self.store(archive::draft_seal(&self.node.state, from..from + 256).unwrap());
         }
         let now = self.node.now;
         while let Some((ids, _)) = archive::next_range(&self.node.state, NS, now, 50).unwrap() {
@@ -142,12 +147,12 @@ impl Scene {
 
     pub(super) fn rewrite(&mut self, ids: &RangeInclusive<IntentId>) {
         let add = archive::movable(&self.node.state, NS, ids.clone(), self.node.now).unwrap();
-        self.store(self.read(|view| archived::draft_move(view, NS, ids.clone(), add.clone())).0);
+        self.store(self.read(|view| archive::draft_move(view, NS, ids.clone(), add.clone())).0);
     }
 
     pub(super) fn recall(&mut self, id: IntentId) {
-        let find = |_: &archive::IntentSegment, id| Ok(self.bundle(id));
-        let commands = archive::recalls(&self.node.state, NS, &[id], find).unwrap();
+        let find = |_: &IntentSegment, id| Ok(self.bundle(id));
+        let commands = decide::recalls(&self.node.state, NS, &[id], find).unwrap();
         commands.into_iter().for_each(|command| self.propose(command));
     }
 

@@ -2,7 +2,17 @@
 
 use std::fmt::Write as _;
 
-use ledger::*;
+use ledger::forms::audit::{Leaf, LeafBody};
+use ledger::forms::cluster::{
+    Bootstrap, CopyOf, CreateNamespace, FirstKey, NewNode, RestoreCluster,
+};
+use ledger::forms::execution::{ClaimOrder, IssueOrder, SwitchBreaker};
+use ledger::forms::freezes::{Freeze, Running, SettleFreezes, Settled};
+use ledger::forms::outward::ApplyChannels;
+use ledger::forms::retention::{LegalScope, PlaceLegalHold};
+use ledger::forms::rules::{ApplyPolicies, PolicySet};
+use ledger::forms::{Command, Reply, table};
+use ledger::query::{self, Read};
 use serde_json::{Value, json};
 use types::limits::{LEAF_BYTES_MAX, STRING_BYTES_MAX};
 use types::*;

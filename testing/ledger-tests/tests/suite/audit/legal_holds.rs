@@ -1,9 +1,10 @@
 //! Legal holds: what they cover cannot be erased by policy or people until they are lifted.
 
-use ledger::{
-    Command, CopyOf, LeafBody, LeafRetention, LegalScope, LiftLegalHold, NewNode, PlaceLegalHold,
-    Redact, Redacted, Reply, RestoreCluster, query,
-};
+use ledger::forms::audit::{LeafBody, LeafRetention};
+use ledger::forms::cluster::{CopyOf, NewNode, RestoreCluster};
+use ledger::forms::retention::{LegalScope, LiftLegalHold, PlaceLegalHold, Redact, Redacted};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::json;
 use types::codec::encode;
 use types::limits::{LEGAL_HOLDS_MAX, PRUNED_AT_ONCE_MAX, PRUNING_MS, PRUNING_REST_MS};

@@ -3,7 +3,22 @@
 
 use std::collections::BTreeSet;
 
-use ledger::*;
+use ledger::forms::access::{Disclosed, LeafAccess, RefusalCause, RefusedAction, RefusedPrincipal};
+use ledger::forms::audit::{
+    Leaf, LeafBody, LeafBreaker, LeafFreeze, LeafLate, LeafLists, LeafReason, LeafRestore,
+    LeafRetention, LeafRevision, LeafRows, LeafShadow, LeafTemporary, LeafTree, Lineage,
+};
+use ledger::forms::cluster::{ClusterChange, CopyOf};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::freezes::Running;
+use ledger::forms::intents::{Rejection, VoteChannel, VoteOrigin};
+use ledger::forms::outward::DeliveryStatus;
+use ledger::forms::people::{GroupRow, LeafApprovers, LeafPeople, StandingLimits};
+use ledger::forms::previews::DiffCounts;
+use ledger::forms::quotas::QuotaRow;
+use ledger::forms::retention::LegalScope;
+use ledger::forms::rules::{LeafEvidence, NamedApprovers};
+use ledger::forms::undo::LeafUndo;
 use types::codec::encode;
 use types::limits::{LEAF_BYTES_MAX, STRING_BYTES_MAX};
 use types::*;
@@ -19,7 +34,7 @@ const KEY: KeyId = KeyId(u64::MAX);
 const NODE: NodeId = NodeId(u64::MAX);
 const FREEZE: FreezeId = FreezeId(u64::MAX);
 const ORIGIN: VoteOrigin = VoteOrigin::new(VoteChannel::Slack, true);
-const EFFECT: Option<types::Effect> = Some(types::Effect::Unknown);
+const EFFECT: Option<Effect> = Some(Effect::Unknown);
 /// Windows that fill a leaf's room for the lists of a submit: rules take as many bytes.
 const WINDOWS: usize = 1_445;
 /// Calls that one leaf of a settled freeze names.
@@ -127,7 +142,7 @@ fn of_orders() -> Vec<LeafBody> {
         LeafBody::ReportedLate(Box::new(LeafLate {
             execution: EXECUTION,
             fence: INDEX,
-            ended: AttemptEnd::Failed(types::Effect::Unknown),
+            ended: AttemptEnd::Failed(Effect::Unknown),
             why: SOME,
         })),
         LeafBody::Drifted(EXECUTION, SOME),

@@ -1,8 +1,10 @@
 //! Search in the audit log: every query gets what reading all leaves would give, in either order
 //! and page by page, with a cost that depends on the matches.
 
-use ledger::query::{self, LeafSearch};
-use ledger::{AttemptEnd, Command, Direction, LeafBody, Reply, Term};
+use ledger::forms::audit::{Leaf, LeafBody, Term};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, Direction, LeafSearch};
 use proptest::prelude::*;
 use serde_json::json;
 use types::limits::PAGE_LOOKS_MAX;
@@ -34,7 +36,7 @@ fn history(steps: &[(usize, usize, u64)], raised_at: usize) -> (Node, Vec<KeyId>
     let mut last = None;
     for (step, (agent, resource, count)) in steps.iter().enumerate() {
         if step == raised_at {
-            node.send(Some(ADMIN), Command::RaiseFeatureLevel(ledger::FEATURE_LEVEL));
+            node.send(Some(ADMIN), Command::RaiseFeatureLevel(levels::FEATURE_LEVEL));
         }
         let resource = RESOURCES[*resource];
         let request = json!({
@@ -62,15 +64,16 @@ fn history(steps: &[(usize, usize, u64)], raised_at: usize) -> (Node, Vec<KeyId>
 }
 
 /// Whether a leaf matches, computed from what readers see of it.
-fn has(node: &Node, leaf: &ledger::Leaf, asked: &SearchTerms) -> bool {
-    let of_intent = |test: &dyn Fn(&ledger::Head, &ledger::Content) -> bool| {
-        leaf.intent.is_some_and(|id| {
-            let head = node.head(id);
-            let content = query::content(&node.state, NS, id, head.revision).unwrap();
-            test(&head, &content)
-        })
-    };
-    let gates = |content: &ledger::Content, gate: &str| {
+fn has(node: &Node, leaf: &ledger::forms::audit::Leaf, asked: &SearchTerms) -> bool {
+    let of_intent =
+        |test: &dyn Fn(&ledger::forms::intents::Head, &ledger::forms::intents::Content) -> bool| {
+            leaf.intent.is_some_and(|id| {
+                let head = node.head(id);
+                let content = query::content(&node.state, NS, id, head.revision).unwrap();
+                test(&head, &content)
+            })
+        };
+    let gates = |content: &ledger::forms::intents::Content, gate: &str| {
         let mut sources = content.decision.reasons.iter().map(|reason| &reason.source);
         sources.any(|source| *source == RuleSource::Gate(gate.into()))
     };
@@ -155,7 +158,7 @@ proptest! {
         let (node, agents) = history(&steps, raised_at);
         let size = query::tree(&node.state).unwrap().0;
         let leaf = |at: u64| query::leaf(&node.state, at).unwrap().unwrap().0;
-        let all: Vec<ledger::Leaf> = (0..size).map(leaf).collect();
+        let all: Vec<Leaf> = (0..size).map(leaf).collect();
         let intents: Vec<IntentId> = all.iter().filter_map(|leaf| leaf.intent).collect();
         for (agent, resource, gate, kind, phase, more, limit, (one, other)) in questions {
             let agents: Vec<AgentId> = agents.iter().map(|key| AgentId(key.0)).collect();
@@ -196,7 +199,7 @@ proptest! {
         }
         for leaf in &all {
             let before = all[..usize::try_from(leaf.sequence).unwrap()].iter();
-            let is_same = |one: &&ledger::Leaf| leaf.intent.is_some() && one.intent == leaf.intent;
+            let is_same = |one: &&Leaf| leaf.intent.is_some() && one.intent == leaf.intent;
             let previous = before.rev().find(is_same);
             prop_assert_eq!(leaf.previous, previous.map(|leaf| leaf.sequence));
             prop_assert!(LeafBody::KINDS.contains(&leaf.body.kind()), "{}", leaf.body.kind());

@@ -1,7 +1,13 @@
 //! Signed heads of the audit tree: which node's key signs which of them, what nobody may sign, and
 //! cosignatures of witnesses.
 
-use ledger::*;
+use ledger::forms::audit::{
+    AuditKeyRow, Checkpoint, CheckpointRow, CosignedRow, EndorseKey, KeepCheckpoint, SigningKey,
+    WitnessKey, WitnessRow, origin,
+};
+use ledger::forms::cluster::ChangeCluster;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use types::codec::{decode, encode};
 use types::limits::{COSIGNED_BEHIND_MS_MAX, WITNESSES_MAX};
 use types::{Digest, LogTime, NodeId, hex};

@@ -1,6 +1,8 @@
 //! Sinks in the ledger: the cursor of each, and what it is sent.
 
-use ledger::*;
+use ledger::forms::audit::{ApplySinks, LeafBody, ReportSink, SinkRow};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use tlog::Edge;
 use types::codec::encode;
 use types::limits::SINKS_MAX;

@@ -1,7 +1,9 @@
 //! Retention after a jump of log time, and an operator's confirmation of one.
 
-use ledger::table::{self, Meta};
-use ledger::{ChangeCluster, ClusterChange, Command, Reply, query};
+use ledger::forms::cluster::{ChangeCluster, ClusterChange};
+use ledger::forms::table::{self, Meta};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::json;
 use types::codec::encode;
 use types::{IntentId, LogTime, Role};

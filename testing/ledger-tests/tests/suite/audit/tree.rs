@@ -3,8 +3,12 @@
 
 use std::sync::OnceLock;
 
-use ledger::table::{self, Meta, Table};
-use ledger::*;
+use ledger::forms::audit::{
+    Checkpoint, CheckpointRow, EndorseKey, KeepCheckpoint, ProofError, SigningKey, origin,
+};
+use ledger::forms::table::{self, Meta, Table};
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, MapState, Read, Scrub, TreeFault};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use types::codec::{decode, encode};

@@ -1,6 +1,8 @@
 //! Circuit breakers: how long they stay open, and what closes them.
 
-use ledger::{BreakerRow, Command, Reply, SwitchBreaker, query};
+use ledger::forms::execution::{BreakerRow, SwitchBreaker};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use types::limits::{BREAKER_MS_MAX, BREAKER_MS_MIN, RETRY_AFTER_MS_MAX};
 use types::{Destination, Digest, LogIndex};
 

@@ -4,9 +4,14 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use ledger::table::Table;
-use ledger::*;
+use ledger::forms::execution::{AttemptEnd, Claim, ReportAttempt};
+use ledger::forms::rules::PolicySet;
+use ledger::forms::table::Table;
+use ledger::forms::{Command, Envelope, Fault, RequestKey};
+use ledger::query::{self, Direction, MapState, Read, Visit};
+use ledger::session::Session;
 use serde_json::json;
+use types::levels::FEATURE_LEVEL;
 use types::*;
 
 use crate::support::{ADMIN, NS, Node, http_destination, replay};

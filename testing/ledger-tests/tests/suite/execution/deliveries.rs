@@ -1,10 +1,13 @@
 //! Notifications: created with their event, retried until they are accepted or the attempts are
 //! used up, and deleted when they have expired.
 
-use ledger::{
-    AttemptEnd, Command, DeliveryOutcome, DeliveryRow, DeliveryStatus, PostedMessage, Receiver,
-    RegisterWebhook, Reply, ReportDelivery, query,
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::outward::{
+    DeliveryOutcome, DeliveryRow, DeliveryStatus, PostedMessage, Receiver, RegisterWebhook,
+    ReportDelivery,
 };
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::json;
 use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS};
 use types::*;

@@ -1,9 +1,11 @@
 //! A claim in the log entry of its submit stores fewer rows, but behaves like any other claim.
 
-use ledger::query::IntentFilter;
-use ledger::*;
+use ledger::forms::Command;
+use ledger::forms::execution::{AttemptEnd, Claim};
+use ledger::query::{self, IntentFilter};
 use proptest::prelude::*;
 use serde_json::json;
+use types::levels::FEATURE_LEVEL;
 use types::*;
 
 use crate::admin::restore;

@@ -1,7 +1,10 @@
 //! The executor's claims: committed before a call, in one epoch, retried only where the promise
 //! allows it, and never for what people have not seen.
 
-use ledger::{AttemptEnd, Command, LeafBody, OrderStatus, Refusal, Reply, query};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::execution::{AttemptEnd, OrderStatus};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use serde_json::json;
 use types::limits::{EXECUTOR_ATTEMPTS_MAX, ORDER_MS, TAKE_OVER_ROWS_MAX};
 use types::*;
@@ -106,7 +109,7 @@ fn no_later_attempt_proves_that_an_earlier_one_did_nothing() {
             assert_eq!(word(&scene.submit(1, 1)), "duplicate", "{shown}");
             if phase == "in_doubt" {
                 assert_eq!(scene.runnable(), [intent], "the promise allows another try: {shown}");
-                let resolve = ledger::Resolve {
+                let resolve = ledger::forms::execution::Resolve {
                     intent,
                     succeeded: false,
                     effect: Some(Effect::None),
@@ -256,7 +259,8 @@ fn what_is_runnable_is_read_piece_by_piece() {
 fn a_take_over_ends_however_many_orders_are_asked_for_meanwhile() {
     let mut scene = Scene::of(false);
     let taking_over = |scene: &mut Scene, epoch| {
-        let command = Command::TakeOver(ledger::TakeOver { node: NodeId(1), epoch });
+        let command =
+            Command::TakeOver(ledger::forms::execution::TakeOver { node: NodeId(1), epoch });
         match scene.node.send(None, command) {
             Reply::TookOver { epoch, more } => (epoch, more),
             other => panic!("no epoch: {other:?}"),
@@ -453,11 +457,14 @@ fn a_version_comes_into_force_once_and_only_where_it_was_expected() {
     assert_eq!(version(node.apply_destinations(set.clone())), (1, true));
     assert_eq!(version(node.apply_destinations(set.clone())), (1, false));
     assert_eq!(version(node.apply_destinations(vec![])), (2, true));
-    let stale = ledger::ApplyDestinations { if_version: Some(1), destinations: set.clone() };
+    let stale = ledger::forms::outward::ApplyDestinations {
+        if_version: Some(1),
+        destinations: set.clone(),
+    };
     let reply = node.send(Some(support::ADMIN), Command::ApplyDestinations(Box::new(stale)));
     assert!(matches!(reply, Reply::Refused(Refusal::VersionMismatch { current: 2 })), "{reply:?}");
     let agent = node.register("bot", Role::Agent, None);
-    let apply = ledger::ApplyDestinations { if_version: None, destinations: set };
+    let apply = ledger::forms::outward::ApplyDestinations { if_version: None, destinations: set };
     let reply = node.send(Some(agent), Command::ApplyDestinations(Box::new(apply)));
     assert_eq!(word(&reply), "refused: Role");
 }

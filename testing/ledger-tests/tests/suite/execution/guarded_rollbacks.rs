@@ -1,6 +1,9 @@
 //! Rollbacks of guarded calls: who gets them, in which order, and how often.
 
-use ledger::{ClaimOrder, Command, IssueOrder, KeptStates, RESTORE_MODE, ReportOrder, query};
+use ledger::forms::Command;
+use ledger::forms::execution::{ClaimOrder, IssueOrder, KeptStates, ReportOrder};
+use ledger::forms::undo::RESTORE_MODE;
+use ledger::query;
 use types::*;
 
 use crate::support::crm::{GATES, request};

@@ -1,6 +1,8 @@
 //! Ordered execution: intents with the same key run serially, and do not delay others.
 
-use ledger::{AttemptEnd, Reply, query};
+use ledger::forms::Reply;
+use ledger::forms::execution::AttemptEnd;
+use ledger::query;
 use types::{Destination, Digest, Effect, ExecuteWhen, IntentId};
 
 use crate::support::phone::Scene;
@@ -94,7 +96,7 @@ fn a_write_that_a_former_leader_never_sent_waits_in_its_place() {
         let (digest, order_by) = (Digest::of(b"waits"), Some("region".into()));
         let phone = http_destination("phone", true);
         let phone = Destination { digest, order_by, waits_if_unreachable, ..phone };
-        scene.node.send(Some(support::ADMIN), ledger::Command::RaiseFeatureLevel(level));
+        scene.node.send(Some(support::ADMIN), ledger::forms::Command::RaiseFeatureLevel(level));
         scene.node.apply_destinations(vec![phone]);
         let [first, second] = [1, 2].map(|lead| allowed(&mut scene, lead, "eu"));
         let mut order = scene.claim(first).unwrap();

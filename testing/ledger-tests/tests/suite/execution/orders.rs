@@ -1,7 +1,9 @@
 //! Requested orders that the executor runs: they wait for capacity, are begun by a claim of their
 //! own, and are given back where no call was made. And intents of a suspended or revoked agent.
 
-use ledger::{AttemptEnd, Command, Reply, query};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::json;
 use types::limits::ORDER_MS;
 use types::*;
@@ -20,7 +22,7 @@ fn on_request_the_executor_gets_an_order_that_no_token_opens() {
     assert_eq!(order.executor.map(|claim| claim.epoch), Some(scene.epoch));
     assert_eq!((scene.waiting(), scene.open_claims()), (vec![order.id], 0));
     let report = |token| {
-        Command::ReportOrder(Box::new(ledger::ReportOrder {
+        Command::ReportOrder(Box::new(ledger::forms::execution::ReportOrder {
             execution: order.id,
             token,
             succeeded: true,
@@ -206,11 +208,21 @@ fn an_order_of_a_stopped_agent_is_not_begun() {
 fn an_agent_withdraws_its_own_and_who_decides_any_before_it_runs() {
     let cancel = |intent| {
         let reason = Some("not needed".into());
-        Command::Cancel(ledger::Cancel { intent, reason, guard: None, withdraws: Some(true) })
+        Command::Cancel(ledger::forms::intents::Cancel {
+            intent,
+            reason,
+            guard: None,
+            withdraws: Some(true),
+        })
     };
     // Existing clients cancel the approval request, which is possible until it is decided.
     let question = |intent| {
-        Command::Cancel(ledger::Cancel { intent, reason: None, guard: None, withdraws: None })
+        Command::Cancel(ledger::forms::intents::Cancel {
+            intent,
+            reason: None,
+            guard: None,
+            withdraws: None,
+        })
     };
     let mut scene = Scene::of(true);
     let stranger = scene.node.register("stranger", Role::Agent, None);
@@ -256,7 +268,8 @@ fn what_is_claimed_or_asked_for_is_not_withdrawn() {
             scene.claim(intent).unwrap();
         }
         let withdraws = Some(true);
-        let cancel = ledger::Cancel { intent, reason: None, guard: None, withdraws };
+        let cancel =
+            ledger::forms::intents::Cancel { intent, reason: None, guard: None, withdraws };
         for who in [scene.agent, scene.person] {
             let reply = scene.node.send(Some(who), Command::Cancel(cancel.clone()));
             assert_eq!(word(&reply), "refused: NotHeld");
@@ -279,7 +292,7 @@ fn when_it_was_allowed_stays_known_whatever_ends_it() {
     scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
     scene.node.wait_ms(1_000);
     let (succeeded, effect, reason) = (true, None, "it rang".into());
-    let resolve = ledger::Resolve { intent: held, succeeded, effect, reason };
+    let resolve = ledger::forms::execution::Resolve { intent: held, succeeded, effect, reason };
     scene.node.send(Some(scene.person), Command::Resolve(resolve));
     assert_eq!((scene.phase(held), at(&scene, held)), ("succeeded", approved));
 

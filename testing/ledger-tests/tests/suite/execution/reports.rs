@@ -1,6 +1,8 @@
 //! Execution orders from the outside: handed out once, reported once, in doubt without a report.
 
-use ledger::*;
+use ledger::forms::execution::{IssueOrder, OrderStatus, ReportOrder, Resolve};
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use serde_json::json;
 use types::*;
 
@@ -61,7 +63,7 @@ impl Setting {
         execution: ExecutionId,
         token: Option<Digest>,
         succeeded: bool,
-        effect: Option<types::Effect>,
+        effect: Option<Effect>,
     ) -> Reply {
         let result = Some(String::from("{}"));
         let command = ReportOrder {
@@ -106,7 +108,7 @@ fn an_intent_is_handed_out_once_to_its_own_agent() {
 #[rustfmt::skip]
 fn a_report_ends_it_and_only_no_effect_releases_the_window() {
     use types::Effect::{None as Nothing, Partial, Unknown};
-    let cases: [(bool, Option<types::Effect>, &str, &str); 5] = [
+    let cases: [(bool, Option<Effect>, &str, &str); 5] = [
         // succeeded, effect, the phase, a repeat is
         (true,  None,          "succeeded", "duplicate"),
         (false, None,          "failed",    "duplicate"),
@@ -163,7 +165,7 @@ fn a_person_ends_the_doubt_and_not_the_one_who_asked() {
         Command::Resolve(Resolve {
             intent,
             succeeded: false,
-            effect: Some(types::Effect::None),
+            effect: Some(Effect::None),
             reason: "the CRM shows nothing".into(),
         })
     };

@@ -1,6 +1,8 @@
 //! The tokens of OAuth grants with their leases, and destinations that wait for a secret.
 
-use ledger::{ChangeTokens, Command, Reply, ReportSecrets, TokenChange, TokenRow, query};
+use ledger::forms::secrets::{ChangeTokens, ReportSecrets, TokenChange, TokenRow};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use types::limits::{OAUTH_GRANTS_MAX, OAUTH_LEASE_MS, OAUTH_TOKENS_BYTES_MAX};
 use types::{Digest, IntentId, LogIndex, NodeId};
 

@@ -1,7 +1,10 @@
 //! Workers: who may claim what, oldest first; leases that heartbeats renew; one order and one
 //! outcome for each intent, whatever is reported in whatever order.
 
-use ledger::{Command, Freeze, IssueOrder, Reply, Unfreeze, query};
+use ledger::forms::execution::IssueOrder;
+use ledger::forms::freezes::{Freeze, Unfreeze};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use proptest::prelude::*;
 use serde_json::json;
 use types::limits::{EXPIRES_IN_MS_MAX, ORDER_MS};
@@ -96,14 +99,14 @@ fn a_worker_gets_what_it_is_registered_for_and_asks_for() {
         assert_eq!(scene.node.offered(asked, allowed), expected, "{asked:?} of {allowed:?}");
     }
     // The node's own check does not count: the ledger checks again.
-    let first = ledger::FirstKey {
+    let first = ledger::forms::cluster::FirstKey {
         agent: AgentId(900),
         name: "mailer".into(),
         key: KeyId(900),
         key_hash: Digest::of(b"mailer"),
     };
     let register = |allowed: &str| {
-        Command::RegisterAgent(Box::new(ledger::RegisterAgent {
+        Command::RegisterAgent(Box::new(ledger::forms::access::RegisterAgent {
             first: first.clone(),
             owner: None,
             framework: None,
@@ -259,7 +262,8 @@ fn who_is_no_worker_any_more_holds_nothing() {
     let mut scene = Scene::new();
     let intent = scene.allowed(1);
     let order = scene.node.order_for(scene.worker, intent, LEASE_MS).id;
-    let role = ledger::SetRole { agent: AgentId(scene.worker.0), role: Role::Auditor };
+    let role =
+        ledger::forms::access::SetRole { agent: AgentId(scene.worker.0), role: Role::Auditor };
     scene.node.send(Some(ADMIN), Command::SetRole(role));
     assert_eq!(word(&scene.node.heartbeat(Some(scene.worker), order, None)), "refused: NotYours");
     assert_eq!(said(&scene.node.heartbeat(None, order, Some(token(order)))), "order");

@@ -1,9 +1,10 @@
 //! The bytes of stored fields that the golden logs leave at their defaults.
 
-use ledger::{
-    AffectedTable, ChangeAccess, Disclosed, Disclosure, EndReading, HiddenBy, LeafBody,
-    PeopleRefusal, Reading, RuleCause,
-};
+use ledger::forms::access::{ChangeAccess, Disclosed, Disclosure};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::people::{HiddenBy, PeopleRefusal};
+use ledger::forms::previews::{AffectedTable, EndReading, Reading};
+use ledger::forms::rules::RuleCause;
 use types::codec::encode;
 use types::{AgentId, Digest, Incomplete, IntentId, KeyId, LogIndex, LookupOptions, Outcome, hex};
 

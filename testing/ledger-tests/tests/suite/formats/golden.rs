@@ -3,14 +3,26 @@
 //!
 //! `UPDATE_GOLDEN=1 cargo test --test suite golden::` rewrites the file; read the diff.
 
+mod commands;
+
 use std::fmt::{Debug, Write as _};
 
-use ledger::*;
+use ledger::forms::access::{RegisterAgent, RotateKey, SetAgentStatus, SetRole};
+use ledger::forms::audit::{LeafBody, LeafLists};
+use ledger::forms::cluster::{Bootstrap, ChangeCluster, CreateNamespace, FirstKey, NewNode};
+use ledger::forms::execution::{AttemptEnd, IssueOrder, ReportOrder, Resolve};
+use ledger::forms::freezes::{Freeze, Running, SettleFreezes, Settled, Unfreeze};
+use ledger::forms::intents::{Approve, Cancel, Submit};
+use ledger::forms::outward::{RegisterWebhook, ReportDelivery};
+use ledger::forms::{Command, Envelope, Reply, RequestKey};
+use ledger::query::{self, MapState};
+use ledger::session::Session;
 use minicbor::{Decode, Encode};
 use serde_json::json;
 use types::codec::{decode, encode};
 use types::*;
 
+use self::commands::commands;
 use crate::formats::levels;
 use crate::support::worker::claimed;
 use crate::support::{
@@ -47,125 +59,6 @@ impl Golden {
 
 fn first_key() -> FirstKey {
     FirstKey { agent: AgentId(2), name: "bot".into(), key: KeyId(3), key_hash: Digest([4; 32]) }
-}
-
-fn commands(golden: &mut Golden, submit: &Submit) {
-    let (request, credential) = ([1; 16], Some(KeyId(9)));
-    let request_key =
-        Some(RequestKey { digest: Digest([2; 32]), body: Digest([3; 32]), call: None });
-    let command = |command| Envelope { request, credential, namespace: NS, request_key, command };
-    let (intent, reason) = (IntentId(77), Some(String::from("why")));
-    let (digest, facts) = (Some(Digest([5; 32])), Some(submit.facts.clone()));
-    let (admin, cluster_id) = (first_key(), String::from("c0"));
-    let first = |node| Bootstrap {
-        cluster_id: cluster_id.clone(),
-        admin: admin.clone(),
-        node,
-        level: None,
-    };
-    let cases = [
-        ("bootstrap", Command::Bootstrap(first(None))),
-        ("bootstrap_node", Command::Bootstrap(first(Some(new_node(1))))),
-        ("tick", Command::Tick),
-        ("submit", Command::Submit(Box::new(submit.clone()))),
-        (
-            "approve",
-            Command::Approve(Box::new(Approve {
-                intent,
-                digest,
-                facts,
-                reason: reason.clone(),
-                guard: None,
-                on_behalf_of: None,
-                who: None,
-                channel: None,
-            })),
-        ),
-        ("reject", crate::support::decisions::rejection(intent, digest, reason.clone())),
-        ("cancel", Command::Cancel(Cancel { intent, reason, guard: None, withdraws: None })),
-        (
-            "register_agent",
-            Command::RegisterAgent(Box::new(RegisterAgent {
-                first: first_key(),
-                owner: Some("team".into()),
-                framework: Some("langgraph".into()),
-                risk_tier: "standard".into(),
-                role: Role::Worker,
-                allowed_policies: vec!["p".into()],
-                allowed_destinations: vec!["d".into()],
-                metadata: Some("{}".into()),
-                open: true,
-                verifies_users: None,
-            })),
-        ),
-        (
-            "set_agent_status",
-            Command::SetAgentStatus(SetAgentStatus {
-                agent: AgentId(2),
-                status: AgentStatus::Revoked,
-            }),
-        ),
-        (
-            "rotate_key",
-            Command::RotateKey(RotateKey {
-                agent: AgentId(2),
-                key: KeyId(4),
-                key_hash: Digest([6; 32]),
-                overlap_ms: 1_000,
-            }),
-        ),
-        ("set_role", Command::SetRole(SetRole { agent: AgentId(2), role: Role::Auditor })),
-        (
-            "create_namespace",
-            Command::CreateNamespace(Box::new(CreateNamespace {
-                name: "blue".into(),
-                admin: first_key(),
-            })),
-        ),
-        ("raise_feature_level", Command::RaiseFeatureLevel(1)),
-        (
-            "issue_order",
-            Command::IssueOrder(Box::new(IssueOrder {
-                intent,
-                execution: ExecutionId(8),
-                mode: "runner_exec".into(),
-                token_hash: Digest([7; 32]),
-                token_sealed: vec![1, 2],
-                facts: None,
-                lease_ms: None,
-                starter: None,
-            })),
-        ),
-        (
-            "report_order",
-            Command::ReportOrder(Box::new(ReportOrder {
-                execution: ExecutionId(8),
-                token: digest,
-                succeeded: false,
-                effect: Some(types::Effect::Partial),
-                result: Some("{}".into()),
-                executed_at: Some(1),
-                doubt: None,
-                states: None,
-            })),
-        ),
-        (
-            "resolve",
-            Command::Resolve(Resolve {
-                intent,
-                succeeded: false,
-                effect: Some(types::Effect::None),
-                reason: "looked".into(),
-            }),
-        ),
-    ];
-    for (name, case) in cases {
-        golden.add(&format!("command.{name}"), &command(case));
-    }
-    for (name, case) in cluster_changes() {
-        golden
-            .add(&format!("command.change_cluster.{name}"), &command(Command::ChangeCluster(case)));
-    }
 }
 
 fn new_node(id: u64) -> NewNode {
@@ -434,7 +327,7 @@ fn durable_forms_stay_as_they_are() {
     let ruled_out = LeafBody::Reported {
         execution: ExecutionId(7),
         phase: Phase::Failed,
-        effect: Some(types::Effect::None),
+        effect: Some(Effect::None),
         result: None,
         rules_out: Some(true),
     };

@@ -6,7 +6,12 @@
 
 use std::collections::BTreeMap;
 
-use ledger::*;
+use ledger::forms::intents::{
+    Approve, Cancel, ClaimedTime, DecideByLink, IssueLink, NonceClaim, Reject, ReplayGuard,
+};
+use ledger::forms::{Command, Envelope};
+use ledger::query::MapState;
+use ledger::session::Session;
 use policy::ProfileFault;
 use serde_json::json;
 use types::codec::{decode, encode};

@@ -1,6 +1,6 @@
 //! The stored bytes of what a preview says about the values of a statement.
 
-use ledger::{DiffCounts, StatementEffect};
+use ledger::forms::previews::{DiffCounts, StatementEffect};
 use types::codec::encode;
 use types::{OverwrittenField, ValueChanges, hex};
 

@@ -1,9 +1,10 @@
 //! Logs with what each feature level has added.
 
-use ledger::{
-    AffectedTable, AttemptEnd, Command, PreviewRow, RegisterWebhook, ReportOrder, SwitchBreaker,
-    TargetRows, query,
-};
+use ledger::forms::Command;
+use ledger::forms::execution::{AttemptEnd, ReportOrder, SwitchBreaker};
+use ledger::forms::outward::RegisterWebhook;
+use ledger::forms::previews::{AffectedTable, PreviewRow, TargetRows};
+use ledger::query;
 use serde_json::json;
 use types::{Connector, Destination, Notice, Operation, Phase, Role, WebhookId};
 

@@ -4,10 +4,11 @@
 use std::fs;
 use std::path::Path;
 
-use ledger::{
-    BatchHeader, Command, Envelope, Reply, Session, Writes, batch_work, encode_batch,
-    encode_command, unpacked_bytes,
+use ledger::forms::{
+    BatchHeader, Command, Envelope, Reply, Writes, batch_work, encode_batch, encode_command,
+    unpacked_bytes,
 };
+use ledger::session::Session;
 use serde_json::Value;
 use types::codec::encode;
 use types::{LogIndex, NodeId, Role};

@@ -1,10 +1,13 @@
 //! Determinism: the same log gives the same bytes, however it is divided into sessions and whatever
 //! base the reads come from.
 
-use ledger::{
-    ApprovalWaits, AttemptEnd, ChangeCluster, Command, Direction, LeafBody, MapState, NewNode,
-    Overlay, Read, Reply, Session, query,
-};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::cluster::{ChangeCluster, NewNode};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::intents::ApprovalWaits;
+use ledger::forms::{Command, Reply};
+use ledger::query::{self, Direction, MapState, Overlay, Read};
+use ledger::session::Session;
 use proptest::prelude::*;
 use serde_json::json;
 use types::*;
@@ -121,11 +124,11 @@ fn beginning() -> [Step; 3] {
     ]
 }
 
-fn guard(drawn: u8) -> ledger::ReplayGuard {
+fn guard(drawn: u8) -> ledger::forms::intents::ReplayGuard {
     let digest = Digest([drawn; 32]);
     let expires_at = START.plus_ms(40_000);
-    let nonce = Some(ledger::NonceClaim::Genuine { digest, expires_at });
-    ledger::ReplayGuard { nonce, decided_at: None }
+    let nonce = Some(ledger::forms::intents::NonceClaim::Genuine { digest, expires_at });
+    ledger::forms::intents::ReplayGuard { nonce, decided_at: None }
 }
 
 fn run(steps: &[Step]) -> Node {
@@ -153,7 +156,7 @@ fn run(steps: &[Step]) -> Node {
             }
             Step::Link { nth } if !intents.is_empty() => {
                 let token = node.draw().to_be_bytes();
-                let issue = ledger::IssueLink {
+                let issue = ledger::forms::intents::IssueLink {
                     intent: intents[nth % intents.len()],
                     token_hash: Digest::of(&token),
                     token_sealed: token.to_vec(),
@@ -165,7 +168,7 @@ fn run(steps: &[Step]) -> Node {
                 }
             }
             Step::DecideByLink { nth, approves } if !links.is_empty() => {
-                let decide = ledger::DecideByLink {
+                let decide = ledger::forms::intents::DecideByLink {
                     token: links[nth % links.len()],
                     approves: *approves,
                     digest: None,
@@ -185,7 +188,7 @@ fn run(steps: &[Step]) -> Node {
                 node.tick();
             }
             Step::Rotate => {
-                let rotate = ledger::RotateKey {
+                let rotate = ledger::forms::access::RotateKey {
                     agent: AgentId(person.0),
                     key: KeyId(node.draw()),
                     key_hash: Digest::of(b"rotated"),
@@ -210,7 +213,7 @@ fn run(steps: &[Step]) -> Node {
             Step::Run { ended } => run_one(&mut node, *ended),
             Step::Ask { nth } if !intents.is_empty() => {
                 let intent = intents[nth % intents.len()];
-                let issue = ledger::IssueOrder {
+                let issue = ledger::forms::execution::IssueOrder {
                     intent,
                     execution: ExecutionId(node.draw()),
                     mode: "runner_exec".into(),
@@ -225,7 +228,8 @@ fn run(steps: &[Step]) -> Node {
             Step::Withdraw { nth } if !intents.is_empty() => {
                 let intent = intents[nth % intents.len()];
                 let withdraws = Some(true);
-                let cancel = ledger::Cancel { intent, reason: None, guard: None, withdraws };
+                let cancel =
+                    ledger::forms::intents::Cancel { intent, reason: None, guard: None, withdraws };
                 node.send(Some(person), Command::Cancel(cancel));
             }
             Step::Work { lease_ms } => {
@@ -247,7 +251,12 @@ fn run(steps: &[Step]) -> Node {
                     let row = query::delivery(&node.state, namespace, delivery).unwrap().unwrap();
                     let error = failed.then(|| "refused".into());
                     let attempt = row.attempts + 1;
-                    let report = ledger::ReportDelivery { delivery, attempt, error, outcome: None };
+                    let report = ledger::forms::outward::ReportDelivery {
+                        delivery,
+                        attempt,
+                        error,
+                        outcome: None,
+                    };
                     node.send(None, Command::ReportDelivery(report));
                 }
             }
@@ -311,7 +320,7 @@ fn inconsistencies(node: &Node) -> Vec<String> {
     let mut edge = tlog::Edge::new();
     let (mut duplicates, mut waits) = (0, ApprovalWaits::default());
     for sequence in 0..size {
-        let bytes = state.get(&ledger::table::leaf(sequence)).unwrap().unwrap();
+        let bytes = state.get(&ledger::forms::table::leaf(sequence)).unwrap().unwrap();
         let (leaf, _) = query::leaf(state, sequence).unwrap().unwrap();
         if leaf.sequence != sequence {
             wrong.push(format!("leaf {sequence} says {}", leaf.sequence));
@@ -424,15 +433,16 @@ fn an_unknown_format_level_or_command_is_a_fault() {
     let mut format = good.clone();
     format[0] = 9;
     assert!(session().apply(LogIndex(9), &format).is_err());
-    let header = ledger::BatchHeader {
-        level: ledger::FEATURE_LEVEL + 1,
+    let header = ledger::forms::BatchHeader {
+        level: levels::FEATURE_LEVEL + 1,
         time: node.now,
         proposer: NodeId(1),
     };
-    let newer = ledger::encode_batch::<Vec<u8>>(&header, &[]);
+    let newer = ledger::forms::encode_batch::<Vec<u8>>(&header, &[]);
     assert!(session().apply(LogIndex(9), &newer).is_err());
-    let header = ledger::BatchHeader { level: 1, ..header };
-    let unknown = ledger::encode_batch(&header, &[vec![0x85, 0x40, 0xf6, 0x01, 0xf6, 0x18, 0xee]]);
+    let header = ledger::forms::BatchHeader { level: 1, ..header };
+    let unknown =
+        ledger::forms::encode_batch(&header, &[vec![0x85, 0x40, 0xf6, 0x01, 0xf6, 0x18, 0xee]]);
     assert!(session().apply(LogIndex(9), &unknown).is_err());
     for cut in 1..good.len() {
         assert!(session().apply(LogIndex(9), &good[..cut]).is_err(), "cut at {cut}");

@@ -1,6 +1,8 @@
 //! The stored forms of undos.
 
-use ledger::{AdvanceUndo, Command, LeafBody, LeafUndo, UndoAction, UndoPart, UndoRow, UndoTarget};
+use ledger::forms::Command;
+use ledger::forms::audit::LeafBody;
+use ledger::forms::undo::{AdvanceUndo, LeafUndo, UndoAction, UndoPart, UndoRow, UndoTarget};
 use types::codec::encode;
 use types::digest::hex;
 use types::{IntentId, Phase};
@@ -38,7 +40,8 @@ fn undos_keep_their_bytes() {
 #[test]
 fn a_previewed_row_has_literals_only_if_it_needs_them() {
     for (literals, golden) in [(None, "816137"), (Some("{}".into()), "846137f6f6627b7d")] {
-        let row = ledger::TargetRow { id: "7".into(), literals, ..Default::default() };
+        let row =
+            ledger::forms::previews::TargetRow { id: "7".into(), literals, ..Default::default() };
         assert_eq!(hex(&encode(&row)), golden);
     }
 }

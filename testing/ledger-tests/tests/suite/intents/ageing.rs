@@ -1,7 +1,8 @@
 //! Rows that only recognise repeats, or carry a decision, are deleted when they have expired.
 
-use ledger::table::Table;
-use ledger::{Command, IssueLink, NonceClaim, ReplayGuard, Reply, RequestKey};
+use ledger::forms::intents::{IssueLink, NonceClaim, ReplayGuard};
+use ledger::forms::table::Table;
+use ledger::forms::{Command, Reply, RequestKey};
 use serde_json::{Value, json};
 use types::*;
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::{Command, Refusal, Reply};
+use ledger::forms::{Command, Refusal, Reply};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use types::*;
@@ -169,9 +169,12 @@ fn a_revoked_reviewer_does_not_count_even_if_an_edge_let_it_in() {
     let agent = node.register("bot", Role::Agent, None);
     let person = node.register("rita", Role::Reviewer, None);
     let id = accepted(&node.submit(agent, &records(5)));
-    let revoke = ledger::SetAgentStatus { agent: AgentId(person.0), status: AgentStatus::Revoked };
+    let revoke = ledger::forms::access::SetAgentStatus {
+        agent: AgentId(person.0),
+        status: AgentStatus::Revoked,
+    };
     let revoke = node.envelope(Some(ADMIN), Command::SetAgentStatus(revoke));
-    let approve = ledger::Approve {
+    let approve = ledger::forms::intents::Approve {
         intent: id,
         digest: None,
         facts: None,

@@ -1,7 +1,9 @@
 //! Feature level 12: a submit that claims its intent, or that refuses twins.
 
-use ledger::table::Table;
-use ledger::{Command, Reply, SubmitClaim, query};
+use ledger::forms::execution::SubmitClaim;
+use ledger::forms::table::Table;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use types::Feature;
@@ -141,7 +143,7 @@ fn a_repeat_window_begins_when_its_intent_ends_and_leaves_no_row() {
     let (mut node, agent, _) = cluster(Feature::Repeats.level());
     let send = |node: &mut Node| {
         let Command::Submit(mut submit) = claiming(node, &call(1, true)) else { unreachable!() };
-        submit.repeats = Some(ledger::Repeats { window_ms: 10_000, key: None });
+        submit.repeats = Some(ledger::forms::intents::Repeats { window_ms: 10_000, key: None });
         node.send(Some(agent), Command::Submit(submit))
     };
     let intent = accepted(&send(&mut node));

@@ -1,7 +1,10 @@
 //! Feature level 13: the readings that newer ones and revisions have replaced stay readable.
 
-use ledger::table::Table;
-use ledger::{AttemptEnd, Command, Redact, Reply, query};
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::retention::Redact;
+use ledger::forms::table::Table;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::limits::EARLIER_PREVIEWS_MAX;
 use types::{Feature, IntentId, Salt};

@@ -1,9 +1,10 @@
 //! Replay protection from the outside: only an admitted decision uses up a nonce, and only once.
 
-use ledger::{
-    Approve, Cancel, ClaimedTime, Command, NonceClaim, Read, Reject, ReplayGuard, ReplayReason,
-    Reply, table,
+use ledger::forms::intents::{
+    Approve, Cancel, ClaimedTime, NonceClaim, Reject, ReplayGuard, ReplayReason,
 };
+use ledger::forms::{Command, Reply, table};
+use ledger::query::Read;
 use serde_json::{Value, json};
 use types::limits::{DECISION_CLOCK_MS_MAX, NONCE_MS};
 use types::*;
@@ -46,7 +47,7 @@ fn with(nonce: NonceClaim) -> ReplayGuard {
 
 fn reason(reply: &Reply) -> Option<&'static str> {
     match reply {
-        Reply::Refused(ledger::Refusal::Replay { reason }) => Some(reason.name()),
+        Reply::Refused(ledger::forms::Refusal::Replay { reason }) => Some(reason.name()),
         _ => None,
     }
 }

@@ -1,9 +1,9 @@
 //! Approval links from the outside: whose decision they carry, how often, and for how long.
 
-use ledger::{
-    Command, DecideByLink, IssueLink, LinkRow, Refusal, ReplayGuard, Reply, RotateKey,
-    SetAgentStatus, SetRole, query,
-};
+use ledger::forms::access::{RotateKey, SetAgentStatus, SetRole};
+use ledger::forms::intents::{DecideByLink, IssueLink, LinkRow, ReplayGuard};
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::*;
 
@@ -236,7 +236,8 @@ fn a_link_ends_with_its_intent_and_a_refused_decision_leaves_it_alone() {
     let link = world.link(world.rita, id);
     let wrong = world.decide_with(&link, true, Some(Digest([1; 32])), None);
     assert_eq!(word(&wrong), "refused: DigestMismatch");
-    let late = ReplayGuard { nonce: None, decided_at: Some(ledger::ClaimedTime::Invalid) };
+    let late =
+        ReplayGuard { nonce: None, decided_at: Some(ledger::forms::intents::ClaimedTime::Invalid) };
     let late = world.decide_with(&link, true, None, Some(late));
     assert_eq!(word(&late), "refused: Replay");
     assert_eq!(world.used_at(&link), None);

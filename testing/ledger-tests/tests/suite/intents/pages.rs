@@ -2,7 +2,8 @@
 
 use std::cell::Cell;
 
-use ledger::{Command, Direction, Fault, MapState, Read, Reply, Visit, query, table};
+use ledger::forms::{Command, Fault, Reply, table};
+use ledger::query::{self, Direction, MapState, Read, Visit};
 use serde_json::json;
 use types::limits::{PAGE_BYTES_MAX, PAGE_LOOKS_MAX, STRING_BYTES_MAX};
 use types::*;

@@ -1,11 +1,13 @@
 //! Previews: what an intent would change is read before anybody decides, and rows that nobody has
 //! seen are not overwritten.
 
-use ledger::table::Table;
-use ledger::{
-    AttemptEnd, Command, DiffCounts, EndReading, KeepRows, OrderRow, Reading, Reply, RowsRead,
-    TargetRow, TargetRows, query, table,
+use ledger::forms::execution::{AttemptEnd, OrderRow};
+use ledger::forms::previews::{
+    DiffCounts, EndReading, KeepRows, Reading, RowsRead, TargetRow, TargetRows,
 };
+use ledger::forms::table::{self, Table};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::Feature;
 use types::codec::encode;

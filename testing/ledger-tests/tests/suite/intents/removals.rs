@@ -1,11 +1,14 @@
 //! Ticks delete windows and keys without reading them, but never one that is still in force.
 
-use ledger::table::{self, Meta, Table};
-use ledger::*;
+use ledger::forms::execution::AttemptEnd;
+use ledger::forms::table::{self, Meta, Table};
+use ledger::forms::{Command, Envelope, Reply, RequestKey};
+use ledger::query::Read;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::json;
 use types::Feature;
+use types::levels::FEATURE_LEVEL;
 use types::limits::{REQUEST_KEY_KEPT_MS, TICK_ROWS_MAX};
 use types::*;
 
@@ -124,8 +127,7 @@ pub(crate) fn golden_log() -> Node {
 
 fn step() -> impl Strategy<Value = Step> {
     let submit = (prop_oneof![Just("phone"), Just("chat")], 0..2_usize, 0..6_usize);
-    let ends =
-        [AttemptEnd::Succeeded, AttemptEnd::Failed(types::Effect::None), AttemptEnd::NotStarted];
+    let ends = [AttemptEnd::Succeeded, AttemptEnd::Failed(Effect::None), AttemptEnd::NotStarted];
     let day = REQUEST_KEY_KEPT_MS;
     let waits = vec![1, WINDOW_MS / 2, WINDOW_MS, 70_000, day, day + 60_000];
     prop_oneof![

@@ -1,7 +1,8 @@
 //! An agent repeats a call: under its key however late, or without it while the first is open.
 
-use ledger::table::Table;
-use ledger::{Command, Reply, RequestKey, Submit, SubmitIdentity, table};
+use ledger::forms::intents::{Submit, SubmitIdentity};
+use ledger::forms::table::{self, Table};
+use ledger::forms::{Command, Reply, RequestKey};
 use serde_json::{Value, json};
 use types::*;
 

@@ -1,6 +1,7 @@
 //! Repeated requests: they get their first reply, and leave the ledger as it was.
 
-use ledger::{Command, Reply, RequestKey, query};
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use types::*;
 
 use crate::support::crm::{GATES, request};
@@ -28,7 +29,7 @@ fn a_resent_vote_gets_its_first_answer() {
     let agent = node.register("bot", Role::Agent, None);
     let person = node.register("rita", Role::Reviewer, None);
     let id = accepted(&node.submit(agent, &request(4, 1)));
-    let reject = ledger::Reject {
+    let reject = ledger::forms::intents::Reject {
         intent: id,
         digest: None,
         reason: None,

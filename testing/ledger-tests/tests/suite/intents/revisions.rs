@@ -1,6 +1,8 @@
 //! Revisions: the new payload is judged, votes start again, and windows follow the payload.
 
-use ledger::{Command, Refusal, Reply, RevisionFault, query};
+use ledger::forms::intents::RevisionFault;
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use types::limits::REVISIONS_MAX;

@@ -1,6 +1,9 @@
 //! Feature level 14: verified users, and the trace context that an intent keeps.
 
-use ledger::{Command, FirstKey, Refusal, RegisterAgent, Reply, query};
+use ledger::forms::access::RegisterAgent;
+use ledger::forms::cluster::FirstKey;
+use ledger::forms::{Command, Refusal, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::{AgentId, Digest, KeyId, Role};
 

@@ -45,7 +45,7 @@ fn the_second_call_names_the_first_whoever_asks_and_whatever_the_word() {
     let mut again = call("lead-1");
     again["trigger"] = Value::Null;
     for (key, request) in [(agent, call("lead-1")), (other, call("lead-1")), (other, again)] {
-        let ledger::Reply::Duplicate(duplicate) = node.submit(key, &request) else {
+        let ledger::forms::Reply::Duplicate(duplicate) = node.submit(key, &request) else {
             panic!("the window is open");
         };
         assert_eq!(duplicate.first, first);
@@ -95,8 +95,9 @@ fn what_releases_a_window_at_once() {
             "rejected" => drop(node.reject(person, first)),
             "cancelled" => {
                 let (reason, guard, withdraws) = (None, None, None);
-                let cancel = ledger::Cancel { intent: first, reason, guard, withdraws };
-                node.send(Some(person), ledger::Command::Cancel(cancel));
+                let cancel =
+                    ledger::forms::intents::Cancel { intent: first, reason, guard, withdraws };
+                node.send(Some(person), ledger::forms::Command::Cancel(cancel));
             }
             "expired while held" => {
                 node.wait_ms(1_000_000);
@@ -125,7 +126,8 @@ fn a_late_end_of_an_old_intent_leaves_a_newer_window_alone() {
     node.wait_ms(700_000);
     node.tick();
     assert_eq!(node.head(first).phase, Phase::Expired);
-    let ledger::Reply::Duplicate(duplicate) = node.submit(agent, &held_call("lead-1")) else {
+    let ledger::forms::Reply::Duplicate(duplicate) = node.submit(agent, &held_call("lead-1"))
+    else {
         panic!("the second intent is held and keeps its window");
     };
     assert_eq!(duplicate.first, second);
@@ -194,9 +196,9 @@ fn a_tick_touches_so_many_windows_and_leaves_the_rest_due() {
     });
     node.wait_ms(5_000);
     let phases = |node: &Node| intents.map(|id| node.head(id).phase.name());
-    assert_eq!(node.tick(), ledger::Reply::Ticked { more: true });
+    assert_eq!(node.tick(), ledger::forms::Reply::Ticked { more: true });
     assert_eq!(phases(&node), ["expired", "expired", "held"]);
-    assert_eq!(node.tick(), ledger::Reply::Ticked { more: false });
+    assert_eq!(node.tick(), ledger::forms::Reply::Ticked { more: false });
     assert_eq!(phases(&node), ["expired"; 3]);
     let request = json!({"resource": "crm", "payload": {"records": [{"id": "2-0"}]}});
     assert_eq!(word(&node.submit(agent, &request)), "held", "its windows went along");

@@ -1,7 +1,10 @@
 //! Revisers on the paths that only the ledger sees, data from before feature level 11, and the
 //! bytes of what that level adds to decisions.
 
-use ledger::*;
+use ledger::forms::Command;
+use ledger::forms::intents::{Exclusion, Involved, Rejection, VoteChannel, VoteOrigin};
+use ledger::forms::people::{DecideInSlack, PeopleRefusal};
+use ledger::forms::rules::NamedApprovers;
 use policy::{ApprovalRule, RuleKind};
 use types::Feature;
 use types::codec::encode;

@@ -12,7 +12,21 @@ mod rules;
 mod sessions;
 mod standing;
 
-use ledger::*;
+use ledger::forms::access::{
+    AgentRow, ChangeAccess, Disclosed, Disclosure, LeafAccess, Logout, RefusalCause, RefusedAction,
+    RefusedPrincipal, RefusedSignIn, RotateKey, SetAgentStatus,
+};
+use ledger::forms::audit::{Leaf, LeafBody};
+use ledger::forms::intents::{Approve, Identities, Reject};
+use ledger::forms::people::{
+    ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, GroupRow, Identity,
+    LeafPeople, NewDelegation, NewStanding, SaltedReason, Selected, SignIn, StandingBounds,
+    StandingLimits, StandingTotal,
+};
+use ledger::forms::previews::{DiffCounts, EndReading, Reading, RowsRead};
+use ledger::forms::retention::Redact;
+use ledger::forms::{Command, Envelope, Refusal, Reply};
+use ledger::query::{self, Viewer};
 use payload_views::Outline;
 use payloads::Payload;
 use serde_json::{Value, json};

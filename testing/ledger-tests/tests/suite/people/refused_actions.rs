@@ -29,7 +29,8 @@ fn action(by: Option<KeyId>, route: usize) -> RefusedAction {
 /// Sends an action and returns whether it was recorded, which a node must be able to foresee.
 fn refuse(node: &mut Node, action: RefusedAction) -> bool {
     let size = query::tree_size(&node.state).unwrap();
-    let is_expected = query::refused_action_has_effect(&node.state, NS, &action, node.now).unwrap();
+    let is_expected =
+        ledger::decide::refused_action_has_effect(&node.state, NS, &action, node.now).unwrap();
     node.send(None, Command::ChangeAccess(ChangeAccess::ActionRefused(action).into()));
     assert_eq!(query::tree_size(&node.state).unwrap() - size, u64::from(is_expected));
     is_expected
@@ -92,7 +93,10 @@ fn no_caller_uses_up_the_room_of_the_others() {
     let SignIn { identity, name, .. } = scene.session("stranger", Role::Reviewer, &[]);
     let (cause, salt) = (RefusalCause::NoRole, Salt([5; 32]));
     let sign_in = RefusedSignIn { identity, name, cause, salt, key_holders: None };
-    assert!(query::refusal_has_effect(&scene.node.state, NS, &sign_in, scene.node.now).unwrap());
+    assert!(
+        ledger::decide::refusal_has_effect(&scene.node.state, NS, &sign_in, scene.node.now)
+            .unwrap()
+    );
 }
 
 #[test]

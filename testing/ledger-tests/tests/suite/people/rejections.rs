@@ -1,6 +1,6 @@
 //! Feature level 11: remembered rejections, bounds, and standing approvals from before it.
 
-use ledger::table::{Table, prefix};
+use ledger::forms::table::{Table, prefix};
 use policy::BoundsCheck;
 use policy::budgets::Quantity;
 use types::Feature;

@@ -61,7 +61,7 @@ fn a_person_is_one_principal_with_the_groups_of_the_last_sign_in() {
     scene.sign_in("sam", Role::Reviewer, &["all"]);
     assert_eq!(approve_with(&mut scene, first), "refused: NotNeeded");
     assert_eq!(
-        query::void_votes(&scene.node.state, NS, &scene.node.head(intent), scene.node.now)
+        ledger::decide::void_votes(&scene.node.state, NS, &scene.node.head(intent), scene.node.now)
             .unwrap()
             .len(),
         1

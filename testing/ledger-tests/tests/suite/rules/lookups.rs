@@ -1,6 +1,6 @@
 //! The answers of look-ups: stored, committed to, erased, and read again after an approval.
 
-use ledger::table::Table;
+use ledger::forms::table::Table;
 
 use super::*;
 

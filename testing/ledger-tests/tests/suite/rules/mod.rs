@@ -10,7 +10,16 @@ mod retries;
 pub(crate) mod shadow;
 mod uuids;
 
-use ledger::*;
+use ledger::forms::audit::LeafBody;
+use ledger::forms::cluster::{CopyOf, NewNode, RestoreCluster};
+use ledger::forms::execution::{AttemptEnd, Claim, ReportOrder, Resolve};
+use ledger::forms::intents::{Cancel, Content};
+use ledger::forms::people::{ChangeStanding, DecideMany, NewStanding, Selected, StandingLimits};
+use ledger::forms::retention::Redact;
+use ledger::forms::retries::{LookupRetry, RetryLookups};
+use ledger::forms::rules::{LeafEvidence, RuleCause, answers_digest};
+use ledger::forms::{Command, Refusal, Reply, table};
+use ledger::query::{self, BudgetState};
 use serde_json::{Value, json};
 use types::*;
 

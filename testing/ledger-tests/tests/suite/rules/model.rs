@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use ledger::table::Table;
+use ledger::forms::table::Table;
 use proptest::collection::vec;
 use proptest::prelude::*;
 

@@ -1,7 +1,8 @@
 //! What gates in shadow mode store, and for how long.
 
-use ledger::table::Table;
-use ledger::*;
+use ledger::forms::Command;
+use ledger::forms::table::Table;
+use ledger::query;
 use serde_json::json;
 
 use super::{HOUR_MS, Scene};

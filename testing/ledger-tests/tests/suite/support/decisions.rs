@@ -1,6 +1,7 @@
 //! Commands that decide an intent.
 
-use ledger::{Command, Reject};
+use ledger::forms::Command;
+use ledger::forms::intents::Reject;
 use types::{Digest, IntentId};
 
 /// A plain rejection, as a node below feature level 11 sends it.

@@ -1,6 +1,8 @@
 //! What the trail of an intent must show for its recorded effect.
 
-use ledger::{Head, LeafBody, query};
+use ledger::forms::audit::LeafBody;
+use ledger::forms::intents::Head;
+use ledger::query;
 use types::Phase;
 
 use super::{NS, Node};

@@ -1,7 +1,7 @@
 //! The executor learns of new work from hints, so every entry of every test is checked for them.
 
-use ledger::table::{self, Table};
-use ledger::{Effect, Writes};
+use ledger::forms::table::{self, Table};
+use ledger::forms::{Effect, Writes};
 use types::IntentId;
 use types::codec::decode;
 

@@ -13,7 +13,15 @@ pub mod worker;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use ledger::*;
+use ledger::forms::access::{RegisterAgent, SetAgentStatus};
+use ledger::forms::cluster::{Bootstrap, FirstKey, NewNode};
+use ledger::forms::execution::{AttemptEnd, Claim, ReportAttempt, TakeOver};
+use ledger::forms::intents::{Approve, Head, Reject, ReplayGuard, Submit};
+use ledger::forms::outward::{ApplyChannels, ApplyDestinations};
+use ledger::forms::rules::{ApplyPolicies, PolicySet, SourceFile};
+use ledger::forms::{BatchHeader, Command, Envelope, Refusal, Reply, encode_batch};
+use ledger::query::{self, Direction, MapState, Read};
+use ledger::session::Session;
 use payloads::{Payload, Subject};
 use policy::Finding;
 use policy_compiler::Engine;

@@ -1,6 +1,8 @@
 //! A phone line that the gate's own executor calls, and requests for it.
 
-use ledger::{Command, IssueOrder, Reply, query};
+use ledger::forms::execution::IssueOrder;
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::*;
 
@@ -48,7 +50,10 @@ impl Scene {
         accepted(&reply)
     }
 
-    pub fn claim(&mut self, intent: IntentId) -> Result<ledger::OrderRow, String> {
+    pub fn claim(
+        &mut self,
+        intent: IntentId,
+    ) -> Result<ledger::forms::execution::OrderRow, String> {
         match self.node.claim(self.epoch, intent) {
             Reply::Claimed(order, _) => Ok(*order),
             other => Err(word(&other)),
@@ -65,7 +70,7 @@ impl Scene {
     }
 
     /// Its agent requests its execution.
-    pub fn ask(&mut self, intent: IntentId) -> ledger::OrderRow {
+    pub fn ask(&mut self, intent: IntentId) -> ledger::forms::execution::OrderRow {
         match self.node.send(Some(self.agent), issue(intent)) {
             Reply::Order(order) => *order,
             other => panic!("no order: {other:?}"),
@@ -87,7 +92,7 @@ impl Scene {
         scene
     }
 
-    pub fn begin(&mut self, order: &ledger::OrderRow) -> String {
+    pub fn begin(&mut self, order: &ledger::forms::execution::OrderRow) -> String {
         match self.node.claim_as(self.epoch, order.intent, order.id) {
             Reply::Claimed(begun, _) => {
                 assert_eq!((begun.id, begun.attempt, begun.waits()), (order.id, 1, false));
@@ -97,7 +102,7 @@ impl Scene {
         }
     }
 
-    pub fn status(&self, order: &ledger::OrderRow) -> &'static str {
+    pub fn status(&self, order: &ledger::forms::execution::OrderRow) -> &'static str {
         query::order(&self.node.state, NS, order.id).unwrap().unwrap().status.name()
     }
 

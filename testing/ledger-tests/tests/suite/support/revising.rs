@@ -1,6 +1,8 @@
 //! Revisions, and submits under an `Idempotency-Key`.
 
-use ledger::{Command, PayloadChange, Reply, RequestKey, Revise, query};
+use ledger::forms::intents::{PayloadChange, Revise};
+use ledger::forms::{Command, Reply, RequestKey};
+use ledger::query;
 use payloads::Payload;
 use serde_json::Value;
 use types::*;

@@ -1,6 +1,8 @@
 //! Workers that claim, hold and report, and the log that results.
 
-use ledger::{ClaimOrder, Command, Heartbeat, IssueOrder, OrderRow, Reply, ReportOrder, query};
+use ledger::forms::execution::{ClaimOrder, Heartbeat, IssueOrder, OrderRow, ReportOrder};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::json;
 use types::*;
 

@@ -8,10 +8,11 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
 use gate::{SubmitRequest, agent_view};
-use ledger::{
-    AgentRow, Approve, Command, Duplicate, Head, IssueOrder, Refusal, Reject, Reply, ReportOrder,
-    Submit, query,
-};
+use ledger::forms::access::AgentRow;
+use ledger::forms::execution::{IssueOrder, ReportOrder};
+use ledger::forms::intents::{Approve, Head, Reject, Submit};
+use ledger::forms::{Command, Duplicate, Refusal, Reply};
+use ledger::query;
 use payloads::{Inputs, Subject};
 use policy::{Facts, GroupNeed, RuleKind};
 use policy_compiler::Engine;

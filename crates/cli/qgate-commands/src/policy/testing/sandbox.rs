@@ -6,14 +6,18 @@
 use std::collections::BTreeMap;
 
 use gate::{Acting, Candidates, History, Nominator};
-use ledger::{
-    AgentRow, ApplyPolicies, BatchHeader, Bootstrap, ChangeGroup, Command, Envelope, FEATURE_LEVEL,
-    Fault, FirstKey, GroupRow, Identities, MapState, PolicySet, RegisterAgent, Reply, Roster,
-    Session, encode_batch, encode_command, query,
-};
+use ledger::forms::access::{AgentRow, RegisterAgent};
+use ledger::forms::cluster::{Bootstrap, FirstKey};
+use ledger::forms::intents::Identities;
+use ledger::forms::people::{ChangeGroup, GroupRow};
+use ledger::forms::rules::{ApplyPolicies, PolicySet};
+use ledger::forms::{BatchHeader, Command, Envelope, Fault, Reply, encode_batch, encode_command};
+use ledger::query::{self, MapState, Roster};
+use ledger::session::Session;
 use payloads::text::person_name;
 use policy::{Facts, GroupNeed};
 use policy_compiler::test_file::{Cast, TestAgent};
+use types::levels::FEATURE_LEVEL;
 use types::{
     AgentId, Digest, IntentId, KeyId, LogIndex, LogTime, NamespaceId, NodeId, Proposal, Role,
 };

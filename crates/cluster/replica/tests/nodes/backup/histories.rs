@@ -161,7 +161,7 @@ impl Operator {
         check_backup(&self.site.source(), &self.site.key, scratch.path()).await.unwrap();
         let key = replica::master_key(&self.site.key);
         let state = store::state::StateStore::open(scratch.path(), &key).unwrap();
-        let read = |view: &dyn ledger::Read, _| (query::cluster(view), query::namespaces(view));
+        let read = |view: &dyn query::Read, _| (query::cluster(view), query::namespaces(view));
         let (cluster, namespaces) = state.with_view(read).unwrap();
         let names = namespaces.unwrap().into_iter().map(|row| row.name);
         let numbers = names.filter_map(|name| name.strip_prefix('n')?.parse().ok());
@@ -219,7 +219,7 @@ async fn a_time_before_a_take_over_is_restored_from_the_replaced_cluster() {
     backed_up(&old).await;
     let before = old.leader_time();
 
-    let read = |view: &dyn ledger::Read, _| (query::cluster(view), query::ancestors(view));
+    let read = |view: &dyn query::Read, _| (query::cluster(view), query::ancestors(view));
     let (own, ancestors) = new.state().with_view(read).unwrap();
     let (own, ancestors) = (own.unwrap().unwrap(), ancestors.unwrap());
     for (later_ms, is_seen) in [(0, true), (120_000, false)] {

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use futures::stream::BoxStream;
-use ledger::RestoreOptions;
+use ledger::forms::cluster::RestoreOptions;
 use replica::{
     BackupError, BackupSettings, Begin, BucketSource, CheckedBackup, Config, Replica, RestoreError,
     RestoreReason, Restored, check_backup, restore_from_bucket,

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::slice;
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::value::to_raw_value;
 use types::Operation;
 

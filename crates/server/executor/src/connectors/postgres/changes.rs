@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use ledger::SideEffect;
+use ledger::forms::previews::SideEffect;
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 

@@ -6,7 +6,7 @@
 use std::collections::HashMap;
 use std::sync::atomic::AtomicUsize;
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::Value;
 use tokio_postgres::types::Type;
 use types::Operation;

@@ -5,7 +5,7 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use futures::TryStreamExt as _;
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::{Value as Json, json};
 use tokio_postgres::Error;
 use types::limits::SQL_READ_BYTES_MAX;

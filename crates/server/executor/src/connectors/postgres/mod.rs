@@ -38,7 +38,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use ledger::TargetRows;
+use ledger::forms::previews::TargetRows;
 use outbound::{SecretError, Secrets};
 use serde_json::Value;
 use tokio::time::{Instant, timeout, timeout_at};

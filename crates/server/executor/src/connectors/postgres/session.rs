@@ -262,7 +262,7 @@ impl Session {
     }
 
     /// Whether the images of a row contain the password.
-    pub(super) fn holds_secret(&self, row: &ledger::TargetRow) -> bool {
+    pub(super) fn holds_secret(&self, row: &ledger::forms::previews::TargetRow) -> bool {
         [&row.before, &row.after]
             .into_iter()
             .flatten()

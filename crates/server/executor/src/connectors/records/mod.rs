@@ -10,7 +10,7 @@ use std::fmt;
 
 use gate::JudgedFields;
 use gate::rollbacks::Hints;
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde::de::{Deserializer, Error as _, MapAccess, Visitor};
 use serde::{Deserialize, Serialize};
 use serde_json::value::{RawValue, to_raw_value};

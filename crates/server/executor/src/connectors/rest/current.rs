@@ -5,7 +5,7 @@
 
 use gate::rollbacks::{Hints, is_blank, looks_renewed};
 use gate::{canonical, is_same};
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::value::RawValue;
 use serde_json::{Map, Value, json};
 use types::{Digest, RestTarget};

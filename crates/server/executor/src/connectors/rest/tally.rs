@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use gate::rollbacks::{RecordValues, WriteReport};
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::{Value, json};
 use types::{Effect, limits};
 

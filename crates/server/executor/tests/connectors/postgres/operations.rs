@@ -4,7 +4,7 @@ use executor::connectors::Rows as _;
 use executor::connectors::postgres::Reading;
 use executor::connectors::records::Current;
 use executor::{Expected, Outcome};
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use serde_json::{Value, json};
 use types::Operation::{self, Delete, Insert, Update};
 

@@ -3,7 +3,7 @@
 use executor::connectors::Connector as _;
 use executor::connectors::records::Fault;
 use executor::{Expected, Outcome, Payload, TemplateData};
-use ledger::TargetRows;
+use ledger::forms::previews::TargetRows;
 use serde_json::{Value, json};
 use types::Operation;
 

@@ -11,7 +11,7 @@ use executor::{
     TemplateData,
 };
 use futures::future::BoxFuture;
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use serde_json::{Value, json};
@@ -285,6 +285,6 @@ pub(crate) fn described(outcome: &Outcome) -> String {
 }
 
 /// What a statement expects that no rule on values has judged.
-pub(crate) fn at_most(tables: Vec<ledger::AffectedTable>) -> Expected {
+pub(crate) fn at_most(tables: Vec<ledger::forms::previews::AffectedTable>) -> Expected {
     Expected::AtMost(tables, gate::ValueRules::default())
 }

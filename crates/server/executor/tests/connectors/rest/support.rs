@@ -5,7 +5,7 @@ use std::time::Duration;
 use executor::connectors::records::{Current, records};
 use executor::connectors::{Connector as _, Order, Reader, call};
 use executor::{CallGuard, Context, Expected, Outcome, Payload, RetryPolicy, Slots, TemplateData};
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use outbound::{AddressRule, Client, Roots, SecretDeclaration, SecretSource, Secrets};
 use serde_json::{Value, json};
 use types::{HttpTarget, IntentId, LogIndex, RestRead, RestTarget, StatusRange};

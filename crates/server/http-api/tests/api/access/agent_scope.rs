@@ -74,7 +74,7 @@ async fn a_forbidden_intent_is_stored_without_its_rules_and_stays_restricted() {
 
 #[tokio::test]
 async fn a_forbidden_twin_shows_none_of_its_rules() {
-    let (api, key, _) = after_a_payment(ledger::FEATURE_LEVEL).await;
+    let (api, key, _) = after_a_payment(types::levels::FEATURE_LEVEL).await;
     let mut body = payment("bob", 5000.0);
     body["resource"] = "crm".into();
     body["metadata"] = json!({ "http": { "twins": ["pay"] } });

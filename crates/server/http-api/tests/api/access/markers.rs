@@ -11,7 +11,7 @@ use axum::response::Response;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use futures::StreamExt as _;
-use ledger::{DiffCounts, RowsRead, TargetRow, TargetRows};
+use ledger::forms::previews::{DiffCounts, RowsRead, TargetRow, TargetRows};
 use serde_json::{Value, json};
 use service::Scope;
 use tower::ServiceExt as _;

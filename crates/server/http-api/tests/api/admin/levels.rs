@@ -11,8 +11,8 @@ use crate::support::{BASIC, TestApi, basic};
 async fn raise_elsewhere(api: &TestApi) {
     let admin = api.gate.caller_of(&gate::keys::hash(&api.admin)).expect("the admin");
     api.log.fall_behind();
-    let raised = api.gate.raise_feature_level(&admin, ledger::FEATURE_LEVEL, None).await;
-    assert_eq!(raised.expect("an answer").reply, ledger::Reply::Done);
+    let raised = api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await;
+    assert_eq!(raised.expect("an answer").reply, ledger::forms::Reply::Done);
 }
 
 fn joining() -> Value {

@@ -322,7 +322,7 @@ async fn a_condition_that_does_not_hold_is_a_412() {
 async fn what_a_newer_feature_level_brought_waits_until_that_is_in_force() {
     let api = TestApi::open().await;
     let in_force = |level: u32| {
-        let key = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+        let key = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
         api.log.state.lock().0.0.insert(key, types::codec::encode(&level));
     };
     let channel = "kind: slack\nurl: https://a/\nevents: [held, expiring]\n";

@@ -5,7 +5,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use archive::{Archiver, Settings};
-use ledger::{DiffCounts, RowsRead, TargetRow, TargetRows, query};
+use ledger::forms::previews::{DiffCounts, RowsRead, TargetRow, TargetRows};
+use ledger::query;
 use serde_json::{Value, json};
 use types::NamespaceId;
 

@@ -7,7 +7,8 @@ use std::sync::atomic::Ordering::SeqCst;
 
 use archive::ArchiveError;
 use futures::FutureExt as _;
-use ledger::{Command, CopyOf, NewNode, RestoreCluster};
+use ledger::forms::Command;
+use ledger::forms::cluster::{CopyOf, NewNode, RestoreCluster};
 use serde_json::json;
 use types::{LogIndex, NodeId, Salt};
 

@@ -11,7 +11,7 @@ use bucket::{Bucket, BucketError};
 use bytes::Bytes;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
-use ledger::{archive as catalog, query};
+use ledger::query;
 use parking_lot::Mutex;
 use serde_json::json;
 use types::NamespaceId;
@@ -102,7 +102,8 @@ impl Site {
 
     pub(super) fn object_of(&self, id: &str) -> String {
         let state = self.api.log.state.lock();
-        let segment = catalog::intent_segment(&state.0, NamespaceId::DEFAULT, id.parse().unwrap());
+        let segment =
+            query::archive::intent_segment(&state.0, NamespaceId::DEFAULT, id.parse().unwrap());
         segment.unwrap().unwrap().object.unwrap().name
     }
 

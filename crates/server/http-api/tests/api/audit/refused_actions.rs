@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use futures::future::join_all;
-use ledger::table::{self, Meta};
+use ledger::forms::table::{self, Meta};
 use serde_json::{Value, json};
 use tokio::time::Instant;
 use types::Feature;

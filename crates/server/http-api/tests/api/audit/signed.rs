@@ -2,9 +2,9 @@
 
 use cluster_log::{Log as _, Reach};
 use gate::Freshness;
-use ledger::{
-    Checkpoint, Command, EndorseKey, Envelope, KeepCheckpoint, Reply, SigningKey, origin, query,
-};
+use ledger::forms::audit::{Checkpoint, EndorseKey, KeepCheckpoint, SigningKey, origin};
+use ledger::forms::{Command, Envelope, Reply};
+use ledger::query;
 use types::NamespaceId;
 use types::codec::encode;
 

@@ -3,7 +3,7 @@
 use axum::Router;
 use axum::body::{Body, to_bytes};
 use axum::http::Request;
-use ledger::table;
+use ledger::forms::table;
 use serde_json::Value;
 use tower::ServiceExt as _;
 

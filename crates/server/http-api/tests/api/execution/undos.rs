@@ -1,7 +1,8 @@
 //! What the gate shows of an undo that a restore or a new rule has interrupted.
 
 use gate::undo::Plan;
-use ledger::{Command, Reply, query};
+use ledger::forms::{Command, Reply};
+use ledger::query;
 use serde_json::{Value, json};
 use types::NamespaceId;
 

@@ -68,7 +68,7 @@ async fn a_key_that_was_stored_with_the_context_in_its_digest_still_replays() {
     let digest = Digest::of_parts(&[b"Idempotency-Key", &key, b"/v1/intents", b"old"]);
     let whole = Digest::of(payloads::json::canonical(&body).as_bytes());
     let request = gate::SubmitRequest {
-        request_key: Some(ledger::RequestKey { digest, body: whole, call: None }),
+        request_key: Some(ledger::forms::RequestKey { digest, body: whole, call: None }),
         ..service::read_intent(basic(5).as_object().unwrap().clone()).unwrap()
     };
     api.gate.submit(&caller, request).await.unwrap();
@@ -79,7 +79,7 @@ async fn a_key_that_was_stored_with_the_context_in_its_digest_still_replays() {
 #[tokio::test]
 async fn a_cluster_with_older_nodes_ignores_the_context() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
-    let level = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
     api.log.state.lock().0.0.insert(level, types::codec::encode(&7_u32));
     let id = api.submit(with_context(5, json!({ "reason": "x".repeat(CONTEXT_BYTES_MAX) }))).await;
     assert_eq!(stored(&api, &id, &api.agent).await, Value::Null);

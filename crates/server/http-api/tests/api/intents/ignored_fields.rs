@@ -44,7 +44,7 @@ async fn a_repeat_may_differ_only_in_its_ignored_fields() {
         (&[],           payment(5, 2),          false),
     ];
     for (ignored, second, is_repeat) in cases {
-        let api = open(ledger::FEATURE_LEVEL).await;
+        let api = open(types::levels::FEATURE_LEVEL).await;
         let first = submit(&api, &payment(5, 1), ignored).await.is(200);
         let again = submit(&api, &second, ignored).await.is(200);
         let has_joined = again.text("intentId") == first.text("intentId");
@@ -62,7 +62,7 @@ async fn an_equal_repeat_is_recognised_through_an_upgrade() {
     assert_ne!(done.text("intentId"), held.text("intentId"), "older nodes compare every field");
     carry_out(&api, &done).await;
     let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, ledger::FEATURE_LEVEL, None).await.unwrap();
+    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
     send(1).await.is(409);
     assert_eq!(send(2).await.text("intentId"), held.text("intentId"));
 }

@@ -67,11 +67,13 @@ async fn a_request_that_an_older_build_remembers_is_still_the_same() {
     let spelled = Digest::of(payloads::json::canonical(&body).as_bytes());
     let intent = service::read_intent(body.as_object().expect("an object").clone());
     let request = gate::SubmitRequest {
-        request_key: Some(ledger::RequestKey { digest, body: spelled, call: None }),
+        request_key: Some(ledger::forms::RequestKey { digest, body: spelled, call: None }),
         ..intent.expect("it is read")
     };
     let answer = api.gate.submit(&caller, request).await.expect("an answer");
-    let ledger::Reply::Submitted(head, _) = answer.reply else { panic!("{:?}", answer.reply) };
+    let ledger::forms::Reply::Submitted(head, _) = answer.reply else {
+        panic!("{:?}", answer.reply)
+    };
     let again = api.post_once("/v1/intents", &api.agent, "old", &body).await.is(200);
     assert_eq!(again.header("idempotency-replayed"), "true");
     assert_eq!(again.text("intentId"), head.id.to_string());

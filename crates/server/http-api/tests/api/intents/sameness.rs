@@ -18,7 +18,7 @@ async fn at_level(level: u32) -> TestApi {
 
 async fn raise_level(api: &TestApi) {
     let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, ledger::FEATURE_LEVEL, None).await.unwrap();
+    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
 }
 
 /// Gives the agent a new API key, and lets the old one expire.
@@ -54,7 +54,7 @@ async fn pass_ms(api: &TestApi, span: u64) {
 
 #[tokio::test]
 async fn a_key_outlasts_the_api_key_on_every_route_and_through_an_upgrade() {
-    for first_level in [16, ledger::FEATURE_LEVEL] {
+    for first_level in [16, types::levels::FEATURE_LEVEL] {
         let mut api = at_level(first_level).await;
         let first = api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
         raise_level(&api).await;
@@ -168,7 +168,7 @@ async fn no_line_of_a_batch_with_numbered_keys_is_submitted_twice() {
 
 #[tokio::test]
 async fn a_key_that_only_looks_numbered_does_not_stop_a_batch() {
-    let api = at_level(ledger::FEATURE_LEVEL).await;
+    let api = at_level(types::levels::FEATURE_LEVEL).await;
     api.submit_with(&api.agent, &[KEY], &basic(5)).await.is(200);
     let line = with(basic(6), "request_key", json!("a"));
     assert_eq!(batch(&api, "former_key=order", &[line]).await.body[0]["status"], 200);
@@ -176,7 +176,7 @@ async fn a_key_that_only_looks_numbered_does_not_stop_a_batch() {
 
 #[tokio::test]
 async fn a_key_lasts_as_long_as_its_submit_says() {
-    let api = at_level(ledger::FEATURE_LEVEL).await;
+    let api = at_level(types::levels::FEATURE_LEVEL).await;
     let send = async |query: &str, key| {
         let path = format!("/v1/intents?{query}");
         api.post_once(&path, &api.agent, key, &with(basic(5), "payload", json!(key))).await
@@ -202,7 +202,7 @@ async fn a_key_lasts_as_long_as_its_submit_says() {
 
 #[tokio::test]
 async fn a_key_that_joins_lasts_as_long_as_it_says_after_the_intent() {
-    let api = at_level(ledger::FEATURE_LEVEL).await;
+    let api = at_level(types::levels::FEATURE_LEVEL).await;
     let body = with(basic(5), "join", json!(true));
     let id = api.submit(body.clone()).await;
     let send = async || api.post_once("/v1/intents?key_lifetime=3d", &api.agent, "k", &body).await;
@@ -215,7 +215,7 @@ async fn a_key_that_joins_lasts_as_long_as_it_says_after_the_intent() {
 
 #[tokio::test]
 async fn stated_metadata_joins_a_doubt_after_a_rotation() {
-    let mut api = at_level(ledger::FEATURE_LEVEL).await;
+    let mut api = at_level(types::levels::FEATURE_LEVEL).await;
     let body = |sealed: &str| {
         with(with(basic(5), "join", json!(true)), "metadata", json!({ "origin": sealed }))
     };
@@ -241,7 +241,7 @@ async fn stated_metadata_joins_a_doubt_after_a_rotation() {
 
 #[tokio::test]
 async fn the_repeat_of_an_undone_write_says_so() {
-    let api = at_level(ledger::FEATURE_LEVEL).await;
+    let api = at_level(types::levels::FEATURE_LEVEL).await;
     let body = with(with(basic(1), "payload", json!({ "id": 1 })), "idempotency_key", json!("a"));
     let headers = [KEY, ("Prefer", "return=minimal")];
     let id = api.submit_with(&api.agent, &headers, &body).await.text("intent_id").to_owned();
@@ -272,7 +272,7 @@ async fn writes_to_other_places_are_neither_equal_nor_rejected_together() {
         |place: &str| json!({ "mcp_roots": [place] }),
     ];
     for metadata in places {
-        let api = at_level(ledger::FEATURE_LEVEL).await;
+        let api = at_level(types::levels::FEATURE_LEVEL).await;
         let send = async |place, attempt: u32| {
             let metadata = with(metadata(place), "attempt", json!(attempt));
             let body = with(basic(500), "metadata", metadata);

@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use axum::http::Request;
-use ledger::table::{self, Table};
+use ledger::forms::table::{self, Table};
 use serde_json::{Value, json};
 use types::NamespaceId;
 use types::limits::{INDEXED_BYTES_MAX, PAGE_LOOKS_MAX};
@@ -79,7 +79,7 @@ async fn intents_are_selected_whether_or_not_they_were_indexed() {
     assert_selects(&api, "record=1", &[&old]).await;
 
     let admin = api.gate.caller_of(&gate::keys::hash(&api.admin)).unwrap();
-    api.gate.raise_feature_level(&admin, ledger::FEATURE_LEVEL, None).await.unwrap();
+    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
     let undeclared = api.submit(payment("pay.refund", "ADA", 2)).await;
     declare(&api, &["pay.refund"]).await;
     let indexed = api.submit(payment("pay.refund", "ada", 1)).await;
@@ -149,7 +149,7 @@ async fn index_keys_are_secret_and_go_away_with_a_redaction() {
     let prefix = [table::prefix(NamespaceId::DEFAULT, Table::LeafTerms), vec![7]].concat();
     let keys = |api: &TestApi| -> Vec<Vec<u8>> {
         let mut state = api.log.state.lock().0.clone();
-        state.write(&ledger::with_recent_terms(&state).unwrap().into_writes());
+        state.write(&ledger::query::with_recent_terms(&state).unwrap().into_writes());
         // A row has four bytes for each leaf besides the one in its key.
         let rows = state.0.into_iter().filter(|(key, _)| key.starts_with(&prefix));
         rows.flat_map(|(key, row)| vec![key; 1 + row.len() / 4]).collect()

@@ -108,7 +108,7 @@ async fn joins_twins_and_idempotency_keys_are_kept_per_verified_user() {
 #[tokio::test]
 async fn both_wait_for_their_feature_level() {
     let api = TestApi::open().await;
-    let level = ledger::table::meta(ledger::table::Meta::FeatureLevel);
+    let level = ledger::forms::table::meta(ledger::forms::table::Meta::FeatureLevel);
     api.log.state.lock().0.0.insert(level, types::codec::encode(&13_u32));
     let registered = register(&api, &api.admin).await.body.to_string();
     assert!(registered.contains("`verifies_users` needs feature level 14"), "{registered}");

@@ -107,7 +107,7 @@ async fn a_standing_approval_of_level_16_still_covers_only_its_own_condition() {
     api.put("/v1/policies", &api.admin, json!({ "policies": { "all": gates } })).await.is(200);
     let given = standing(&api, &json!({ "amount": 200 }), json!({})).await.is(201);
     let admin = api.gate.authenticate(&api.admin).unwrap();
-    api.gate.raise_feature_level(&admin, ledger::FEATURE_LEVEL, None).await.unwrap();
+    api.gate.raise_feature_level(&admin, types::levels::FEATURE_LEVEL, None).await.unwrap();
 
     let covered = submit(&api, &json!({ "amount": 300 })).await;
     assert_eq!(covered.body["standingApprovalId"], given.body["id"]);

@@ -31,7 +31,7 @@ async fn nothing_that_was_released_is_gone() {
         assert!(gate::ErrorCode::ALL.iter().any(|known| known.name() == code), "{code}");
     }
     for kind in names("audit_kinds") {
-        assert!(ledger::LeafBody::KINDS.contains(&&*kind), "{kind}");
+        assert!(ledger::forms::audit::LeafBody::KINDS.contains(&&*kind), "{kind}");
     }
     for metric in names("metrics") {
         assert!(METRICS.contains(&format!("\"{metric}\"")), "{metric}");

@@ -1,6 +1,6 @@
 //! Which rule an intent counts for.
 
-use ledger::{DiffCounts, RowsRead, TargetRow, TargetRows};
+use ledger::forms::previews::{DiffCounts, RowsRead, TargetRow, TargetRows};
 use types::{Digest, LogIndex, NamespaceId};
 
 use super::*;

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
-use ledger::Fault;
+use ledger::forms::Fault;
 use parking_lot::Mutex;
 use serde_json::Value;
 use types::Digest;

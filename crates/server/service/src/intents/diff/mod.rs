@@ -15,7 +15,8 @@ mod version;
 
 use api::OptionalReason;
 use http::StatusCode;
-use ledger::{PreviewRow, Reply};
+use ledger::forms::Reply;
+use ledger::forms::previews::PreviewRow;
 use types::Role;
 
 pub(crate) use self::page::overview;

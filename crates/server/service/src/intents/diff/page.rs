@@ -2,7 +2,7 @@
 //!
 //! Invariant: a request visits the records at most twice, and keeps only those of its page.
 
-use ledger::Fault;
+use ledger::forms::Fault;
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 

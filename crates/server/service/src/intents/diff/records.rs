@@ -7,7 +7,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use ledger::{Content, Fault, Head, PreviewRow, Read, TargetRow, TargetRows, query};
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::previews::{PreviewRow, TargetRow, TargetRows};
+use ledger::query::{self, Read};
 use payload_views::diff::{needs_row, operation, record_changes};
 use payload_views::listing::{self, Listing, Placeholders};
 use payloads::Payload;
@@ -38,7 +41,7 @@ pub(crate) struct Source {
     /// The encoded rows of the target, from that preview.
     chunks: Vec<Vec<u8>>,
     /// What its statement did, once it has run.
-    measured: Option<ledger::EffectSummary>,
+    measured: Option<ledger::forms::previews::EffectSummary>,
     cached: Option<Arc<Cached>>,
 }
 

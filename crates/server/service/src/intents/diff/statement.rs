@@ -1,6 +1,6 @@
 //! The preview of a SQL statement, as the API shows it.
 
-use ledger::{EffectSummary, TargetRows};
+use ledger::forms::previews::{EffectSummary, TargetRows};
 use serde_json::Value;
 
 /// `None` for a preview of records. What was `measured` when the statement ran says whether it can

@@ -2,7 +2,9 @@
 //!
 //! Invariant: if a preview is no longer stored, the request fails. It never shows other values.
 
-use ledger::{Head, PreviewRow, Read, query};
+use ledger::forms::intents::Head;
+use ledger::forms::previews::PreviewRow;
+use ledger::query::{self, Read};
 use types::NamespaceId;
 
 use crate::request::call::Call;

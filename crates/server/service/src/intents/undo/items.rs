@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use api::{UndoField, UndoItem, UndoState};
 use gate::rollbacks::{FieldResult, RecordResult, RecordState, StatementTable};
 use gate::undo::{Cause, Plan, Step, Work, side_effect_reason};
-use ledger::EffectSummary;
+use ledger::forms::previews::EffectSummary;
 use types::IntentId;
 
 use super::tallies::Tally;

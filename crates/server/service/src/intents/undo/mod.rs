@@ -10,7 +10,10 @@ use futures::future::try_join_all;
 use gate::rollbacks::RecordsToRead;
 use gate::undo::{Cause, Confirmation, Draft, Exception, Omitted, Plan, PlannedUndo, Work};
 use gate::{ErrorCode, Freshness};
-use ledger::{Disclosed, Head, Read, Reply, query};
+use ledger::forms::Reply;
+use ledger::forms::access::Disclosed;
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use serde_json::json;
 use types::{IntentId, Role};
 

@@ -4,7 +4,8 @@ use api::UndoState;
 use gate::GateError;
 use gate::rollbacks::{effect_summary, rollback_results};
 use gate::undo::{Exception, Plan, Step, Work, awaited};
-use ledger::{Head, Read, query};
+use ledger::forms::intents::Head;
+use ledger::query::{self, Read};
 use serde_json::Value;
 use types::{LogTime, NamespaceId, Phase};
 

@@ -1,6 +1,6 @@
 //! Which log entries can stay after a redaction.
 
-use ledger::query::is_free_of_erased_text;
+use ledger::decide::is_free_of_erased_text;
 
 use super::{Scene, whole_life};
 

@@ -2,7 +2,7 @@
 //!
 //! Invariant: the queries here change nothing, and name only columns that the user may read.
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use types::limits::SQL_SAMPLE_ROWS_MAX;
 use types::{Digest, Operation};
 

@@ -8,7 +8,7 @@
 use std::collections::HashSet;
 use std::sync::atomic::AtomicUsize;
 
-use ledger::TargetRow;
+use ledger::forms::previews::TargetRow;
 use tokio_postgres::Error;
 use tokio_postgres::types::Type;
 use types::limits::RECORDS_MAX;

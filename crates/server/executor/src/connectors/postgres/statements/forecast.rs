@@ -1,7 +1,7 @@
 //! What a preview says about a statement beyond its rows: its new values, and whether it can be
 //! undone. It evaluates the expressions of `SET` in a query, and never runs the statement.
 
-use ledger::{EffectSummary, SideEffect, TargetRow};
+use ledger::forms::previews::{EffectSummary, SideEffect, TargetRow};
 use types::Operation;
 use types::limits::{RECORDS_MAX, ROWS_BYTES_MAX, SQL_SAMPLE_ROWS_MAX};
 

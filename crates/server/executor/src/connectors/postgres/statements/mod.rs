@@ -16,7 +16,7 @@ mod running;
 mod undoable;
 mod values;
 
-use ledger::{AffectedTable, TargetRows};
+use ledger::forms::previews::{AffectedTable, TargetRows};
 use templates::data::Payload;
 use types::{Digest, PostgresTarget};
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures::TryFutureExt as _;
 use gate::ValueRules;
-use ledger::{AffectedTable, EffectSummary, SideEffect};
+use ledger::forms::previews::{AffectedTable, EffectSummary, SideEffect};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use tokio::time::timeout;

@@ -1,7 +1,7 @@
 //! Whether the rows of a statement can be kept and restored, by the catalogue of its table.
 
 use gate::rollbacks::StatementTable;
-use ledger::{EffectSummary, StatementEffect};
+use ledger::forms::previews::{EffectSummary, StatementEffect};
 use tokio_postgres::types::Type;
 use tokio_postgres::{Error, Row};
 use types::limits::{RECORDS_MAX, ROWS_BYTES_MAX};

@@ -1,0 +1,143 @@
+//! Restores a cluster from a copy of its state: from a backup, or from the data of one node after
+//! the majority was permanently lost.
+//!
+//! The copy lacks what happened after it was made. So whatever was allowed or claimed is in doubt,
+//! nothing runs until a person ends the freeze, and what may repeat a lost action is held for
+//! people. Invariant: the first leaf after the copy records the restore, and names the tree that it
+//! continues.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use types::codec::decode;
+use types::limits::TAKE_OVER_ROWS_MAX;
+use types::{Feature, IntentId, NamespaceId, Phase, Stamp};
+
+use crate::decide::cluster::unknown_time;
+use crate::decide::execution::doubt;
+use crate::decide::freezes;
+use crate::decide::rules::verdict;
+use crate::decide::transition::Transition;
+use crate::forms::audit::Leaf;
+use crate::forms::cluster::RestoreCluster;
+use crate::forms::{Effect, Event, Fault, Refusal, Reply, Stop, elsewhere, table};
+use crate::query::execution::claims::with_early_claims;
+use crate::query::{Direction, Read, cluster, state};
+
+/// Why an intent is in doubt that was allowed or claimed.
+const OUTCOME_UNKNOWN: &str = "outcome unknown: the cluster was restored from a copy without it";
+
+/// The same below feature level 4: it is stored, so all nodes must agree on it.
+const OUTCOME_UNKNOWN_FORMERLY: &str =
+    "the cluster began anew from a copy, which does not say what became of it";
+
+/// Another cluster continues with this state, frozen.
+///
+/// # Errors
+/// Refused for a node id that was used before.
+pub(crate) fn begin(
+    ledger: &impl Read,
+    stamp: Stamp,
+    command: &RestoreCluster,
+) -> Result<Transition, Stop> {
+    let node = command.node.id;
+    if let Some(row) = cluster::node_row(ledger, node)? {
+        return Err(Refusal::NodeIdUsed { node, removed: row.removed_at.is_some() }.into());
+    }
+    let frozen = freezes::of_all(ledger, stamp, command)?;
+    Ok(Transition {
+        reply: Reply::Done,
+        events: alloc::vec![Event::ClusterRestored(Box::new(command.clone())), frozen],
+        effects: alloc::vec![Effect::PrincipalsChanged, Effect::FreezesChanged],
+    })
+}
+
+/// Marks allowed and claimed intents as in doubt, and asks again about held ones, a bounded number
+/// at a time. Only during a restore: at any later time there is nothing to do.
+///
+/// # Errors
+/// Faults only.
+pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, Stop> {
+    let mut done = Transition::reply(Reply::Ticked { more: false });
+    let begins = cluster(ledger)?.is_some_and(|row| row.unknown_until == Some(stamp.time));
+    if !begins {
+        return Ok(done);
+    }
+    let mut open = open_intents(ledger)?;
+    done.reply = Reply::Ticked { more: open.len() > TAKE_OVER_ROWS_MAX };
+    open.truncate(TAKE_OVER_ROWS_MAX);
+    for (namespace, intent) in open {
+        let head = state::expect_head(ledger, namespace, intent)?;
+        if head.phase == Phase::Held {
+            let content = state::content(ledger, namespace, intent, head.revision)?;
+            let decision = unknown_time::with_warning(content.decision.clone(), stamp.time);
+            let rule = (head.approval.rule.clone(), head.approval.involved.clone());
+            let asked = verdict::ask_again(namespace, (&head, &content), decision, rule);
+            // The restore counts the effects as intents in doubt, so this has none.
+            done.events.extend(asked.events.into_iter().map(|event| elsewhere(namespace, event)));
+            continue;
+        }
+        let order = match head.execution.filter(|_| head.phase == Phase::Claimed) {
+            Some(execution) => state::order(ledger, namespace, execution)?,
+            None => None,
+        };
+        let is_former = !state::has_feature(ledger, Feature::RestoreWording)?;
+        let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
+        done.events.push(match order {
+            Some(order) => doubt::doubt(ledger, namespace, &order, (Some(why), None))?,
+            None => elsewhere(namespace, Event::OutcomeUnknown { intent, why }),
+        });
+        done.effects.push(Effect::PhaseChanged(intent));
+    }
+    Ok(done)
+}
+
+/// The intents to mark, one more than one batch handles, from where the last batch stopped:
+/// a disk scans deleted rows as slowly as others.
+fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
+    let seen = last_marked(ledger)?;
+    let marks_held = state::has_feature(ledger, Feature::Precaution)?;
+    let (lists, mut open) = (with_early_claims(ledger)?, Vec::new());
+    for namespace in state::namespaces(ledger)? {
+        let from = match seen {
+            Some((last, _)) if namespace.id < last => continue,
+            Some((last, intent)) if namespace.id == last => intent,
+            _ => IntentId(0),
+        };
+        if open.len() > TAKE_OVER_ROWS_MAX {
+            break;
+        }
+        let mut found = Vec::new();
+        // A held intent keeps its phase, so the last one would be found again.
+        let held = marks_held.then_some((Phase::Held, IntentId(from.0.saturating_add(1))));
+        for (phase, from) in
+            [(Phase::Claimed, from), (Phase::Allowed, from)].into_iter().chain(held)
+        {
+            let phase = table::phase_byte(phase);
+            let from = table::intent_by_phase(namespace.id, phase, from);
+            let to = table::intent_by_phase(namespace.id, phase, IntentId(u64::MAX));
+            let enough = found.len().saturating_add(TAKE_OVER_ROWS_MAX);
+            lists.scan(&from, &to, Direction::Ascending, &mut |key, _| {
+                found.push(IntentId(table::last_u64(key).unwrap_or_default()));
+                state::go_on(found.len() <= enough)
+            })?;
+        }
+        // In one order for all phases, so that the last one says where to continue.
+        found.sort_unstable();
+        open.extend(found.into_iter().map(|intent| (namespace.id, intent)));
+    }
+    Ok(open)
+}
+
+/// The intent of the newest leaf: during a restore, the last one that was marked.
+fn last_marked(ledger: &impl Read) -> Result<Option<(NamespaceId, IntentId)>, Fault> {
+    let (from, to) = (table::leaf(0), table::leaf(u64::MAX));
+    let mut newest = None;
+    ledger.scan(&from, &to, Direction::Descending, &mut |_, bytes| {
+        newest = Some(decode::<Leaf>(bytes, "audit leaf"));
+        state::go_on(false)
+    })?;
+    let newest = newest.transpose()?;
+    Ok(newest.and_then(|leaf| leaf.intent.map(|intent| (leaf.namespace, intent))))
+}

@@ -1,0 +1,168 @@
+//! What a restored cluster holds and keeps, since it lacks what happened after its copy was made.
+//!
+//! Invariant: an intent is held for as long as a lost key, dedup window or booking could have
+//! stopped it, unless an operator has ended this precaution.
+
+use alloc::format;
+use alloc::vec::Vec;
+
+use policy::budgets::shown_time;
+use policy::{PolicySet, RuleKind};
+use types::{Feature, LogTime, Outcome, Reason};
+
+use crate::decide::intents::judge::Judged;
+use crate::decide::release::context::Context;
+use crate::forms::Fault;
+use crate::forms::cluster::ClusterRow;
+use crate::forms::intents::{Decision, HELD_BEFORE_RESTORE, Head};
+use crate::forms::table::{Meta, inline};
+use crate::query::{Read, decoded, previews, state};
+
+/// Why an intent is held that may repeat an action from the lost time.
+pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
+
+/// The messages of the precaution end with this.
+pub(crate) const END_COMMAND: &str = "`qgate cluster end-precaution`";
+
+/// Whether a reason is one of the precaution that an operator can end. Intents from before the
+/// restore have the same rule with another message.
+#[must_use]
+pub fn is_precaution(rule: &str, message: &str) -> bool {
+    rule == UNKNOWN_WINDOWS && message.ends_with(END_COMMAND)
+}
+
+/// The decision of a held intent after a restore. Its warning becomes part of the approval digest.
+pub(crate) fn with_warning(mut decision: Decision, restored_at: LogTime) -> Decision {
+    let message = format!(
+        "This may already have been carried out or rejected, so check its target first. The \
+         cluster was restored at {} from a copy that lacks the latest decisions",
+        shown_time(restored_at)
+    );
+    decision.reasons.retain(|reason| reason.rule != HELD_BEFORE_RESTORE);
+    put_first(previews::reason(HELD_BEFORE_RESTORE, message), &mut decision.reasons);
+    Decision { outcome: decision.outcome.max(Outcome::Hold), at: restored_at, ..decision }
+}
+
+/// Carries that warning over to a new judgement of the same intent.
+pub(crate) fn keep_warning(earlier: &Decision, judged: &mut Judged) {
+    if let Some(reason) = earlier.restore_warning() {
+        judged.outcome = judged.outcome.max(Outcome::Hold);
+        put_first(reason.clone(), &mut judged.reasons);
+    }
+}
+
+/// Short views show only the first reasons. Those that block stay ahead.
+fn put_first(reason: Reason, reasons: &mut Vec<Reason>) {
+    let place = reasons.iter().take_while(|one| one.outcome == Outcome::Block).count();
+    reasons.insert(place, reason);
+}
+
+/// Why an intent is being judged.
+#[derive(Clone, Copy)]
+pub(crate) enum Occasion<'o> {
+    /// It is new, and has a key that lasts this long, or none.
+    Submit { key_lifetime_ms: Option<u64> },
+    /// A reviewer has replaced its payload.
+    Revision,
+    /// Its preview or its look-ups have arrived, so policy may allow it now.
+    Reading { head: &'o Head, earlier: &'o Decision },
+}
+
+/// Holds an intent whose judgement may depend on what happened in the lost time.
+pub(crate) fn take_precaution(
+    context: &Context<'_, impl Read>,
+    set: &PolicySet,
+    occasion: Occasion<'_>,
+    judged: &mut Judged,
+) -> Result<(), Fault> {
+    let Context { ledger, namespace, stamp } = *context;
+    let cluster = decoded::row::<ClusterRow>(ledger, &inline::meta(Meta::Cluster), "cluster")?;
+    let Some(cluster) = cluster else { return Ok(()) };
+    let Some(restored_at) = cluster.unknown_until else { return Ok(()) };
+    let level = state::feature_level(ledger)?;
+    let has_windows = match occasion {
+        Occasion::Reading { head, .. } => head.has_windows,
+        _ => !judged.windows.is_empty(),
+    };
+    let windows_end = has_windows.then(|| restored_at.plus_ms(set.longest_window_ms()));
+    let is_ahead = |end: &LogTime| stamp.time < *end;
+    let message = match occasion {
+        // Messages are stored, so all nodes must agree on them.
+        _ if !Feature::Precaution.is_on_at(level) => windows_end.filter(is_ahead).map(|_| {
+            let restored = if !Feature::RestoreWording.is_on_at(level) {
+                "began anew"
+            } else {
+                "was restored"
+            };
+            format!(
+                "The cluster {restored} from a copy, and this may have been done shortly before: \
+                 look at its target, then decide"
+            )
+        }),
+        Occasion::Reading { earlier, .. } if earlier.restore_warning().is_some() => {
+            keep_warning(earlier, judged);
+            None
+        }
+        Occasion::Reading { head, .. } if head.submitted_at < restored_at => Some(
+            "The cluster was restored from a copy, and the old cluster may have carried this out \
+             already. Check its target before you decide"
+                .into(),
+        ),
+        Occasion::Reading { earlier, .. }
+            if let Some(held) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) =>
+        {
+            Some(held.message.clone())
+        }
+        _ if cluster.has_ended_precaution => None,
+        // A temporary namespace is for trials, and has no destinations.
+        _ if state::namespace(ledger, namespace)?.is_some_and(|row| row.expires_at.is_some()) => {
+            None
+        }
+        _ => {
+            let keys_end = occasion.key_lifetime_ms().map(|ms| restored_at.plus_ms(ms));
+            let end = windows_end.max(keys_end).max(bookings_end(set, judged, restored_at));
+            end.filter(is_ahead).map(|end| {
+                format!(
+                    "The cluster was restored from a copy that lacks the latest writes, so this \
+                     may repeat one or exceed a limit. Check its target before you decide. Such \
+                     intents are held until {}, or until an operator runs {END_COMMAND}",
+                    shown_time(end)
+                )
+            })
+        }
+    };
+    if let Some(message) = message {
+        judged.outcome = judged.outcome.max(Outcome::Hold);
+        let reason = previews::reason(UNKNOWN_WINDOWS, message);
+        // Level 17 also moved it to where short views show it.
+        if !Feature::DerivedKeys.is_on_at(level) {
+            judged.reasons.push(reason);
+        } else {
+            put_first(reason, &mut judged.reasons);
+        }
+    }
+    Ok(())
+}
+
+impl Occasion<'_> {
+    fn key_lifetime_ms(self) -> Option<u64> {
+        match self {
+            Self::Submit { key_lifetime_ms } => key_lifetime_ms,
+            _ => None,
+        }
+    }
+}
+
+/// When the last lost booking stops counting in the budgets and order rules of an intent.
+fn bookings_end(set: &PolicySet, judged: &Judged, restored_at: LogTime) -> Option<LogTime> {
+    let rules = judged.grounds.as_ref()?.stakes.iter().filter_map(|stake| stake.rule(set));
+    let ends = rules.filter_map(|rule| match &rule.kind {
+        RuleKind::Budget(budget) => {
+            let span = budget.window.at(restored_at);
+            Some(span.booked_at.plus_ms(span.keeps_ms))
+        }
+        RuleKind::Order(order) => Some(restored_at.plus_ms(order.within_ms)),
+        _ => None,
+    });
+    ends.max()
+}

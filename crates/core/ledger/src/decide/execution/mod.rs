@@ -1,0 +1,9 @@
+//! Execution of allowed intents: claims, orders, workers and circuit breakers.
+
+pub(crate) mod breaker;
+pub(crate) mod claim;
+pub(crate) mod doubt;
+pub(crate) mod orders;
+mod start;
+pub(crate) mod submit_claim;
+pub(crate) mod workers;

@@ -1,0 +1,281 @@
+//! Judgement inside the ledger: the facts came with the command, windows and rates are read here.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use policy::{
+    ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
+};
+use types::codec::encode;
+use types::{AgentId, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Reason};
+
+use crate::decide::rules::check::check_accounts;
+use crate::forms::Fault;
+use crate::forms::access::AgentRow;
+use crate::forms::intents::{Content, Decided, Decision, Head};
+use crate::forms::rules::Grounds;
+use crate::query::intents::lists;
+use crate::query::quotas::Counted;
+use crate::query::rules::policies::PolicyInForce;
+use crate::query::sameness::windows;
+use crate::query::{Read, state};
+
+/// The judgement of policy on one submit.
+pub(crate) struct Judged {
+    pub(crate) outcome: Outcome,
+    pub(crate) reasons: Vec<Reason>,
+    /// The reasons of blocking rules that could not be evaluated.
+    pub(crate) unchecked: Vec<Reason>,
+    pub(crate) windows: Vec<WindowToOpen>,
+    pub(crate) approvals: ApprovalRule,
+    /// How long it waits for people if it is held; `None` leaves it to the agent.
+    pub(crate) expires_after_ms: Option<u64>,
+    pub(crate) duplicate: Option<DuplicateOf>,
+    pub(crate) policy_version: u64,
+    pub(crate) policy_digest: Option<Digest>,
+    /// Intents for the same destination with the same key are carried out serially.
+    pub(crate) order_key: Option<Digest>,
+    /// Scopes whose rate limits count it.
+    pub(crate) counted_in: Vec<Digest>,
+    pub(crate) rate_limit_ends_at: Option<LogTime>,
+    pub(crate) grounds: Option<Box<Grounds>>,
+}
+
+impl Judged {
+    /// A judgement for which no rule was evaluated.
+    pub(crate) fn without_rules(policy: &PolicyInForce, outcome: Outcome) -> Self {
+        Self {
+            outcome,
+            reasons: Vec::new(),
+            unchecked: Vec::new(),
+            windows: Vec::new(),
+            approvals: ApprovalRule::default(),
+            expires_after_ms: None,
+            duplicate: None,
+            policy_version: policy.version,
+            policy_digest: policy.digest,
+            order_key: None,
+            counted_in: Vec::new(),
+            rate_limit_ends_at: None,
+            grounds: None,
+        }
+    }
+
+    /// Adds what an enforced decision has from feature level 16 on.
+    fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
+        if self.unchecked.is_empty() && facts.answers().is_empty() {
+            return Ok(self);
+        }
+        if !state::has_feature(ledger, Feature::ReleaseChecks)? {
+            self.unchecked.clear();
+            return Ok(self);
+        }
+        if self.outcome == Outcome::Hold {
+            let holding = self.reasons.partition_point(|reason| reason.outcome > Outcome::Allow);
+            self.reasons.splice(holding..holding, self.unchecked.clone());
+        }
+        if let Some((grounds, evidence)) = self.grounds.as_mut().zip(facts.evidence.as_ref()) {
+            grounds.bindings.clone_from(&evidence.bindings);
+        }
+        Ok(self)
+    }
+
+    /// Adds what budgets and order rules say of an intent that is not booked. A duplicate is not
+    /// checked: the first intent may be what has used the budget up.
+    pub(crate) fn check_accounts(
+        &mut self,
+        ledger: &impl Read,
+        at: (NamespaceId, LogTime),
+        set: &PolicySet,
+    ) -> Result<(), Fault> {
+        let Self { outcome, reasons, grounds, .. } = self;
+        match grounds.as_deref_mut().filter(|_| *outcome != Outcome::Duplicate) {
+            Some(grounds) => check_accounts(ledger, at, set, grounds, (outcome, reasons)),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Judges a new submit, with the present windows and rates.
+pub(crate) fn judge(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    agent: &AgentRow,
+    now: LogTime,
+    policy: &PolicyInForce,
+    facts: &Facts,
+) -> Result<Judged, Fault> {
+    let world = LedgerWorld { ledger, namespace, agent: agent.id, now };
+    run(&world, agent.id, now, policy, facts)?.enforced(ledger, facts)
+}
+
+/// Judges a stored intent again: its own windows and submits do not count against it.
+pub(crate) fn judge_again(
+    ledger: &impl Read,
+    agent: AgentId,
+    now: LogTime,
+    policy: &PolicyInForce,
+    facts: &Facts,
+) -> Result<Judged, Fault> {
+    run(&Nothing, agent, now, policy, facts)?.enforced(ledger, facts)
+}
+
+/// Judges a new payload of an intent: the windows of others count, its own and its rates do not.
+pub(crate) fn judge_revision(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    now: LogTime,
+    policy: &PolicyInForce,
+    facts: &Facts,
+) -> Result<Judged, Fault> {
+    let world = LedgerWorld { ledger, namespace, agent: head.agent, now };
+    run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)?
+        .enforced(ledger, facts)
+}
+
+pub(crate) fn run<W: LedgerView<Error = Fault>>(
+    world: &W,
+    agent: AgentId,
+    now: LogTime,
+    policy: &PolicyInForce,
+    facts: &Facts,
+) -> Result<Judged, Fault> {
+    let context = Context { now, agent };
+    let judgement = policy::judge(facts, &policy.set, &context, world)?;
+    Ok(Judged {
+        order_key: facts.order_key,
+        outcome: judgement.outcome,
+        reasons: judgement.reasons,
+        unchecked: judgement.unchecked,
+        windows: judgement.windows,
+        approvals: judgement.approvals,
+        expires_after_ms: judgement.expires_after_ms,
+        duplicate: judgement.duplicate,
+        counted_in: judgement.counted_in,
+        rate_limit_ends_at: judgement.rate_limit_ends_at,
+        policy_version: policy.version,
+        policy_digest: policy.digest,
+        grounds: Grounds::from_facts(facts),
+    })
+}
+
+pub(crate) struct LedgerWorld<'l, R> {
+    pub(crate) ledger: &'l R,
+    pub(crate) namespace: NamespaceId,
+    pub(crate) agent: AgentId,
+    pub(crate) now: LogTime,
+}
+
+impl<R: Read> LedgerView for LedgerWorld<'_, R> {
+    type Error = Fault;
+
+    fn nth_last_submit(&self, n: u64) -> Result<Option<LogTime>, Fault> {
+        let submits = lists::submits(self.ledger, self.namespace, self.agent)?;
+        let Some(number) = submits.checked_sub(n) else { return Ok(None) };
+        let row = lists::agent_submit(self.ledger, self.namespace, self.agent, number)?;
+        Ok(row.map(|row| row.at))
+    }
+
+    fn nth_last_in(&self, scope: &Digest, n: u64) -> Result<Option<LogTime>, Fault> {
+        Counted::of(self.namespace, scope, self.agent).nth_last(self.ledger, n)
+    }
+
+    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
+        let row = windows::window(self.ledger, self.namespace, fingerprint)?;
+        let open = row.filter(|row| windows::is_open(row, self.now));
+        Ok(open.map(|row| OpenWindow { first: row.first, ends_at: row.ends_at }))
+    }
+}
+
+struct OtherIntents<'l, R> {
+    world: LedgerWorld<'l, R>,
+    own: IntentId,
+}
+
+impl<R: Read> LedgerView for OtherIntents<'_, R> {
+    type Error = Fault;
+
+    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Fault> {
+        Ok(None)
+    }
+
+    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
+        Ok(self.world.window(fingerprint)?.filter(|window| window.first != self.own))
+    }
+}
+
+/// A ledger without windows and submits.
+pub(crate) struct Nothing;
+
+impl LedgerView for Nothing {
+    type Error = Fault;
+
+    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Fault> {
+        Ok(None)
+    }
+
+    fn window(&self, _: &Digest) -> Result<Option<OpenWindow>, Fault> {
+        Ok(None)
+    }
+}
+
+pub(crate) fn by_policy(at: LogTime) -> Decided {
+    Decided { at, by: None, name: "system".into(), reason: None, rejection: None }
+}
+
+/// What people approve: payload, destination and its document, the target's rows, the rules that
+/// matched with the set's version, the approval rule, the requester and the expiry; also the
+/// agent's context, the look-ups, and the objections of budgets. Any change of these is another
+/// digest. The salt prevents that a small payload is guessed from it after the payload was erased.
+pub(crate) fn approval_digest(
+    namespace: NamespaceId,
+    head: &Head,
+    content: &Content,
+    decision: &Decision,
+) -> Digest {
+    approval_digest_with(namespace, head, (content, &encode(&content.proposal)), decision)
+}
+
+/// The same for a caller that has encoded the content's proposal already.
+pub(crate) fn approval_digest_with(
+    namespace: NamespaceId,
+    head: &Head,
+    (content, proposal): (&Content, &[u8]),
+    decision: &Decision,
+) -> Digest {
+    let rule = encode(&head.approval.rule);
+    let numbers = [head.id.0.to_be_bytes(), decision.policy_version.to_be_bytes()];
+    let (namespace, revision) = (namespace.0.to_be_bytes(), head.revision.to_be_bytes());
+    let (agent, expires_at) = (head.agent.0.to_be_bytes(), head.expires_at.0.to_be_bytes());
+    let mut parts: Vec<&[u8]> = alloc::vec![
+        b"quorum-gate approval v2",
+        &content.salt.0,
+        &namespace,
+        &numbers[0],
+        &revision,
+        proposal,
+        &decision.rules_digest.0,
+        &numbers[1],
+        &rule,
+        &agent,
+        &expires_at,
+    ];
+    if let Some(destination) = &decision.destination {
+        parts.push(&destination.0);
+    }
+    if let Some(rows) = &decision.rows {
+        parts.extend([b"rows".as_slice(), &rows.0]);
+    }
+    if let Some(context) = &content.context {
+        parts.extend([b"context".as_slice(), context.as_bytes()]);
+    }
+    if let Some(grounds) = &decision.grounds {
+        parts.extend(grounds.lookups.iter().flat_map(|digest| [b"lookups".as_slice(), &digest.0]));
+        parts.extend(grounds.objections.iter().map(|objection| objection.0.as_slice()));
+    }
+    if let Some(warning) = decision.restore_warning() {
+        parts.extend([b"restored".as_slice(), warning.message.as_bytes()]);
+    }
+    Digest::of_parts(&parts)
+}

@@ -1,0 +1,4 @@
+//! Destinations, channels, sinks and notifications.
+
+pub(crate) mod deliveries;
+pub(crate) mod settings;

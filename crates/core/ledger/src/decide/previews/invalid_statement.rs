@@ -1,0 +1,48 @@
+//! A statement that its preview shows can never run is blocked before anybody is asked.
+//!
+//! Invariant: an intent that people have seen or revised is left to them.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use types::{Feature, LogTime, Outcome, Phase, Reason, RuleSource};
+
+use crate::decide::intents::judge::by_policy;
+use crate::forms::intents::{Decided, Decision, Ended, Head, Judgement};
+use crate::forms::previews::{EndReading, PreviewEvent, PreviewRow};
+use crate::forms::{Event, Fault};
+use crate::query::previews::INVALID_STATEMENT;
+use crate::query::{Read, state};
+
+/// Whether the end of this reading blocks its intent.
+pub(crate) fn applies(ledger: &impl Read, head: &Head, end: &EndReading) -> Result<bool, Fault> {
+    let is_unseen = end.reading.number == 1 && head.revised.is_none() && !head.was_allowed;
+    Ok(end.is_invalid && is_unseen && state::has_feature(ledger, Feature::SqlEffects)?)
+}
+
+/// Records the failed reading and ends the intent.
+pub(crate) fn block(now: LogTime, head: &Head, decision: Decision, row: PreviewRow) -> Vec<Event> {
+    let why = row.fault.as_deref().unwrap_or_default();
+    let message = alloc::format!("The statement cannot run: {why}");
+    let decided = Decided { reason: Some(message.clone()), ..by_policy(now) };
+    let reason = Reason {
+        source: RuleSource::System,
+        rule: INVALID_STATEMENT.into(),
+        outcome: Outcome::Block,
+        message,
+        place: types::SourceLocation::default(),
+        hits: Vec::new(),
+        hits_total: 0,
+        identity: None,
+    };
+    let judgement = Judgement {
+        decision: Decision { outcome: Outcome::Block, reasons: alloc::vec![reason], ..decision },
+        approval: head.approval.clone(),
+        revision: head.revision,
+    };
+    let (intent, judgement) = (head.id, Some(Box::new(judgement)));
+    alloc::vec![
+        Event::Preview(PreviewEvent::RowsRead { intent, row: Box::new(row), judgement }),
+        Event::Ended(Ended { intent, phase: Phase::Blocked, decided }),
+    ]
+}

@@ -1,0 +1,4 @@
+//! Reading the target before a write, and judging the intent by what was read.
+
+mod invalid_statement;
+pub(crate) mod preview;

@@ -1,0 +1,425 @@
+//! Previews: the current values that an intent would change are read at its target before anybody
+//! decides, and policy judges again with them in view.
+//!
+//! The executor reads the rows and writes them into the log in chunks; one command ends a reading.
+//! The ledger stores the rows that people see in a diff, and the write compares them with those of
+//! the target. Invariant: nobody approves before the rows were read, and nothing is written whose
+//! rows were not stored.
+
+use alloc::boxed::Box;
+use alloc::vec::Vec;
+
+use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
+
+use crate::decide::access::credential::{current, principal_who};
+use crate::decide::cluster::unknown_time::{Occasion, take_precaution};
+use crate::decide::intents::exclusions::replace_rule;
+use crate::decide::intents::judge::{approval_digest, by_policy, judge_again};
+use crate::decide::people::kind::KindOf;
+use crate::decide::people::standing_use::{self, Cover};
+use crate::decide::previews::invalid_statement;
+use crate::decide::release::context::Context;
+use crate::decide::release::{self, Request};
+use crate::decide::retries::begin::NewDecision;
+use crate::decide::rules::verdict;
+use crate::decide::transition::Transition;
+use crate::forms::intents::{Allowed, ApprovalState, Content, Decision, Head, Involved, Judgement};
+use crate::forms::previews::{
+    EndReading, KeepEffect, KeepRows, MEASURED, PREVIEW_PENDING, PreviewEvent, PreviewRow, Reading,
+    RowsRead, RowsWanted,
+};
+use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
+use crate::query::people::viewer::head_for;
+use crate::query::previews::{next_preview_number, preview_row, reason};
+use crate::query::rules::policies::policy_in_force;
+use crate::query::{Read, outward, state};
+
+/// Why an intent is held whose target could not be read.
+const UNREADABLE: &str = "preview_failed";
+
+/// Why an approved intent is held again.
+const DRIFTED: &str = "rows_changed";
+
+/// From this revision on people decide, also where policy alone has allowed the intent so far.
+const REVISIONS_BY_POLICY_MAX: u32 = 5;
+
+/// Whether an intent's target is read before it is decided.
+#[must_use]
+pub fn comes_first(serving: Option<&Destination>, outcome: Outcome, facts: &policy::Facts) -> bool {
+    let wants_rows = facts.wants_rows || serving.is_some_and(Destination::takes_statements);
+    let is_decided = outcome == Outcome::Block || (outcome == Outcome::Allow && !wants_rows);
+    !is_decided && serving.is_some_and(Destination::reads_rows)
+}
+
+/// A reason that tells people that the payload is not the agent's own.
+pub(crate) fn revised() -> Reason {
+    reason("revised", "A reviewer revised the payload: it needs approval as it is now".into())
+}
+
+/// Nobody decides before the rows were read.
+///
+/// # Errors
+/// Refused while a reading is pending.
+pub(crate) fn is_read(ledger: &impl Read, namespace: NamespaceId, head: &Head) -> Result<(), Stop> {
+    match preview_row(ledger, namespace, head.id)? {
+        Some(PreviewRow { wanted: Some(_), .. }) if head.phase == Phase::Held => {
+            Err(Refusal::PreviewPending { id: head.id }.into())
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether the rows that an intent would change are stored, where its target has rows. A target
+/// that refuses to be read is called all the same, so that its refusal is the outcome.
+pub(crate) fn is_kept(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    head: &Head,
+    destination: &Destination,
+) -> Result<bool, Fault> {
+    if !destination.reads_rows() {
+        return Ok(true);
+    }
+    let row = preview_row(ledger, namespace, head.id)?;
+    Ok(row.is_some_and(|row| row.standing(head.revision).is_some() || row.is_refused))
+}
+
+/// A person requests a new preview.
+///
+/// # Errors
+/// Refused for others than reviewers and admins, unless the intent is held, and where its target
+/// has no rows.
+pub(crate) fn ask(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    id: IntentId,
+) -> Result<Transition, Stop> {
+    let (person, _) =
+        principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
+    let namespace = envelope.namespace;
+    let head = head_for(ledger, namespace, &person, id, stamp.time)?;
+    if head.phase != Phase::Held || stamp.time >= head.expires_at {
+        return Err(Refusal::NotHeld { id, phase: head.phase }.into());
+    }
+    let before = preview_row(ledger, namespace, id)?;
+    let content = state::content(ledger, namespace, id, head.revision)?;
+    let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
+    if head.is_undo() || !serving.is_some_and(|found| found.reads_rows()) {
+        return Err(Refusal::NoRows { id }.into());
+    }
+    if before.is_some_and(|row| row.wanted.is_some()) {
+        return Ok(Transition::reply(Reply::Done));
+    }
+    let wanted = RowsWanted { may_allow: false, is_void: false };
+    Ok(Transition {
+        reply: Reply::Done,
+        events: alloc::vec![Event::Preview(PreviewEvent::RowsWanted {
+            intent: id,
+            wanted,
+            by: Some((person.id, person.name))
+        })],
+        effects: alloc::vec![Effect::PhaseChanged(id)],
+    })
+}
+
+/// Stores a chunk of a target's rows.
+///
+/// # Errors
+/// Refused unless it belongs to the next reading of the present revision.
+pub(crate) fn keep(
+    ledger: &impl Read,
+    envelope: &Envelope,
+    command: &KeepRows,
+) -> Result<Transition, Stop> {
+    next(ledger, envelope.namespace, &command.reading)?;
+    Ok(Transition {
+        reply: Reply::Done,
+        events: alloc::vec![Event::Preview(PreviewEvent::RowsKept {
+            intent: command.reading.intent,
+            number: command.reading.number,
+            chunk: command.chunk,
+            rows: command.rows.clone(),
+        })],
+        effects: Vec::new(),
+    })
+}
+
+/// Stores a chunk of what a running write does.
+///
+/// # Errors
+/// Refused unless its attempt is still running, so that it cannot replace a later one's effect.
+pub(crate) fn keep_effect(
+    ledger: &impl Read,
+    envelope: &Envelope,
+    command: &KeepEffect,
+) -> Result<Transition, Stop> {
+    let KeepEffect { intent: id, execution, chunk, .. } = *command;
+    let head = state::head(ledger, envelope.namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
+    if head.phase != Phase::Claimed || head.execution != Some(execution) {
+        return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
+    }
+    let event = Event::Preview(PreviewEvent::RowsKept {
+        intent: id,
+        number: MEASURED,
+        chunk,
+        rows: command.rows.clone(),
+    });
+    Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: Vec::new() })
+}
+
+/// The intent and the state of its reading, if this is the next one.
+fn next(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    reading: &Reading,
+) -> Result<(Head, PreviewRow), Stop> {
+    current(ledger, reading.epoch)?;
+    let id = reading.intent;
+    let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
+    let before = preview_row(ledger, namespace, id)?.unwrap_or_default();
+    let is_next = reading.number == next_preview_number(ledger, namespace, id)?;
+    let may_run = match head.phase {
+        Phase::Held => before.wanted.is_some(),
+        Phase::Allowed => true,
+        Phase::Claimed => match head.execution {
+            Some(order) => {
+                state::order(ledger, namespace, order)?.is_some_and(|order| order.waits())
+            }
+            None => false,
+        },
+        _ => false,
+    };
+    if !is_next || !may_run || reading.revision != head.revision {
+        return Err(Refusal::NotAllowed { id, phase: head.phase }.into());
+    }
+    Ok((head, before))
+}
+
+/// A reading has ended: a held intent is judged again, with its rows in view.
+///
+/// # Errors
+/// As for [`keep`].
+pub(crate) fn end(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &EndReading,
+) -> Result<Transition, Stop> {
+    let (namespace, reading) = (envelope.namespace, &command.reading);
+    let (head, before) = next(ledger, namespace, reading)?;
+    let row = PreviewRow {
+        number: reading.number,
+        revision: head.revision,
+        at: Some(stamp.time),
+        rows: command.rows,
+        fault: command.fault.clone(),
+        wanted: None,
+        is_refused: head.phase != Phase::Held && command.rows.is_none(),
+        measured: before.measured.clone(),
+        is_voted_on: false,
+    };
+    let effects = alloc::vec![Effect::PhaseChanged(head.id)];
+    let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {
+        let event = Event::Preview(PreviewEvent::RowsRead {
+            intent: head.id,
+            row: Box::new(row),
+            judgement: None,
+        });
+        return Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects });
+    };
+    let content = state::content(ledger, namespace, head.id, head.revision)?;
+    if invalid_statement::applies(ledger, &head, command)? {
+        let events = invalid_statement::block(stamp.time, &head, content.decision, row);
+        return Ok(Transition { reply: Reply::Done, events, effects });
+    }
+    let context = Context { ledger, namespace, stamp };
+    let mut judged = match Judged::after_reading(&context, &head, &content, &before, command)? {
+        Ok(judged) => judged,
+        Err(version) => return Ok(Transition::reply(Reply::FactsNeeded { version })),
+    };
+    let facts_with_rows = command.rows.and(command.facts.as_ref());
+    // Rows that have changed since a decision are for people to see. A reading that follows
+    // retried look-ups voids no decision, and takes the place of a first one that failed.
+    let is_first = wanted.may_allow && (before.number == 0 || !wanted.is_void);
+    let mut used = None;
+    let is_released = release::decide(&context, Request::Policy(&judged.decision))?.is_released();
+    if let Some(facts) = facts_with_rows.filter(|_| is_first) {
+        let counts = command.rows.map(|rows| rows.counts);
+        let kind =
+            KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
+        if let Cover::By(covering) =
+            standing_use::cover(&context, kind, &content, facts, &judged.rule)?
+        {
+            covering.allow(&mut judged.decision);
+            used = Some(covering.event(head.id));
+        }
+    }
+    let is_allowed = wanted.may_allow && (is_released || used.is_some());
+    let (intent, decision) = (head.id, &mut judged.decision);
+    let retry = match facts_with_rows {
+        Some(facts) => {
+            NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, &head)?
+        }
+        None => None,
+    };
+    let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
+    let mut events =
+        alloc::vec![judged.event(namespace, &head, &content, (&before, row), is_allowed)];
+    events.extend(verdict::evidence(head.id, command.facts.as_ref().filter(|_| has_other_lookups)));
+    events.extend(retry.map(Event::from));
+    events.extend(used);
+    if is_allowed {
+        let runs_by = outward::runs_by(ledger, namespace, &head)?;
+        events.push(Event::Allowed(Allowed {
+            intent: head.id,
+            decided: by_policy(stamp.time),
+            runs_by,
+        }));
+    }
+    Ok(Transition { reply: Reply::Done, events, effects })
+}
+
+/// A new judgement of policy on a held intent, with the target's rows in view if they were read.
+pub(crate) struct Judged {
+    pub(crate) decision: Decision,
+    pub(crate) rule: policy::ApprovalRule,
+    pub(crate) involved: Option<Involved>,
+}
+
+impl Judged {
+    /// By the policy in force; its version, if the facts were not made for it.
+    pub(crate) fn again(
+        context: &Context<'_, impl Read>,
+        head: &Head,
+        content: &Content,
+        rows: Option<&RowsRead>,
+        facts: Option<&policy::Facts>,
+    ) -> Result<Result<Self, u64>, Stop> {
+        let Context { ledger, namespace, stamp } = *context;
+        let policy = policy_in_force(ledger, namespace)?;
+        let Some(facts) = policy.current(ledger, namespace, facts)? else {
+            return Ok(Err(policy.version));
+        };
+        let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
+        let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
+        judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
+        let occasion = Occasion::Reading { head, earlier: &content.decision };
+        take_precaution(context, &policy.set, occasion, &mut judged)?;
+        let decision = Decision {
+            outcome: judged.outcome,
+            reasons: judged.reasons,
+            policy_version: policy.version,
+            policy_digest: policy.digest,
+            rules_digest: facts.rules_digest,
+            at: stamp.time,
+            destination: serving.map(|found| found.digest),
+            rows: rows.map(|rows| rows.digest),
+            rate_limit_ends_at: None,
+            grounds: judged.grounds,
+        };
+        let decisions = (&content.decision, &decision);
+        let (rule, involved) =
+            replace_rule(ledger, (namespace, head), decisions, judged.approvals, None)?;
+        Ok(Ok(Self { decision, rule, involved }))
+    }
+
+    fn after_reading(
+        context: &Context<'_, impl Read>,
+        head: &Head,
+        content: &Content,
+        before: &PreviewRow,
+        command: &EndReading,
+    ) -> Result<Result<Self, u64>, Stop> {
+        let (facts, fault) = (command.facts.as_ref(), command.fault.as_deref());
+        if command.rows.is_some() {
+            return Self::again(context, head, content, command.rows.as_ref(), facts);
+        }
+        // What the rules said of the earlier rows does not outlast them.
+        let loses_rows =
+            before.rows.is_some() && before.revision == head.revision && !command.is_invalid;
+        let judged = if loses_rows && state::has_feature(context.ledger, Feature::PresentRules)? {
+            Self::again(context, head, content, None, facts)?
+        } else {
+            let (rule, involved) = (head.approval.rule.clone(), head.approval.involved.clone());
+            Ok(Self { decision: content.decision.clone(), rule, involved })
+        };
+        Ok(judged.map(|judged| judged.unreadable(fault)))
+    }
+
+    /// Nothing could be read: people decide, and see the reason.
+    fn unreadable(mut self, fault: Option<&str>) -> Self {
+        let decision = &mut self.decision;
+        decision.outcome = decision.outcome.max(Outcome::Hold);
+        decision
+            .reasons
+            .retain(|reason| ![PREVIEW_PENDING, UNREADABLE].contains(&reason.rule.as_str()));
+        let why = fault.unwrap_or("nobody says why");
+        let message = alloc::format!("What it would change could not be read at its target: {why}");
+        decision.reasons.push(reason(UNREADABLE, message));
+        decision.rows = None;
+        self
+    }
+
+    /// Rows that differ from those that people have seen make another revision without votes.
+    fn event(
+        mut self,
+        namespace: NamespaceId,
+        head: &Head,
+        content: &Content,
+        (before, mut row): (&PreviewRow, PreviewRow),
+        is_allowed: bool,
+    ) -> Event {
+        let digest = |row: &PreviewRow| row.rows.map(|rows| rows.digest);
+        let is_first = before.number == 0;
+        let is_void = before.wanted.is_some_and(|wanted| wanted.is_void);
+        let differs = !is_first && (is_void || digest(before) != digest(&row));
+        if !is_allowed {
+            // People see why an intent is held again that they have allowed.
+            let is_revised = head.revised.is_some();
+            if is_revised && !self.decision.reasons.contains(&revised()) {
+                self.decision.reasons.push(revised());
+            }
+            let was_allowed = self.decision.outcome == Outcome::Allow && !is_revised;
+            if was_allowed || (is_void && !is_first) {
+                let message = "The target's rows changed since this was decided: look again";
+                self.decision.reasons.push(reason(DRIFTED, message.into()));
+            }
+            self.decision.outcome = self.decision.outcome.max(Outcome::Hold);
+        }
+        let mut changed = head.clone();
+        if differs {
+            changed.revision = head.revision.saturating_add(1);
+            row.revision = changed.revision;
+        }
+        let before = head.approval.digest;
+        changed.approval.rule = self.rule.clone();
+        let digest = approval_digest(namespace, &changed, content, &self.decision);
+        if digest != before {
+            // The first one that people could vote for is the first there is.
+            let digests = head.approval.digests.saturating_add(u32::from(!is_first));
+            changed.approval = ApprovalState {
+                rule: self.rule,
+                votes: Vec::new(),
+                digest,
+                digests,
+                involved: self.involved,
+            };
+        }
+        Event::Preview(PreviewEvent::RowsRead {
+            intent: head.id,
+            row: Box::new(row),
+            judgement: Some(Box::new(Judgement {
+                decision: self.decision,
+                approval: changed.approval,
+                revision: changed.revision,
+            })),
+        })
+    }
+}
+
+/// Whether policy may allow an intent again whose rows had changed since its decision.
+pub(crate) fn after_drift(head: &Head) -> RowsWanted {
+    let may_allow = !head.is_decided_by_people() && head.revision < REVISIONS_BY_POLICY_MAX;
+    RowsWanted { may_allow, is_void: true }
+}

@@ -1,0 +1,10 @@
+//! Retries of look-ups: an intent that a failed look-up holds is judged again once that answers.
+//!
+//! The ledger lists such intents, so any leader can continue with them. `begin` says which intents
+//! are listed, and `judge` decides one with new answers. Only a policy of
+//! feature level 16 can ask for retries.
+//!
+//! Invariant: an intent is listed only while it is held and no reviewer has acted on it.
+
+pub(crate) mod begin;
+pub(crate) mod judge;

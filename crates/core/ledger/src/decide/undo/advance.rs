@@ -1,0 +1,159 @@
+//! Advances an undo by one step, or ends it.
+//!
+//! Invariant: a command that is repeated, or that comes from a former leader, changes nothing.
+
+use types::{IntentId, NamespaceId, Outcome, Phase, Stamp};
+
+use crate::decide::intents::agent_scope::ScopeCheck;
+use crate::decide::intents::submit;
+use crate::decide::release::context::Context;
+use crate::decide::release::{self, Request, undo};
+use crate::decide::transition::Transition;
+use crate::decide::undo::guarded_rollback;
+use crate::decide::undo::start::NewPart;
+use crate::forms::intents::{Head, OpenEvent, Submit};
+use crate::forms::previews::PreviewEvent;
+use crate::forms::undo::{AdvanceUndo, UndoAction, UndoEvent, UndoPart};
+use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, missing};
+use crate::query::archive::catalog::may_be_archived;
+use crate::query::rules::policies::policy_in_force;
+use crate::query::undo::undos::{is_under_way, undo_row, write_key};
+use crate::query::{Read, outward, state};
+
+/// Does what comes next. If the undo was stopped, it withdraws a step that has not started.
+///
+/// # Errors
+/// Refused while the undo is held or its last step is under way, and for any but the next step.
+pub(crate) fn advance(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &AdvanceUndo,
+) -> Result<Transition, Stop> {
+    let (namespace, id) = (envelope.namespace, command.undo);
+    let undo = state::head(ledger, namespace, id)?.filter(Head::is_undo);
+    let undo = undo.ok_or(Refusal::UnknownIntent { id })?;
+    let mut row = undo_row(ledger, namespace, id)?;
+    // The steps of an undo that has ended may be archived.
+    let last = row.last.map_or(Ok(None), |step| state::head(ledger, namespace, step))?;
+    let with = |mut done: Transition, event: UndoEvent| {
+        done.events.push(Event::Open(OpenEvent::Undo(id, event)));
+        done.effects.push(Effect::PhaseChanged(id));
+        done
+    };
+    let nothing = Transition::reply(Reply::Done);
+    if !matches!(undo.phase, Phase::Held | Phase::Allowed) {
+        let waiting = last.filter(|step| step.phase == Phase::Allowed);
+        let done = waiting.map_or(nothing, |step| undo::withdraw(step.id, stamp.time));
+        return Ok(with(Transition { reply: Reply::Done, ..done }, UndoEvent::Finished(None)));
+    }
+    let is_busy = last.as_ref().map_or(Ok(false), |step| is_under_way(ledger, namespace, step))?;
+    let is_next = command.number == row.next
+        && (row.next < row.steps || matches!(command.action, UndoAction::Finish));
+    if undo.phase == Phase::Held || stamp.time >= undo.expires_at || is_busy || !is_next {
+        return Err(Refusal::NotAllowed { id, phase: undo.phase }.into());
+    }
+    row.succeeded += u64::from(last.is_some_and(|step| step.phase == Phase::Succeeded));
+    let context = Context { ledger, namespace, stamp };
+    let done = match &command.action {
+        UndoAction::Finish => {
+            let is_whole = !row.is_partial && row.succeeded == row.steps;
+            let phase = if is_whole { Phase::Succeeded } else { Phase::Failed };
+            return Ok(with(nothing, UndoEvent::Finished(Some(phase))));
+        }
+        // A step takes its turn from the write that it names, and redaction erases that key.
+        UndoAction::RestoreRecords(step, _) if names_erased_write(&context, step)? => nothing,
+        UndoAction::RestoreRecords(step, writes) => {
+            submit_step(&context, envelope, &undo, step, writes, true)?
+        }
+        UndoAction::RestoreCall(step, call) if may_restore_call(ledger, namespace, *call)? => {
+            submit_step(&context, envelope, &undo, step, &[*call], false)?
+        }
+        UndoAction::RestoreCall(..) | UndoAction::Skip => nothing,
+    };
+    if done.reply != Reply::Done {
+        return Ok(done);
+    }
+    row.next += 1;
+    row.last = done.accepted().map(|step| step.id);
+    Ok(with(done, UndoEvent::Advanced(row)))
+}
+
+/// Whether an intent is a guarded call that no other rollback may have restored.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn may_restore_call(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    call: IntentId,
+) -> Result<bool, Fault> {
+    let Some(head) = state::head(ledger, namespace, call)? else { return Ok(false) };
+    match guarded_rollback::check(ledger, namespace, &head) {
+        Ok(may) => Ok(may),
+        Err(Stop::Refused(_)) => Ok(false),
+        Err(Stop::Fault(fault)) => Err(fault),
+    }
+}
+
+fn names_erased_write(context: &Context<'_, impl Read>, step: &Submit) -> Result<bool, Fault> {
+    let Context { ledger, namespace, .. } = *context;
+    let Some(write) = step.proposal.undoes else { return Ok(false) };
+    let Some(head) = state::head(ledger, namespace, write)? else { return Ok(false) };
+    state::is_redacted(ledger, namespace, &head)
+}
+
+fn submit_step(
+    context: &Context<'_, impl Read>,
+    envelope: &Envelope,
+    undo: &Head,
+    command: &Submit,
+    writes: &[IntentId],
+    is_run_by_gate: bool,
+) -> Result<Transition, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
+    if state::head(ledger, namespace, command.intent)?.is_some()
+        || may_be_archived(ledger, namespace, command.intent)?
+    {
+        return Ok(Transition::reply(Reply::IdTaken));
+    }
+    for id in writes.iter().copied().chain([command.proposal.undoes.unwrap_or(undo.id)]) {
+        ledger.get(&write_key(namespace, id, undo.id))?.ok_or(Refusal::UnknownIntent { id })?;
+    }
+    let policy = policy_in_force(ledger, namespace)?;
+    if !policy.fits(ledger, namespace, &command.facts)? {
+        return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
+    }
+    let starter =
+        state::agent(ledger, namespace, undo.agent)?.ok_or_else(|| missing("an agent"))?;
+    let mut command = command.clone();
+    command.facts = undo::without_budgets(&policy.set, command.facts);
+    command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
+    let scope = ScopeCheck::new(ledger, &starter, &command)?;
+    let mut judged =
+        submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy, None)?;
+    judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
+    let resource = &command.proposal.destination;
+    let request = Request::Step { undo, resource, reasons: &mut judged.reasons };
+    let is_released = release::decide(context, request)?.is_released();
+    judged.outcome = if is_released { Outcome::Allow } else { Outcome::Block };
+    let new = NewPart {
+        part: UndoPart::StepOf(undo.id),
+        starter: &starter,
+        credential: undo.credential,
+        phase: if is_released { Phase::Allowed } else { Phase::Blocked },
+        destination: outward::serving(ledger, namespace, resource)?.map(|found| found.digest),
+        is_run_by_gate,
+    };
+    let mut done = new.store(context, &command, judged);
+    done.events.extend(submit::evidence(&command));
+    done.events.extend(writes.iter().map(|write| {
+        Event::Preview(PreviewEvent::RollbackBegan {
+            intent: *write,
+            rollback: command.intent,
+            by: starter.id,
+            name: starter.name.clone(),
+        })
+    }));
+    Ok(done)
+}

@@ -1,0 +1,148 @@
+//! Starts an undo: holds its plan for people, and withdraws the open intents of its selection.
+
+use alloc::collections::BTreeSet;
+use alloc::format;
+
+use policy::ApprovalRule;
+use types::{Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp};
+
+use crate::decide::access::credential::principal_who;
+use crate::decide::intents::judge::Judged;
+use crate::decide::intents::submit;
+use crate::decide::release::context::Context;
+use crate::decide::release::undo::RULE;
+use crate::decide::transition::Transition;
+use crate::forms::access::AgentRow;
+use crate::forms::intents::{Decided, Ended, OpenEvent, Submit, Submitted};
+use crate::forms::people::PeopleRefusal;
+use crate::forms::undo::{StartUndo, UndoEvent, UndoPart};
+use crate::forms::{Effect, Envelope, Event, Fault, Stop};
+use crate::query::people::viewer::head_for;
+use crate::query::rules::policies::policy_in_force;
+use crate::query::undo::undos::reserving_undo;
+use crate::query::{Read, Sight, Viewer, previews, state};
+
+/// An undo or a step that is about to be stored.
+pub(crate) struct NewPart<'p> {
+    pub(crate) part: UndoPart,
+    pub(crate) starter: &'p AgentRow,
+    pub(crate) credential: KeyId,
+    pub(crate) phase: Phase,
+    pub(crate) destination: Option<Digest>,
+    pub(crate) is_run_by_gate: bool,
+}
+
+/// Starts an undo.
+///
+/// # Errors
+/// Refused for others than reviewers and admins, if a part of the plan is hidden from the caller,
+/// and if the plan is out of date.
+pub(crate) fn start(
+    ledger: &impl Read,
+    stamp: Stamp,
+    envelope: &Envelope,
+    command: &StartUndo,
+) -> Result<Transition, Stop> {
+    let (namespace, undo) = (envelope.namespace, command.submit.intent);
+    if let Some(reply) = submit::resent(ledger, namespace, &command.submit)? {
+        return Ok(Transition::reply(reply));
+    }
+    let (starter, key) =
+        principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
+    if !command.is_confirmed || is_overtaken(ledger, namespace, command)? {
+        return Err(PeopleRefusal::PlanChanged.into());
+    }
+    let judged = held(ledger, envelope, command)?;
+    let viewer = Viewer::new(ledger, namespace, &starter, stamp.time)?;
+    if let Sight::Hidden(by) = viewer.sight_of_undo(&judged.approvals.restrictions, &command.row)? {
+        return Err(PeopleRefusal::WouldBeHidden(undo, by).into());
+    }
+    let new = NewPart {
+        part: UndoPart::Whole,
+        starter: &starter,
+        credential: key.id,
+        phase: Phase::Held,
+        destination: None,
+        is_run_by_gate: false,
+    };
+    let mut done = new.store(&Context { ledger, namespace, stamp }, &command.submit, judged);
+    let open: BTreeSet<_> = command.open.iter().copied().collect();
+    let planned = UndoEvent::Planned(command.row.clone());
+    done.events.insert(0, Event::Open(OpenEvent::Undo(undo, planned)));
+    let (steps, writes) = (command.row.steps, command.writes.clone());
+    let started = UndoEvent::Started { steps, writes, withdrawn: open.len() as u64 };
+    done.events.push(Event::Open(OpenEvent::Undo(undo, started)));
+    for intent in open {
+        let head = head_for(ledger, namespace, &starter, intent, stamp.time)?;
+        if !matches!(head.phase, Phase::Held | Phase::Allowed) {
+            return Err(PeopleRefusal::PlanChanged.into());
+        }
+        let decided = Decided {
+            at: stamp.time,
+            by: Some(starter.id),
+            name: starter.name.clone(),
+            reason: Some(format!("Withdrawn by the undo {undo}")),
+            rejection: None,
+        };
+        done.events.push(Event::Ended(Ended { intent, phase: Phase::Cancelled, decided }));
+        done.effects.push(Effect::PhaseChanged(intent));
+    }
+    Ok(done)
+}
+
+/// Whether another undo, a rollback or the archive has taken a write since it was read.
+fn is_overtaken(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    command: &StartUndo,
+) -> Result<bool, Fault> {
+    for write in &command.writes {
+        let Some(head) = state::head(ledger, namespace, *write)? else { return Ok(true) };
+        let rollback =
+            head.undone_by.map(|id| state::expect_head(ledger, namespace, id)).transpose()?;
+        if rollback.is_some_and(|head| head.first_leaf >= command.leaves_seen)
+            || reserving_undo(ledger, namespace, *write)?.is_some()
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
+}
+
+fn held(ledger: &impl Read, envelope: &Envelope, command: &StartUndo) -> Result<Judged, Stop> {
+    let policy = policy_in_force(ledger, envelope.namespace)?;
+    let rule = ApprovalRule { restrictions: command.restrictions.clone(), ..Default::default() };
+    let message = "An undo needs approval, which covers all of its rollbacks";
+    Ok(Judged {
+        reasons: alloc::vec![previews::reason(RULE, message.into())],
+        approvals: command.row.strictest_rule(&policy.set, rule),
+        ..Judged::without_rules(&policy, Outcome::Hold)
+    })
+}
+
+impl NewPart<'_> {
+    pub(crate) fn store(
+        &self,
+        context: &Context<'_, impl Read>,
+        command: &Submit,
+        mut judged: Judged,
+    ) -> Transition {
+        // Nothing waits for a preview: a rollback names the values that it replaces.
+        let (mut content, reads_rows) = submit::content(context.stamp, command, &mut judged, None);
+        content.decision.destination = self.destination;
+        let new = submit::NewIntent {
+            content,
+            phase: self.phase,
+            reads_rows,
+            bound_key: None,
+            runs_by: self.destination.filter(|_| self.is_run_by_gate),
+            standing: None,
+        };
+        let by = (self.starter, self.credential);
+        let mut done = submit::accepted(context.stamp, context.namespace, command, by, judged, new);
+        if let Some(Event::Submitted(Submitted { head, .. })) = done.events.first_mut() {
+            head.undo = Some(self.part);
+        }
+        done
+    }
+}

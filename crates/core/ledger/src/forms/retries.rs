@@ -1,0 +1,71 @@
+//! The row, the command and the events of retried look-ups.
+
+use alloc::boxed::Box;
+use alloc::string::String;
+use alloc::vec::Vec;
+
+use minicbor::{Decode, Encode};
+use policy::Facts;
+use types::{IntentId, LogIndex, LogTime, NamespaceId};
+
+use crate::forms::intents::head::{ApprovalState, Decision};
+
+/// The rule of the reason which says that an intent's look-ups are retried.
+pub(crate) const RETRYING: &str = "lookup_retrying";
+
+/// A held intent whose look-ups are retried.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct LookupRetry {
+    /// The namespace of the intent.
+    #[n(0)]
+    pub namespace: NamespaceId,
+    /// The intent.
+    #[n(1)]
+    pub intent: IntentId,
+    /// The names of the look-ups that failed.
+    #[n(2)]
+    pub lookups: Vec<String>,
+    /// The destination of the first of them.
+    #[n(3)]
+    pub destination: String,
+    /// When the intent is left to reviewers.
+    #[n(4)]
+    pub until: LogTime,
+    /// False if a rule that could be evaluated holds it too, so that it needs an approval.
+    #[n(5)]
+    pub may_allow: bool,
+}
+
+/// See [`crate::forms::Command::RetryLookups`].
+#[derive(Debug, Clone, PartialEq, Encode, Decode)]
+pub struct RetryLookups {
+    /// The intent.
+    #[n(0)]
+    pub intent: IntentId,
+    /// The log index of its last change before the look-ups were read.
+    #[n(1)]
+    pub based_on: LogIndex,
+    /// Its facts with the new answers. Ending the retries needs none.
+    #[n(2)]
+    pub facts: Option<Facts>,
+}
+
+/// See [`crate::forms::rules::RulesEvent::Retry`].
+#[derive(Debug, Clone, PartialEq)]
+pub enum RetryEvent {
+    /// The look-ups of an intent are retried from now on. No leaf.
+    Began(LookupRetry),
+    /// The decision that was made with its preview needs no retries. No leaf.
+    Ended(IntentId),
+    /// The gate stops retrying, and leaves the intent to reviewers.
+    GivenUp(IntentId),
+    /// Policy has judged the intent with new answers.
+    Judged {
+        /// The intent.
+        intent: IntentId,
+        /// Its new decision.
+        decision: Box<Decision>,
+        /// What reviewers approve if it stays held.
+        approval: Box<ApprovalState>,
+    },
+}

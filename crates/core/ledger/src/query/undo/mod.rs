@@ -1,0 +1,4 @@
+//! Queries on rollbacks and undos.
+
+pub(crate) mod rollbacks;
+pub(crate) mod undos;

@@ -1,0 +1,4 @@
+//! Recording principals, their keys and their access.
+
+mod principals;
+mod sign_ins;

@@ -1,0 +1,5 @@
+//! Recording the audit log: its leaves, their labels, and the signed heads of its tree.
+
+mod labels;
+pub(crate) mod leaves;
+mod tree;

@@ -1,0 +1,4 @@
+//! Recording previews and rollbacks.
+
+mod earlier;
+mod readings;

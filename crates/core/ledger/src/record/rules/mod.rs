@@ -1,0 +1,4 @@
+//! Recording the bookings of budgets and the marks of order rules.
+
+mod bookings;
+mod undone;
