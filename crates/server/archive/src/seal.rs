@@ -49,6 +49,6 @@ fn next_leaves(
     if end <= from || (end < full && first_live_leaf_since(state, overdue)? == from) {
         return Ok(None);
     }
-    let fitting = aligned(query::end_within(state, (from, end), LEAF_BYTES_MAX)?);
+    let fitting = aligned(query::end_within(state, from..end, LEAF_BYTES_MAX)?);
     Ok(Some(from..fitting.max(from + SEAL_ALIGNMENT)))
 }

@@ -70,11 +70,11 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::RotateKey(command) => principals::rotate_key(ledger, stamp, envelope, command),
         Command::SetRole(command) => principals::set_role(ledger, stamp, envelope, command),
         Command::CreateNamespace(new) => {
-            namespaces::create(ledger, stamp, envelope, (&new.name, &new.admin), None)
+            namespaces::create(ledger, stamp, envelope, &new.name, &new.admin, None)
         }
         Command::CreateTemporaryNamespace(new) => {
             let lifetime_ms = Some(new.lifetime_ms);
-            namespaces::create(ledger, stamp, envelope, (&new.name, &new.admin), lifetime_ms)
+            namespaces::create(ledger, stamp, envelope, &new.name, &new.admin, lifetime_ms)
         }
         Command::RemoveNamespace(name) => namespaces::remove(ledger, stamp, envelope, name),
         Command::IssueOrder(command) => orders::issue_order(ledger, stamp, envelope, command),

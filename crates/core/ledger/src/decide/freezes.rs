@@ -26,11 +26,11 @@ use crate::forms::cluster::RestoreCluster;
 use crate::forms::freezes::{Freeze, FreezeEnd, FreezeEvent, FreezeRow, SettleFreezes, Unfreeze};
 use crate::forms::intents::Vote;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, elsewhere};
-use crate::query::access::agent;
 use crate::query::execution::claims::executor_claims;
 use crate::query::freezes::{covers, find, in_force};
 use crate::query::people::viewer::check_may_resume;
 use crate::query::rules::policies::policy_in_force;
+use crate::query::state::agent;
 use crate::query::{Read, outward, state};
 
 const PEOPLE: &str = "reviewer, operator or admin";
@@ -62,8 +62,7 @@ pub(crate) fn freeze(
         return Err(Refusal::FreezeOver.into());
     }
     let (scope, reason) = (command.scope.clone(), command.reason.clone());
-    let by = (Some(person.id), person.name);
-    let mut row = begun(ledger, stamp, namespace, (scope, reason), by)?;
+    let mut row = begun(ledger, stamp, namespace, scope, reason, Some(person.id), person.name)?;
     row.until = command.until;
     let standing = in_force(ledger, row.home())?;
     let same = |other: &FreezeRow| {
@@ -97,8 +96,8 @@ pub(crate) fn of_all(
     stamp: Stamp,
     command: &RestoreCluster,
 ) -> Result<Event, Stop> {
-    let what = (FreezeScope::All, command.reason.clone());
-    let mut row = begun(ledger, stamp, NamespaceId::DEFAULT, what, (None, command.by.clone()))?;
+    let (reason, by) = (command.reason.clone(), command.by.clone());
+    let mut row = begun(ledger, stamp, NamespaceId::DEFAULT, FreezeScope::All, reason, None, by)?;
     row.settled_at = Some(stamp.time);
     Ok(Event::Freeze(FreezeEvent::Frozen { row: Box::new(row), salt: command.salt }))
 }
@@ -108,8 +107,10 @@ fn begun(
     ledger: &impl Read,
     stamp: Stamp,
     namespace: NamespaceId,
-    (scope, reason): (FreezeScope, String),
-    (by, name): (Option<AgentId>, String),
+    scope: FreezeScope,
+    reason: String,
+    by: Option<AgentId>,
+    name: String,
 ) -> Result<FreezeRow, Stop> {
     Ok(FreezeRow {
         id: FreezeId(number_at(stamp)),

@@ -11,8 +11,8 @@ use crate::decide::transition::Transition;
 use crate::forms::intents::Submit;
 use crate::forms::quotas::{QuotaEvent, QuotaRow, SetQuota};
 use crate::forms::{Effect, Envelope, Event, Refusal, Reply, Stop, elsewhere};
-use crate::query::access::agent;
 use crate::query::quotas::{count, set_for};
+use crate::query::state::agent;
 use crate::query::{Read, state};
 
 /// Replaces the limits that operators have set for one subject.

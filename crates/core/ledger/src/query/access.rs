@@ -1,13 +1,14 @@
 //! Principals and their keys, as commands and queries check them.
 
 use types::codec::decode;
-use types::{AgentId, AgentStatus, KeyId, LogTime, NamespaceId};
+use types::{AgentStatus, KeyId, LogTime, NamespaceId};
 
-use crate::forms::access::{AgentRow, KeyRow};
+use crate::forms::access::KeyRow;
 use crate::forms::intents::Head;
 use crate::forms::table::inline;
 use crate::forms::{Fault, Refusal, Stop};
 use crate::query::read::Read;
+use crate::query::state::agent;
 
 /// A key that is known and has not ended.
 pub(crate) fn live_key(
@@ -22,18 +23,6 @@ pub(crate) fn live_key(
 
 pub(crate) fn is_live(key: &KeyRow, now: LogTime) -> bool {
     key.expires_at.is_none_or(|ends| now < ends)
-}
-
-/// A principal's row.
-pub(crate) fn agent(
-    ledger: &(impl Read + ?Sized),
-    namespace: NamespaceId,
-    id: AgentId,
-) -> Result<Option<AgentRow>, Fault> {
-    match ledger.get(&inline::agent(namespace, id))? {
-        Some(bytes) => Ok(Some(decode(&bytes, "agent")?)),
-        None => Ok(None),
-    }
 }
 
 /// Continues only while the submitter of an intent may act: an intent of a suspended agent waits

@@ -117,13 +117,10 @@ pub(crate) fn payloads_stay_until(ledger: &impl Read) -> Result<Option<LogTime>,
     Ok(until.map(|until| until.plus_ms(PRUNING_REST_MS)))
 }
 
-/// The record of a node.
-pub(crate) fn node_row(
-    ledger: &(impl Read + ?Sized),
-    node: NodeId,
-) -> Result<Option<NodeRow>, Fault> {
-    match ledger.get(&table::node(node))? {
-        Some(bytes) => Ok(Some(decode(&bytes, "node")?)),
-        None => Ok(None),
-    }
+/// What the ledger knows of a node.
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn node(ledger: &(impl Read + ?Sized), node: NodeId) -> Result<Option<NodeRow>, Fault> {
+    row(ledger, &table::node(node), |bytes| decode(bytes, "node"))
 }

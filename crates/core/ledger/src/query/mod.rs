@@ -40,7 +40,7 @@ pub use self::audit::trail::{LeafEntry, TrailPage, leaf, shown_to, trail, trail_
 pub use self::audit::tree::{
     TreeFault, consistency_proof, end_within, proven_leaf, root_at, tree_hashes, tree_leaves,
 };
-pub use self::cluster::{ClusterMode, ancestors, cluster_mode, last_restore, sealed};
+pub use self::cluster::{ClusterMode, ancestors, cluster_mode, last_restore, node, sealed};
 pub use self::decoded::DecodedRows;
 pub use self::execution::claims::executor_claims;
 pub use self::execution::holdups::{
@@ -56,7 +56,7 @@ pub use self::intents::lists::{IntentFilter, IntentPage, held, intents, newest_o
 pub use self::intents::submits::{SubmitPage, label_index, submits_with};
 pub use self::intents::texts::{TextReach, has_text};
 pub use self::outward::{
-    Serving, channel_deliveries, delivery, executor, node, pending_deliveries, runnable, serving,
+    Serving, channel_deliveries, delivery, executor, pending_deliveries, runnable, serving,
     waiting_orders, webhook,
 };
 pub use self::overlay::Overlay;
@@ -67,7 +67,7 @@ pub use self::people::roster::{Ballot, Roster, Tally};
 pub use self::people::viewer::{Sight, Viewer};
 pub use self::previews::{
     all_preview_rows, effect_chunk, effect_chunks, next_preview_number, preview, preview_chunk,
-    preview_reading, preview_rows, previews, rolled_back_by, rows_wanted,
+    preview_reading, preview_rows, previews, rows_wanted,
 };
 pub use self::quotas::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use self::read::{Archived, Direction, MapState, Read, Visit, live};
@@ -89,7 +89,7 @@ pub use self::state::{
 };
 pub use self::trial::shadow_verdict;
 pub use self::undo::rollbacks::{
-    kept_states, may_have_lost_steps, rollbacks_of, succeeded_rollback, undone_by,
+    kept_states, may_have_lost_steps, rollbacks_of, rolled_back_by, succeeded_rollback, undone_by,
 };
 pub use self::undo::undos::{
     is_under_way, reserving_undo, undo_row, undo_step, undos_of, unfinished_undos,

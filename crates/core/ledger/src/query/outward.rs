@@ -6,17 +6,15 @@ use alloc::vec::Vec;
 
 use types::codec::decode;
 use types::{
-    Channel, DeliveryId, Destination, Digest, ExecutionId, IntentId, LogTime, NamespaceId, NodeId,
-    Notice, Phase, destination,
+    Channel, DeliveryId, Destination, Digest, ExecutionId, IntentId, LogTime, NamespaceId, Notice,
+    Phase, destination,
 };
 
-use crate::forms::cluster::NodeRow;
 use crate::forms::execution::ExecutorRow;
 use crate::forms::intents::Head;
 use crate::forms::outward::{DeliveryRow, WebhookRow};
 use crate::forms::table::{self, Table};
 use crate::forms::{Fault, missing};
-use crate::query::cluster;
 use crate::query::read::{Direction, Read};
 use crate::query::state::{self, go_on, row};
 use crate::query::undo::undos::undo_row;
@@ -34,14 +32,6 @@ pub fn executor(ledger: &(impl Read + ?Sized)) -> Result<Option<ExecutorRow>, Fa
         Some(bytes) => Ok(Some(decode(&bytes, "executor")?)),
         None => Ok(None),
     }
-}
-
-/// The record of a node of the cluster, also of a removed one.
-///
-/// # Errors
-/// See [`executor`].
-pub fn node(ledger: &(impl Read + ?Sized), node: NodeId) -> Result<Option<NodeRow>, Fault> {
-    cluster::node_row(ledger, node)
 }
 
 /// Intents that the executor is to claim, after `after` if that is given, at most `limit`.

@@ -7,7 +7,7 @@ use types::codec::decode;
 use types::{IntentId, NamespaceId, Outcome, Reason, RuleSource, SourceLocation};
 
 use crate::forms::Fault;
-use crate::forms::intents::{Decision, Head};
+use crate::forms::intents::Decision;
 use crate::forms::previews::{
     EarlierPreview, MEASURED, PREVIEW_PENDING, PreviewRow, RowsRead, TargetRow, TargetRows,
 };
@@ -15,7 +15,6 @@ use crate::forms::table::{self, Table};
 use crate::query::outward::keys;
 use crate::query::read::{Direction, Read};
 use crate::query::state::{self, go_on};
-use crate::query::undo::rollbacks;
 
 /// The rule that the reason names.
 pub(crate) const INVALID_STATEMENT: &str = "invalid_statement";
@@ -85,7 +84,8 @@ pub fn preview_chunk(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     intent: IntentId,
-    (number, chunk): (u32, u32),
+    number: u32,
+    chunk: u32,
 ) -> Result<Option<Vec<u8>>, Fault> {
     let earlier = earlier(ledger, namespace, intent)?;
     let found = earlier.iter().find(|one| one.row.number == number);
@@ -101,9 +101,10 @@ pub fn preview_rows(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     intent: IntentId,
-    (number, chunk): (u32, u32),
+    number: u32,
+    chunk: u32,
 ) -> Result<TargetRows, Fault> {
-    match preview_chunk(ledger, namespace, intent, (number, chunk))? {
+    match preview_chunk(ledger, namespace, intent, number, chunk)? {
         Some(bytes) => Ok(decode(&bytes, "preview chunk")?),
         None => Ok(TargetRows::default()),
     }
@@ -117,25 +118,14 @@ pub fn all_preview_rows(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     intent: IntentId,
-    (number, chunks): (u32, u32),
+    number: u32,
+    chunks: u32,
 ) -> Result<Vec<TargetRow>, Fault> {
     let mut rows = Vec::new();
     for chunk in 0..chunks {
-        rows.extend(preview_rows(ledger, namespace, intent, (number, chunk))?.rows);
+        rows.extend(preview_rows(ledger, namespace, intent, number, chunk)?.rows);
     }
     Ok(rows)
-}
-
-/// The intent that rolls this one back, or has done so.
-///
-/// # Errors
-/// See [`preview`].
-pub fn rolled_back_by(
-    ledger: &(impl Read + ?Sized),
-    namespace: NamespaceId,
-    head: &Head,
-) -> Result<Option<IntentId>, Fault> {
-    rollbacks::standing(ledger, namespace, head)
 }
 
 /// Intents whose targets are to be read, after `after` if that is given, at most `limit`.

@@ -20,7 +20,8 @@ impl<R: Read> Recorder<R> {
     /// another one. A new intent starts from `held`.
     pub(crate) fn follow_trial(
         &mut self,
-        (namespace, now): (NamespaceId, LogTime),
+        namespace: NamespaceId,
+        now: LogTime,
         head: &Head,
         phase: Phase,
         share: &mut Share,
@@ -30,12 +31,11 @@ impl<R: Read> Recorder<R> {
             if head.phase == Phase::Held && phase == Phase::Allowed {
                 self.book(now, namespace, &mut own, Some(grounds))?;
             }
-            let booked = (Some(grounds), share.is_rollback);
-            self.settle_grounds((namespace, now), &mut own, phase, booked)?;
+            self.settle_grounds(namespace, now, &mut own, phase, Some(grounds), share.is_rollback)?;
             share.booked_at = own.booked_at;
         }
         let change = self.window_change(head, phase)?;
-        self.change_held_windows((namespace, now), head, &share.windows, change)?;
+        self.change_held_windows(namespace, now, head, &share.windows, change)?;
         if change == Change::Released {
             share.windows.clear();
         }
@@ -45,7 +45,8 @@ impl<R: Read> Recorder<R> {
     /// Counts a submit in the rate limits of these scopes.
     pub(crate) fn count_trial(
         &mut self,
-        (namespace, now): (NamespaceId, LogTime),
+        namespace: NamespaceId,
+        now: LogTime,
         agent: AgentId,
         scopes: &[Digest],
     ) -> Result<(), Fault> {
@@ -60,14 +61,14 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         ShadowJudged { intent, verdict, answers }: &ShadowJudged,
     ) -> Result<(), Fault> {
-        let (at, outcome) = ((namespace, stamp.time), verdict.outcome);
+        let outcome = verdict.outcome;
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         if outcome < Outcome::Duplicate && head.phase != Phase::Blocked {
-            self.count_trial(at, head.agent, &verdict.counted_in)?;
+            self.count_trial(namespace, stamp.time, head.agent, &verdict.counted_in)?;
             if !verdict.share.is_empty() {
                 let (mut share, new) =
                     (verdict.share.clone(), Head { phase: Phase::Held, ..head.clone() });
-                self.follow_trial(at, &new, head.phase, &mut share)?;
+                self.follow_trial(namespace, stamp.time, &new, head.phase, &mut share)?;
                 self.ledger.put_encoded(share_key(namespace, *intent), &share);
                 head.counts_in_shadow = Some(true);
                 self.ledger.put_encoded(table::intent(namespace, *intent), &head);
@@ -89,13 +90,14 @@ impl<R: Read> Recorder<R> {
     /// Updates the counters of gates in shadow mode for an intent that enters another phase.
     pub(crate) fn follow_in_shadow(
         &mut self,
-        (namespace, now): (NamespaceId, LogTime),
+        namespace: NamespaceId,
+        now: LogTime,
         head: &mut Head,
         phase: Phase,
     ) -> Result<(), Fault> {
         let Some(mut share) = share(&self.ledger, namespace, head)? else { return Ok(()) };
         let booked_at = share.booked_at;
-        self.follow_trial((namespace, now), head, phase, &mut share)?;
+        self.follow_trial(namespace, now, head, phase, &mut share)?;
         if phase.is_terminal() {
             self.ledger.delete(share_key(namespace, head.id));
             head.counts_in_shadow = None;

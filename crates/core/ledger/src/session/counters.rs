@@ -136,9 +136,9 @@ impl CounterSession<'_> {
     pub fn count(&mut self, now: LogTime, agent: AgentId, scopes: &[Digest]) -> Result<(), Fault> {
         self.time = now;
         if self.counters.counts_submits {
-            self.recorder.count_trial((NAMESPACE, now), agent, &[ALL_SUBMITS])?;
+            self.recorder.count_trial(NAMESPACE, now, agent, &[ALL_SUBMITS])?;
         }
-        self.recorder.count_trial((NAMESPACE, now), agent, scopes)
+        self.recorder.count_trial(NAMESPACE, now, agent, scopes)
     }
 
     /// Follows an intent from the phase in its head to another one. A new intent starts from
@@ -154,7 +154,7 @@ impl CounterSession<'_> {
         share: &mut Share,
     ) -> Result<(), Fault> {
         self.time = now;
-        self.recorder.follow_trial((NAMESPACE, now), head, phase, share)
+        self.recorder.follow_trial(NAMESPACE, now, head, phase, share)
     }
 
     /// Runs one tick, and returns whether more is due.

@@ -145,7 +145,7 @@ fn part_of(
         return Ok(None);
     }
     let shown = query::shown_to(namespace);
-    let (before, mut leaves) = query::stretch(state, &shown, (from, to), SINK_BYTES_MAX)?;
+    let (before, mut leaves) = query::stretch(state, &shown, from..to, SINK_BYTES_MAX)?;
     for entry in leaves.iter_mut().filter_map(|leaf| leaf.entry.as_mut()) {
         entry.detail.reason = shown_reason(&entry.leaf, &entry.detail).map(Cow::into_owned);
     }

@@ -39,7 +39,7 @@ impl Gate {
     pub fn value_rules(&self, work: &Work, preview: u32) -> Result<ValueRules, GateError> {
         let (namespace, intent) = (work.namespace, work.head.id);
         let (rows, _) =
-            self.look(|state, _| Ok(query::preview_rows(state, namespace, intent, (preview, 0))?))?;
+            self.look(|state, _| Ok(query::preview_rows(state, namespace, intent, preview, 0)?))?;
         let Some(previewed) = rows.overwritten() else { return Ok(ValueRules::default()) };
         let engine = self.engines.in_force(self.log.as_ref(), namespace)?.engine;
         let scopes = engine.coverage(&work.content.proposal).scopes;

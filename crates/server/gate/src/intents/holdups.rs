@@ -38,7 +38,7 @@ impl Gate {
             }
             let resource =
                 query::content(state, namespace, id, head.revision)?.proposal.destination;
-            Ok(query::holdup(state, namespace, (&head, &resource), progress.time)?)
+            Ok(query::holdup(state, namespace, &head, &resource, progress.time)?)
         })?;
         Ok(holdup)
     }

@@ -65,7 +65,7 @@ impl NewestHeld {
         }
         let lacking = count - ids.len();
         if lacking > 0 && floor != Some(IntentId(0)) {
-            let older = query::held(state, namespace, (floor, Direction::Descending), lacking)?;
+            let older = query::held(state, namespace, floor, Direction::Descending, lacking)?;
             floor = Some(older.get(lacking - 1).copied().unwrap_or(IntentId(0)));
             ids.extend(older);
         }

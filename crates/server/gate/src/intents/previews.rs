@@ -69,10 +69,11 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         intent: IntentId,
-        chunks: (u32, u32),
+        (number, chunks): (u32, u32),
     ) -> Result<Vec<TargetRow>, GateError> {
-        let read =
-            self.look(|state, _| Ok(query::all_preview_rows(state, namespace, intent, chunks)?));
+        let read = self.look(|state, _| {
+            Ok(query::all_preview_rows(state, namespace, intent, number, chunks)?)
+        });
         Ok(read?.0)
     }
 
@@ -87,7 +88,7 @@ impl Gate {
         number: u32,
     ) -> Result<Vec<AffectedTable>, GateError> {
         let read =
-            self.look(|state, _| Ok(query::preview_rows(state, namespace, intent, (number, 0))?));
+            self.look(|state, _| Ok(query::preview_rows(state, namespace, intent, number, 0)?));
         Ok(read?.0.tables)
     }
 

@@ -90,14 +90,14 @@ impl Reading {
         chunks: Chunks,
     ) -> Result<Self, GateError> {
         let (number, count) = chunks;
-        let first = query::preview_rows(state, namespace, intent, (number, 0))?;
+        let first = query::preview_rows(state, namespace, intent, number, 0)?;
         let (affected, overwritten) = (first.affected(), first.overwritten().map(Vec::from));
         // The preview of a statement has no summary below feature level 17.
         let is_irreversible =
             first.summary.map_or(affected.is_some(), |summary| summary.obstacle().is_some());
         let mut rows = first.rows;
         for chunk in 1..count {
-            rows.extend(query::preview_rows(state, namespace, intent, (number, chunk))?.rows);
+            rows.extend(query::preview_rows(state, namespace, intent, number, chunk)?.rows);
         }
         Ok(Self { rows, affected, is_irreversible, overwritten })
     }

@@ -106,7 +106,7 @@ impl Gate {
         tokio::pin!(changed);
         changed.as_mut().enable();
         let (page, _) =
-            self.look(|state, _| Ok(query::feed(state, (namespace, agent), after, 1)?))?;
+            self.look(|state, _| Ok(query::feed(state, namespace, agent, after, 1)?))?;
         let is_archived = after.saturating_add(1) < self.sealed_leaves()?;
         if page.changes.is_empty() && !page.has_more && !is_archived {
             changed.await;

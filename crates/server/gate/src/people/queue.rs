@@ -164,7 +164,7 @@ impl Queue {
         let (mut first_equal, mut bytes) = (HashMap::with_capacity(known.len()), 0);
         // Both lists ascend by id.
         let mut rest = known.as_slice();
-        for id in query::held(state, namespace, (None, Direction::Ascending), QUEUE_INTENTS_MAX)? {
+        for id in query::held(state, namespace, None, Direction::Ascending, QUEUE_INTENTS_MAX)? {
             while let [ended, later @ ..] = rest
                 && ended.head.id < id
             {

@@ -87,7 +87,7 @@ impl Write {
         let Some(read) = preview.rows else { return Ok(Err(Unrestorable::NoRows)) };
         let (mut rows, mut is_statement) = (Vec::new(), false);
         for number in 0..read.chunks {
-            let chunk = query::preview_rows(state, namespace, intent, (preview.number, number))?;
+            let chunk = query::preview_rows(state, namespace, intent, preview.number, number)?;
             is_statement |= chunk.affected().is_some();
             rows.extend(chunk.rows);
         }

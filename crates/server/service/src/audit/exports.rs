@@ -73,7 +73,7 @@ fn page(
         return Err(Problem::field("from", message));
     }
     let end = from.saturating_add(limit).min(to);
-    let end = query::end_within(state, (from, end), PAGE_BYTES_MAX)?;
+    let end = query::end_within(state, from..end, PAGE_BYTES_MAX)?;
     let (before, leaves) = query::tree_leaves(state, from, end)?;
     let (viewer, namespaces) = (reader.viewer(state)?, query::shown_to(reader.namespace));
     let line = |(sequence, bytes): (u64, Vec<u8>)| {

@@ -78,8 +78,9 @@ async fn list(call: Authed) -> Answered<api::BudgetList> {
                 && budget.as_deref().is_none_or(|budget| budget == name)
                 && !hidden_gates.contains(&of_gate)
         };
-        let at = (namespace, now.max(progress.time));
-        let read = |after| query::budget_page(state, at, (&set, &is_wanted), after, limit);
+        let now = now.max(progress.time);
+        let read =
+            |after| query::budget_page(state, namespace, now, &set, &is_wanted, after, limit);
         let page =
             if viewer.is_limited() { visible_page(&viewer, after, read)? } else { read(after)? };
         let budgets = page.states.iter().map(budget_view).collect();

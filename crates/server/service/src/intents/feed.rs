@@ -139,7 +139,7 @@ impl Feed {
                 return Err(Problem::field("after", message));
             }
             let page =
-                query::feed(state, (namespace, reader.id), after, limit.min(INLINE_LEAVES_MAX))?;
+                query::feed(state, namespace, reader.id, after, limit.min(INLINE_LEAVES_MAX))?;
             Ok((page, after))
         });
         let ((page, after), point) = read.await?;
@@ -148,7 +148,7 @@ impl Feed {
         }
         let applied = Freshness::including(point.index);
         let read = self.call.read_aside(applied, move |state, reader, _| {
-            Ok(PrintedPage::new(&query::feed(state, (namespace, reader.id), after, limit)?, print))
+            Ok(PrintedPage::new(&query::feed(state, namespace, reader.id, after, limit)?, print))
         });
         read.await
     }

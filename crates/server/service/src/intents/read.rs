@@ -146,7 +146,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
         let too_few = equals::too_few(state, namespace, &head, &content)?;
         let resource = &content.proposal.destination;
-        let holdup = query::holdup(state, namespace, (&head, resource), progress.time)?;
+        let holdup = query::holdup(state, namespace, &head, resource, progress.time)?;
         let serving = query::serving(state, namespace, resource)?;
         let runs_on_approval =
             !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());

@@ -156,7 +156,7 @@ fn searches_are_the_same() {
         both.same_search(LeafSearch { terms, from: 255, to: 513, limit: 7, ..EVERYTHING }, &[]);
     }
     both.same_pages(|state, after| {
-        let page = query::feed(state, (NS, agent), after.unwrap_or(0), 1_000)?;
+        let page = query::feed(state, NS, agent, after.unwrap_or(0), 1_000)?;
         Ok((page.changes, page.has_more.then_some(page.next)))
     });
     for time in (0..420).step_by(5).map(|ms| START.plus_ms(ms)).chain([LogTime(u64::MAX)]) {
@@ -195,7 +195,7 @@ fn proofs_tiles_sinks_and_exports_are_the_same() {
     let next = |from: u64, count: usize| Some(from + count as u64).filter(|at| *at < both.size);
     both.same_pages(|state, from| {
         let from = from.unwrap_or(0);
-        let (_, leaves) = query::stretch(state, &[NS], (from, both.size), usize::MAX)?;
+        let (_, leaves) = query::stretch(state, &[NS], from..both.size, usize::MAX)?;
         let next = next(from, leaves.len());
         Ok((leaves, next))
     });

@@ -64,7 +64,7 @@ fn history(steps: &[(usize, usize, u64)], raised_at: usize) -> (Node, Vec<KeyId>
 }
 
 /// Whether a leaf matches, computed from what readers see of it.
-fn has(node: &Node, leaf: &ledger::forms::audit::Leaf, asked: &SearchTerms) -> bool {
+fn has(node: &Node, leaf: &Leaf, asked: &SearchTerms) -> bool {
     let of_intent =
         |test: &dyn Fn(&ledger::forms::intents::Head, &ledger::forms::intents::Content) -> bool| {
             leaf.intent.is_some_and(|id| {

@@ -78,7 +78,7 @@ fn a_sink_gets_every_leaf_or_its_hash() {
     node.register("bot", Role::Agent, None);
     let (size, root) = query::tree(&node.state).unwrap();
     let stretch = |namespaces: &[NamespaceId], bytes_max| {
-        query::stretch(&node.state, namespaces, (0, size), bytes_max).unwrap()
+        query::stretch(&node.state, namespaces, 0..size, bytes_max).unwrap()
     };
     for (namespaces, is_shown) in [(query::shown_to(NS), true), (vec![NamespaceId(7)], false)] {
         let (mut edge, leaves) = stretch(&namespaces, usize::MAX);

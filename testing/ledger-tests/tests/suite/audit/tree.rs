@@ -90,7 +90,7 @@ fn answers(state: &MapState) -> Vec<Option<Vec<u8>>> {
         let leaves = given(query::tree_leaves(state, from, to));
         all.push(leaves.map(|(before, leaves)| [before.encode(), leaves.concat()].concat()));
     }
-    let part = given(query::stretch(state, &[NamespaceId::DEFAULT], (200, 300), usize::MAX));
+    let part = given(query::stretch(state, &[NamespaceId::DEFAULT], 200..300, usize::MAX));
     all.push(part.map(|(_, leaves)| leaves.iter().flat_map(|leaf| leaf.hash).collect()));
     all
 }

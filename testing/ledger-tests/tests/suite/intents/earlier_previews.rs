@@ -55,7 +55,7 @@ pub(crate) fn golden_log() -> Node {
 /// The phone that a reading found, if it is stored.
 fn phone(node: &Node, intent: IntentId, number: u32) -> Option<String> {
     let read = query::preview_reading(&node.state, NS, intent, number).unwrap()?;
-    let rows = query::all_preview_rows(&node.state, NS, intent, (number, read.chunks)).unwrap();
+    let rows = query::all_preview_rows(&node.state, NS, intent, number, read.chunks).unwrap();
     let before: Value = serde_json::from_str(rows[0].before.as_ref().unwrap()).unwrap();
     before["phone"].as_str().map(str::to_owned)
 }

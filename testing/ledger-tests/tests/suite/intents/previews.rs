@@ -199,7 +199,7 @@ fn what_policy_allows_at_once_is_written_only_over_rows_that_are_kept() {
     assert_eq!(scene.stands(intent).0, "allowed");
     let order = scene.claim(intent).unwrap();
     let row = query::preview(&scene.node.state, NS, intent).unwrap().unwrap();
-    let kept = query::preview_rows(&scene.node.state, NS, intent, (row.number, 0)).unwrap();
+    let kept = query::preview_rows(&scene.node.state, NS, intent, row.number, 0).unwrap();
     assert_eq!(kept.rows[0].before.as_deref(), Some("{\"phone\":\"0\"}"));
     scene.node.report_attempt(order.id, AttemptEnd::Drifted);
     assert_eq!(scene.stands(intent), ("held", 1, 0, rules(&["preview_pending"])));

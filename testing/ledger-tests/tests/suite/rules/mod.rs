@@ -94,7 +94,7 @@ impl Scene {
     }
 
     /// A worker claims the intent, and reports success (`None`) or a failure with this effect.
-    fn run(&mut self, intent: IntentId, effect: Option<types::Effect>) {
+    fn run(&mut self, intent: IntentId, effect: Option<Effect>) {
         let execution = self.node.order_for(self.worker, intent, 60_000).id;
         let (succeeded, token, result, executed_at, doubt) =
             (effect.is_none(), None, None, None, None);
@@ -117,9 +117,8 @@ impl Scene {
         let set = query::policy_set(&self.node.state, NS).unwrap();
         let (mut all, mut after) = (Vec::new(), None);
         loop {
-            let at = (NS, self.node.now);
-            let page =
-                query::budget_page(&self.node.state, at, (&set, &|_, _| true), after, 2).unwrap();
+            let (state, now) = (&self.node.state, self.node.now);
+            let page = query::budget_page(state, NS, now, &set, &|_, _| true, after, 2).unwrap();
             all.extend(page.states);
             after = page.next;
             if after.is_none() {
@@ -156,7 +155,7 @@ pub(crate) fn golden_log() -> Node {
     let held = accepted(&scene.node.submit(scene.agent, &request));
     scene.submit_to("other", &json!({ "order": "o1" }));
     assert_eq!([scene.approve(held), scene.approve(held)], ["policy changed", "approved"]);
-    scene.run(failed, Some(types::Effect::None));
+    scene.run(failed, Some(Effect::None));
     scene.run(held, None);
     scene.node
 }

@@ -74,7 +74,7 @@ fn check(budget: &str, max: u64, steps: &[Step], total: fn(&[u64]) -> u64, is_sl
             }
             Step::Fail(index) if !booked.is_empty() => {
                 let failed = booked.remove(index.index(booked.len()));
-                scene.run(failed.intent, Some(types::Effect::None));
+                scene.run(failed.intent, Some(Effect::None));
             }
             Step::Fail(_) => {}
             Step::Wait { span_ms, ticks: true } => scene.node.pass(span_ms),

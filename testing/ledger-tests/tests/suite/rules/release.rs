@@ -235,9 +235,7 @@ fn hold_after_forgets_an_intent_that_had_no_effect() {
     let change = json!({ "order": "o1" });
     // An account tells only its newest intents apart.
     for earlier in [1, 20] {
-        for (effect, approval) in
-            [(Some(types::Effect::None), "approved"), (None, "policy changed")]
-        {
+        for (effect, approval) in [(Some(Effect::None), "approved"), (None, "policy changed")] {
             let mut scene = Scene::checked(&policy, &json!({}));
             (0..earlier).for_each(|_| _ = scene.submit_to("other", &change));
             let intent = scene.payment();

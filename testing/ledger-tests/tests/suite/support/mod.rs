@@ -103,7 +103,7 @@ impl Node {
         let writes = session.finish().unwrap();
         hints::assert_new_work_is_hinted(&writes, &hinted);
         let first_leaf = query::tree_size(&self.state).unwrap();
-        let held = query::held(&self.state, NS, (None, Direction::Descending), 8).unwrap();
+        let held = query::held(&self.state, NS, None, Direction::Descending, 8).unwrap();
         let rows = |state: &_, id| (query::head(state, NS, id), query::preview(state, NS, id));
         let before: Vec<_> = held.iter().map(|id| rows(&self.state, *id)).collect();
         self.state.write(&writes);

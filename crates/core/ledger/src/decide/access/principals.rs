@@ -18,8 +18,9 @@ use crate::forms::access::{
 use crate::forms::cluster::FirstKey;
 use crate::forms::people::PeopleRefusal;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, table};
-use crate::query::access::{agent, live_key};
+use crate::query::access::live_key;
 use crate::query::people::viewer::check_may_resume;
+use crate::query::state::agent;
 use crate::query::{Read, state};
 
 /// A new principal with its first key.

@@ -32,7 +32,7 @@ pub(crate) fn endorse(
     if key_of(ledger, node)?.is_some_and(|row| row.public == command.public) {
         return Ok(Transition::reply(Reply::Done));
     }
-    if cluster::node_row(ledger, node)?.is_some_and(|row| row.removed_at.is_some()) {
+    if cluster::node(ledger, node)?.is_some_and(|row| row.removed_at.is_some()) {
         return Err(Refusal::UnknownSigner { node }.into());
     }
     Ok(done(Reply::Done, TreeEvent::KeyEndorsed(node, command.public)))

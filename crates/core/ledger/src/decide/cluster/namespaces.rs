@@ -28,7 +28,8 @@ pub(crate) fn create(
     ledger: &impl Read,
     stamp: Stamp,
     envelope: &Envelope,
-    (name, admin): (&str, &FirstKey),
+    name: &str,
+    admin: &FirstKey,
     lifetime_ms: Option<u64>,
 ) -> Result<Transition, Stop> {
     let by = cluster_admin(ledger, stamp, envelope)?;

@@ -12,7 +12,7 @@ use crate::decide::transition::Transition;
 use crate::forms::cluster::{ChangeCluster, ClusterChange, ClusterEvent, NewNode};
 use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
 use crate::query::Read;
-use crate::query::cluster::node_row;
+use crate::query::cluster;
 
 /// Records a change of the cluster, before it is made.
 ///
@@ -42,7 +42,7 @@ pub(crate) fn change(
         ChangeCluster::RotateStorageKeys => asked(ClusterChange::RotateStorageKeys, None),
         ChangeCluster::Remove(node) => {
             let by = by()?;
-            if node_row(ledger, node)?.is_some_and(|row| row.removed_at.is_some()) {
+            if cluster::node(ledger, node)?.is_some_and(|row| row.removed_at.is_some()) {
                 // It was recorded before, and perhaps not carried out yet.
                 return Ok(Transition::reply(Reply::Done));
             }
@@ -64,7 +64,7 @@ pub(crate) fn change(
 }
 
 fn admit(ledger: &impl Read, node: &NewNode) -> Result<Transition, Stop> {
-    match node_row(ledger, node.id)? {
+    match cluster::node(ledger, node.id)? {
         None => Ok(done(Event::Cluster(ClusterEvent::NodeAdmitted { node: *node }))),
         Some(row) if row.removed_at.is_some() => {
             Err(Refusal::NodeIdUsed { node: node.id, removed: true }.into())

@@ -16,6 +16,7 @@ use types::{Feature, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::decide::cluster::unknown_time;
 use crate::decide::execution::doubt;
+use crate::decide::execution::doubt::Unknown;
 use crate::decide::freezes;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
@@ -42,7 +43,7 @@ pub(crate) fn begin(
     command: &RestoreCluster,
 ) -> Result<Transition, Stop> {
     let node = command.node.id;
-    if let Some(row) = cluster::node_row(ledger, node)? {
+    if let Some(row) = cluster::node(ledger, node)? {
         return Err(Refusal::NodeIdUsed { node, removed: row.removed_at.is_some() }.into());
     }
     let frozen = freezes::of_all(ledger, stamp, command)?;
@@ -85,7 +86,9 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
         let is_former = !state::has_feature(ledger, Feature::RestoreWording)?;
         let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
         done.events.push(match order {
-            Some(order) => doubt::doubt(ledger, namespace, &order, (Some(why), None))?,
+            Some(order) => {
+                doubt::doubt(ledger, namespace, &order, Unknown { why: Some(why), account: None })?
+            }
             None => elsewhere(namespace, Event::OutcomeUnknown { intent, why }),
         });
         done.effects.push(Effect::PhaseChanged(intent));

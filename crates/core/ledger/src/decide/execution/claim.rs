@@ -20,7 +20,9 @@ use types::{
 
 use crate::decide::access::credential::current;
 use crate::decide::cluster::derived_keys;
-use crate::decide::execution::doubt::{doubt, interrupted, is_forgotten, not_started, repeats};
+use crate::decide::execution::doubt::{
+    Unknown, doubt, interrupted, is_forgotten, not_started, repeats,
+};
 use crate::decide::execution::start::{Start, may_start};
 use crate::decide::intents::expired::{expired, too_late};
 use crate::decide::previews::preview;
@@ -77,7 +79,12 @@ pub(crate) fn take_over(
         if order.executor.is_some_and(|claim| claim.epoch != epoch) {
             older = true;
             let why = "the executor that ran it ended before it said how it went";
-            done.events.push(doubt(ledger, namespace, &order, (Some(why.into()), None))?);
+            done.events.push(doubt(
+                ledger,
+                namespace,
+                &order,
+                Unknown { why: Some(why.into()), account: None },
+            )?);
             done.effects.push(Effect::PhaseChanged(order.intent));
         }
     }
@@ -345,7 +352,12 @@ pub(crate) fn report_attempt(
                 "a write that a restore has lost may have used this key, although {}",
                 command.why.as_deref().unwrap_or("this attempt failed")
             );
-            let event = doubt(ledger, namespace, &order, (Some(why), command.result.clone()))?;
+            let event = doubt(
+                ledger,
+                namespace,
+                &order,
+                Unknown { why: Some(why), account: command.result.clone() },
+            )?;
             let reply = Reply::Order(Box::new(order));
             return Ok(Transition { reply, events: alloc::vec![event], effects });
         }
@@ -387,7 +399,7 @@ pub(crate) fn report_attempt(
         | AttemptEnd::NotStarted
         | AttemptEnd::Drifted => {
             let reply = Reply::Order(Box::new(order.clone()));
-            let known = (command.why.clone(), command.result.clone());
+            let known = Unknown { why: command.why.clone(), account: command.result.clone() };
             let events = alloc::vec![match ended {
                 AttemptEnd::Interrupted => interrupted(namespace, &order, known),
                 _ => doubt(ledger, namespace, &order, known)?,

@@ -17,6 +17,13 @@ use crate::forms::{Event, Fault, elsewhere};
 use crate::query::outward::serving;
 use crate::query::{Read, state};
 
+/// Why the outcome of an attempt is unknown, and what is known nevertheless.
+#[derive(Default)]
+pub(crate) struct Unknown {
+    pub(crate) why: Option<String>,
+    pub(crate) account: Option<String>,
+}
+
 /// An attempt that made no call. An earlier one that is in doubt may have had an effect.
 pub(crate) fn not_started(
     ledger: &impl Read,
@@ -26,21 +33,21 @@ pub(crate) fn not_started(
     why: Option<String>,
 ) -> Result<Vec<Event>, Fault> {
     if order.interruption == Some(Interruption::Resumed) {
-        return Ok(alloc::vec![interrupted(namespace, order, (why, None))]);
+        return Ok(alloc::vec![interrupted(namespace, order, Unknown { why, account: None })]);
     }
     if order.follows_a_doubt() {
-        return Ok(alloc::vec![doubt(ledger, namespace, order, (why, None))?]);
+        return Ok(alloc::vec![doubt(ledger, namespace, order, Unknown { why, account: None })?]);
     }
     let head = state::expect_head(ledger, namespace, order.intent)?;
     Ok(given_back(namespace, &head, order, stamp.time, why))
 }
 
-/// An attempt with unknown outcome: why, and what is known nevertheless.
+/// An attempt with unknown outcome.
 pub(crate) fn doubt(
     ledger: &impl Read,
     namespace: NamespaceId,
     order: &OrderRow,
-    (why, account): (Option<String>, Option<String>),
+    Unknown { why, account }: Unknown,
 ) -> Result<Event, Fault> {
     let head = state::expect_head(ledger, namespace, order.intent)?;
     let repeats = match order.executor {
@@ -69,7 +76,7 @@ pub(crate) fn doubt(
 pub(crate) fn interrupted(
     namespace: NamespaceId,
     order: &OrderRow,
-    (why, account): (Option<String>, Option<String>),
+    Unknown { why, account }: Unknown,
 ) -> Event {
     let (intent, execution) = (order.intent, order.id);
     // The next claim checks that the document is still the same.

@@ -13,6 +13,7 @@ use types::limits::ORDER_MS;
 use types::{Digest, Effect as Done, LogTime, NamespaceId, Phase, Role, Stamp};
 
 use crate::decide::access::credential::{self, principal};
+use crate::decide::execution::doubt::Unknown;
 use crate::decide::execution::start::{Start, may_start};
 use crate::decide::execution::{claim, doubt};
 use crate::decide::intents::approve;
@@ -53,7 +54,7 @@ pub(crate) fn issue_order(
         return Err(Refusal::NotYours { id }.into());
     }
     let lease = command.lease_ms.map(|span_ms| Lease::starting(stamp.time, span_ms));
-    hand_out(ledger, stamp, envelope.namespace, (&caller, &head), command, lease)
+    hand_out(ledger, stamp, envelope.namespace, &caller, &head, command, lease)
 }
 
 /// Hands an intent to an authorised caller, with a lease if it claims or asks for one.
@@ -61,7 +62,8 @@ pub(crate) fn hand_out(
     ledger: &impl Read,
     stamp: Stamp,
     namespace: NamespaceId,
-    (caller, head): (&AgentRow, &Head),
+    caller: &AgentRow,
+    head: &Head,
     command: &IssueOrder,
     lease: Option<Lease>,
 ) -> Result<Transition, Stop> {
@@ -186,7 +188,7 @@ pub(crate) fn report(
     let (namespace, order) =
         state::find_order(ledger, command.execution)?.ok_or(unknown.clone())?;
     let head = state::expect_head(ledger, namespace, order.intent)?;
-    let by = reporter(ledger, stamp, envelope, command.token, (namespace, &order, &head))?;
+    let by = reporter(ledger, stamp, envelope, command.token, namespace, &order, &head)?;
     if order.executor.is_some() {
         return Err(Refusal::RunByGate { id: order.id }.into());
     }
@@ -242,7 +244,12 @@ fn doubt_reported(
         return Ok(Transition::reply(Reply::Order(Box::new(order))));
     }
     let account = Some(command.result.clone().unwrap_or_else(|| "{}".into()));
-    let event = doubt::doubt(ledger, namespace, &order, (command.doubt.clone(), account.clone()))?;
+    let event = doubt::doubt(
+        ledger,
+        namespace,
+        &order,
+        Unknown { why: command.doubt.clone(), account: account.clone() },
+    )?;
     Ok(Transition {
         reply: Reply::Order(Box::new(OrderRow { status: OrderStatus::InDoubt, account, ..order })),
         events: alloc::vec![event],
@@ -256,7 +263,9 @@ pub(crate) fn reporter(
     stamp: Stamp,
     envelope: &Envelope,
     token: Option<Digest>,
-    (namespace, order, head): (NamespaceId, &OrderRow, &Head),
+    namespace: NamespaceId,
+    order: &OrderRow,
+    head: &Head,
 ) -> Result<Option<types::AgentId>, Stop> {
     if let Some(token) = token {
         let opens = token == order.token_hash && order.executor.is_none();
@@ -326,7 +335,8 @@ pub(crate) fn order_over(
     ledger: &impl Read,
     namespace: NamespaceId,
     id: types::ids::ExecutionId,
-    (was_due, now): (LogTime, LogTime),
+    was_due: LogTime,
+    now: LogTime,
     done: &mut Transition,
 ) -> Result<usize, Fault> {
     let order = state::order(ledger, namespace, id)?;
@@ -353,7 +363,7 @@ pub(crate) fn order_over(
         let why = "its destination took no further call in time";
         done.events.extend(claim::given_back(namespace, &head, &order, now, Some(why.into())));
     } else {
-        done.events.push(doubt::doubt(ledger, namespace, &order, (None, None))?);
+        done.events.push(doubt::doubt(ledger, namespace, &order, Unknown::default())?);
     }
     done.effects.push(Effect::PhaseChanged(head.id));
     windows::windows_of(ledger, namespace, &head)

@@ -38,7 +38,7 @@ pub(crate) fn claim_order(
         return Err(Refusal::Role { role: worker.role, needed }.into());
     }
     let lease = Lease::starting(stamp.time, command.lease_ms);
-    hand_out(ledger, stamp, namespace, (&worker, &head), &command.issue, Some(lease))
+    hand_out(ledger, stamp, namespace, &worker, &head, &command.issue, Some(lease))
 }
 
 /// Renews a lease. The holder of an order without one only learns that it still runs.
@@ -55,7 +55,7 @@ pub(crate) fn heartbeat(
     let found = state::find_order(ledger, id)?;
     let (namespace, order) = found.ok_or(Refusal::UnknownExecution { id })?;
     let head = state::expect_head(ledger, namespace, order.intent)?;
-    reporter(ledger, stamp, envelope, command.token, (namespace, &order, &head))?;
+    reporter(ledger, stamp, envelope, command.token, namespace, &order, &head)?;
     if order.executor.is_some() {
         return Err(Refusal::RunByGate { id }.into());
     }

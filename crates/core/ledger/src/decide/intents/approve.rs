@@ -32,9 +32,10 @@ use crate::forms::intents::{
 };
 use crate::forms::people::{Actor, PeopleEvent, PeopleRefusal};
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
-use crate::query::access::{agent, submitter_acts};
+use crate::query::access::submitter_acts;
 use crate::query::people::grants;
 use crate::query::people::viewer::head_for;
+use crate::query::state::agent;
 use crate::query::{Ballot, Read, Roster, Tally, outward, state};
 
 /// Records one approval. The last one needed allows the intent.

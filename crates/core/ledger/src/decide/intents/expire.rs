@@ -43,6 +43,15 @@ struct Marks {
     unknown_at: Option<LogTime>,
 }
 
+/// One thing on the schedule whose time has come.
+#[derive(Clone, Copy)]
+struct Due<'s> {
+    at: LogTime,
+    namespace: NamespaceId,
+    kind: DueKind,
+    subject: &'s [u8],
+}
+
 /// Processes what is due.
 ///
 /// # Errors
@@ -67,7 +76,7 @@ pub(crate) fn tick(ledger: &impl Read, stamp: Stamp) -> Result<Transition, Stop>
             break;
         }
         last = table::parse_due(&key).map_or(last, |(at, ..)| at);
-        more |= work_off(ledger, stamp.time, &marks, key, &row, (&mut work, &mut done))?;
+        more |= work_off(ledger, stamp.time, &marks, key, &row, &mut work, &mut done)?;
     }
     done.reply = Reply::Ticked { more };
     let up_to = if more { last } else { stamp.time };
@@ -88,7 +97,8 @@ fn work_off(
     marks: &Marks,
     due: Vec<u8>,
     subjects: &[u8],
-    (work, done): (&mut usize, &mut Transition),
+    work: &mut usize,
+    done: &mut Transition,
 ) -> Result<bool, Fault> {
     let (at, namespace, kind) =
         table::parse_due(&due).ok_or_else(|| Fault("a due row without a known form".into()))?;
@@ -102,11 +112,11 @@ fn work_off(
     let has_changed = is_removal && marks.contains(ledger, at, namespace)?;
     while !left.is_empty() && *work < TICK_WORK_MAX {
         let (subject, rest) = left.split_at(kind.subject_bytes().min(left.len()));
-        let (row, windows) = if has_changed && !is_still_due(ledger, at, namespace, kind, subject)?
-        {
+        let one = Due { at, namespace, kind, subject };
+        let (row, windows) = if has_changed && !is_still_due(ledger, one)? {
             (None, 0)
         } else {
-            end_of(ledger, (at, now), namespace, (kind, subject), done)?
+            end_of(ledger, now, one, done)?
         };
         rows.extend(row);
         *work = work.saturating_add(1).saturating_add(windows);
@@ -139,13 +149,8 @@ impl Marks {
 }
 
 /// Whether the row that a removal names still states its time.
-fn is_still_due(
-    ledger: &impl Read,
-    at: LogTime,
-    namespace: NamespaceId,
-    kind: DueKind,
-    subject: &[u8],
-) -> Result<bool, Fault> {
+fn is_still_due(ledger: &impl Read, due: Due<'_>) -> Result<bool, Fault> {
+    let Due { at, namespace, kind, subject } = due;
     let removed_at = if kind == DueKind::WindowRemoval {
         window(ledger, namespace, &digest(subject))?.and_then(|row| row.removed_at)
     } else {
@@ -157,11 +162,11 @@ fn is_still_due(
 /// Ends what is due: returns the row to delete, and how many windows that touches.
 fn end_of(
     ledger: &impl Read,
-    (at, now): (LogTime, LogTime),
-    namespace: NamespaceId,
-    (kind, subject): (DueKind, &[u8]),
+    now: LogTime,
+    due: Due<'_>,
     done: &mut Transition,
 ) -> Result<(Option<Vec<u8>>, usize), Fault> {
+    let Due { at, namespace, kind, subject } = due;
     let number = || table::last_u64(subject).unwrap_or_default();
     let row = match kind {
         DueKind::IntentExpiry => {
@@ -170,7 +175,7 @@ fn end_of(
         }
         DueKind::OrderEnd => {
             let id = ExecutionId(number());
-            return Ok((None, orders::order_over(ledger, namespace, id, (at, now), done)?));
+            return Ok((None, orders::order_over(ledger, namespace, id, at, now, done)?));
         }
         DueKind::Words => {
             done.events.push(redact::continued(namespace, subject));
@@ -191,7 +196,7 @@ fn end_of(
             None
         }
         DueKind::Escalation => {
-            done.events.extend(escalation::due(ledger, namespace, IntentId(number()), (at, now))?);
+            done.events.extend(escalation::due(ledger, namespace, IntentId(number()), at, now)?);
             None
         }
         DueKind::Rejection => {
@@ -225,7 +230,7 @@ fn end_of(
             Ok(now >= decode::<ReplyRow>(bytes, "kept reply")?.kept_until)
         })?,
         DueKind::RequestKey | DueKind::FirstAnswer | DueKind::IdempotencyKey => {
-            answer_over(ledger, now, namespace, (kind, subject), done)?
+            answer_over(ledger, now, due, done)?
         }
         DueKind::NonceEnd => over(ledger, table::used_nonce(&digest(subject)), |bytes| {
             Ok(now >= decode::<LogTime>(bytes, "used nonce")?)
@@ -247,10 +252,10 @@ fn account_due(namespace: NamespaceId, kind: DueKind, subject: Digest) -> Event 
 fn answer_over(
     ledger: &impl Read,
     now: LogTime,
-    namespace: NamespaceId,
-    (kind, subject): (DueKind, &[u8]),
+    due: Due<'_>,
     done: &mut Transition,
 ) -> Result<Option<Vec<u8>>, Fault> {
+    let Due { namespace, kind, subject, .. } = due;
     let intent = IntentId(table::last_u64(subject).unwrap_or_default());
     let key = match kind {
         DueKind::FirstAnswer => table::first_answer(namespace, intent),

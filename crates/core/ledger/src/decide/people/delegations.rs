@@ -19,8 +19,8 @@ use crate::forms::people::{
 };
 use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
 use crate::query::Read;
-use crate::query::access::agent;
 use crate::query::people::grants::delegations;
+use crate::query::state::agent;
 
 /// Changes one delegation. Its delegator, its delegate and admins may revoke it.
 ///
@@ -40,7 +40,7 @@ pub(crate) fn change(
             return Ok(Transition::reply(Reply::IdTaken));
         }
         ChangeDelegation::Create(new) => {
-            return create(ledger, stamp.time, envelope.namespace, &person, (new, &stored));
+            return create(ledger, stamp.time, envelope.namespace, &person, new, &stored);
         }
         ChangeDelegation::Revoke(id, reason) => (*id, reason),
     };
@@ -64,7 +64,8 @@ fn create(
     now: LogTime,
     namespace: NamespaceId,
     from: &AgentRow,
-    (new, stored): (&NewDelegation, &[DelegationRow]),
+    new: &NewDelegation,
+    stored: &[DelegationRow],
 ) -> Result<Transition, Stop> {
     check_end(now, new.until)?;
     let fits = |pattern: &String| (1..=DELEGATED_PATTERN_BYTES_MAX).contains(&pattern.len());

@@ -16,7 +16,8 @@ pub(crate) fn due(
     ledger: &impl Read,
     namespace: NamespaceId,
     id: IntentId,
-    (at, now): (LogTime, LogTime),
+    at: LogTime,
+    now: LogTime,
 ) -> Result<Option<Event>, Fault> {
     let head = state::head(ledger, namespace, id)?;
     let Some(head) = head.filter(|head| head.phase == Phase::Held && now < head.expires_at) else {

@@ -17,8 +17,8 @@ use crate::decide::transition::Transition;
 use crate::forms::people::{Actor, ChangeGroup, GrantEvent, GroupRow, PeopleEvent, PeopleRefusal};
 use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
 use crate::query::Read;
-use crate::query::access::agent;
 use crate::query::people::grants;
+use crate::query::state::agent;
 
 /// Changes one group.
 ///

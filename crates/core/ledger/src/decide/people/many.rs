@@ -23,8 +23,8 @@ use crate::forms::people::{
     Actor, DecideInSlack, DecideMany, PeopleEvent, PeopleRefusal, Selected,
 };
 use crate::forms::{Counted, Envelope, Event, Refusal, Reply, Stop};
-use crate::query::access::agent;
 use crate::query::sameness::windows;
+use crate::query::state::agent;
 use crate::query::{Read, state};
 
 /// The credential of a vote from Slack; no key has this id.
@@ -71,7 +71,7 @@ pub(crate) fn decide(
     let mut pending = Pending::default();
     for selected in &command.intents {
         let id = selected.intent;
-        let done = match verdict.on(ledger, stamp, namespace, (selected, &mut pending)) {
+        let done = match verdict.on(ledger, stamp, namespace, selected, &mut pending) {
             Err(Stop::Refused(refusal)) => Transition::reply(Reply::Refused(refusal)),
             done => done?,
         };
@@ -174,7 +174,7 @@ pub(crate) fn in_slack(
         same: &command.same,
     };
     let mut done =
-        verdict.on(ledger, stamp, namespace, (&command.selected, &mut Pending::default()))?;
+        verdict.on(ledger, stamp, namespace, &command.selected, &mut Pending::default())?;
     let counts = outcome(&done.reply, &command.selected).is_some_and(|outcome| outcome.is_ok());
     if counts && !done.events.is_empty() {
         done.events.insert(0, Event::People(Box::new(used)));
@@ -188,7 +188,8 @@ impl Verdict<'_> {
         ledger: &impl Read,
         stamp: Stamp,
         namespace: NamespaceId,
-        (selected, pending): (&Selected, &mut Pending),
+        selected: &Selected,
+        pending: &mut Pending,
     ) -> Result<Transition, Stop> {
         let (intent, digest, reason) =
             (selected.intent, Some(selected.digest), self.reason.cloned());

@@ -18,8 +18,9 @@ use crate::forms::access::{AccessEvent, AgentEvent, AgentRow, KeyRow};
 use crate::forms::cluster::FirstKey;
 use crate::forms::people::{FormerNames, Identity, PeopleEvent, PeopleRefusal, SignIn};
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, table};
-use crate::query::access::{agent, live_key};
+use crate::query::access::live_key;
 use crate::query::people::grants::principal_of;
+use crate::query::state::agent;
 use crate::query::{Read, state};
 
 /// Begins a session, and creates or updates its principal.

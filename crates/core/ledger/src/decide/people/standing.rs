@@ -56,10 +56,10 @@ pub(crate) fn change(
         ChangeStanding::Create(new) if find(new.id).is_ok() => {
             Ok(Transition::reply(Reply::IdTaken))
         }
-        ChangeStanding::Create(new) => create(ledger, now, namespace, &by, (new, &stored)),
+        ChangeStanding::Create(new) => create(ledger, now, namespace, &by, new, &stored),
         ChangeStanding::Approve(id, who, channel) => {
             let origin = channel.map(|channel| VoteOrigin::new(channel, false));
-            approve(ledger, now, namespace, &by, (find(*id)?, who, origin))
+            approve(ledger, now, namespace, &by, find(*id)?, who, origin)
         }
         ChangeStanding::Revoke(id, reason) => {
             let mut row = find(*id)?;
@@ -82,7 +82,8 @@ fn create(
     now: LogTime,
     namespace: NamespaceId,
     by: &Approver,
-    (new, stored): (&NewStanding, &[StandingRow]),
+    new: &NewStanding,
+    stored: &[StandingRow],
 ) -> Result<Transition, Stop> {
     let (id, limits) = (new.like.intent, new.limits);
     check_limits(now, new)?;
@@ -145,7 +146,7 @@ fn create(
     });
     let who = Identities { asked: new.like.asked, ..Identities::default() };
     let origin = new.channel.map(|channel| VoteOrigin::new(channel, true));
-    let mut done = approve(ledger, now, namespace, by, (row, &who, origin))?;
+    let mut done = approve(ledger, now, namespace, by, row, &who, origin)?;
     let first = [room, created].into_iter().chain(bounded);
     done.events.splice(0..0, first.map(|event| Event::People(Box::new(event))));
     Ok(done)
@@ -228,7 +229,9 @@ fn approve(
     now: LogTime,
     namespace: NamespaceId,
     (person, key): &Approver,
-    (mut row, who, origin): (StandingRow, &Identities, Option<VoteOrigin>),
+    mut row: StandingRow,
+    who: &Identities,
+    origin: Option<VoteOrigin>,
 ) -> Result<Transition, Stop> {
     if !row.is_open(now) {
         return Err(PeopleRefusal::Ended.into());

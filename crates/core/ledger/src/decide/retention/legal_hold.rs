@@ -16,8 +16,8 @@ use crate::forms::retention::{
     Justification, LegalHold, LiftLegalHold, PlaceLegalHold, RetentionEvent, RetentionRefusal,
 };
 use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
-use crate::query::access::agent;
 use crate::query::retention::{legal_hold, legal_holds};
+use crate::query::state::agent;
 use crate::query::{Read, state};
 
 /// Keeps what it covers from being erased.

@@ -96,7 +96,7 @@ pub(crate) fn still_needed(
         return Ok(Some(refusal));
     }
     // If the rollback fails, another one needs the same rows.
-    match rollbacks::standing(ledger, namespace, head)? {
+    match rollbacks::rolled_back_by(ledger, namespace, head)? {
         Some(id) => {
             let other = state::expect_head(ledger, namespace, id)?;
             // When a step of an undo ends, retention comes back only to the write that it names.

@@ -21,7 +21,7 @@ use crate::decide::rules::room::{Demand, values_without_place};
 use crate::forms::Fault;
 use crate::forms::intents::{Content, Head};
 use crate::forms::rules::{Grounds, Stake};
-use crate::query::rules::accounts::Accounts;
+use crate::query::rules::accounts::{Account, Accounts};
 use crate::query::rules::budgets::unused;
 use crate::query::{BudgetState, Read, state};
 
@@ -150,7 +150,8 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         for account in charge.accounts() {
             let mut booked = self.pending.amount(account);
             if let Some(row) = self.accounts.row(account)? {
-                booked = booked.plus(self.accounts.used((account, &row), span.since)?);
+                booked = booked
+                    .plus(self.accounts.used(Account { id: account, row: &row }, span.since)?);
                 rows.push((account, row));
             }
             used = used.plus(booked.minus(self.pending.released(account, span)));
@@ -161,7 +162,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let excess = used.plus(asked).minus(max);
             let mut times = Vec::new();
             for (account, row) in &rows {
-                times.push(self.accounts.freed_at((*account, row), span, excess)?);
+                times.push(self.accounts.freed_at(Account { id: *account, row }, span, excess)?);
             }
             room_at = times.into_iter().min().or(Some(span.booked_at.plus_ms(span.keeps_ms)));
         }
@@ -278,8 +279,10 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             recent.filter(|id| Some(*id) != self.pending.released_by).collect();
         let known =
             Quantity::from_whole(marked.len() as u64).plus(self.pending.released(account, span));
-        marked
-            .extend((self.accounts.used((account, &row), span.since)? > known).then_some(row.last));
+        marked.extend(
+            (self.accounts.used(Account { id: account, row: &row }, span.since)? > known)
+                .then_some(row.last),
+        );
         Ok(marked)
     }
 

@@ -11,7 +11,7 @@ use crate::forms::access::AgentRow;
 use crate::forms::retention::RetentionRefusal;
 use crate::forms::{Fault, Refusal, Stop};
 use crate::query::people::viewer::head_for;
-use crate::query::undo::rollbacks::standing;
+use crate::query::undo::rollbacks::rolled_back_by;
 use crate::query::undo::undos::reserving_undo;
 use crate::query::{Read, previews, state};
 
@@ -54,7 +54,7 @@ pub(crate) fn check(
     if kept.is_none_or(|row| row.rows.is_none()) {
         return Err(Refusal::NoRows { id: first }.into());
     }
-    match standing(ledger, namespace, &head)? {
+    match rolled_back_by(ledger, namespace, &head)? {
         Some(by) if continues != Some(by) => Err(Refusal::RolledBack { id: first, by }.into()),
         _ => Ok(()),
     }

@@ -48,7 +48,8 @@ pub struct FeedPage {
 /// [`Fault`] if state cannot be read.
 pub fn feed(
     ledger: &(impl Read + ?Sized),
-    (namespace, agent): (NamespaceId, AgentId),
+    namespace: NamespaceId,
+    agent: AgentId,
     after: u64,
     limit: usize,
 ) -> Result<FeedPage, Fault> {

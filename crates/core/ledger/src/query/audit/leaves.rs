@@ -268,7 +268,7 @@ pub(crate) fn in_lists(
     let (mut archived, index) = (archived.transpose()?, with_recent_terms(ledger)?);
     'next: loop {
         if archived.as_ref().is_some_and(|archived| archived.is_exhausted(at)) {
-            return Ok((found, before(order, at, (from, to))));
+            return Ok((found, before(order, at, &(from..to))));
         }
         for union in &mut unions {
             looks += 1;
@@ -276,10 +276,10 @@ pub(crate) fn in_lists(
             for list in union {
                 let next = match (&mut archived, list.source) {
                     (Some(archived), Source::Term(_, term)) => {
-                        archived.next(term, at, || list.next(&index, order, at, (from, to)))?
+                        archived.next(term, at, || list.next(&index, order, at, &(from..to)))?
                     }
-                    (None, Source::Term(..)) => list.next(&index, order, at, (from, to))?,
-                    _ => list.next(ledger, order, at, (from, to))?,
+                    (None, Source::Term(..)) => list.next(&index, order, at, &(from..to))?,
+                    _ => list.next(ledger, order, at, &(from..to))?,
                 };
                 nearest = nearer(order, nearest, next.filter(|leaf| (from..to).contains(leaf)));
             }
@@ -290,7 +290,7 @@ pub(crate) fn in_lists(
                     // The other lists have no match before that.
                     at = leaf;
                     if looks >= PAGE_LOOKS_MAX {
-                        return Ok((found, before(order, at, (from, to))));
+                        return Ok((found, before(order, at, &(from..to))));
                     }
                     continue 'next;
                 }
@@ -311,7 +311,7 @@ pub(crate) fn in_lists(
 }
 
 /// The last leaf that was skipped when the next one to examine is `at`.
-fn before(order: Direction, at: u64, (from, to): (u64, u64)) -> Option<u64> {
+fn before(order: Direction, at: u64, &Range { start: from, end: to }: &Range<u64>) -> Option<u64> {
     match order {
         Direction::Ascending => at.checked_sub(1).filter(|last| *last >= from),
         Direction::Descending => at.checked_add(1).filter(|last| *last < to),
@@ -366,7 +366,7 @@ impl List {
         ledger: &(impl Read + ?Sized),
         order: Direction,
         at: u64,
-        bounds: (u64, u64),
+        bounds: &Range<u64>,
     ) -> Result<Option<u64>, Fault> {
         loop {
             while self.read.front().is_some_and(|leaf| is_behind(order, at, *leaf)) {
@@ -385,7 +385,7 @@ impl List {
         ledger: &(impl Read + ?Sized),
         order: Direction,
         at: u64,
-        (from, to): (u64, u64),
+        &Range { start: from, end: to }: &Range<u64>,
     ) -> Result<(), Fault> {
         let (low, high) = match order {
             Direction::Ascending => (at, to),

@@ -2,6 +2,7 @@
 
 use alloc::string::{String, ToString as _};
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use tlog::{Edge, Hash};
 use types::codec::decode;
@@ -107,7 +108,7 @@ pub fn sinks(
 pub fn stretch(
     ledger: &(impl Read + ?Sized),
     namespaces: &[NamespaceId],
-    (from, to): (u64, u64),
+    Range { start: from, end: to }: Range<u64>,
     bytes_max: usize,
 ) -> Result<(Edge, Vec<StreamedLeaf>), TreeFault> {
     let end = tree::end_with_intents(ledger, from..to, bytes_max)?;

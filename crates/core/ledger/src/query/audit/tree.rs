@@ -129,7 +129,7 @@ pub fn tree_leaves(
 /// See [`root_at`].
 pub fn end_within(
     ledger: &(impl Read + ?Sized),
-    (from, to): (u64, u64),
+    Range { start: from, end: to }: Range<u64>,
     bytes_max: usize,
 ) -> Result<u64, TreeFault> {
     let segments = catalog::audit_segments(ledger, from, AUDIT_SEGMENTS_MAX + 1)?;
@@ -151,7 +151,7 @@ pub(crate) fn end_with_intents(
     Range { start, end }: Range<u64>,
     bytes_max: usize,
 ) -> Result<u64, TreeFault> {
-    let end = end_within(ledger, (start, end), bytes_max)?;
+    let end = end_within(ledger, start..end, bytes_max)?;
     let Some(archived) = ledger.archived() else { return Ok(end) };
     Ok(start + archived.require_intents(&Vec::from_iter(start..end))? as u64)
 }

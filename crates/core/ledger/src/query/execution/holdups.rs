@@ -32,7 +32,8 @@ pub struct Holdup {
 pub fn holdup(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    (head, resource): (&Head, &str),
+    head: &Head,
+    resource: &str,
     now: LogTime,
 ) -> Result<Holdup, Fault> {
     if head.phase.is_terminal() {
@@ -49,7 +50,7 @@ pub fn holdup(
         Some(AgentStatus::Revoked) => Some("submitter_revoked"),
         _ if frozen_by.is_some() => Some("frozen"),
         _ if has_place && before_it(ledger, namespace, head)?.is_some() => Some("not_its_turn"),
-        _ if has_place && !is_running => of_destination(ledger, namespace, (head, resource))?,
+        _ if has_place && !is_running => of_destination(ledger, namespace, head, resource)?,
         _ => None,
     };
     Ok(Holdup { reason, frozen_by })
@@ -80,7 +81,8 @@ fn is_running(
 fn of_destination(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    (head, resource): (&Head, &str),
+    head: &Head,
+    resource: &str,
 ) -> Result<Option<&'static str>, Fault> {
     let Some(serving) = outward::serving(ledger, namespace, resource)? else { return Ok(None) };
     if head.phase == Phase::Allowed && breaker(ledger, namespace, &serving)?.is_some() {

@@ -6,8 +6,9 @@ use types::{AgentId, AgentStatus, Digest, IntentId, LogTime, NamespaceId};
 use crate::forms::access::AgentRow;
 use crate::forms::intents::LinkRow;
 use crate::forms::{Fault, Refusal, missing, table};
-use crate::query::access::{self, live_key};
+use crate::query::access::live_key;
 use crate::query::read::Read;
+use crate::query::state;
 
 /// An approval link by the SHA-256 of its token.
 ///
@@ -61,7 +62,7 @@ pub(crate) fn link_reviewer(
     if now >= row.expires_at {
         return Ok(Err(Refusal::LinkExpired));
     }
-    let Some(person) = access::agent(ledger, row.namespace, row.reviewer)? else {
+    let Some(person) = state::agent(ledger, row.namespace, row.reviewer)? else {
         return Ok(Err(Refusal::UnknownLink));
     };
     if person.status != AgentStatus::Active {

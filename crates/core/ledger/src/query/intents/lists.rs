@@ -4,6 +4,7 @@
 //! stopped is its cursor.
 
 use alloc::vec::Vec;
+use core::ops::Range;
 
 use types::codec::decode;
 use types::limits::PAGE_LOOKS_MAX;
@@ -96,7 +97,8 @@ pub fn intents(
 pub fn held(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    (below, order): (Option<IntentId>, Direction),
+    below: Option<IntentId>,
+    order: Direction,
     limit: usize,
 ) -> Result<Vec<IntentId>, Fault> {
     let mut prefix = table::prefix(namespace, Table::IntentsByPhase);
@@ -199,7 +201,7 @@ impl ScanResult {
     ) -> Result<(), Fault> {
         let to = end_before(prefix, filter.before);
         let id_of = |key: &[u8], _: &[u8]| Ok(IntentId(table::last_u64(key).unwrap_or_default()));
-        self.scan(ledger, namespace, (prefix, &to), id_of, filter)
+        self.scan(ledger, namespace, prefix..&to, id_of, filter)
     }
 
     /// The same of one agent's, in the order in which they were accepted.
@@ -217,20 +219,20 @@ impl ScanResult {
         let from = table::intent_by_agent(namespace, agent, 0);
         let to = table::intent_by_agent(namespace, agent, end);
         let id_of = |_: &[u8], row: &[u8]| Ok(decode::<AgentSubmit>(row, "submit")?.intent);
-        self.scan(ledger, namespace, (&from, &to), id_of, filter)
+        self.scan(ledger, namespace, &from..&to, id_of, filter)
     }
 
     fn scan(
         &mut self,
         ledger: &(impl Read + ?Sized),
         namespace: NamespaceId,
-        (from, to): (&[u8], &[u8]),
+        keys: Range<&[u8]>,
         id_of: impl Fn(&[u8], &[u8]) -> Result<IntentId, Fault>,
         filter: IntentFilter<'_>,
     ) -> Result<(), Fault> {
         let (mut looks, mut matches) = (0_usize, 0_usize);
         let mut broken = None;
-        ledger.scan(from, to, Direction::Descending, &mut |key, row| {
+        ledger.scan(keys.start, keys.end, Direction::Descending, &mut |key, row| {
             looks += 1;
             let found = id_of(key, row).and_then(|id| {
                 let head = head(ledger, namespace, id)?.ok_or_else(|| missing("an intent"))?;

@@ -94,7 +94,8 @@ pub fn principal_of(
 pub(crate) fn delegation(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
-    (to, id): (AgentId, DelegationId),
+    to: AgentId,
+    id: DelegationId,
 ) -> Result<Option<DelegationRow>, Fault> {
     let key = grant_key(namespace, Table::Delegations, to, id.0);
     row(ledger, &key, |bytes| decode(bytes, "delegation"))

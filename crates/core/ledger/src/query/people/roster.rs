@@ -89,7 +89,7 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         for vote in ballot.votes {
             let counts = self.stands(vote)?
                 && self.sees(ballot.rule, vote, now)?
-                && tally.seats.take(self.groups_of(ballot, vote.counts_as(), (vote.at, now))?);
+                && tally.seats.take(self.groups_of(ballot, vote.counts_as(), vote.at, now)?);
             if counts { &mut tally.counted } else { &mut tally.void }.push(vote.clone());
         }
         Ok(tally)
@@ -105,7 +105,7 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         person: AgentId,
         at: LogTime,
     ) -> Result<Vec<bool>, Fault> {
-        self.groups_of(ballot, person, (at, at))
+        self.groups_of(ballot, person, at, at)
     }
 
     /// The same for a vote that was cast at one time and is counted at another.
@@ -113,7 +113,8 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         &mut self,
         ballot: Ballot<'_>,
         person: AgentId,
-        (at, now): (LogTime, LogTime),
+        at: LogTime,
+        now: LogTime,
     ) -> Result<Vec<bool>, Fault> {
         let mut counts = Vec::with_capacity(ballot.rule.all_of.len());
         for need in &ballot.rule.all_of {
@@ -224,7 +225,7 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
             return Ok(false);
         }
         let Some(used) = &vote.delegated else { return Ok(true) };
-        match grants::delegation(self.ledger, self.namespace, (vote.agent, used.id))? {
+        match grants::delegation(self.ledger, self.namespace, vote.agent, used.id)? {
             Some(row) => self.is_in_force(&row),
             None => Ok(false),
         }

@@ -26,6 +26,13 @@ pub(crate) struct Accounts<'l, R: ?Sized> {
     pub(crate) namespace: NamespaceId,
 }
 
+/// An account with its stored row.
+#[derive(Clone, Copy)]
+pub(crate) struct Account<'a> {
+    pub(crate) id: &'a Digest,
+    pub(crate) row: &'a AccountRow,
+}
+
 impl<R: Read + ?Sized> Accounts<'_, R> {
     pub(crate) fn row(&self, account: &Digest) -> Result<Option<AccountRow>, Fault> {
         let bytes = self.ledger.get(&account_key(self.namespace, account))?;
@@ -55,14 +62,14 @@ impl<R: Read + ?Sized> Accounts<'_, R> {
     /// The sum of the bookings that count since a time.
     pub(crate) fn used(
         &self,
-        (account, row): (&Digest, &AccountRow),
+        Account { id, row }: Account<'_>,
         since: LogTime,
     ) -> Result<Quantity, Fault> {
         if row.recent.last().is_some_and(|newest| newest.at < since) {
             return Ok(Quantity::ZERO);
         }
         let mut used = row.total;
-        self.walk((account, row), CHUNKS_READ_MAX, &mut |booking| {
+        self.walk(Account { id, row }, CHUNKS_READ_MAX, &mut |booking| {
             let has_expired = booking.at < since;
             if has_expired {
                 used = used.minus(booking.amount);
@@ -83,12 +90,12 @@ impl<R: Read + ?Sized> Accounts<'_, R> {
     /// When bookings of at least this amount will have expired.
     pub(crate) fn freed_at(
         &self,
-        (account, row): (&Digest, &AccountRow),
+        Account { id, row }: Account<'_>,
         span: Span,
         amount: Quantity,
     ) -> Result<LogTime, Fault> {
         let (mut freed, mut found) = (Quantity::ZERO, None);
-        self.walk((account, row), CHUNKS_AHEAD_MAX, &mut |booking| {
+        self.walk(Account { id, row }, CHUNKS_AHEAD_MAX, &mut |booking| {
             if booking.at >= span.since {
                 freed = freed.plus(booking.amount);
                 found = (freed >= amount).then_some(booking.at);
@@ -101,13 +108,13 @@ impl<R: Read + ?Sized> Accounts<'_, R> {
     /// The number of the chunk that has the booking of a time, if any has.
     pub(crate) fn find_chunk(
         &self,
-        (account, row): (&Digest, &AccountRow),
+        Account { id, row }: Account<'_>,
         at: LogTime,
     ) -> Result<Option<(u64, Vec<Booking>)>, Fault> {
         let (mut low, mut high) = (row.first_chunk, row.next_chunk);
         while low < high {
             let middle = low + (high - low) / 2;
-            let chunk = self.chunk(account, middle)?;
+            let chunk = self.chunk(id, middle)?;
             if chunk.first().is_some_and(|first| at < first.at) {
                 high = middle;
             } else if chunk.last().is_some_and(|last| last.at < at) {
@@ -122,12 +129,12 @@ impl<R: Read + ?Sized> Accounts<'_, R> {
     /// Visits the bookings from the oldest on, while `see` returns true and the limit lasts.
     fn walk(
         &self,
-        (account, row): (&Digest, &AccountRow),
+        Account { id, row }: Account<'_>,
         chunks_max: usize,
         see: &mut dyn FnMut(&Booking) -> bool,
     ) -> Result<(), Fault> {
         for (read, number) in (row.first_chunk..row.next_chunk).enumerate() {
-            if read == chunks_max || !self.chunk(account, number)?.iter().all(&mut *see) {
+            if read == chunks_max || !self.chunk(id, number)?.iter().all(&mut *see) {
                 return Ok(());
             }
         }

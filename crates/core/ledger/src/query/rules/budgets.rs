@@ -12,7 +12,7 @@ use crate::forms::Fault;
 use crate::forms::rules::AccountRow;
 use crate::forms::table::{self, Table};
 use crate::query::read::{Direction, Read};
-use crate::query::rules::accounts::Accounts;
+use crate::query::rules::accounts::{Account, Accounts};
 use crate::query::state;
 
 /// One key of one budget, now.
@@ -59,8 +59,10 @@ pub struct BudgetPage {
 /// [`Fault`] if state cannot be read.
 pub fn budget_page(
     ledger: &(impl Read + ?Sized),
-    (namespace, now): (NamespaceId, LogTime),
-    (set, is_wanted): (&PolicySet, &BudgetFilter<'_>),
+    namespace: NamespaceId,
+    now: LogTime,
+    set: &PolicySet,
+    is_wanted: &BudgetFilter<'_>,
     after: Option<Digest>,
     limit: usize,
 ) -> Result<BudgetPage, Fault> {
@@ -75,7 +77,7 @@ pub fn budget_page(
         let rows = rows_of(&accounts, group(&rule), after, room)?;
         let (before, is_whole) = (page.states.len(), after.is_none() && rows.len() < room);
         for (account, row) in &rows {
-            page.states.extend(state_of(&accounts, now, (set, rule), (account, row))?);
+            page.states.extend(state_of(&accounts, now, set, rule, Account { id: account, row })?);
         }
         if is_whole && page.states.len() == before {
             page.states.push(unused(set, rule, group(&rule).unknown_key()));
@@ -117,12 +119,13 @@ fn rows_of<R: Read + ?Sized>(
 fn state_of<R: Read + ?Sized>(
     accounts: &Accounts<'_, R>,
     now: LogTime,
-    (set, rule): (&PolicySet, PlacedBudget<'_>),
-    (account, row): (&Digest, &AccountRow),
+    set: &PolicySet,
+    rule: PlacedBudget<'_>,
+    Account { id: account, row }: Account<'_>,
 ) -> Result<Option<BudgetState>, Fault> {
     let (.., budget) = rule;
     let span = budget.window.at(now);
-    let used = accounts.used((account, row), span.since)?;
+    let used = accounts.used(Account { id: account, row }, span.since)?;
     if used == Quantity::ZERO {
         return Ok(None);
     }
@@ -132,7 +135,7 @@ fn state_of<R: Read + ?Sized>(
     let room_at = match max.filter(|max| is_exceeded && *max > Quantity::ZERO) {
         Some(max) => {
             let excess = used.minus(max).plus(Quantity::from_units(1));
-            Some(accounts.freed_at((account, row), span, excess)?)
+            Some(accounts.freed_at(Account { id: account, row }, span, excess)?)
         }
         None => None,
     };

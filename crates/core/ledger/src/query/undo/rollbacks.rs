@@ -10,7 +10,6 @@ use crate::forms::execution::KeptStates;
 use crate::forms::intents::Head;
 use crate::query::audit::trail::trail_of;
 use crate::query::execution::holdups;
-use crate::query::previews::rolled_back_by;
 use crate::query::read::Read;
 use crate::query::state;
 use crate::query::undo::undos::undos_of;
@@ -126,7 +125,10 @@ fn started_rollback(
 }
 
 /// The rollback of an intent that is under way, or has succeeded.
-pub(crate) fn standing(
+///
+/// # Errors
+/// [`Fault`] if state cannot be read.
+pub fn rolled_back_by(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     head: &Head,

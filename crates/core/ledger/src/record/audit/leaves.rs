@@ -45,23 +45,29 @@ impl<R: Read> Recorder<R> {
         detail: &LeafDetail,
     ) -> Result<(), Fault> {
         let Some(id) = intent else {
-            return self.append(stamp, namespace, (actor, None), body, detail);
+            return self.append(stamp, namespace, actor, None, body, detail);
         };
         let head = state::expect_head(&self.ledger, namespace, id)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         let previous = Some(self.last_leaf(namespace, &head)?);
         let terms = self.intent_terms(&head, &content);
         let about = About { intent: id, agent: head.agent, previous, terms };
-        let by = (actor, Some(about));
         let preview = self.mark_preview_in_view(namespace, id, &body)?;
         let with_preview = preview.map(|_| LeafDetail { preview, ..detail.clone() });
         let detail = with_preview.as_ref().unwrap_or(detail);
         match content.redacted {
-            None => self.append(stamp, namespace, by, body, detail),
+            None => self.append(stamp, namespace, actor, Some(about), body, detail),
             // Texts that arrive after a redaction get into no row, but they are in the log.
             Some(redaction) => {
                 self.ledger.chores().erasure = true;
-                self.append(stamp, namespace, by, body, &detail.without_words(redaction))
+                self.append(
+                    stamp,
+                    namespace,
+                    actor,
+                    Some(about),
+                    body,
+                    &detail.without_words(redaction),
+                )
             }
         }
     }
@@ -71,7 +77,8 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (actor, about): (Option<AgentId>, Option<About>),
+        actor: Option<AgentId>,
+        about: Option<About>,
         body: LeafBody,
         detail: &LeafDetail,
     ) -> Result<(), Fault> {

@@ -37,7 +37,7 @@ impl<R: Read> Recorder<R> {
                 (None, LeafBody::NodeAdmitted { node: id, incarnation })
             }
             ClusterEvent::NodeRemoved { node, by } => {
-                let kept = cluster::node_row(&self.ledger, *node)?;
+                let kept = cluster::node(&self.ledger, *node)?;
                 // Its id was used, whether or not its admission was recorded.
                 let kept = kept.unwrap_or(NodeRow {
                     incarnation: None,
@@ -93,7 +93,7 @@ impl<R: Read> Recorder<R> {
 
     /// Stores an admitted node. One that is stored already stays as it is.
     pub(crate) fn put_new_node(&mut self, stamp: Stamp, node: &NewNode) -> Result<(), Fault> {
-        if cluster::node_row(&self.ledger, node.id)?.is_none() {
+        if cluster::node(&self.ledger, node.id)?.is_none() {
             let row = NodeRow {
                 incarnation: Some(node.incarnation),
                 admitted_at: Some(stamp.time),

@@ -17,6 +17,7 @@ use crate::forms::table::due::DueKind;
 use crate::forms::{Fault, table};
 use crate::query::sameness::windows;
 use crate::query::{Read, state};
+use crate::record::intents::submit::EncodedContent;
 use crate::record::intents::submit::lists;
 use crate::record::outward::deliveries::Attribution;
 use crate::record::{Recorder, commit_reason};
@@ -192,7 +193,13 @@ impl<R: Read> Recorder<R> {
         let opened: Vec<(Digest, u64)> =
             revision.windows.iter().map(|window| (window.fingerprint, window.window_ms)).collect();
         let proposal = encode(&content.proposal);
-        self.put_content(namespace, &head, (content, &proposal), (payload.as_deref(), &opened));
+        self.put_content(
+            namespace,
+            &head,
+            EncodedContent { content, proposal: &proposal },
+            payload.as_deref(),
+            &opened,
+        );
         for (fingerprint, window_ms) in &opened {
             head.bind_for(*window_ms);
             let row = WindowRow {

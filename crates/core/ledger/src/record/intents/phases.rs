@@ -211,7 +211,7 @@ impl<R: Read> Recorder<R> {
         }
         self.settle(stamp.time, namespace, &mut head, phase)?;
         self.follow_rollback(namespace, &mut head, phase)?;
-        self.follow_in_shadow((namespace, stamp.time), &mut head, phase)?;
+        self.follow_in_shadow(namespace, stamp.time, &mut head, phase)?;
         head.standing.take_if(|_| phase == Phase::Held);
         if phase.is_terminal() {
             self.unlist_joinable(namespace, &mut head)?;
@@ -248,13 +248,14 @@ impl<R: Read> Recorder<R> {
         if is_last && held.len() > WINDOWS_WITH_CONTENT_MAX {
             self.ledger.delete(table::intent_windows(namespace, head.id));
         }
-        self.change_held_windows((namespace, now), head, &held, change)
+        self.change_held_windows(namespace, now, head, &held, change)
     }
 
     /// The same for a caller that knows which windows the intent holds.
     pub(crate) fn change_held_windows(
         &mut self,
-        (namespace, now): (NamespaceId, LogTime),
+        namespace: NamespaceId,
+        now: LogTime,
         head: &Head,
         held: &[(Digest, u64)],
         change: Change,

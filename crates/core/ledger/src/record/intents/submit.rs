@@ -21,6 +21,13 @@ use crate::record::Recorder;
 use crate::record::audit::leaves::About;
 use crate::record::outward::deliveries::Attribution;
 
+/// The content of an intent, with its proposal as that is stored and committed to.
+#[derive(Clone, Copy)]
+pub(crate) struct EncodedContent<'c> {
+    pub(crate) content: &'c Content,
+    pub(crate) proposal: &'c [u8],
+}
+
 impl<R: Read> Recorder<R> {
     pub(crate) fn submitted(
         &mut self,
@@ -56,8 +63,9 @@ impl<R: Read> Recorder<R> {
         self.put_content(
             namespace,
             &head,
-            (content, encoded_proposal),
-            (payload.as_deref(), &opened),
+            EncodedContent { content, proposal: encoded_proposal },
+            payload.as_deref(),
+            &opened,
         );
         let listed = inline::intent_by_phase(namespace, phase_byte(head.phase), id);
         if head.phase == Phase::Allowed {
@@ -106,7 +114,13 @@ impl<R: Read> Recorder<R> {
             self.put_window(stamp.time, namespace, &window.fingerprint, &row)?;
         }
         self.ledger.put_encoded(inline::intent(namespace, id), &head);
-        self.submitted_leaves(stamp, namespace, &head, (content, encoded_proposal), &opened)?;
+        self.submitted_leaves(
+            stamp,
+            namespace,
+            &head,
+            EncodedContent { content, proposal: encoded_proposal },
+            &opened,
+        )?;
         self.approver_leaves(stamp, namespace, &head, &content.decision)
     }
 
@@ -116,19 +130,22 @@ impl<R: Read> Recorder<R> {
         stamp: Stamp,
         namespace: NamespaceId,
         head: &Head,
-        (content, proposal): (&Content, &[u8]),
+        EncodedContent { content, proposal }: EncodedContent<'_>,
         windows: &[(Digest, u64)],
     ) -> Result<(), Fault> {
         let (own, behind) = lists(content, windows).divided();
         let behind = behind.into_iter().map(|lists| LeafBody::SubmissionContinued(Box::new(lists)));
         let mut previous = None;
-        for body in core::iter::once(submitted_leaf(head, (content, proposal), own)).chain(behind) {
+        for body in
+            core::iter::once(submitted_leaf(head, EncodedContent { content, proposal }, own))
+                .chain(behind)
+        {
             let terms = self.intent_terms(head, content);
             let about = About { intent: head.id, agent: head.agent, previous, terms };
             previous = Some(self.next_leaf());
             // The agent's own row has its name.
             let detail = LeafDetail::default();
-            self.append(stamp, namespace, (Some(head.agent), Some(about)), body, &detail)?;
+            self.append(stamp, namespace, Some(head.agent), Some(about), body, &detail)?;
         }
         Ok(())
     }
@@ -149,13 +166,14 @@ impl<R: Read> Recorder<R> {
     }
 
     /// Writes proposal and decision, with the payload and the windows it opened: small ones in the
-    /// same row, large ones in rows of their own. `proposal` is the content's, encoded.
+    /// same row, large ones in rows of their own.
     pub(crate) fn put_content(
         &mut self,
         namespace: NamespaceId,
         head: &Head,
-        (content, proposal): (&Content, &[u8]),
-        (payload, windows): (Option<&[u8]>, &[(Digest, u64)]),
+        EncodedContent { content, proposal }: EncodedContent<'_>,
+        payload: Option<&[u8]>,
+        windows: &[(Digest, u64)],
     ) {
         let (id, revision) = (head.id, head.revision);
         let (small, large) = match payload {
@@ -184,7 +202,7 @@ pub(crate) fn lists(content: &Content, windows: &[(Digest, u64)]) -> LeafLists {
 
 fn submitted_leaf(
     head: &Head,
-    (content, proposal): (&Content, &[u8]),
+    EncodedContent { content, proposal }: EncodedContent<'_>,
     lists: LeafLists,
 ) -> LeafBody {
     let salt = &content.salt;

@@ -34,6 +34,13 @@ pub(crate) struct Attribution<'t> {
     pub(crate) reason: Option<&'t String>,
 }
 
+/// What a notification says, whoever gets it.
+struct Announcement<'t> {
+    intent: IntentId,
+    notice: Notice,
+    told: &'t Attribution<'t>,
+}
+
 impl<'t> Attribution<'t> {
     pub(crate) fn by(decided: &'t Decided) -> Self {
         Self { actor: &decided.name, reason: decided.reason.as_ref() }
@@ -66,7 +73,7 @@ impl<R: Read> Recorder<R> {
                 messages.partition(|(_, message)| is_current(message));
             if !outdated.is_empty() {
                 self.keep_messages(namespace, head.id, &kept);
-                self.update_messages(stamp, namespace, (head.id, phase), told, outdated);
+                self.update_messages(stamp, namespace, head.id, phase, told, outdated);
             }
         }
         let Some(notice) = notice_of(phase) else { return Ok(()) };
@@ -96,7 +103,7 @@ impl<R: Read> Recorder<R> {
         let channels = listening_at(&self.ledger, namespace, head, notice, at)?;
         receivers.extend(channels.into_iter().map(Receiver::Channel));
         for to in receivers {
-            self.add_delivery(stamp, namespace, (intent, notice), told, (to, None));
+            self.add_delivery(stamp, namespace, &Announcement { intent, notice, told }, to, None);
         }
         Ok(())
     }
@@ -124,7 +131,7 @@ impl<R: Read> Recorder<R> {
         }
         let by_nobody = Attribution { actor: "system", reason: None };
         let told = head.decided.as_ref().map_or(by_nobody, Attribution::by);
-        self.update_messages(stamp, namespace, (head.id, head.phase), &told, outdated);
+        self.update_messages(stamp, namespace, head.id, head.phase, &told, outdated);
         Ok(())
     }
 
@@ -150,7 +157,8 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (intent, phase): (IntentId, Phase),
+        intent: IntentId,
+        phase: Phase,
         told: &Attribution<'_>,
         messages: Messages,
     ) {
@@ -167,8 +175,14 @@ impl<R: Read> Recorder<R> {
             | Phase::InDoubt => Notice::Approved,
         };
         for (channel, message) in messages {
-            let to = (Receiver::Channel(channel), Some(Box::new(message)));
-            self.add_delivery(stamp, namespace, (intent, notice), told, to);
+            let (to, updates) = (Receiver::Channel(channel), Some(Box::new(message)));
+            self.add_delivery(
+                stamp,
+                namespace,
+                &Announcement { intent, notice, told },
+                to,
+                updates,
+            );
         }
     }
 
@@ -176,9 +190,9 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (intent, notice): (IntentId, Notice),
-        told: &Attribution<'_>,
-        (to, updates): (Receiver, Option<Box<PostedMessage>>),
+        &Announcement { intent, notice, told }: &Announcement<'_>,
+        to: Receiver,
+        updates: Option<Box<PostedMessage>>,
     ) {
         let row = DeliveryRow {
             id: self.next_delivery(),

@@ -65,7 +65,7 @@ impl<R: Read> Recorder<R> {
                 self.leaf(stamp, namespace, Some(*by), Some(*intent), body, &detail)
             }
             PreviewEvent::RowsRead { intent, row, judgement } => {
-                self.rows_read(stamp, namespace, (*intent, row), judgement.as_deref())
+                self.rows_read(stamp, namespace, *intent, row, judgement.as_deref())
             }
         }
     }
@@ -105,7 +105,8 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (intent, row): (IntentId, &PreviewRow),
+        intent: IntentId,
+        row: &PreviewRow,
         judgement: Option<&Judgement>,
     ) -> Result<(), Fault> {
         self.replace_preview(namespace, intent, Some(row))?;

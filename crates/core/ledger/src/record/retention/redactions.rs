@@ -39,10 +39,14 @@ impl<R: Read> Recorder<R> {
                     return Ok(());
                 };
                 match self.content(namespace, &head)?.redacted {
-                    Some(redaction) => {
-                        let from = (*intent, *from);
-                        self.erase_words(stamp, namespace, from, REDACTION_ROWS_MAX, redaction)
-                    }
+                    Some(redaction) => self.erase_words(
+                        stamp,
+                        namespace,
+                        *intent,
+                        *from,
+                        REDACTION_ROWS_MAX,
+                        redaction,
+                    ),
                     None => Ok(()),
                 }
             }
@@ -112,7 +116,7 @@ impl<R: Read> Recorder<R> {
         }
         self.erase_labels(namespace, &head)?;
         for revision in 1..=head.revision {
-            self.erase_revision(namespace, (intent, revision), redaction)?;
+            self.erase_revision(namespace, intent, revision, redaction)?;
         }
         self.erase_first_answer(namespace, intent, redaction)?;
         self.erase_lookups(namespace, intent)?;
@@ -125,13 +129,14 @@ impl<R: Read> Recorder<R> {
         self.ledger.put(table::intent(namespace, intent), encode(&head));
         // Policy erases many intents in one batch.
         let steps = if by.is_some() { REDACTION_ROWS_MAX } else { PRUNED_STEPS_MAX };
-        self.erase_words(stamp, namespace, (intent, 0), steps, redaction)
+        self.erase_words(stamp, namespace, intent, 0, steps, redaction)
     }
 
     fn erase_revision(
         &mut self,
         namespace: NamespaceId,
-        (intent, revision): (IntentId, u32),
+        intent: IntentId,
+        revision: u32,
         redaction: Redaction,
     ) -> Result<(), Fault> {
         let key = table::content(namespace, intent, revision);
@@ -167,7 +172,8 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        (intent, from): (IntentId, u64),
+        intent: IntentId,
+        from: u64,
         steps: usize,
         redaction: Redaction,
     ) -> Result<(), Fault> {

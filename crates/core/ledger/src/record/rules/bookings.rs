@@ -21,7 +21,7 @@ use crate::forms::rules::{
 };
 use crate::forms::table::due::DueKind;
 use crate::forms::{Fault, table};
-use crate::query::rules::accounts::Accounts;
+use crate::query::rules::accounts::{Account, Accounts};
 use crate::query::rules::evidence;
 use crate::query::rules::policies::policy_in_force;
 use crate::query::{Direction, Overlay, Read, state};
@@ -93,15 +93,14 @@ impl<R: Read> Recorder<R> {
         let version = grounds.policy_version;
         for (span, charge) in self.charges(now, namespace, grounds)? {
             let id = (namespace, &charge.account);
-            let amount =
-                charge.amount.plus(self.book_values(id, (span, version), &charge.values)?);
+            let amount = charge.amount.plus(self.book_values(id, span, version, &charge.values)?);
             if amount > Quantity::ZERO {
-                let row = self.with_booking(id, (span, version), amount, head.id)?;
+                let row = self.with_booking(id, span, version, amount, head.id)?;
                 self.put_account(id, &AccountRow { last: head.id, ..row });
             }
         }
         let marks = grounds.marks.iter().filter(|mark| !mark.needs_success);
-        self.book_marks(now, namespace, (head.id, version), marks)
+        self.book_marks(now, namespace, head.id, version, marks)
     }
 
     fn rebook(
@@ -136,17 +135,19 @@ impl<R: Read> Recorder<R> {
         }
         let content = state::shared_content(&self.ledger, namespace, head)?;
         let Content { decision, proposal, .. } = &*content;
-        let booked = (decision.grounds.as_deref(), proposal.undoes.is_some());
-        self.settle_grounds((namespace, now), head, phase, booked)
+        let (grounds, is_rollback) = (decision.grounds.as_deref(), proposal.undoes.is_some());
+        self.settle_grounds(namespace, now, head, phase, grounds, is_rollback)
     }
 
     /// The same for a caller that knows what was booked, and whether the intent is a rollback.
     pub(crate) fn settle_grounds(
         &mut self,
-        (namespace, now): (NamespaceId, LogTime),
+        namespace: NamespaceId,
+        now: LogTime,
         head: &mut Head,
         phase: Phase,
-        (grounds, is_rollback): (Option<&Grounds>, bool),
+        grounds: Option<&Grounds>,
+        is_rollback: bool,
     ) -> Result<(), Fault> {
         let Some((booked_at, grounds)) = head.booked_at.zip(grounds) else { return Ok(()) };
         if had_no_effect(head, phase) {
@@ -158,7 +159,7 @@ impl<R: Read> Recorder<R> {
             return Ok(());
         }
         let marks = grounds.marks.iter().filter(|mark| mark.needs_success);
-        self.book_marks(now, namespace, (head.id, grounds.policy_version), marks)
+        self.book_marks(now, namespace, head.id, grounds.policy_version, marks)
     }
 
     /// Deletes the answers of an intent's look-ups.
@@ -225,13 +226,14 @@ impl<R: Read> Recorder<R> {
         &mut self,
         now: LogTime,
         namespace: NamespaceId,
-        (intent, version): (IntentId, u64),
+        intent: IntentId,
+        version: u64,
         marks: impl Iterator<Item = &'m Mark>,
     ) -> Result<(), Fault> {
         for mark in marks {
             let span = Window::Sliding(mark.keeps_ms).at(now);
             let id = (namespace, &mark.account);
-            let mut row = self.with_booking(id, (span, version), Quantity::ONE, intent)?;
+            let mut row = self.with_booking(id, span, version, Quantity::ONE, intent)?;
             if !mark.needs_success && state::has_feature(&self.ledger, Feature::ReleaseChecks)? {
                 row.add_marker(now, intent);
             } else {
@@ -273,7 +275,8 @@ impl<R: Read> Recorder<R> {
     fn book_values(
         &mut self,
         (namespace, account): AccountId<'_>,
-        (span, policy_version): (Span, u64),
+        span: Span,
+        policy_version: u64,
         values: &[Digest],
     ) -> Result<Quantity, Fault> {
         let (mut changes, kept_until) = (Changes::new(), span.booked_at.plus_ms(span.keeps_ms));
@@ -332,7 +335,8 @@ impl<R: Read> Recorder<R> {
     fn with_booking(
         &mut self,
         id: AccountId<'_>,
-        (span, policy_version): (Span, u64),
+        span: Span,
+        policy_version: u64,
         amount: Quantity,
         intent: IntentId,
     ) -> Result<AccountRow, Fault> {
@@ -403,7 +407,7 @@ impl<R: Read> Recorder<R> {
             if row.recent.first().is_some_and(|first| first.at <= at) {
                 change(&mut row.recent);
             } else if let Some((number, mut chunk)) =
-                self.accounts(namespace).find_chunk((account, &row), at)?
+                self.accounts(namespace).find_chunk(Account { id: account, row: &row }, at)?
             {
                 change(&mut chunk);
                 self.ledger.put_encoded(chunk_key(namespace, account, number), &chunk);
@@ -418,7 +422,7 @@ impl<R: Read> Recorder<R> {
     fn sweep_account(&mut self, now: LogTime, id: AccountId<'_>) -> Result<(), Fault> {
         let (namespace, account) = id;
         let Some(mut row) = self.accounts(namespace).row(account)? else { return Ok(()) };
-        let keeps_ms = self.keeps_ms(id, (row.keeps_ms, row.policy_version))?;
+        let keeps_ms = self.keeps_ms(id, row.keeps_ms, row.policy_version)?;
         let (since, first_chunk) = (Window::Sliding(keeps_ms).at(now).since, row.first_chunk);
         let oldest_chunk_ends = self.trim(id, &mut row, since, CHUNKS_SWEPT_MAX)?;
         let newest = row.recent.last().map(|newest| newest.at).filter(|at| *at >= since);
@@ -437,7 +441,7 @@ impl<R: Read> Recorder<R> {
     fn sweep_value(&mut self, now: LogTime, id: AccountId<'_>) -> Result<(), Fault> {
         let (namespace, value) = id;
         let Some(row) = self.accounts(namespace).value(value)? else { return Ok(()) };
-        let keeps_ms = self.keeps_ms(id, (row.keeps_ms, row.policy_version))?;
+        let keeps_ms = self.keeps_ms(id, row.keeps_ms, row.policy_version)?;
         match row.last_use().map(|at| at.plus_ms(keeps_ms)).filter(|until| now < *until) {
             Some(until) => self.make_due(until, DueKind::AccountValue, id),
             None => self.ledger.delete(value_key(namespace, value)),
@@ -449,7 +453,8 @@ impl<R: Read> Recorder<R> {
     fn keeps_ms(
         &self,
         (namespace, account): AccountId<'_>,
-        (keeps_ms, version): (u64, u64),
+        keeps_ms: u64,
+        version: u64,
     ) -> Result<u64, Fault> {
         let policy = policy_in_force(&self.ledger, namespace)?;
         if policy.version == version {

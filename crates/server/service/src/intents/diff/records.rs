@@ -114,7 +114,7 @@ impl Source {
         let mut chunks = Vec::new();
         if let Some(PreviewRow { number, rows: Some(rows), .. }) = &preview {
             for chunk in 0..rows.chunks {
-                chunks.extend(query::preview_chunk(state, namespace, head.id, (*number, chunk))?);
+                chunks.extend(query::preview_chunk(state, namespace, head.id, *number, chunk)?);
             }
         }
         let decision = &content.decision;

@@ -195,13 +195,13 @@ fn obstacle(
         return Ok(Some(format!("the end of {id}, which is still running")));
     }
     let resource = query::content(state, namespace, id, other.revision)?.proposal.destination;
-    let holdup = query::holdup(state, namespace, (other, &resource), now)?;
+    let holdup = query::holdup(state, namespace, other, &resource, now)?;
     if holdup.reason == Some("not_its_turn")
         && let Some(first) = query::before_it(state, namespace, other)?
         && let Some(head) = query::head(state, namespace, first)?
     {
         let resource = query::content(state, namespace, first, head.revision)?.proposal.destination;
-        let holdup = query::holdup(state, namespace, (&head, &resource), now)?;
+        let holdup = query::holdup(state, namespace, &head, &resource, now)?;
         let why = match (holdup.frozen_by, holdup.reason) {
             _ if head.phase == Phase::InDoubt => " and is in doubt; resolve it to continue".into(),
             (Some(freeze), _) => format!(" and is frozen by {freeze}; cancel it to continue"),
