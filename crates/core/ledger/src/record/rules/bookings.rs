@@ -1,4 +1,4 @@
-//! Recording bookings, what is given back, the expiry of both, and the answers of look-ups.
+//! Recording bookings, what is given back, and the expiry of both.
 //!
 //! An intent is booked when it is allowed. It is given back only where it is known to have had no
 //! effect: it failed without one, it is held again before it ran, or it ended while it waited for a
@@ -11,20 +11,18 @@ use alloc::vec::Vec;
 
 use policy::RuleKind;
 use policy::budgets::{AccountGroup, Charge, Mark, Quantity, Span, Window};
-use types::{Digest, Effect, Feature, IntentId, LogTime, LookupAnswer, NamespaceId, Phase, Stamp};
+use types::{Digest, Effect, Feature, IntentId, LogTime, NamespaceId, Phase, Stamp};
 
-use crate::forms::audit::{LeafBody, LeafDetail};
 use crate::forms::intents::{Content, Head};
 use crate::forms::rules::{
-    AccountRow, Booking, CHUNK_BOOKINGS, Grounds, LeafEvidence, LookupsRow, RulesEvent,
-    account_key, answers_digest, chunk_key, sum, value_key,
+    AccountRow, Booking, CHUNK_BOOKINGS, Grounds, RulesEvent, account_key, chunk_key, sum,
+    value_key,
 };
 use crate::forms::table::due::DueKind;
 use crate::forms::{Fault, table};
 use crate::query::rules::accounts::{Account, Accounts};
-use crate::query::rules::evidence;
 use crate::query::rules::policies::policy_in_force;
-use crate::query::{Direction, Overlay, Read, state};
+use crate::query::{Overlay, Read, state};
 use crate::record::Recorder;
 
 /// Accounts are due at whole seconds, so that they share rows of the schedule.
@@ -160,44 +158,6 @@ impl<R: Read> Recorder<R> {
         }
         let marks = grounds.marks.iter().filter(|mark| mark.needs_success);
         self.book_marks(now, namespace, head.id, grounds.policy_version, marks)
-    }
-
-    /// Deletes the answers of an intent's look-ups.
-    pub(crate) fn erase_lookups(
-        &mut self,
-        namespace: NamespaceId,
-        intent: IntentId,
-    ) -> Result<(), Fault> {
-        let (from, mut keys) = (evidence::prefix(namespace, intent), Vec::new());
-        self.ledger.scan(&from, &table::end_of(&from), Direction::Ascending, &mut |key, _| {
-            keys.push(key.to_vec());
-            state::go_on(true)
-        })?;
-        keys.into_iter().for_each(|key| self.ledger.delete(key));
-        Ok(())
-    }
-
-    fn keep_evidence(
-        &mut self,
-        stamp: Stamp,
-        namespace: NamespaceId,
-        intent: IntentId,
-        answers: &[LookupAnswer],
-    ) -> Result<(), Fault> {
-        let head = state::expect_head(&self.ledger, namespace, intent)?;
-        let Content { salt, context, .. } = self.content(namespace, &head)?;
-        let (digest, leaf) = (answers_digest(answers), self.next_leaf());
-        if let Some(digest) = digest {
-            let key = evidence::key(namespace, intent, leaf);
-            let row = LookupsRow { at: stamp.time, digest, leaf, answers: answers.to_vec() };
-            self.ledger.put_encoded(key, &row);
-        }
-        let body = LeafBody::Evidence(Box::new(LeafEvidence {
-            reads: u32::try_from(answers.len()).unwrap_or(u32::MAX),
-            lookups: digest.map(|digest| salt.commit(&digest.0)),
-            context: context.map(|context| salt.commit(context.as_bytes())),
-        }));
-        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())
     }
 
     fn accounts(&self, namespace: NamespaceId) -> Accounts<'_, Overlay<R>> {
