@@ -23,6 +23,12 @@ pub trait Scope<'a> {
     /// # Errors
     /// The variable has no value. The message must not reveal data that agents may not read.
     fn variable(&self, name: &str) -> Result<Value<'a>, EvalError>;
+
+    /// Whether a variable lacks an object because that would be empty. `has` is then false for all
+    /// fields of that object, instead of an error.
+    fn omits(&self, _variable: &str, _object: &str) -> bool {
+        false
+    }
 }
 
 pub(crate) struct Evaluator<'a, 'e> {
@@ -57,6 +63,9 @@ impl<'a, 'e> Evaluator<'a, 'e> {
             Kind::Local(slot) => self.locals[*slot].clone(),
             Kind::List(items) => self.list(items),
             Kind::Map(entries) => self.map(quote, entries),
+            Kind::Select(parent, _, Selection::Presence) if self.is_omitted(parent) => {
+                Ok(Value::from_bool(false))
+            }
             Kind::Select(parent, field, selection) => {
                 let parent = self.operand(parent)?;
                 let found = operators::select(quote, &parent, field, *selection, self.steps)?;
@@ -86,6 +95,11 @@ impl<'a, 'e> Evaluator<'a, 'e> {
             },
             Kind::Loop(body) => self.iterate(quote, body),
         }
+    }
+
+    fn is_omitted(&self, node: &Node) -> bool {
+        let Kind::Select(parent, object, Selection::Required) = &node.kind else { return false };
+        matches!(&parent.kind, Kind::Variable(name) if self.scope.omits(name, object))
     }
 
     fn operand(&mut self, node: &'a Node) -> Outcome<Operand<'a>> {

@@ -466,6 +466,15 @@ impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
         };
         own.map(Operand::from_json).ok_or_else(|| EvalError::new(format!("`{name}` is missing")))
     }
+
+    /// A record that is deleted sets nothing.
+    fn omits(&self, variable: &str, object: &str) -> bool {
+        let is_deleted = |record: &Value| {
+            let has_set = |name: &String| name.eq_ignore_ascii_case("set");
+            record["op"] == "delete" && !record.as_object().is_some_and(|it| it.keys().any(has_set))
+        };
+        (variable, object) == ("record", "set") && self.position.record.is_some_and(is_deleted)
+    }
 }
 
 impl EvaluationScope<'_, '_> {

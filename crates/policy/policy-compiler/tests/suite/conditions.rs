@@ -81,6 +81,25 @@ fn a_field_is_not_passed_over_because_it_stands_elsewhere() {
 }
 
 #[test]
+#[rustfmt::skip]
+fn a_deleted_record_sets_no_field() {
+    let (sets_price, deleted) = ("has(record.set.price)", r#"{"id": 1, "op": "delete"}"#);
+    let cases = [
+        (sets_price,             deleted,                                              Allow),
+        (sets_price,             r#"{"id": 1, "op": "delete", "set": {"price": 1}}"#,  Block),
+        (sets_price,             r#"{"id": 1, "op": "delete", "Set": {"price": 1}}"#,  Hold),
+        (sets_price,             r#"{"id": 1, "price": 1}"#,                           Hold),
+        ("record.set.price > 0", deleted,                                              Hold),
+        ("!has(record.set)",     deleted,                                              Block),
+    ];
+    for (condition, record, outcome) in cases {
+        let payload = format!(r#"{{"records": [{record}]}}"#);
+        let judgement = Ask::to("r").json(&payload).judged(&when(condition));
+        assert_eq!(verdict(&judgement).0, outcome, "{condition} on {record}");
+    }
+}
+
+#[test]
 fn a_field_further_down_is_noticed_however_the_condition_selects_it() {
     let cases = [
         ("record[?'mg'].orValue(0) > 100", Hold),
