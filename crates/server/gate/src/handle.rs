@@ -30,6 +30,7 @@ use crate::intents::lookup_reader::LookupReader;
 use crate::intents::waiters::Waiters;
 use crate::long_reads::{Reader, long_read_pool};
 use crate::meters::GateMeters;
+use crate::people::accounts::AccountIndexes;
 use crate::people::caller::{Caller, CommandReply, Queued, Receiver};
 use crate::people::callers::Callers;
 use crate::people::proposed_refusals::ProposedRefusals;
@@ -62,6 +63,7 @@ pub struct Gate {
     /// The version of the caches at which the cluster had the newest feature level of this build.
     pub(crate) newest_level_at: Mutex<Option<LogIndex>>,
     callers: Callers,
+    pub(crate) account_indexes: AccountIndexes,
     pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
     pub(crate) queues: ClaimQueues,
@@ -91,6 +93,7 @@ impl Gate {
             lookup_reader: OnceLock::new(),
             newest_level_at: Mutex::default(),
             callers: Callers::default(),
+            account_indexes: AccountIndexes::default(),
             proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),
             queues: ClaimQueues::default(),

@@ -86,7 +86,6 @@ pub use people::access::ProviderLogout;
 pub use people::amounts::{AmountColumn, KindAmounts, Outlier};
 pub use people::approver::{Approver, Part};
 pub use people::caller::{Acting, Caller, CommandReply};
-pub use people::count::may_approve;
 pub use people::directory::{Directory, Membership};
 pub use people::grants::{GrantRequest, StandingTerms};
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use cluster_log::Progress;
 use ledger::forms::access::AgentRow;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Ballot, Read, Roster, Viewer};
@@ -18,10 +19,40 @@ use crate::people::persons::{Asker, Persons, owns};
 /// Maximum number of principals to count; in a larger namespace there are no warnings.
 const PRINCIPALS_MAX: usize = 10_000;
 
-/// Maximum number of principals for counting the approvers of one intent.
-const COUNTED_MAX: usize = 1_000;
-
 impl Gate {
+    /// How many people may approve an intent, counted up to the required number.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn count_approvers(
+        &self,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+        head: &Head,
+        content: &Content,
+    ) -> Result<u32, GateError> {
+        let persons = &self.account_index(state, progress, namespace)?.persons;
+        let proposal = &content.proposal;
+        let asker = Asker::of(head, proposal.on_behalf_of.as_deref());
+        let agent = query::agent(state, namespace, head.agent)?;
+        let confirmable = agent.filter(|_| head.is_confirmable(&content.decision));
+        let may = |id| {
+            let Some(person) = query::agent(state, namespace, id)? else { return Ok(false) };
+            // Old group claims count here, since the person can renew them by signing in.
+            let viewer = Viewer::new(state, namespace, &person, LogTime(0))?;
+            let sight =
+                viewer.sight_with(head, &proposal.destination, proposal.trigger.as_deref())?;
+            Ok(sight.has_content()
+                && (head.submitter_may_approve()
+                    || confirmable.as_ref().is_some_and(|agent| owns(&person, agent))
+                    || !asker.is(persons, id))
+                && !head.approval.excluded().any(|(excluded, _)| persons.are_same(id, excluded)))
+        };
+        let rule = head.approval.rule.within(head.expires_at.since_ms(head.submitted_at));
+        Ok(best_case(&mut Roster::new(state, namespace), persons, &rule, may)?.taken())
+    }
+
     /// A problem for each rule of a set that names an unknown group, or that nobody can meet.
     pub(crate) async fn beyond_groups(
         &self,
@@ -130,7 +161,7 @@ fn objection(
             return Ok(Some(no_such_group(name)));
         }
     }
-    let seats = best_case(roster, persons, rule, |_| true)?;
+    let seats = best_case(roster, persons, rule, |_| Ok(true))?;
     let short = rule.all_of.iter().enumerate().find(|(at, _)| seats.free_in(*at) > 0);
     Ok(short.map(|(at, need)| {
         format!(
@@ -143,73 +174,39 @@ fn objection(
     }))
 }
 
-/// How many people may approve an intent, counted up to the required number; `None` if the
-/// namespace has too many principals to count.
-///
-/// # Errors
-/// [`GateError::Fault`].
-pub fn may_approve(
-    state: &dyn Read,
-    namespace: NamespaceId,
-    head: &Head,
-    content: &Content,
-) -> Result<Option<u32>, GateError> {
-    let all = query::agents(state, namespace, None, COUNTED_MAX + 1)?;
-    if all.len() > COUNTED_MAX {
-        return Ok(None);
-    }
-    let persons = Persons::of(&all);
-    let asker = Asker::of(head, content.proposal.on_behalf_of.as_deref());
-    let rule = &head.approval.rule.within(head.expires_at.0.saturating_sub(head.submitted_at.0));
-    let mut roster = Roster::new(state, namespace);
-    let (resource, trigger) = (&content.proposal.destination, content.proposal.trigger.as_deref());
-    let mut outsiders = BTreeSet::new();
-    for person in all.iter().filter(|one| one.role.may_decide()) {
-        // Old group claims count here, since the person can renew them by signing in.
-        let viewer = Viewer::new(state, namespace, person, LogTime(0))?;
-        if !viewer.sight_with(head, resource, trigger)?.has_content() {
-            outsiders.insert(person.id);
-        }
-    }
-    let is_confirmable = head.is_confirmable(&content.decision);
-    let agent = all.iter().find(|one| is_confirmable && one.id == head.agent);
-    let owners = all.iter().filter(|one| agent.is_some_and(|agent| owns(one, agent)));
-    let confirmers: BTreeSet<_> = owners.map(|owner| owner.id).collect();
-    let may = |one| {
-        !outsiders.contains(&one)
-            && (head.submitter_may_approve()
-                || confirmers.contains(&one)
-                || !asker.is(&persons, one))
-            && !head.approval.excluded().any(|(excluded, _)| persons.are_same(one, excluded))
-    };
-    Ok(Some(best_case(&mut roster, &persons, rule, may)?.taken()))
-}
-
 /// The seats of a rule after everybody has approved who may, and all escalations have begun. A
 /// group of the identity provider has any number of people: they are known only once they sign in.
 pub(super) fn best_case(
     roster: &mut Roster<'_, dyn Read + '_>,
     persons: &Persons,
     rule: &ApprovalRule,
-    may: impl Fn(AgentId) -> bool,
+    may: impl Fn(AgentId) -> Result<bool, GateError>,
 ) -> Result<Seats, GateError> {
-    let mut seats = Seats::of(rule);
+    let (mut seats, mut listed) = (Seats::of(rule), BTreeSet::new());
     for (at, need) in rule.all_of.iter().enumerate() {
+        listed.extend(need.people());
         for name in need.groups().iter().chain(need.escalation.iter().map(|to| &to.to)) {
-            let is_open = roster.group(name)?.is_some_and(|group| !group.claims.is_empty());
-            while is_open && seats.take((0..rule.all_of.len()).map(|other| other == at).collect()) {
-            }
+            let Some(group) = roster.group(name)? else { continue };
+            listed.extend(&group.members);
+            let only_here = || (0..rule.all_of.len()).map(|other| other == at).collect();
+            while !group.claims.is_empty() && seats.take(only_here()) {}
         }
     }
     let ballot = Ballot { rule, since: Some(LogTime(0)), votes: &[] };
     let mut seated: Vec<AgentId> = Vec::new();
-    for one in persons.deciders() {
+    let others = persons.deciders().filter(|one| !listed.contains(one));
+    for one in listed.iter().copied().filter(|one| persons.decides(*one)).chain(others) {
         if seats.are_full() {
             break;
         }
-        let is_new = !seated.iter().any(|other| persons.are_same(one, *other));
-        if is_new && may(one) && seats.take(roster.counts_for(ballot, one, LogTime(u64::MAX))?) {
+        if seated.iter().any(|other| persons.are_same(one, *other)) || !may(one)? {
+            continue;
+        }
+        if seats.take(roster.counts_for(ballot, one, LogTime(u64::MAX))?) {
             seated.push(one);
+        } else if !listed.contains(&one) {
+            // Those whom the rule does not list all count for the same seats.
+            break;
         }
     }
     Ok(seats)

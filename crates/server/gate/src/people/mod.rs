@@ -2,6 +2,7 @@
 //! the ways to decide them.
 
 pub(crate) mod access;
+pub(crate) mod accounts;
 pub(crate) mod amounts;
 pub(crate) mod approver;
 pub(crate) mod caller;

@@ -3,29 +3,32 @@
 //! Invariant: a name counts only if it means one person or one group. A requester, and anybody who
 //! cannot approve or see the intent, is left out. If too few remain, the fallback group approves.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
+use std::sync::Arc;
 
-use ledger::forms::access::AgentRow;
 use ledger::query::{self, Read, Roster, Viewer};
-use payloads::text::{excerpt, person_name};
-use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nominees};
-use policy::{Applies, ApprovalRule, Facts, Finding, GroupNeed, PolicySet, RuleKind};
+use payloads::text::excerpt;
+use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nomination, Nominees};
+use policy::rules::RequireApprovals;
+use policy::visibility::Restriction;
+use policy::{Applies, ApprovalRule, Facts, Finding, PolicySet, Rule, RuleKind, ScopeFacts};
 use types::group::is_group_name;
 use types::{AgentId, LogTime, NamespaceId, Proposal};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::stored::History;
+use crate::people::accounts::AccountIndex;
 use crate::people::count::best_case;
-use crate::people::persons::{Asker, Persons, official_names};
+use crate::people::persons::Asker;
 
 /// The names that a label lists.
 const LABEL_NAMES_MAX: usize = 3;
 
-/// The people who may decide in a namespace. They are read once, when an intent first names any.
+/// The people who may decide in a namespace. Their names are read when an intent first needs them.
 pub struct Candidates {
     namespace: NamespaceId,
-    deciders: Option<Deciders>,
+    index: Option<Arc<AccountIndex>>,
 }
 
 /// An intent whose data may name approvers.
@@ -39,11 +42,21 @@ pub struct Nominator<'a> {
     pub history: &'a History,
 }
 
-/// The accounts that may approve.
-struct Deciders {
-    persons: Persons,
-    accounts: BTreeMap<AgentId, AgentRow>,
-    by_name: BTreeMap<String, BTreeSet<AgentId>>,
+/// Says whose approval would count for one intent.
+struct Eligibility<'a> {
+    state: &'a dyn Read,
+    namespace: NamespaceId,
+    index: &'a AccountIndex,
+    proposal: &'a Proposal,
+    asker: Asker,
+    excluded: Vec<AgentId>,
+    restrictions: Vec<Restriction>,
+}
+
+/// A `require_approvals` that applies to an intent, with the values of its `from` entries.
+struct Requirement<'a> {
+    rule: &'a RequireApprovals,
+    nominations: &'a mut [Nomination],
 }
 
 impl Gate {
@@ -57,9 +70,10 @@ impl Gate {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
-        self.look(|state, _| {
+        self.look(|state, progress| {
             let set = state.compiled(namespace, facts.policy_version)?;
-            Candidates::new(namespace).complete(state, &set, intent, facts)
+            let index = Some(self.account_index(state, progress, namespace)?);
+            Candidates { namespace, index }.complete(state, &set, intent, facts)
         })?;
         Ok(())
     }
@@ -69,7 +83,7 @@ impl Candidates {
     /// Nothing is read yet.
     #[must_use]
     pub fn new(namespace: NamespaceId) -> Self {
-        Self { namespace, deciders: None }
+        Self { namespace, index: None }
     }
 
     /// Fills in whom the nominations in the facts of an intent stand for.
@@ -80,84 +94,56 @@ impl Candidates {
         &mut self,
         state: &dyn Read,
         set: &PolicySet,
-        intent: Nominator<'_>,
+        Nominator { agent, proposal, history }: Nominator<'_>,
         facts: &mut Facts,
     ) -> Result<(), GateError> {
         if facts.nominations().next().is_none() {
             return Ok(());
         }
-        let deciders = match &mut self.deciders {
-            Some(deciders) => deciders,
-            unread => unread.insert(Deciders::read(state, self.namespace)?),
+        let namespace = self.namespace;
+        let index = match &mut self.index {
+            Some(index) => index,
+            unread => unread.insert(Arc::new(AccountIndex::read(state, namespace)?)),
         };
-        let eligible = deciders.eligible(state, self.namespace, set, intent, facts)?;
-        let mut roster = Roster::new(state, self.namespace);
-        for scope in &mut facts.findings {
-            let rules = set.list(scope.scope).and_then(|list| list.in_force(scope.environment));
-            for (rule, finding) in rules.unwrap_or_default().iter().zip(&mut scope.findings) {
-                let (RuleKind::RequireApprovals(rule), Finding::Nominations(all)) =
-                    (&rule.kind, finding)
-                else {
-                    continue;
-                };
-                for nomination in all {
-                    let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
-                    nomination.found =
-                        deciders.nominees(&mut roster, from, &nomination.names, &eligible)?;
-                }
+        let applying = facts.findings.iter().filter(|scope| applies(scope));
+        let mut rules = applying.clone().flat_map(|scope| rules_of(set, scope));
+        let excludes_revisers = rules.any(|rule| rule.kind == RuleKind::ReviserMayApprove(false));
+        let revisers = history.revisers.iter().filter(|_| excludes_revisers);
+        let mut restrictions = history.restrictions.clone();
+        restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
+        let eligibility = Eligibility {
+            state,
+            namespace,
+            index,
+            proposal,
+            asker: Asker::new(agent, proposal.on_behalf_of.as_deref()),
+            excluded: revisers.copied().chain(history.excluded).collect(),
+            restrictions,
+        };
+        let (mut roster, mut required) = (Roster::new(state, namespace), requirements(set, facts));
+        for Requirement { rule, nominations } in &mut required {
+            for nomination in nominations.iter_mut() {
+                let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
+                nomination.found = eligibility.nominees(&mut roster, from, &nomination.names)?;
             }
         }
-        Ok(())
+        eligibility.resolve_overlaps(&mut roster, &mut required)
     }
 }
 
-impl Deciders {
-    fn read(state: &dyn Read, namespace: NamespaceId) -> Result<Self, GateError> {
-        let all = query::agents(state, namespace, None, usize::MAX)?;
-        let persons = Persons::of(&all);
-        let (mut accounts, mut by_name) = (BTreeMap::new(), BTreeMap::<_, BTreeSet<_>>::new());
-        for row in all.into_iter().filter(AgentRow::may_decide) {
-            for name in official_names(&row) {
-                by_name.entry(name).or_default().insert(row.id);
-            }
-            accounts.insert(row.id, row);
+impl Eligibility<'_> {
+    /// Whether a person can see the intent, and their approval would count.
+    fn admits(&self, id: AgentId) -> Result<bool, GateError> {
+        let persons = &self.index.persons;
+        if self.asker.is(persons, id) || self.excluded.iter().any(|one| persons.are_same(id, *one))
+        {
+            return Ok(false);
         }
-        Ok(Self { persons, accounts, by_name })
-    }
-
-    /// Those who can see an intent, and whose approval would count.
-    fn eligible(
-        &self,
-        state: &dyn Read,
-        namespace: NamespaceId,
-        set: &PolicySet,
-        Nominator { agent, proposal, history }: Nominator<'_>,
-        facts: &Facts,
-    ) -> Result<BTreeSet<AgentId>, GateError> {
-        let asker = Asker::new(agent, proposal.on_behalf_of.as_deref());
-        let applying = facts.findings.iter().filter(|scope| scope.applies != Some(Applies::No));
-        let excludes_revisers = applying
-            .clone()
-            .filter_map(|scope| set.list(scope.scope)?.in_force(scope.environment))
-            .flatten()
-            .any(|rule| rule.kind == RuleKind::ReviserMayApprove(false));
-        let revisers = history.revisers.iter().filter(|_| excludes_revisers);
-        let excluded: Vec<_> = revisers.copied().chain(history.excluded).collect();
-        let mut restrictions = history.restrictions.clone();
-        restrictions.extend(applying.filter_map(|scope| set.gate(scope.scope)?.restriction()));
-        let (resource, trigger) = (&proposal.destination, proposal.trigger.as_deref());
-        let mut eligible = BTreeSet::new();
-        for (id, person) in &self.accounts {
-            // Old group claims count here, since the person can renew them by signing in.
-            let viewer = Viewer::new(state, namespace, person, LogTime(0))?;
-            if !asker.is(&self.persons, *id)
-                && !excluded.iter().any(|other| self.persons.are_same(*id, *other))
-                && viewer.sight_of_write(&restrictions, resource, trigger)?.has_content()
-            {
-                eligible.insert(*id);
-            }
-        }
-        Ok(eligible)
+        let Some(person) = query::agent(self.state, self.namespace, id)? else { return Ok(false) };
+        // Old group claims count here, since the person can renew them by signing in.
+        let viewer = Viewer::new(self.state, self.namespace, &person, LogTime(0))?;
+        let (resource, trigger) = (&self.proposal.destination, self.proposal.trigger.as_deref());
+        Ok(viewer.sight_of_write(&self.restrictions, resource, trigger)?.has_content())
     }
 
     /// Whom some names stand for, if those can give the approvals that an entry requires.
@@ -166,21 +152,25 @@ impl Deciders {
         roster: &mut Roster<'_, dyn Read + '_>,
         from: &ApproversFrom,
         names: &[String],
-        eligible: &BTreeSet<AgentId>,
     ) -> Result<Option<Nominees>, GateError> {
         let (mut people, mut groups, mut labels) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
         for name in names {
             let is_group = is_group_name(name) && roster.group(name)?.is_some();
-            let called = self.by_name.get(&person_name(name)).cloned().unwrap_or_default();
+            let called = self.index.called(name);
             let is_one_person = |first: &AgentId| {
-                !is_group && called.iter().all(|other| self.persons.are_same(*first, *other))
+                !is_group && called.iter().all(|other| self.index.persons.are_same(*first, *other))
             };
             if is_group && called.is_empty() {
                 groups.push(name.clone());
                 labels.insert(name.clone());
             } else if called.len() <= NAMES_MAX && called.first().is_some_and(is_one_person) {
-                let accounts: Vec<_> = called.intersection(eligible).copied().collect();
-                labels.extend(accounts.first().map(|id| excerpt(&self.accounts[id].name)));
+                let mut accounts = Vec::new();
+                for id in called {
+                    accounts.extend(self.admits(id)?.then_some(id));
+                }
+                if let Some(first) = accounts.first() {
+                    labels.extend(roster.person(*first)?.map(|person| excerpt(&person.name)));
+                }
                 people.extend(accounts);
             }
         }
@@ -188,10 +178,79 @@ impl Deciders {
         let approvers = NamedApprovers { people, groups, is_fallback: false };
         let nominees = Nominees { label: label(&labels), approvers };
         let mut rule = ApprovalRule::default();
-        rule.add(1, &[GroupNeed { escalation: None, ..from.need(Some(&nominees)) }]);
-        let seats = best_case(roster, &self.persons, &rule, |id| eligible.contains(&id))?;
-        Ok(seats.are_full().then_some(nominees))
+        rule.add(1, &[from.need(Some(&nominees))]);
+        Ok((self.missing(roster, &rule)? == 0).then_some(nominees))
     }
+
+    /// A person gives one approval, so somebody who is named may be needed for another entry. The
+    /// fallback group then takes their place, unless even that leaves too few.
+    fn resolve_overlaps(
+        &self,
+        roster: &mut Roster<'_, dyn Read + '_>,
+        required: &mut [Requirement<'_>],
+    ) -> Result<(), GateError> {
+        let mut missing = self.missing(roster, &whole_rule(required))?;
+        let mut replaced = Vec::new();
+        for at in 0..required.len() {
+            for value in 0..required[at].nominations.len() {
+                let found = &mut required[at].nominations[value].found;
+                let Some(named) = found.take_if(|_| missing > 0) else { continue };
+                let still_missing = self.missing(roster, &whole_rule(required))?;
+                if still_missing < missing {
+                    missing = still_missing;
+                    replaced.push((at, value, named));
+                } else {
+                    required[at].nominations[value].found = Some(named);
+                }
+            }
+        }
+        if missing > 0 {
+            for (at, value, named) in replaced {
+                required[at].nominations[value].found = Some(named);
+            }
+        }
+        Ok(())
+    }
+
+    /// How many approvals of a rule nobody can give before any escalation.
+    fn missing(
+        &self,
+        roster: &mut Roster<'_, dyn Read + '_>,
+        rule: &ApprovalRule,
+    ) -> Result<u32, GateError> {
+        let seats = best_case(roster, &self.index.persons, &rule.within(0), |id| self.admits(id))?;
+        Ok(rule.count.saturating_sub(seats.taken()))
+    }
+}
+
+fn applies(scope: &ScopeFacts) -> bool {
+    scope.applies != Some(Applies::No)
+}
+
+fn rules_of<'s>(set: &'s PolicySet, scope: &ScopeFacts) -> &'s [Rule] {
+    set.list(scope.scope).and_then(|list| list.in_force(scope.environment)).unwrap_or_default()
+}
+
+fn requirements<'a>(set: &'a PolicySet, facts: &'a mut Facts) -> Vec<Requirement<'a>> {
+    let mut required = Vec::new();
+    for scope in facts.findings.iter_mut().filter(|scope| applies(scope)) {
+        for (rule, finding) in rules_of(set, scope).iter().zip(&mut scope.findings) {
+            let RuleKind::RequireApprovals(rule) = &rule.kind else { continue };
+            let nominations: &mut [_] =
+                if let Finding::Nominations(all) = finding { all } else { &mut [] };
+            required.push(Requirement { rule, nominations });
+        }
+    }
+    required
+}
+
+/// The approvals that all these rules require together.
+fn whole_rule(required: &[Requirement<'_>]) -> ApprovalRule {
+    let mut whole = ApprovalRule::default();
+    for Requirement { rule, nominations } in required {
+        whole.add(rule.count, &rule.needs(nominations));
+    }
+    whole
 }
 
 fn label(names: &BTreeSet<String>) -> String {

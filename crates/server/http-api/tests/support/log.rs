@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use ledger::forms::{BatchHeader, Effect, Fault, encode_batch};
 use ledger::query::{MapState, Read};
 use ledger::session::Session;
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{LogIndex, LogTime, NodeId};
 
@@ -24,7 +24,7 @@ const TERM: u64 = 7;
 pub(crate) struct MemoryLog {
     pub(crate) state: Mutex<(MapState, Progress)>,
     /// The stale state that this node shows until a linearizable read makes it catch up.
-    old: Mutex<Option<(MapState, Progress)>>,
+    old: RwLock<Option<(MapState, Progress)>>,
     effects: broadcast::Sender<Arc<Vec<Effect>>>,
     progress: watch::Sender<Progress>,
     clock_ms: AtomicU64,
@@ -67,7 +67,7 @@ impl MemoryLog {
     pub(super) fn new() -> Arc<Self> {
         Arc::new(Self {
             state: Mutex::default(),
-            old: Mutex::default(),
+            old: RwLock::default(),
             effects: broadcast::channel(1_024).0,
             progress: watch::channel(Progress::default()).0,
             clock_ms: AtomicU64::new(gate::ids::unix_ms()),
@@ -115,7 +115,7 @@ impl MemoryLog {
 
     /// Makes this node lag: later entries are not visible before a linearizable read.
     pub(crate) fn fall_behind(&self) {
-        *self.old.lock() = Some(self.state.lock().clone());
+        *self.old.write() = Some(self.state.lock().clone());
     }
 
     /// Pauses applying, except for commands that [`MemoryLog::let_go`] releases.
@@ -211,7 +211,7 @@ impl Log for MemoryLog {
                 return Err(ProposeError::NoLeader);
             }
             if consistency != Consistency::Stale {
-                *self.old.lock() = None;
+                *self.old.write() = None;
             }
             let mut progress = self.progress.subscribe();
             let applied = progress.wait_for(|progress| progress.index >= min_index).await;
@@ -225,7 +225,7 @@ impl Log for MemoryLog {
         if self.good_reads.fetch_sub(1, Ordering::SeqCst) <= 0 {
             return Err(Fault("block checksum mismatch".into()));
         }
-        match &*self.old.lock() {
+        match &*self.old.read() {
             Some((state, progress)) => read(state, *progress),
             None => {
                 let state = self.state.lock();
@@ -236,8 +236,9 @@ impl Log for MemoryLog {
     }
 
     fn cache_version(&self) -> CacheVersion {
-        let shown = self.old.lock().as_ref().map(|(_, progress)| *progress);
-        let Progress { index, time } = shown.unwrap_or_else(|| self.state.lock().1);
+        // As with a real log, this may be called during a read of the state.
+        let shown = self.old.read_recursive().as_ref().map(|(_, progress)| *progress);
+        let Progress { index, time } = shown.unwrap_or_else(|| *self.progress.borrow());
         CacheVersion { changed: index, time }
     }
 

@@ -4,7 +4,8 @@
 
 use std::sync::Arc;
 
-use gate::{ErrorCode, Freshness, Gate, GateError, may_approve};
+use cluster_log::Progress;
+use gate::{ErrorCode, Freshness, Gate, GateError};
 use ledger::forms::intents::{Content, Head};
 use ledger::query::Read;
 use types::{IntentId, LogIndex, NamespaceId, Phase};
@@ -40,7 +41,7 @@ pub(crate) async fn notes_at(
         Ok(api::ReviewNotes {
             equal_intents: view(&equal),
             rejected_before: rejected,
-            too_few_approvers: too_few(state, namespace, head, content)?,
+            too_few_approvers: too_few(gate, state, progress, namespace, head, content)?,
         })
     });
     bounded(read).await.map(|(notes, _)| notes).unwrap_or_default()
@@ -48,7 +49,9 @@ pub(crate) async fn notes_at(
 
 /// How many people may approve a held intent, if fewer than required.
 pub(crate) fn too_few(
+    gate: &Gate,
     state: &dyn Read,
+    progress: Progress,
     namespace: NamespaceId,
     head: &Head,
     content: &Content,
@@ -57,9 +60,8 @@ pub(crate) fn too_few(
         return Ok(None);
     }
     let needed = head.approval.rule.count.max(1);
-    let found = may_approve(state, namespace, head, content)?;
-    let few = found.filter(|found| *found < needed);
-    Ok(few.map(|found| api::TooFewApprovers { needed, possible: found }))
+    let possible = gate.count_approvers(state, progress, namespace, head, content)?;
+    Ok((possible < needed).then_some(api::TooFewApprovers { needed, possible }))
 }
 
 /// Refuses to approve a held intent if an equal one was approved while it was held.

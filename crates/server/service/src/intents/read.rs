@@ -144,7 +144,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
-        let too_few = equals::too_few(state, namespace, &head, &content)?;
+        let too_few = equals::too_few(&call.app.gate, state, progress, namespace, &head, &content)?;
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, &head, resource, progress.time)?;
         let serving = query::serving(state, namespace, resource)?;

@@ -183,3 +183,72 @@ async fn a_requester_who_is_not_the_owner_is_told_who_can_confirm() {
     );
     assert!(scene.offered_to(&scene.bob.1).await.is_empty());
 }
+
+const WITH_FINANCE: &str = "gates:
+- name: invoices
+  resource: invoice
+  policies:
+  - require_approval: always
+  - require_approvals:
+      all_of:
+      - from: {by: payload.centres, table: {CC-1: ann, CC-2: bob, CC-3: dee}}
+        fallback: controllers
+      - {group: finance, count: 1}
+";
+
+impl Scene {
+    /// Ann is the only member of `finance`.
+    async fn with_finance() -> Self {
+        let scene = Self::open().await;
+        let api = &scene.api;
+        api.put("/v1/groups/finance", &api.admin, json!({ "members": [scene.ann.0] }))
+            .await
+            .is(200);
+        let policies = json!({ "policies": { "gates": WITH_FINANCE } });
+        api.put("/v1/policies", &api.admin, policies).await.is(200);
+        scene
+    }
+
+    /// Whose approvals an intent needs.
+    async fn asked_for(&self, id: &str) -> Vec<String> {
+        let intent = self.read(id, &self.api.admin).await;
+        let needs = intent["approval"]["needs"].as_array().unwrap();
+        needs.iter().map(|need| need["group"].as_str().unwrap().into()).collect()
+    }
+}
+
+#[tokio::test]
+async fn the_fallback_group_replaces_a_named_person_who_is_needed_for_another_entry() {
+    let scene = Scene::with_finance().await;
+    let Scene { api, ann, bob, cy, .. } = &scene;
+    let id = api.submit(invoice(&["CC-1", "CC-2"])).await;
+    assert_eq!(scene.asked_for(&id).await, ["bob", "controllers", "finance"]);
+    assert_eq!(scene.read(&id, &api.admin).await.get("too_few_approvers"), None);
+    for (key, phase) in [(&ann.1, "held"), (&bob.1, "held"), (&cy.1, "allowed")] {
+        scene.approve(&id, key).await;
+        assert_eq!(scene.read(&id, &api.admin).await["phase"], phase);
+    }
+}
+
+#[tokio::test]
+async fn a_named_person_stays_if_the_fallback_group_cannot_help() {
+    let scene = Scene::with_finance().await;
+    let Scene { api, ann, .. } = &scene;
+    api.put("/v1/groups/controllers", &api.admin, json!({ "members": [ann.0] })).await.is(200);
+    let id = api.submit(invoice(&["CC-1"])).await;
+    assert_eq!(scene.asked_for(&id).await, ["ann", "finance"]);
+    let few = json!({ "needed": 2, "possible": 1 });
+    assert_eq!(scene.read(&id, &api.admin).await["too_few_approvers"], few);
+}
+
+#[tokio::test]
+async fn names_follow_the_accounts_at_once() {
+    let scene = Scene::with_finance().await;
+    let api = &scene.api;
+    let asked = async || scene.asked_for(&api.submit(invoice(&["CC-3"])).await).await;
+    assert_eq!(asked().await, ["controllers", "finance"]);
+    let (dee, _) = api.register("dee", "reviewer").await;
+    assert_eq!(asked().await, ["dee", "finance"]);
+    api.post(&format!("/v1/agents/{dee}/suspend"), &api.admin, json!({})).await.is(200);
+    assert_eq!(asked().await, ["controllers", "finance"]);
+}
