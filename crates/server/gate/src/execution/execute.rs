@@ -9,7 +9,6 @@ use types::{Digest, Effect, ExecutionId, Feature, IntentId, NamespaceId};
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::TRIES_MAX;
 use crate::keys;
 use crate::people::caller::{Caller, CommandReply};
 
@@ -87,8 +86,7 @@ impl Gate {
         holder: Holder<'_>,
         request_key: Option<RequestKey>,
     ) -> Result<IssuedOrder, GateError> {
-        let mut facts = None;
-        for _ in 0..TRIES_MAX {
+        let send = |facts| {
             let execution = ExecutionId(self.ids.next());
             let (token_hash, token_sealed) = self.new_token(execution);
             let issue = IssueOrder {
@@ -97,7 +95,7 @@ impl Gate {
                 mode: mode.clone(),
                 token_hash,
                 token_sealed,
-                facts: facts.take(),
+                facts,
                 lease_ms: None,
                 starter: None,
             };
@@ -110,23 +108,15 @@ impl Gate {
                     Command::ClaimOrder(Box::new(ClaimOrder { issue, lease_ms }))
                 }
             };
-            let answer = self.command(caller, request_key, command).await?;
-            match answer.unwrapped().0 {
-                Reply::IdTaken => {}
-                Reply::FactsNeeded { .. } => {
-                    facts = self.facts_again(caller.namespace, intent, Answers::Fresh).await?;
-                }
-                reply => {
-                    let token = match reply {
-                        // Orders that the gate executes itself have no token.
-                        Reply::Order(order) if order.executor.is_none() => self.token_of(order),
-                        _ => None,
-                    };
-                    return Ok(IssuedOrder { answer, token });
-                }
-            }
-        }
-        Err(GateError::PolicyMoving)
+            self.command(caller, request_key, command)
+        };
+        let answer = self.send_until_judged(caller.namespace, intent, Answers::Fresh, send).await?;
+        let token = match answer.unwrapped().0 {
+            // Orders that the gate executes itself have no token.
+            Reply::Order(order) if order.executor.is_none() => self.token_of(order),
+            _ => None,
+        };
+        Ok(IssuedOrder { answer, token })
     }
 
     /// Draws the token of an order, and returns its hash and its sealed form.

@@ -16,7 +16,6 @@ use types::{Destination, ExecutionId, Feature, FreezeId, IntentId, LogIndex, Nam
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::CommandReply;
 
 /// An intent as a connector needs it.
@@ -252,20 +251,13 @@ impl Gate {
         intent: IntentId,
         order: Option<ExecutionId>,
     ) -> Result<Claimed, GateError> {
-        let mut facts = None;
-        for _ in 0..TRIES_MAX {
+        let send = |facts| {
             let execution = order.unwrap_or_else(|| ExecutionId(self.ids.next()));
-            let claim = Claim { intent, execution, epoch, facts: facts.take() };
-            let command = Command::Claim(Box::new(claim));
-            match self.send_in_batch(namespace, command, None).await?.reply {
-                Reply::IdTaken => {}
-                Reply::FactsNeeded { .. } => {
-                    facts = self.facts_again(namespace, intent, Answers::Fresh).await?;
-                }
-                reply => return Ok(Claimed::from_reply(reply)),
-            }
-        }
-        Err(GateError::PolicyMoving)
+            let claim = Claim { intent, execution, epoch, facts };
+            self.send_in_batch(namespace, Command::Claim(Box::new(claim)), None)
+        };
+        let answer = self.send_until_judged(namespace, intent, Answers::Fresh, send).await?;
+        Ok(Claimed::from_reply(answer.reply))
     }
 
     /// Reports the outcome of an attempt. Repeated reports have no further effect. If `may_wait`

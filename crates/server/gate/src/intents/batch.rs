@@ -15,9 +15,10 @@ use types::limits::INTENT_PIECE_LINES_MAX;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::attempts::TRIES_MAX;
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::engines::InForce;
-use crate::intents::submit::{TRIES_MAX, Turn, features};
+use crate::intents::submit::{Turn, features};
 use crate::levels::check_feature;
 use crate::people::caller::{Caller, CommandReply, Queued};
 

@@ -15,8 +15,8 @@ use types::{Digest, Feature, IntentId, LogIndex, NamespaceId, Operation};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::attempts::Attempts;
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 
 /// The result of reporting a reading.
@@ -124,21 +124,21 @@ impl Gate {
             Ok(rows) => (Some(rows), None),
             Err(why) => (None, Some(why)),
         };
-        for tries in 0..TRIES_MAX {
+        let mut attempts = Attempts::default();
+        loop {
             let chunks = rows.map(|rows| (reading.number, rows.chunks));
             // A failed reading has facts only if the ledger has asked for them.
-            let facts = if chunks.is_some() || tries > 0 {
+            let facts = if chunks.is_some() || attempts.needs_facts {
                 self.facts_with(namespace, reading.intent, chunks, Answers::Stored).await?
             } else {
                 None
             };
             let end = EndReading { reading, rows, fault: fault.clone(), facts, is_invalid: false };
             let answer = self.without_key(namespace, Command::EndReading(Box::new(end))).await?;
-            if !matches!(answer.reply, Reply::FactsNeeded { .. }) {
+            if attempts.is_judged(&answer)? {
                 return Ok(became(&answer.reply));
             }
         }
-        Err(GateError::PolicyMoving)
     }
 
     /// Ends a reading which has shown that the intent's statement can never run.

@@ -12,9 +12,9 @@ use types::{Digest, Feature, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::attempts::Attempts;
 use crate::intents::sameness::by_value;
 use crate::intents::stored::Material;
-use crate::intents::submit::TRIES_MAX;
 use crate::levels::check_feature;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
@@ -57,7 +57,8 @@ impl Gate {
         request: ReviseRequest,
     ) -> Result<(CommandReply, Option<String>), GateError> {
         let (namespace, id, request) = (caller.namespace, request.intent, Arc::new(request));
-        for _ in 0..TRIES_MAX {
+        let mut attempts = Attempts::default();
+        loop {
             let stored = self.read(Freshness::default(), |state, _| {
                 let Some(head) = query::head(state, namespace, id)? else { return Ok(None) };
                 let content = query::content(state, namespace, id, head.revision)?;
@@ -93,11 +94,10 @@ impl Gate {
                 return Err(GateError::TooManyRecords);
             }
             let answer = self.command(caller, request.request_key, Command::Revise(revise)).await?;
-            if !matches!(answer.reply, Reply::FactsNeeded { .. }) {
+            if attempts.is_judged(&answer)? {
                 return Ok((answer, correction));
             }
         }
-        Err(GateError::PolicyMoving)
     }
 }
 

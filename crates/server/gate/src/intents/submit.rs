@@ -14,14 +14,12 @@ use types::{Digest, Feature, IntentId, NamespaceId, TraceContext};
 use crate::errors::GateError;
 use crate::fleet::turns;
 use crate::handle::Gate;
+use crate::intents::attempts::{TRIES_MAX, needs_facts};
 use crate::intents::candidate::{Candidate, SubmitRequest};
 use crate::intents::open_intent::Answers;
 use crate::intents::stored::History;
 use crate::people::caller::{Caller, CommandReply, Queued};
 use crate::people::nominees::Nominator;
-
-/// Attempts per request before it fails.
-pub(crate) const TRIES_MAX: usize = 8;
 
 /// A submit after one attempt.
 pub(crate) enum Turn<T> {
@@ -244,7 +242,7 @@ impl Gate {
                 candidate.take_id(IntentId(self.ids.next()));
                 Turn::Again(candidate)
             }
-            Ok(CommandReply { reply: Reply::FactsNeeded { .. }, .. }) => Turn::Again(candidate),
+            Ok(answer) if needs_facts(&answer.reply) => Turn::Again(candidate),
             Ok(CommandReply { reply: Reply::Refused(Refusal::RequestKeyReused), .. })
                 if candidate.takes_body_as_sent() =>
             {
@@ -270,27 +268,20 @@ impl Gate {
         let who =
             self.who_acts(caller.acting(request.on_behalf_of.as_deref()), Some(intent)).await?;
         let channel = self.stated_channel(request.channel).await?;
-        let mut facts = None;
-        for _ in 0..TRIES_MAX {
+        let send = |facts| {
             let command = Command::Approve(Box::new(Approve {
                 intent,
                 digest: request.digest,
-                facts: facts.take(),
+                facts,
                 reason: request.reason.clone(),
                 guard: request.guard.clone(),
                 on_behalf_of: request.on_behalf_of.clone(),
                 who: who.clone(),
                 channel,
             }));
-            let answer = self.command(caller, request.request_key, command).await?;
-            match answer.reply {
-                Reply::FactsNeeded { .. } => {
-                    facts = self.facts_again(caller.namespace, intent, Answers::Stored).await?;
-                }
-                _ => return Ok(answer),
-            }
-        }
-        Err(GateError::PolicyMoving)
+            self.command(caller, request.request_key, command)
+        };
+        self.send_until_judged(caller.namespace, intent, Answers::Stored, send).await
     }
 
     /// Rejects a held intent.

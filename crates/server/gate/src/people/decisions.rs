@@ -10,8 +10,9 @@ use types::{AgentId, Digest, Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::attempts::Attempts;
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::{DecideRequest, TRIES_MAX};
+use crate::intents::submit::DecideRequest;
 use crate::people::approver::Relation;
 use crate::people::caller::{Acting, Caller, CommandReply};
 
@@ -36,10 +37,11 @@ impl Gate {
         let (same, intents) = self.selected(acting, intents).await?;
         let mut many =
             DecideMany { approves, intents, reason, on_behalf_of, same, channel, requests_changes };
-        for _ in 0..TRIES_MAX {
+        let mut attempts = Attempts::default();
+        loop {
             let command = Command::DecideMany(Box::new(many.clone()));
             let answer = self.command(caller, request_key, command).await?;
-            if !matches!(answer.reply, Reply::FactsNeeded { .. }) {
+            if attempts.is_judged(&answer)? {
                 return Ok(answer);
             }
             if !self.add_facts(caller.namespace, &mut many.intents).await? {
@@ -49,7 +51,6 @@ impl Gate {
                 return Ok(CommandReply { reply: Reply::Refused(refusal), ..answer });
             }
         }
-        Err(GateError::PolicyMoving)
     }
 
     /// Decides as the reviewer whose Slack user pressed a button. The caller has checked Slack's
@@ -70,18 +71,18 @@ impl Gate {
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));
         let (same, mut selected) = self.selected(acting, &[(intent, digest)]).await?;
-        for _ in 0..TRIES_MAX {
+        let mut attempts = Attempts::default();
+        loop {
             let (selected_one, reason, same) =
                 (selected[0].clone(), request.reason.clone(), same.clone());
             let command = DecideInSlack { person, approves, selected: selected_one, reason, same };
             let answer =
                 self.without_key(namespace, Command::DecideInSlack(command.into())).await?;
-            if !matches!(answer.reply, Reply::FactsNeeded { .. }) {
+            if attempts.is_judged(&answer)? {
                 return Ok(answer);
             }
             self.add_facts(namespace, &mut selected).await?;
         }
-        Err(GateError::PolicyMoving)
     }
 
     /// The other principals of a person, and the intents as a command names them, without facts.

@@ -11,8 +11,8 @@ use types::{AgentId, DelegationId, Digest, Feature, IntentId, LogTime, StandingI
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::ids::salt;
+use crate::intents::attempts::{Attempts, TRIES_MAX};
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 
 /// What every request about a standing approval or a delegation may have.
@@ -80,7 +80,8 @@ impl Gate {
             self.need_feature(Feature::RunApprovals, "an approval for the rest of a run").await?;
         }
         let channel = self.stated_channel(request.channel).await?;
-        for _ in 0..TRIES_MAX {
+        let mut attempts = Attempts::default();
+        loop {
             let mut like = self.selected(caller.acting(None), &[like]).await?.1.remove(0);
             like.facts = self
                 .facts_again(caller.namespace, like.intent, Answers::Stored)
@@ -91,11 +92,10 @@ impl Gate {
             let new = NewStanding { id, like, limits, reason, bounds, channel, is_for_run };
             let answer =
                 self.change_standing(caller, ChangeStanding::Create(new.into()), &request).await?;
-            if !matches!(answer.reply, Reply::FactsNeeded { .. } | Reply::IdTaken) {
+            if attempts.is_judged(&answer)? {
                 return Ok(answer);
             }
         }
-        Err(GateError::PolicyMoving)
     }
 
     /// Why an expression cannot be a bound of a standing approval, under the active policies.

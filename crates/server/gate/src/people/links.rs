@@ -13,7 +13,7 @@ use types::IntentId;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::open_intent::Answers;
-use crate::intents::submit::{DecideRequest, TRIES_MAX};
+use crate::intents::submit::DecideRequest;
 use crate::keys;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
@@ -119,27 +119,21 @@ impl Gate {
     ) -> Result<CommandReply, GateError> {
         let who =
             self.who(link.namespace, link.reviewer, link.credential, Some(link.intent)).await?;
-        let mut facts = None;
-        for _ in 0..TRIES_MAX {
+        let requests_changes = self.requests_changes(&request).await?;
+        let send = |facts| {
             let command = Command::DecideByLink(Box::new(DecideByLink {
                 token: link.token_hash,
                 approves,
                 digest: request.digest,
-                facts: facts.take(),
+                facts,
                 reason: request.reason.clone(),
                 guard: request.guard.clone(),
                 who: who.clone(),
-                requests_changes: self.requests_changes(&request).await?,
+                requests_changes,
             }));
-            let answer = self.without_key(link.namespace, command).await?;
-            match answer.reply {
-                Reply::FactsNeeded { .. } => {
-                    facts = self.facts_again(link.namespace, link.intent, Answers::Stored).await?;
-                }
-                _ => return Ok(answer),
-            }
-        }
-        Err(GateError::PolicyMoving)
+            self.without_key(link.namespace, command)
+        };
+        self.send_until_judged(link.namespace, link.intent, Answers::Stored, send).await
     }
 }
 

@@ -7,7 +7,7 @@ use types::{AgentId, Digest, Feature, KeyId, LogTime, Role};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::intents::submit::TRIES_MAX;
+use crate::intents::attempts::TRIES_MAX;
 use crate::levels::check_feature;
 use crate::people::access::session_digest;
 use crate::people::caller::{Caller, CommandReply};

@@ -16,9 +16,9 @@ use types::{Digest, Feature, IntentId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::attempts::TRIES_MAX;
 use crate::intents::candidate::Candidate;
 use crate::intents::rollback::rollback_request;
-use crate::intents::submit::TRIES_MAX;
 use crate::people::caller::{Caller, CommandReply};
 use crate::read::Freshness;
 use crate::undo::approvals;
