@@ -182,17 +182,14 @@ fn print(output: Output, answer: &TypedBody<Decision>) {
 
 /// Judges an intent with policies from disk.
 fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure> {
-    let request = read_intent(intent)
+    let mut request = read_intent(intent)
         .map_err(|what| Failure::usage(what).next("write it as `qgate intent submit` takes it"))?;
     let compiled = checked(sources)?;
     compiled.warnings.iter().for_each(|warning| note(&format!("warning: {}", shown(warning))));
     let engine = Engine::new(Arc::new(compiled.set), 1);
-    let SubmitRequest { mut proposal, payload, metadata, context, .. } = request;
+    request.describe_payload();
+    let SubmitRequest { proposal, payload, metadata, context, .. } = request;
     let now = LogTime(unix_ms());
-    proposal.payload_kind = payload.kind();
-    proposal.payload_digest = payload.digest();
-    proposal.payload_type = payload.payload_type();
-    proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
     let mut facts = engine.facts(&Subject {
         namespace: NamespaceId::DEFAULT,
         proposal: &proposal,

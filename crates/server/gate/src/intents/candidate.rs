@@ -62,20 +62,15 @@ impl Candidate {
     pub(crate) fn new(
         intent: IntentId,
         caller: &Caller,
-        request: SubmitRequest,
+        mut request: SubmitRequest,
         in_force: &InForce,
         trace: Option<TraceContext>,
         now: LogTime,
     ) -> Self {
-        let SubmitRequest { mut proposal, payload, metadata, request_key, .. } = request;
+        let bytes = request.describe_payload();
+        let SubmitRequest { proposal, payload, metadata, request_key, .. } = request;
         let SubmitRequest { context, run, body_as_sent, body_bytes, .. } = request;
         let namespace = caller.namespace;
-        let bytes = payload.canonical_bytes().map(Cow::into_owned);
-        let payload = judged_payload(&proposal, bytes.as_deref()).unwrap_or(payload);
-        proposal.payload_kind = payload.kind();
-        proposal.payload_type = payload.payload_type();
-        proposal.payload_digest = bytes.as_deref().map(Digest::of);
-        proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
         let agent = caller.agent.clone();
         let subject = Subject {
             namespace,
@@ -360,7 +355,7 @@ fn request_digest(caller: &Caller, proposal: &Proposal, drawn: [u8; 16]) -> Dige
 /// A parsed intent.
 #[derive(Debug, Clone)]
 pub struct SubmitRequest {
-    /// The proposal; the gate sets its payload fields.
+    /// The proposal; [`Self::describe_payload`] completes it.
     pub proposal: Proposal,
     /// The payload.
     pub payload: Payload,
@@ -389,4 +384,21 @@ pub struct SubmitRequest {
     pub body_as_sent: Option<Digest>,
     /// Size of the request body; large ones are processed off the request threads.
     pub body_bytes: usize,
+}
+
+impl SubmitRequest {
+    /// Sets the fields of the proposal that describe its payload and its metadata, and returns the
+    /// bytes to store. The payload becomes the part of it that rules judge.
+    pub fn describe_payload(&mut self) -> Option<Vec<u8>> {
+        let Self { proposal, payload, metadata, .. } = self;
+        let bytes = payload.canonical_bytes().map(Cow::into_owned);
+        if let Some(judged) = judged_payload(proposal, bytes.as_deref()) {
+            *payload = judged;
+        }
+        proposal.payload_kind = payload.kind();
+        proposal.payload_type = payload.payload_type();
+        proposal.payload_digest = bytes.as_deref().map(Digest::of);
+        proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
+        bytes
+    }
 }

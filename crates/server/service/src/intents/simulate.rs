@@ -132,10 +132,13 @@ async fn simulate(
     let ((engine, (destination, resembles), carried_out, applied, is_limited), point) =
         read.await?;
     let (agent, now) = (call.caller.agent.clone(), call.app.gate.now());
-    let trial = Trial { namespace, agent, now, request, destination, carried_out };
+    let mut trial = Trial { namespace, agent, now, request, destination, carried_out };
     // The policies in force cost what they cost a submit. The caller's own may cost anything.
     let cost = if candidate.is_some() { usize::MAX } else { bytes };
-    let prepare = move || Ok::<_, Problem>(Arc::new((described(trial), rules(candidate, engine)?)));
+    let prepare = move || {
+        trial.request.describe_payload();
+        Ok::<_, Problem>(Arc::new((trial, rules(candidate, engine)?)))
+    };
     let both = call.app.gate.pool().run(cost, prepare).await??;
     let forbidden = decide::scope_reasons(&call.caller.agent, &both.0.request.proposal, &resembles);
     if !forbidden.is_empty() && !call.caller.agent.role.may_read_all() {
@@ -251,16 +254,6 @@ fn rules(
     let compiled = policy_compiler::compile(&files).map_err(gate::GateError::InvalidPolicy)?;
     let engine = Arc::new(Engine::new(Arc::new(compiled.set), 0));
     Ok(Rules { engine, version: None, warnings: compiled.warnings })
-}
-
-/// Sets the fields of the proposal that describe its payload and its metadata.
-fn described(mut trial: Trial) -> Trial {
-    let SubmitRequest { proposal, payload, metadata, .. } = &mut trial.request;
-    proposal.payload_kind = payload.kind();
-    proposal.payload_digest = payload.digest();
-    proposal.payload_type = payload.payload_type();
-    proposal.metadata = metadata.as_ref().map(payloads::json::canonical);
-    trial
 }
 
 fn facts(trial: &Trial, rules: &Rules, answers: &[LookupAnswer]) -> Facts {

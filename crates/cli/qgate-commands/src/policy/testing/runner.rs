@@ -3,7 +3,6 @@
 //! Invariant: a test passes only if every step was carried out. A look-up without an answer and a
 //! refusal that was not expected are failures.
 
-use std::borrow::Cow;
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -174,11 +173,7 @@ impl<'a> Runner<'a> {
 
     fn submit(&mut self, submission: &'a Submission) -> Result<Observed, StepError> {
         let mut request = service::read_intent(submission.body.clone()).map_err(StepError)?;
-        let payload = request.payload.canonical_bytes().map(Cow::into_owned);
-        request.proposal.payload_kind = request.payload.kind();
-        request.proposal.payload_type = request.payload.payload_type();
-        request.proposal.payload_digest = payload.as_deref().map(Digest::of);
-        request.proposal.metadata = request.metadata.as_ref().map(payloads::json::canonical);
+        let payload = request.describe_payload();
         let agent = self.sandbox.principal(&submission.agent, Role::Agent)?;
         let sent = Sent { request, agent, at: self.sandbox.now() };
         let (mut facts, id) = (self.facts(&sent)?, IntentId(self.sandbox.new_id()));
