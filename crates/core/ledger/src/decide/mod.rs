@@ -10,6 +10,7 @@ pub(crate) mod dispatch;
 pub(crate) mod execution;
 mod freezes;
 pub(crate) mod intents;
+pub(crate) mod judgement;
 mod outward;
 mod people;
 mod previews;

@@ -57,9 +57,9 @@ fn put_first(reason: Reason, reasons: &mut Vec<Reason>) {
     reasons.insert(place, reason);
 }
 
-/// Why an intent is being judged.
+/// How an intent comes to be judged, which says what the lost time may hide about it.
 #[derive(Clone, Copy)]
-pub(crate) enum Occasion<'o> {
+pub(crate) enum Exposure<'o> {
     /// It is new, and has a key that lasts this long, or none.
     Submit { key_lifetime_ms: Option<u64> },
     /// A reviewer has replaced its payload.
@@ -72,7 +72,7 @@ pub(crate) enum Occasion<'o> {
 pub(crate) fn take_precaution(
     context: &Context<'_, impl Read>,
     set: &PolicySet,
-    occasion: Occasion<'_>,
+    exposure: Exposure<'_>,
     judged: &mut Judged,
 ) -> Result<(), Fault> {
     let Context { ledger, namespace, stamp } = *context;
@@ -80,13 +80,13 @@ pub(crate) fn take_precaution(
     let Some(cluster) = cluster else { return Ok(()) };
     let Some(restored_at) = cluster.unknown_until else { return Ok(()) };
     let level = state::feature_level(ledger)?;
-    let has_windows = match occasion {
-        Occasion::Reading { head, .. } => head.has_windows,
+    let has_windows = match exposure {
+        Exposure::Reading { head, .. } => head.has_windows,
         _ => !judged.windows.is_empty(),
     };
     let windows_end = has_windows.then(|| restored_at.plus_ms(set.longest_window_ms()));
     let is_ahead = |end: &LogTime| stamp.time < *end;
-    let message = match occasion {
+    let message = match exposure {
         // Messages are stored, so all nodes must agree on them.
         _ if !Feature::Precaution.is_on_at(level) => windows_end.filter(is_ahead).map(|_| {
             let restored = if !Feature::RestoreWording.is_on_at(level) {
@@ -99,16 +99,16 @@ pub(crate) fn take_precaution(
                  look at its target, then decide"
             )
         }),
-        Occasion::Reading { earlier, .. } if earlier.restore_warning().is_some() => {
+        Exposure::Reading { earlier, .. } if earlier.restore_warning().is_some() => {
             keep_warning(earlier, judged);
             None
         }
-        Occasion::Reading { head, .. } if head.submitted_at < restored_at => Some(
+        Exposure::Reading { head, .. } if head.submitted_at < restored_at => Some(
             "The cluster was restored from a copy, and the old cluster may have carried this out \
              already. Check its target before you decide"
                 .into(),
         ),
-        Occasion::Reading { earlier, .. }
+        Exposure::Reading { earlier, .. }
             if let Some(held) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) =>
         {
             Some(held.message.clone())
@@ -119,7 +119,7 @@ pub(crate) fn take_precaution(
             None
         }
         _ => {
-            let keys_end = occasion.key_lifetime_ms().map(|ms| restored_at.plus_ms(ms));
+            let keys_end = exposure.key_lifetime_ms().map(|ms| restored_at.plus_ms(ms));
             let end = windows_end.max(keys_end).max(bookings_end(set, judged, restored_at));
             end.filter(is_ahead).map(|end| {
                 format!(
@@ -144,7 +144,7 @@ pub(crate) fn take_precaution(
     Ok(())
 }
 
-impl Occasion<'_> {
+impl Exposure<'_> {
     fn key_lifetime_ms(self) -> Option<u64> {
         match self {
             Self::Submit { key_lifetime_ms } => key_lifetime_ms,

@@ -7,12 +7,12 @@ use alloc::format;
 use alloc::string::String;
 use alloc::vec::Vec;
 
-use types::{Feature, Outcome, Proposal, Reason, Role, RuleSource, SourceLocation, glob};
+use types::{Feature, Outcome, Proposal, Reason, Role, glob};
 
 use crate::forms::Fault;
 use crate::forms::access::AgentRow;
 use crate::forms::intents::Submit;
-use crate::query::{Read, state};
+use crate::query::{Read, previews, state};
 
 pub(crate) const DESTINATION_NOT_ALLOWED: &str = "destination_not_allowed";
 
@@ -54,16 +54,7 @@ fn reasons(
 ) -> Vec<Reason> {
     let mut reasons = Vec::new();
     let mut block = |rule: &str, message: String| {
-        reasons.push(Reason {
-            source: RuleSource::System,
-            rule: rule.into(),
-            outcome: Outcome::Block,
-            message,
-            place: SourceLocation::default(),
-            hits: Vec::new(),
-            hits_total: 0,
-            identity: None,
-        });
+        reasons.push(Reason { outcome: Outcome::Block, ..previews::reason(rule, message) });
     };
     let allowed = &agent.allowed_destinations;
     let may_use = |name: &String| {

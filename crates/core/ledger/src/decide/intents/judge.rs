@@ -1,26 +1,33 @@
-//! Judgement inside the ledger: the facts came with the command, windows and rates are read here.
+//! What a judgement finds, and the digest by which people approve it.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use policy::{
-    ApprovalRule, Context, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen,
-};
+use policy::{ApprovalRule, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen};
 use types::codec::encode;
-use types::{AgentId, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Reason};
+use types::{
+    AgentId, Destination, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Reason,
+};
 
+use crate::decide::judgement::history::HistoryView;
+use crate::decide::people::standing_use::Cover;
+use crate::decide::previews::preview;
+use crate::decide::release::context::Context;
 use crate::decide::rules::check::check_accounts;
+use crate::decide::rules::check::{self, Checker, Pending};
 use crate::forms::Fault;
-use crate::forms::access::AgentRow;
+use crate::forms::intents::Involved;
 use crate::forms::intents::{Content, Decided, Decision, Head};
 use crate::forms::rules::Grounds;
 use crate::query::intents::lists;
+use crate::query::previews::pending_reason;
 use crate::query::quotas::Counted;
+use crate::query::rules::accounts::Accounts;
 use crate::query::rules::policies::PolicyInForce;
 use crate::query::sameness::windows;
 use crate::query::{Read, state};
 
-/// The judgement of policy on one submit.
+/// What the steps of a [judgement](crate::decide::judgement) have found.
 pub(crate) struct Judged {
     pub(crate) outcome: Outcome,
     pub(crate) reasons: Vec<Reason>,
@@ -28,47 +35,110 @@ pub(crate) struct Judged {
     pub(crate) unchecked: Vec<Reason>,
     pub(crate) windows: Vec<WindowToOpen>,
     pub(crate) approvals: ApprovalRule,
+    /// Who had a hand in a held intent whose `approvals` replace its earlier ones.
+    pub(crate) involved: Option<Involved>,
     /// How long it waits for people if it is held; `None` leaves it to the agent.
     pub(crate) expires_after_ms: Option<u64>,
     pub(crate) duplicate: Option<DuplicateOf>,
-    pub(crate) policy_version: u64,
-    pub(crate) policy_digest: Option<Digest>,
     /// Intents for the same destination with the same key are carried out serially.
     pub(crate) order_key: Option<Digest>,
     /// Scopes whose rate limits count it.
     pub(crate) counted_in: Vec<Digest>,
     pub(crate) rate_limit_ends_at: Option<LogTime>,
     pub(crate) grounds: Option<Box<Grounds>>,
+    /// Whether the agent's scope has blocked it without a look at the rules.
+    pub(crate) skips_rules: bool,
+    /// Whether its target is read before anybody decides.
+    pub(crate) reads_rows: bool,
+    pub(crate) cover: Cover,
+    /// The checks that a simulation has left out: the name of each, and the words for people.
+    pub(crate) skipped: Vec<(&'static str, &'static str)>,
+    pub(crate) policy_version: u64,
+    pub(crate) policy_digest: Option<Digest>,
+    pub(crate) rules_digest: Digest,
+    pub(crate) at: LogTime,
 }
 
 impl Judged {
-    /// A judgement for which no rule was evaluated.
-    pub(crate) fn without_rules(policy: &PolicyInForce, outcome: Outcome) -> Self {
+    /// A judgement before its first step.
+    pub(crate) fn new(policy: &PolicyInForce, facts: &Facts, at: LogTime) -> Self {
         Self {
-            outcome,
+            outcome: Outcome::Allow,
             reasons: Vec::new(),
             unchecked: Vec::new(),
             windows: Vec::new(),
             approvals: ApprovalRule::default(),
+            involved: None,
             expires_after_ms: None,
             duplicate: None,
-            policy_version: policy.version,
-            policy_digest: policy.digest,
             order_key: None,
             counted_in: Vec::new(),
             rate_limit_ends_at: None,
             grounds: None,
+            skips_rules: false,
+            reads_rows: false,
+            cover: Cover::None,
+            skipped: Vec::new(),
+            policy_version: policy.version,
+            policy_digest: policy.digest,
+            rules_digest: facts.rules_digest,
+            at,
         }
     }
 
-    /// Adds what an enforced decision has from feature level 16 on.
+    /// The decision to store, with no rows in view.
+    pub(crate) fn decision(&self, serving: Option<&Destination>) -> Decision {
+        Decision {
+            outcome: self.outcome,
+            reasons: self.reasons.clone(),
+            policy_version: self.policy_version,
+            policy_digest: self.policy_digest,
+            rules_digest: self.rules_digest,
+            at: self.at,
+            destination: serving.map(|found| found.digest),
+            rows: None,
+            rate_limit_ends_at: self.rate_limit_ends_at,
+            grounds: self.grounds.clone(),
+        }
+    }
+
+    /// Takes over what the rules say.
+    pub(crate) fn evaluate(
+        &mut self,
+        set: &PolicySet,
+        facts: &Facts,
+        view: &HistoryView<'_, impl Read>,
+    ) -> Result<(), Fault> {
+        let context = policy::Context { now: self.at, agent: view.agent };
+        policy::Judgement {
+            outcome: self.outcome,
+            reasons: self.reasons,
+            unchecked: self.unchecked,
+            windows: self.windows,
+            approvals: self.approvals,
+            expires_after_ms: self.expires_after_ms,
+            duplicate: self.duplicate,
+            counted_in: self.counted_in,
+            rate_limit_ends_at: self.rate_limit_ends_at,
+        } = policy::judge(facts, set, &context, view)?;
+        self.order_key = facts.order_key;
+        self.grounds = Grounds::from_facts(facts);
+        Ok(())
+    }
+
     fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
+        self.enforce(ledger, facts)?;
+        Ok(self)
+    }
+
+    /// Adds what an enforced decision has from feature level 16 on.
+    pub(crate) fn enforce(&mut self, ledger: &impl Read, facts: &Facts) -> Result<(), Fault> {
         if self.unchecked.is_empty() && facts.answers().is_empty() {
-            return Ok(self);
+            return Ok(());
         }
         if !state::has_feature(ledger, Feature::ReleaseChecks)? {
             self.unchecked.clear();
-            return Ok(self);
+            return Ok(());
         }
         if self.outcome == Outcome::Hold {
             let holding = self.reasons.partition_point(|reason| reason.outcome > Outcome::Allow);
@@ -77,7 +147,38 @@ impl Judged {
         if let Some((grounds, evidence)) = self.grounds.as_mut().zip(facts.evidence.as_ref()) {
             grounds.bindings.clone_from(&evidence.bindings);
         }
-        Ok(self)
+        Ok(())
+    }
+
+    /// Adds what budgets and order rules say. A duplicate is not checked: the first intent may be
+    /// what has used the budget up.
+    pub(crate) fn add_objections(
+        &mut self,
+        context: &Context<'_, impl Read>,
+        set: &PolicySet,
+        pending: &Pending,
+    ) -> Result<(), Fault> {
+        let Context { ledger, namespace, stamp } = *context;
+        let Self { outcome, reasons, grounds: Some(grounds), .. } = self else { return Ok(()) };
+        let checker =
+            Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
+        if *outcome != Outcome::Duplicate {
+            check::show(checker.objections(set, grounds)?, grounds, (outcome, reasons));
+        }
+        Ok(())
+    }
+
+    /// Holds the intent if its target must be read first.
+    pub(crate) fn wait_for_preview(&mut self, serving: Option<&Destination>, facts: &Facts) {
+        self.reads_rows = preview::comes_first(serving, self.outcome, facts);
+        if self.reads_rows {
+            self.outcome = self.outcome.max(Outcome::Hold);
+            self.reasons.push(pending_reason());
+        }
+    }
+
+    pub(crate) fn skip(&mut self, name: &'static str, words: &'static str) {
+        self.skipped.push((name, words));
     }
 
     /// Adds what budgets and order rules say of an intent that is not booked. A duplicate is not
@@ -94,19 +195,6 @@ impl Judged {
             None => Ok(()),
         }
     }
-}
-
-/// Judges a new submit, with the present windows and rates.
-pub(crate) fn judge(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    agent: &AgentRow,
-    now: LogTime,
-    policy: &PolicyInForce,
-    facts: &Facts,
-) -> Result<Judged, Fault> {
-    let world = LedgerWorld { ledger, namespace, agent: agent.id, now };
-    run(&world, agent.id, now, policy, facts)?.enforced(ledger, facts)
 }
 
 /// Judges a stored intent again: its own windows and submits do not count against it.
@@ -141,7 +229,7 @@ pub(crate) fn run<W: LedgerView<Error = Fault>>(
     policy: &PolicyInForce,
     facts: &Facts,
 ) -> Result<Judged, Fault> {
-    let context = Context { now, agent };
+    let context = policy::Context { now, agent };
     let judgement = policy::judge(facts, &policy.set, &context, world)?;
     Ok(Judged {
         order_key: facts.order_key,
@@ -157,6 +245,7 @@ pub(crate) fn run<W: LedgerView<Error = Fault>>(
         policy_version: policy.version,
         policy_digest: policy.digest,
         grounds: Grounds::from_facts(facts),
+        ..Judged::new(policy, facts, now)
     })
 }
 

@@ -12,7 +12,7 @@ use types::limits::REVISIONS_MAX;
 use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
-use crate::decide::cluster::unknown_time::{Occasion, keep_warning, take_precaution};
+use crate::decide::cluster::unknown_time::{Exposure, keep_warning, take_precaution};
 use crate::decide::intents::approve::check_digest;
 use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::expired::too_late;
@@ -77,7 +77,7 @@ pub(crate) fn revise(
         return Err(Refusal::NotRevised { id, why }.into());
     }
     let context = Context { ledger, namespace, stamp };
-    take_precaution(&context, &policy.set, Occasion::Revision, &mut judged)?;
+    take_precaution(&context, &policy.set, Exposure::Revision, &mut judged)?;
     keep_warning(&before.decision, &mut judged);
     let serving = outward::serving(ledger, namespace, &proposal.destination)?;
     let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);

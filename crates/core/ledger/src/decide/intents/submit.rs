@@ -8,24 +8,21 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use policy::visibility::Restriction;
 use types::codec::encode;
 use types::limits::{IDEMPOTENCY_KEY_KEPT_MS, REQUEST_KEY_KEPT_MS};
-use types::{
-    Destination, Digest, Feature, KeyId, NamespaceId, Outcome, Phase, Role, Stamp, StandingId,
-};
+use types::{Digest, Feature, NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::{require_role, shared_principal};
 use crate::decide::cluster::derived_keys;
-use crate::decide::cluster::unknown_time::{Occasion, UNKNOWN_WINDOWS, take_precaution};
+use crate::decide::cluster::unknown_time::UNKNOWN_WINDOWS;
 use crate::decide::intents::agent_scope::{
     DESTINATION_NOT_ALLOWED, POLICY_NOT_ALLOWED, ScopeCheck,
 };
 use crate::decide::intents::first_head::first_head;
-use crate::decide::intents::judge::{Judged, approval_digest_with, judge, judge_again};
-use crate::decide::people::kind::KindOf;
-use crate::decide::people::standing_use::{self, Cover};
-use crate::decide::previews::preview;
+use crate::decide::intents::judge::{Judged, approval_digest_with};
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::{Occasion, Proposed};
+use crate::decide::people::standing_use::Cover;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
 use crate::decide::retries::begin::NewDecision;
@@ -33,10 +30,8 @@ use crate::decide::sameness::duplicates::{bound_key_digest, window_open};
 use crate::decide::sameness::recognise::{self, Recognition, recognise};
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
-use crate::decide::undo::guarded_rollback::explain_blocked_rollback;
 use crate::decide::undo::rollback;
 use crate::decide::{self, trial};
-use crate::forms::access::AgentRow;
 use crate::forms::cluster::TargetKey;
 use crate::forms::intents::{Content, Decision, HELD_BEFORE_RESTORE, Head, Submit, Submitted};
 use crate::forms::previews::{PreviewEvent, RowsWanted};
@@ -47,7 +42,7 @@ use crate::query::archive::catalog::may_be_archived;
 use crate::query::rules::policies::{PolicyInForce, policy_in_force};
 use crate::query::sameness::keys::{Keys, identity_of};
 use crate::query::sameness::rejections;
-use crate::query::{Read, outward, previews, quotas, state};
+use crate::query::{Read, outward, quotas, state};
 
 /// The built-in rules that stop a submit whatever the policy says.
 pub const RULES_OUTSIDE_POLICY: [&str; 4] =
@@ -133,73 +128,63 @@ fn judge_new(
     policy: &PolicyInForce,
 ) -> Result<Transition, Stop> {
     let Context { ledger, namespace, stamp } = *context;
-    let Submission { command, agent, credential, identity } = *submission;
-    let (proposal, destinations) = (&command.proposal, command.facts.destinations_version);
-    let (undoes, bound_key) = (proposal.undoes, bound_key_digest(agent.id, proposal));
-    let facts = &command.facts;
-    let scope = ScopeCheck::new(ledger, agent, command)?;
-    let serving = outward::serving_in(ledger, namespace, destinations, &proposal.destination)?;
-    let target_key = derived_keys::for_submit(context, envelope, submission, serving.as_deref())?;
-    let mut judged =
-        judgement(ledger, stamp, envelope, (command, agent), &scope, policy, target_key)?;
+    let Submission { command, agent, identity, .. } = *submission;
+    let Submit { intent, ref proposal, ref facts, .. } = *command;
+    let serving =
+        outward::serving_in(ledger, namespace, facts.destinations_version, &proposal.destination)?;
+    let serving = serving.as_deref();
+    let target_key = derived_keys::for_submit(context, envelope, submission, serving)?;
+    let key_lifetime_ms = longest_key_ms(ledger, envelope, command, target_key)?;
+    let new = Proposed { sent: submission, serving, key_lifetime_ms };
+    let mut judged = judge(context, policy, facts, Occasion::Submit(new))?;
     if judged.outcome == Outcome::Duplicate
         && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
     {
         return Ok(done);
     }
+    if matches!(judged.cover, Cover::FactsNeeded) {
+        return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
+    }
     if judged.rate_limit_ends_at.is_some() && !state::has_feature(ledger, Feature::Quotas)? {
         judged.rate_limit_ends_at = None;
     }
-    let scopes = core::mem::take(&mut judged.counted_in);
-    let is_counted = !scopes.is_empty() && judged.outcome != Outcome::Block;
-    let (mut content, reads_rows) = content(stamp, command, &mut judged, serving.as_deref());
+
+    let (used, is_held) = (judged.cover.used(), judged.outcome == Outcome::Hold);
+    let mut content = content(command, judged.decision(serving));
     content.place = identity.and_then(|identity| identity.place);
     content.target_key = target_key;
-    if content.decision.outcome == Outcome::Hold {
+    if is_held || used.is_some() {
         content.by_value = rejections::by_value(ledger, facts)?;
     }
-    let kind = KindOf::stored(agent.id, &content, None);
-    let is_allowed = release::decide(context, Request::Policy(&content.decision))?.is_released();
-    let used = match standing_use::cover(context, kind, &content, facts, &judged.approvals)? {
-        Cover::FactsNeeded => {
-            return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
-        }
-        Cover::By(used) => Some(used).inspect(|used| used.allow(&mut content.decision)),
-        Cover::None => None,
-    };
-    if content.decision.outcome == Outcome::Hold {
+    if is_held {
         content.counted = how_counted(ledger, facts)?;
     }
-    let (intent, decision) = (command.intent, &mut content.decision);
-    let retry = NewDecision { namespace, intent, decision, facts }.begin_retries(ledger)?;
-    let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
-    let standing = used.as_ref().map(|used| used.row.id);
-    let phase = match content.decision.outcome {
-        _ if is_allowed || used.is_some() => Phase::Allowed,
+    let decision = &mut content.decision;
+    let phase = match decision.outcome {
+        _ if release::is_released(context, Request::Policy(decision))? => Phase::Allowed,
         Outcome::Block => Phase::Blocked,
         _ => Phase::Held,
     };
-    let new = NewIntent { content, phase, reads_rows, bound_key, runs_by, standing };
-    let mut done = accepted(stamp, namespace, command, (agent, credential), judged, new);
+    let retry = NewDecision { namespace, intent, decision, facts }.begin_retries(ledger)?;
+    let bound_key = bound_key_digest(agent.id, proposal);
+    let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
+    let new = NewIntent { content, phase, bound_key, runs_by };
+
+    let mut done = accepted(context, submission, &judged, new);
     done.events.extend(evidence(command));
     done.events.extend(retry.map(Event::from));
-    done.events.extend(used.map(|used| used.event(command.intent)));
-    if !scope.skips_rules {
+    done.events.extend(used.map(|used| used.event(intent)));
+    if !judged.skips_rules {
         let at = (namespace, stamp.time);
         done.events.extend(trial::judged(ledger, at, agent.id, command, policy)?);
     }
-    if is_counted {
-        done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, scopes))));
+    if !judged.counted_in.is_empty() && phase != Phase::Blocked {
+        done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, judged.counted_in))));
     }
-    if let Some(first) = undoes {
+    if let Some(first) = proposal.undoes {
         let (by, name) = (agent.id, agent.name.clone());
-        let rollback = command.intent;
-        done.events.push(Event::Preview(PreviewEvent::RollbackBegan {
-            intent: first,
-            rollback,
-            by,
-            name,
-        }));
+        let began = PreviewEvent::RollbackBegan { intent: first, rollback: intent, by, name };
+        done.events.push(Event::Preview(began));
     }
     Ok(done)
 }
@@ -217,56 +202,9 @@ pub(crate) fn evidence(command: &Submit) -> Option<Event> {
     (!answers.is_empty() || command.context.is_some()).then(|| Event::Rules(Box::new(recorded())))
 }
 
-/// What policy and the agent's own row say of it.
-pub(crate) fn judgement(
-    ledger: &impl Read,
-    stamp: Stamp,
-    envelope: &Envelope,
-    (command, agent): (&Submit, &AgentRow),
-    scope: &ScopeCheck,
-    policy: &PolicyInForce,
-    target_key: Option<TargetKey>,
-) -> Result<Judged, Stop> {
-    let (namespace, facts) = (envelope.namespace, &command.facts);
-    let mut judged = match command.proposal.undoes {
-        _ if scope.skips_rules => Judged::without_rules(policy, Outcome::Block),
-        None => judge(ledger, namespace, agent, stamp.time, policy, facts)?,
-        // A rollback opens no window and matches none.
-        Some(_) => {
-            let mut judged = judge_again(ledger, agent.id, stamp.time, policy, facts)?;
-            explain_blocked_rollback(ledger, namespace, &command.proposal, &mut judged.reasons)?;
-            Judged { windows: Vec::new(), counted_in: Vec::new(), ..judged }
-        }
-    };
-    // A rollback's payload has only records, so it takes its order and readers from the original.
-    if let Some(first) = command.proposal.undoes {
-        let Head { approval, .. } = state::expect_head(ledger, namespace, first)?;
-        judged.order_key = rollback::order_key(ledger, namespace, first)?;
-        judged.approvals.restrict(approval.rule.restrictions.iter().map(Restriction::settled));
-    }
-    // No `when` was evaluated, so any gate of the resource may be meant.
-    let skips_gates = facts.trigger_unmatched && !facts.has_present_rules;
-    if scope.skips_rules || skips_gates || facts.breaks_schema() {
-        let resources = [&command.proposal.destination].into_iter().chain(&facts.resembles);
-        let gates = resources.flat_map(|resource| policy.set.restricting_gates(resource, None));
-        judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
-    }
-    if !scope.skips_rules {
-        let key_lifetime_ms = longest_key_ms(ledger, envelope, command, target_key)?;
-        let occasion = Occasion::Submit { key_lifetime_ms };
-        take_precaution(&Context { ledger, namespace, stamp }, &policy.set, occasion, &mut judged)?;
-        judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-    }
-    judged.reasons.splice(0..0, scope.reasons.iter().cloned());
-    if judged.reasons.iter().any(|reason| reason.outcome == Outcome::Block) {
-        judged.outcome = Outcome::Block;
-    }
-    Ok(judged)
-}
-
 /// How long a key or the repeat window of a submit lasts at most, if it has one. Keys do not count
 /// if the target recognises a retry itself.
-fn longest_key_ms(
+pub(crate) fn longest_key_ms(
     ledger: &impl Read,
     envelope: &Envelope,
     command: &Submit,
@@ -304,39 +242,14 @@ pub(crate) fn resent(
 pub(crate) struct NewIntent {
     pub(crate) content: Content,
     pub(crate) phase: Phase,
-    /// Its target is read before anybody decides.
-    pub(crate) reads_rows: bool,
     pub(crate) bound_key: Option<Digest>,
     /// The destination whose connector runs it once it is allowed.
     pub(crate) runs_by: Option<Digest>,
-    pub(crate) standing: Option<StandingId>,
 }
 
-/// The proposal with the decision of policy, and whether its target is read first.
-pub(crate) fn content(
-    stamp: Stamp,
-    command: &Submit,
-    judged: &mut Judged,
-    serving: Option<&Destination>,
-) -> (Content, bool) {
-    let reads_rows = preview::comes_first(serving, judged.outcome, &command.facts);
-    if reads_rows {
-        judged.outcome = judged.outcome.max(Outcome::Hold);
-        judged.reasons.push(previews::pending_reason());
-    }
-    let decision = Decision {
-        outcome: judged.outcome,
-        reasons: core::mem::take(&mut judged.reasons),
-        policy_version: judged.policy_version,
-        policy_digest: judged.policy_digest,
-        rules_digest: command.facts.rules_digest,
-        at: stamp.time,
-        destination: serving.map(|destination| destination.digest),
-        rows: None,
-        rate_limit_ends_at: judged.rate_limit_ends_at,
-        grounds: judged.grounds.take(),
-    };
-    let content = Content {
+/// The proposal with its decision.
+pub(crate) fn content(command: &Submit, decision: Decision) -> Content {
+    Content {
         proposal: command.proposal.clone(),
         salt: command.salt,
         risk: command.facts.risk.clone(),
@@ -352,29 +265,28 @@ pub(crate) fn content(
         place: None,
         resembles: command.facts.resembles.clone(),
         target_key: None,
-    };
-    (content, reads_rows)
+    }
 }
 
 pub(crate) fn accepted(
-    stamp: Stamp,
-    namespace: NamespaceId,
-    command: &Submit,
-    (agent, key): (&AgentRow, KeyId),
-    judged: Judged,
-    NewIntent { content, phase, reads_rows, bound_key, runs_by, standing }: NewIntent,
+    context: &Context<'_, impl Read>,
+    submission: &Submission<'_>,
+    judged: &Judged,
+    NewIntent { content, phase, bound_key, runs_by }: NewIntent,
 ) -> Transition {
+    let Context { namespace, stamp, .. } = *context;
+    let Submission { command, agent, credential, .. } = *submission;
     let runs_by = runs_by.filter(|_| phase == Phase::Allowed);
     let has_windows = phase != Phase::Blocked && !judged.windows.is_empty();
     let by_policy = judged.expires_after_ms.filter(|_| phase == Phase::Held);
     let expires_at = stamp.time.plus_ms(by_policy.unwrap_or(command.proposal.expires_in_ms));
-    let first = first_head(stamp, command, agent.id, key, phase, judged.approvals);
-    let order_key = judged.order_key;
+    let first = first_head(stamp, command, agent.id, credential, phase, judged.approvals.clone());
+    let (order_key, standing) = (judged.order_key, judged.cover.used().map(|used| used.row.id));
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
     let proposal = encode(&content.proposal);
     head.approval.digest =
         approval_digest_with(namespace, &head, (&content, &proposal), &content.decision);
-    let windows = if head.has_windows { judged.windows } else { Vec::new() };
+    let windows = if head.has_windows { judged.windows.clone() } else { Vec::new() };
     Transition {
         // `final_reply` replaces it.
         reply: Reply::Done,
@@ -387,7 +299,7 @@ pub(crate) fn accepted(
             windows,
             bound_key,
             is_joinable: command.joins == Some(true),
-            rows: reads_rows.then_some(RowsWanted { may_allow: true, is_void: false }),
+            rows: judged.reads_rows.then_some(RowsWanted { may_allow: true, is_void: false }),
         })],
     }
 }

@@ -13,6 +13,8 @@ use policy::declared::REQUIRE_APPROVAL_WHEN;
 use types::codec::encode;
 use types::{AgentId, Digest, Feature, Outcome, Proposal, Reason, RuleSource};
 
+use crate::decide::sameness::submission::Submission;
+use crate::forms::intents::Submit;
 use crate::forms::intents::{Content, Decision};
 use crate::forms::previews::DiffCounts;
 
@@ -55,6 +57,22 @@ impl<'k> KindOf<'k> {
             decision,
             counts,
             run: content.labels.as_ref().and_then(|labels| labels.run.as_deref()),
+        }
+    }
+
+    /// That of an intent which is about to be stored with this decision.
+    pub(crate) fn submitted(sent: &Submission<'k>, decision: &'k Decision) -> Self {
+        let Submit { proposal, facts, labels, .. } = sent.command;
+        let (agent, environment) = (sent.agent.id, facts.environment.as_deref());
+        let run = labels.as_ref().and_then(|labels| labels.run.as_deref());
+        Self {
+            agent,
+            proposal,
+            environment,
+            records: facts.record_count,
+            decision,
+            counts: None,
+            run,
         }
     }
 

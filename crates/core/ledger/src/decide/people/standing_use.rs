@@ -8,14 +8,15 @@ use alloc::format;
 
 use policy::bindings::have_changed;
 use policy::{ApprovalRule, Facts};
-use types::{Feature, IntentId, LogTime, NamespaceId, Outcome, Reason};
+use types::{Feature, IntentId, Outcome, Reason};
 
 use crate::decide::people::kind::KindOf;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
-use crate::forms::intents::{Content, Decision};
+use crate::forms::intents::Decision;
 use crate::forms::people::{ApprovedRun, PeopleEvent, StandingRow};
-use crate::forms::{Event, Fault, Stop};
+use crate::forms::sameness::Write;
+use crate::forms::{Event, Fault};
 use crate::query::people::grants::standing_approvals;
 use crate::query::sameness::rejections::{rejected_before, rejected_requests};
 use crate::query::{Read, RequestDigests, previews, state};
@@ -46,10 +47,10 @@ pub(crate) struct Use {
 pub(crate) fn cover(
     context: &Context<'_, impl Read>,
     kind: KindOf<'_>,
-    content: &Content,
+    write: &Write<'_>,
     facts: &Facts,
     rule: &ApprovalRule,
-) -> Result<Cover, Stop> {
+) -> Result<Cover, Fault> {
     let (ledger, namespace, now) = (context.ledger, context.namespace, context.stamp.time);
     let (is_coverable, is_coverable_in_run) =
         (kind.needs_people().is_none(), kind.needs_people_in_run().is_none());
@@ -72,7 +73,7 @@ pub(crate) fn cover(
     open.retain(|row| scopes.contains(&row.scope) && !have_changed(&row.pins, facts.pins()));
     // Whoever sees a standing approval also sees the total of what it has covered.
     open.retain(|row| !rule.restricts_more_than(&row.rule));
-    if Feature::Review.is_on_at(level) && was_rejected(ledger, (namespace, now), content, &open)? {
+    if Feature::Review.is_on_at(level) && was_rejected(context, write, &open)? {
         return Ok(Cover::None);
     }
     let records = facts.count().unwrap_or(u64::MAX).max(1);
@@ -89,7 +90,7 @@ pub(crate) fn cover(
         let request = Request::Standing { rule, grant: &row };
         let has_room = row.limits.records.is_none_or(|max| row.used_records <= max)
             && row.total().is_none_or(|total| row.used_total <= Some(total.max));
-        if has_room && release::decide(context, request)?.is_released() {
+        if has_room && release::is_released(context, request)? {
             return Ok(Cover::By(Box::new(Use { row, records, required })));
         }
     }
@@ -98,13 +99,15 @@ pub(crate) fn cover(
 
 /// Whether people have rejected an equal request of the agent of these standing approvals.
 fn was_rejected(
-    ledger: &impl Read,
-    (namespace, now): (NamespaceId, LogTime),
-    content: &Content,
+    context: &Context<'_, impl Read>,
+    write: &Write<'_>,
     candidates: &[StandingRow],
 ) -> Result<bool, Fault> {
-    let Some(first) = candidates.first() else { return Ok(false) };
-    let request = RequestDigests::new(first.agent, content);
+    if candidates.is_empty() {
+        return Ok(false);
+    }
+    let Context { ledger, namespace, stamp } = *context;
+    let request = RequestDigests::from_write(write);
     // Their own samples may have been rejected before rejections were remembered.
     for row in candidates.iter().filter(|row| !row.knows_operations) {
         let sample = state::expect_head(ledger, namespace, row.like)?;
@@ -112,7 +115,7 @@ fn was_rejected(
             return Ok(true);
         }
     }
-    Ok(rejected_before(ledger, namespace, &request, now)?.is_some())
+    Ok(rejected_before(ledger, namespace, &request, stamp.time)?.is_some())
 }
 
 impl ApprovedRun {
@@ -123,7 +126,22 @@ impl ApprovedRun {
     }
 }
 
+impl Cover {
+    /// The standing approval that covers the intent, if one does.
+    pub(crate) fn used(&self) -> Option<&Use> {
+        if let Self::By(used) = self { Some(used) } else { None }
+    }
+}
+
 impl Use {
+    /// The reason that allows the intent.
+    pub(crate) fn reason(&self) -> Reason {
+        let StandingRow { id, used_intents, limits, .. } = &self.row;
+        let message =
+            format!("Standing approval {id} covers it ({used_intents} of {})", limits.intents);
+        Reason { outcome: Outcome::Allow, ..previews::reason(STANDING_RULE, message) }
+    }
+
     /// Allows what policy holds; the reasons that would hold it remain, after its own.
     pub(crate) fn allow(&self, decision: &mut Decision) {
         let StandingRow { id, used_intents, limits, .. } = &self.row;
@@ -134,8 +152,9 @@ impl Use {
         decision.outcome = Outcome::Allow;
     }
 
-    pub(crate) fn event(self, intent: IntentId) -> Event {
-        let Self { row, records, required } = self;
-        Event::People(Box::new(PeopleEvent::StandingApplied(row, intent, records, required)))
+    pub(crate) fn event(&self, intent: IntentId) -> Event {
+        let applied =
+            PeopleEvent::StandingApplied(self.row.clone(), intent, self.records, self.required);
+        Event::People(Box::new(applied))
     }
 }

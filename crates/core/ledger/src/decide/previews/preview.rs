@@ -12,7 +12,7 @@ use alloc::vec::Vec;
 use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::decide::access::credential::{current, principal_who};
-use crate::decide::cluster::unknown_time::{Occasion, take_precaution};
+use crate::decide::cluster::unknown_time::{Exposure, take_precaution};
 use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::judge::{approval_digest, by_policy, judge_again};
 use crate::decide::people::kind::KindOf;
@@ -28,6 +28,7 @@ use crate::forms::previews::{
     EndReading, KeepEffect, KeepRows, MEASURED, PREVIEW_PENDING, PreviewEvent, PreviewRow, Reading,
     RowsRead, RowsWanted,
 };
+use crate::forms::sameness::Write;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
 use crate::query::people::viewer::head_for;
 use crate::query::previews::{next_preview_number, preview_row, reason};
@@ -248,9 +249,13 @@ pub(crate) fn end(
         let counts = command.rows.map(|rows| rows.counts);
         let kind =
             KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
-        if let Cover::By(covering) =
-            standing_use::cover(&context, kind, &content, facts, &judged.rule)?
-        {
+        if let Cover::By(covering) = standing_use::cover(
+            &context,
+            kind,
+            &Write::from_content(head.agent, &content),
+            facts,
+            &judged.rule,
+        )? {
             covering.allow(&mut judged.decision);
             used = Some(covering.event(head.id));
         }
@@ -304,8 +309,8 @@ impl Judged {
         let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
         let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
         judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-        let occasion = Occasion::Reading { head, earlier: &content.decision };
-        take_precaution(context, &policy.set, occasion, &mut judged)?;
+        let exposure = Exposure::Reading { head, earlier: &content.decision };
+        take_precaution(context, &policy.set, exposure, &mut judged)?;
         let decision = Decision {
             outcome: judged.outcome,
             reasons: judged.reasons,

@@ -92,6 +92,18 @@ pub(crate) fn decide(
     })
 }
 
+/// Whether [`decide`] releases an intent, for a request whose release has no events.
+pub(crate) fn is_released(
+    context: &Context<'_, impl Read>,
+    request: Request<'_>,
+) -> Result<bool, Fault> {
+    match decide(context, request) {
+        Ok(Verdict::Released(_)) => Ok(true),
+        Ok(Verdict::Withheld | Verdict::Instead(_)) | Err(Stop::Refused(_)) => Ok(false),
+        Err(Stop::Fault(fault)) => Err(fault),
+    }
+}
+
 /// The transition that takes the place of a vote; `None` if the vote may be counted.
 pub(crate) fn before_vote(
     context: &Context<'_, impl Read>,

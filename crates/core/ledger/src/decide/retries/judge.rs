@@ -20,6 +20,7 @@ use crate::decide::transition::Transition;
 use crate::forms::intents::{Allowed, ApprovalState, Content, Decided, Ended, Head};
 use crate::forms::previews::{PreviewEvent, RowsWanted};
 use crate::forms::retries::{LookupRetry, RetryEvent, RetryLookups};
+use crate::forms::sameness::Write;
 use crate::forms::{Effect, Event, Reply, Stop};
 use crate::query::retries::{is_retry_over, lookup_retry};
 use crate::query::{Read, outward, previews, state};
@@ -83,7 +84,13 @@ fn decide(
     let is_released = release::decide(context, Request::Policy(decision))?.is_released();
     let counts = rows.map(|rows| rows.counts);
     let kind = KindOf { decision, ..KindOf::stored(head.agent, &content, counts) };
-    let used = match standing_use::cover(context, kind, &content, facts, &judged.rule)? {
+    let used = match standing_use::cover(
+        context,
+        kind,
+        &Write::from_content(head.agent, &content),
+        facts,
+        &judged.rule,
+    )? {
         Cover::FactsNeeded => return facts_needed(facts.policy_version),
         Cover::By(used) => Some(used).inspect(|used| used.allow(decision)),
         Cover::None => None,

@@ -4,10 +4,12 @@
 
 use types::{IntentId, NamespaceId, Outcome, Phase, Stamp};
 
-use crate::decide::intents::agent_scope::ScopeCheck;
 use crate::decide::intents::submit;
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::{Occasion, Proposed};
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request, undo};
+use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
 use crate::decide::undo::guarded_rollback;
 use crate::decide::undo::start::NewPart;
@@ -129,23 +131,28 @@ fn submit_step(
     let mut command = command.clone();
     command.facts = undo::without_budgets(&policy.set, command.facts);
     command.proposal.expires_in_ms = undo.expires_at.since_ms(stamp.time);
-    let scope = ScopeCheck::new(ledger, &starter, &command)?;
-    let mut judged =
-        submit::judgement(ledger, stamp, envelope, (&command, &starter), &scope, &policy, None)?;
-    judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
+    let sent = Submission {
+        command: &command,
+        agent: &starter,
+        credential: undo.credential,
+        identity: None,
+    };
     let resource = &command.proposal.destination;
+    let serving = outward::serving(ledger, namespace, resource)?;
+    let key_lifetime_ms = submit::longest_key_ms(ledger, envelope, &command, None)?;
+    let step = Proposed { sent: &sent, serving: serving.as_deref(), key_lifetime_ms };
+    let mut judged = judge(context, &policy, &command.facts, Occasion::UndoStep(step))?;
+    judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
     let request = Request::Step { undo, resource, reasons: &mut judged.reasons };
-    let is_released = release::decide(context, request)?.is_released();
+    let is_released = release::is_released(context, request)?;
     judged.outcome = if is_released { Outcome::Allow } else { Outcome::Block };
     let new = NewPart {
         part: UndoPart::StepOf(undo.id),
-        starter: &starter,
-        credential: undo.credential,
         phase: if is_released { Phase::Allowed } else { Phase::Blocked },
-        destination: outward::serving(ledger, namespace, resource)?.map(|found| found.digest),
+        serving: step.serving,
         is_run_by_gate,
     };
-    let mut done = new.store(context, &command, judged);
+    let mut done = new.store(context, &sent, &judged);
     done.events.extend(submit::evidence(&command));
     done.events.extend(writes.iter().map(|write| {
         Event::Preview(PreviewEvent::RollbackBegan {

@@ -4,16 +4,16 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 
 use policy::ApprovalRule;
-use types::{Digest, KeyId, NamespaceId, Outcome, Phase, Role, Stamp};
+use types::{Destination, NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
 use crate::decide::intents::judge::Judged;
 use crate::decide::intents::submit;
 use crate::decide::release::context::Context;
 use crate::decide::release::undo::RULE;
+use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
-use crate::forms::access::AgentRow;
-use crate::forms::intents::{Decided, Ended, OpenEvent, Submit, Submitted};
+use crate::forms::intents::{Decided, Ended, OpenEvent, Submitted};
 use crate::forms::people::PeopleRefusal;
 use crate::forms::undo::{StartUndo, UndoEvent, UndoPart};
 use crate::forms::{Effect, Envelope, Event, Fault, Stop};
@@ -25,10 +25,8 @@ use crate::query::{Read, Sight, Viewer, previews, state};
 /// An undo or a step that is about to be stored.
 pub(crate) struct NewPart<'p> {
     pub(crate) part: UndoPart,
-    pub(crate) starter: &'p AgentRow,
-    pub(crate) credential: KeyId,
     pub(crate) phase: Phase,
-    pub(crate) destination: Option<Digest>,
+    pub(crate) serving: Option<&'p Destination>,
     pub(crate) is_run_by_gate: bool,
 }
 
@@ -52,20 +50,21 @@ pub(crate) fn start(
     if !command.is_confirmed || is_overtaken(ledger, namespace, command)? {
         return Err(PeopleRefusal::PlanChanged.into());
     }
-    let judged = held(ledger, envelope, command)?;
+    let context = Context { ledger, namespace, stamp };
+    let judged = held(&context, command)?;
     let viewer = Viewer::new(ledger, namespace, &starter, stamp.time)?;
     if let Sight::Hidden(by) = viewer.sight_of_undo(&judged.approvals.restrictions, &command.row)? {
         return Err(PeopleRefusal::WouldBeHidden(undo, by).into());
     }
-    let new = NewPart {
-        part: UndoPart::Whole,
-        starter: &starter,
+    let new =
+        NewPart { part: UndoPart::Whole, phase: Phase::Held, serving: None, is_run_by_gate: false };
+    let sent = Submission {
+        command: &command.submit,
+        agent: &starter,
         credential: key.id,
-        phase: Phase::Held,
-        destination: None,
-        is_run_by_gate: false,
+        identity: None,
     };
-    let mut done = new.store(&Context { ledger, namespace, stamp }, &command.submit, judged);
+    let mut done = new.store(&context, &sent, &judged);
     let open: BTreeSet<_> = command.open.iter().copied().collect();
     let planned = UndoEvent::Planned(command.row.clone());
     done.events.insert(0, Event::Open(OpenEvent::Undo(undo, planned)));
@@ -109,14 +108,15 @@ fn is_overtaken(
     Ok(false)
 }
 
-fn held(ledger: &impl Read, envelope: &Envelope, command: &StartUndo) -> Result<Judged, Stop> {
-    let policy = policy_in_force(ledger, envelope.namespace)?;
+fn held(context: &Context<'_, impl Read>, command: &StartUndo) -> Result<Judged, Stop> {
+    let policy = policy_in_force(context.ledger, context.namespace)?;
     let rule = ApprovalRule { restrictions: command.restrictions.clone(), ..Default::default() };
     let message = "An undo needs approval, which covers all of its rollbacks";
     Ok(Judged {
+        outcome: Outcome::Hold,
         reasons: alloc::vec![previews::reason(RULE, message.into())],
         approvals: command.row.strictest_rule(&policy.set, rule),
-        ..Judged::without_rules(&policy, Outcome::Hold)
+        ..Judged::new(&policy, &command.submit.facts, context.stamp.time)
     })
 }
 
@@ -124,22 +124,13 @@ impl NewPart<'_> {
     pub(crate) fn store(
         &self,
         context: &Context<'_, impl Read>,
-        command: &Submit,
-        mut judged: Judged,
+        sent: &Submission<'_>,
+        judged: &Judged,
     ) -> Transition {
-        // Nothing waits for a preview: a rollback names the values that it replaces.
-        let (mut content, reads_rows) = submit::content(context.stamp, command, &mut judged, None);
-        content.decision.destination = self.destination;
-        let new = submit::NewIntent {
-            content,
-            phase: self.phase,
-            reads_rows,
-            bound_key: None,
-            runs_by: self.destination.filter(|_| self.is_run_by_gate),
-            standing: None,
-        };
-        let by = (self.starter, self.credential);
-        let mut done = submit::accepted(context.stamp, context.namespace, command, by, judged, new);
+        let content = submit::content(sent.command, judged.decision(self.serving));
+        let runs_by = content.decision.destination.filter(|_| self.is_run_by_gate);
+        let new = submit::NewIntent { content, phase: self.phase, bound_key: None, runs_by };
+        let mut done = submit::accepted(context, sent, judged, new);
         if let Some(Event::Submitted(Submitted { head, .. })) = done.events.first_mut() {
             head.undo = Some(self.part);
         }

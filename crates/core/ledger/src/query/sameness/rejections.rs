@@ -30,10 +30,13 @@ pub struct RequestDigests {
 }
 
 impl RequestDigests {
-    /// Computes the digests of an intent that is stored, or about to be.
+    /// Computes the digests of a stored intent.
     #[must_use]
     pub fn new(agent: AgentId, content: &Content) -> Self {
-        let write = Write::from_content(agent, content);
+        Self::from_write(&Write::from_content(agent, content))
+    }
+
+    pub(crate) fn from_write(write: &Write<'_>) -> Self {
         let known = write.known_digests(Comparison::Rejection);
         Self { own: write.sameness(Comparison::Rejection), known }
     }

@@ -84,3 +84,20 @@ async fn a_forbidden_twin_shows_none_of_its_rules() {
         assert_eq!(answer["reasons"][1], Value::Null, "{route}");
     }
 }
+
+#[tokio::test]
+async fn a_forbidden_duplicate_is_blocked_at_every_level() {
+    let gates = "gates: [{name: pay, resource: pay, policies: \
+                 [idempotency_key: {window_seconds: 3600, key: to}]}]";
+    for level in [Feature::AgentScope.level() - 1, Feature::AgentScope.level()] {
+        let (api, key, _) = after_a_payment(level).await;
+        api.put("/v1/policies", &api.admin, json!({ "policies": { "gates": gates } }))
+            .await
+            .is(200);
+        api.submit(payment("bob", 1.0)).await;
+        let got = api.post("/v1/intents", &key, payment("bob", 1.0)).await.is(200);
+        assert_eq!(got.text("phase"), "blocked", "level {level}");
+        let rules = got.body["reasons"].to_string();
+        assert_eq!(rules.contains("idempotency_key"), level < Feature::AgentScope.level());
+    }
+}
