@@ -5,9 +5,7 @@ use alloc::vec::Vec;
 
 use policy::{ApprovalRule, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen};
 use types::codec::encode;
-use types::{
-    AgentId, Destination, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Reason,
-};
+use types::{AgentId, Destination, Digest, Feature, LogTime, NamespaceId, Outcome, Reason};
 
 use crate::decide::judgement::history::HistoryView;
 use crate::decide::people::standing_use::Cover;
@@ -208,20 +206,6 @@ pub(crate) fn judge_again(
     run(&Nothing, agent, now, policy, facts)?.enforced(ledger, facts)
 }
 
-/// Judges a new payload of an intent: the windows of others count, its own and its rates do not.
-pub(crate) fn judge_revision(
-    ledger: &impl Read,
-    namespace: NamespaceId,
-    head: &Head,
-    now: LogTime,
-    policy: &PolicyInForce,
-    facts: &Facts,
-) -> Result<Judged, Fault> {
-    let world = LedgerWorld { ledger, namespace, agent: head.agent, now };
-    run(&OtherIntents { world, own: head.id }, head.agent, now, policy, facts)?
-        .enforced(ledger, facts)
-}
-
 pub(crate) fn run<W: LedgerView<Error = Fault>>(
     world: &W,
     agent: AgentId,
@@ -274,23 +258,6 @@ impl<R: Read> LedgerView for LedgerWorld<'_, R> {
         let row = windows::window(self.ledger, self.namespace, fingerprint)?;
         let open = row.filter(|row| windows::is_open(row, self.now));
         Ok(open.map(|row| OpenWindow { first: row.first, ends_at: row.ends_at }))
-    }
-}
-
-struct OtherIntents<'l, R> {
-    world: LedgerWorld<'l, R>,
-    own: IntentId,
-}
-
-impl<R: Read> LedgerView for OtherIntents<'_, R> {
-    type Error = Fault;
-
-    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Fault> {
-        Ok(None)
-    }
-
-    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        Ok(self.world.window(fingerprint)?.filter(|window| window.first != self.own))
     }
 }
 

@@ -7,30 +7,30 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use policy::{ApprovalRule, Facts};
+use policy::ApprovalRule;
 use types::limits::REVISIONS_MAX;
-use types::{Digest, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
+use types::{NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
-use crate::decide::cluster::unknown_time::{Exposure, keep_warning, take_precaution};
 use crate::decide::intents::approve::check_digest;
 use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::expired::too_late;
-use crate::decide::intents::judge::{Judged, approval_digest, judge_revision};
+use crate::decide::intents::judge::{Judged, approval_digest};
 use crate::decide::intents::submit::how_counted;
-use crate::decide::previews::preview;
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::Occasion;
 use crate::decide::release::context::Context;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{
-    ApprovalState, Content, Decision, Head, Involved, OpenEvent, Revise, Revision, RevisionFault,
+    ApprovalState, Content, Head, Involved, OpenEvent, Revise, Revision, RevisionFault,
 };
 use crate::forms::people::PeopleRefusal;
 use crate::forms::{Effect, Envelope, Event, OpenIntent, Refusal, Reply, Stop};
 use crate::query::people::viewer::head_for;
 use crate::query::rules::policies::policy_in_force;
 use crate::query::sameness::rejections;
-use crate::query::{Read, Sight, Viewer, outward, previews, state};
+use crate::query::{Read, Sight, Viewer, outward, state};
 
 /// Replaces the payload of a held intent.
 ///
@@ -63,7 +63,10 @@ pub(crate) fn revise(
     if command.based_on != head.revision || !policy.fits(ledger, namespace, facts)? {
         return Ok(Transition::reply(Reply::FactsNeeded { version: policy.version }));
     }
-    let mut judged = judge_revision(ledger, namespace, &head, stamp.time, &policy, facts)?;
+    let serving = outward::serving(ledger, namespace, &proposal.destination)?;
+    let (earlier, serving) = (before.decision.clone(), serving.as_deref());
+    let occasion = Occasion::Revision { head: &head, earlier: &earlier, serving };
+    let judged = judge(&Context { ledger, namespace, stamp }, &policy, facts, occasion)?;
     // This comes first, because the other refusals say what the gate's rules have found.
     let restrictions = &judged.approvals.restrictions;
     if !restrictions.is_empty()
@@ -72,24 +75,12 @@ pub(crate) fn revise(
     {
         return Err(PeopleRefusal::WouldBeHidden(id, by).into());
     }
-    judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
     if let Some(why) = fault(&head, &before, &judged) {
         return Err(Refusal::NotRevised { id, why }.into());
     }
-    let context = Context { ledger, namespace, stamp };
-    take_precaution(&context, &policy.set, Exposure::Revision, &mut judged)?;
-    keep_warning(&before.decision, &mut judged);
-    let serving = outward::serving(ledger, namespace, &proposal.destination)?;
-    let reads_rows = preview::comes_first(serving.as_deref(), Outcome::Hold, facts);
-    let standing = before.decision.clone();
     let content = Content {
         proposal,
-        decision: decision(
-            &mut judged,
-            (stamp, facts),
-            serving.map(|found| found.digest),
-            reads_rows,
-        ),
+        decision: judged.decision(serving),
         risk: facts.risk.clone(),
         record_count: facts.record_count,
         counted: how_counted(ledger, facts)?,
@@ -97,12 +88,13 @@ pub(crate) fn revise(
         environment: facts.environment.clone(),
         ..before
     };
-    let (decisions, rule) = ((&standing, &content.decision), judged.approvals.clone());
+    let (decisions, rule) = ((&earlier, &content.decision), judged.approvals.clone());
     let rule = replace_rule(ledger, (namespace, &head), decisions, rule, Some(person.id))?;
     let head = next_head(namespace, head, (&content, &judged), rule);
     let reply = Reply::Revised(OpenIntent::of(&head));
     let (payload, reason) = (command.payload.clone(), command.reason.clone());
-    let (windows, by, name, credential) = (judged.windows, person.id, person.name, key.id);
+    let Judged { windows, reads_rows, .. } = judged;
+    let (by, name, credential) = (person.id, person.name, key.id);
     let revision =
         Revision { head, content, payload, windows, reads_rows, by, name, credential, reason };
     let mut events = alloc::vec![Event::Open(OpenEvent::Revised(Box::new(revision)))];
@@ -121,35 +113,6 @@ fn fault(head: &Head, before: &Content, judged: &Judged) -> Option<RevisionFault
         return Some(RevisionFault::Blocked(reason.rule.clone()));
     }
     judged.duplicate.as_ref().map(|of| RevisionFault::Duplicate(of.first))
-}
-
-/// A revised intent is held, whatever policy says of it.
-fn decision(
-    judged: &mut Judged,
-    (stamp, facts): (Stamp, &Facts),
-    destination: Option<Digest>,
-    reads_rows: bool,
-) -> Decision {
-    Decision {
-        outcome: Outcome::Hold,
-        reasons: reasons(core::mem::take(&mut judged.reasons), reads_rows),
-        policy_version: judged.policy_version,
-        policy_digest: judged.policy_digest,
-        rules_digest: facts.rules_digest,
-        at: stamp.time,
-        destination,
-        rows: None,
-        rate_limit_ends_at: None,
-        grounds: judged.grounds.take(),
-    }
-}
-
-/// The reasons of policy that hold it, then those of the ledger, then those that would allow it.
-fn reasons(mut reasons: Vec<Reason>, reads_rows: bool) -> Vec<Reason> {
-    reasons.push(preview::revised());
-    reasons.extend(reads_rows.then(previews::pending_reason));
-    reasons.sort_by_key(|reason| core::cmp::Reverse(reason.outcome));
-    reasons
 }
 
 fn next_head(
