@@ -2,6 +2,7 @@
 
 use types::{AgentId, Destination, Proposal};
 
+use crate::decide::intents::judge::Judged;
 use crate::decide::judgement::history::History;
 use crate::decide::sameness::submission::Submission;
 use crate::forms::intents::{Content, Decision, Head};
@@ -61,5 +62,12 @@ impl<'o> Occasion<'o> {
 impl<'p> Proposed<'p> {
     pub(super) fn proposal(self) -> &'p Proposal {
         &self.sent.command.proposal
+    }
+}
+
+impl HeldIntent<'_> {
+    /// Its new decision.
+    pub(crate) fn decision(self, judged: &Judged) -> Decision {
+        Decision { rows: self.rows.map(|rows| rows.digest), ..judged.decision(self.serving) }
     }
 }
