@@ -13,7 +13,6 @@ use types::{Feature, IntentId, Outcome, Reason};
 use crate::decide::people::kind::KindOf;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
-use crate::forms::intents::Decision;
 use crate::forms::people::{ApprovedRun, PeopleEvent, StandingRow};
 use crate::forms::sameness::Write;
 use crate::forms::{Event, Fault};
@@ -140,16 +139,6 @@ impl Use {
         let message =
             format!("Standing approval {id} covers it ({used_intents} of {})", limits.intents);
         Reason { outcome: Outcome::Allow, ..previews::reason(STANDING_RULE, message) }
-    }
-
-    /// Allows what policy holds; the reasons that would hold it remain, after its own.
-    pub(crate) fn allow(&self, decision: &mut Decision) {
-        let StandingRow { id, used_intents, limits, .. } = &self.row;
-        let message =
-            format!("Standing approval {id} covers it ({used_intents} of {})", limits.intents);
-        let reason = Reason { outcome: Outcome::Allow, ..previews::reason(STANDING_RULE, message) };
-        decision.reasons.insert(0, reason);
-        decision.outcome = Outcome::Allow;
     }
 
     pub(crate) fn event(&self, intent: IntentId) -> Event {

@@ -12,11 +12,9 @@ use alloc::vec::Vec;
 use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
 
 use crate::decide::access::credential::{current, principal_who};
-use crate::decide::cluster::unknown_time::{Exposure, take_precaution};
-use crate::decide::intents::exclusions::replace_rule;
-use crate::decide::intents::judge::{approval_digest, by_policy, judge_again};
-use crate::decide::people::kind::KindOf;
-use crate::decide::people::standing_use::{self, Cover};
+use crate::decide::intents::judge::{approval_digest, by_policy};
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::{HeldIntent, Occasion};
 use crate::decide::previews::invalid_statement;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
@@ -26,9 +24,8 @@ use crate::decide::transition::Transition;
 use crate::forms::intents::{Allowed, ApprovalState, Content, Decision, Head, Involved, Judgement};
 use crate::forms::previews::{
     EndReading, KeepEffect, KeepRows, MEASURED, PREVIEW_PENDING, PreviewEvent, PreviewRow, Reading,
-    RowsRead, RowsWanted,
+    RowsWanted,
 };
-use crate::forms::sameness::Write;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
 use crate::query::people::viewer::head_for;
 use crate::query::previews::{next_preview_number, preview_row, reason};
@@ -235,39 +232,23 @@ pub(crate) fn end(
         return Ok(Transition { reply: Reply::Done, events, effects });
     }
     let context = Context { ledger, namespace, stamp };
-    let mut judged = match Judged::after_reading(&context, &head, &content, &before, command)? {
-        Ok(judged) => judged,
-        Err(version) => return Ok(Transition::reply(Reply::FactsNeeded { version })),
+    let Some(mut judged) = Replacement::new(&context, &head, &content, &before, command)? else {
+        let version = policy_in_force(ledger, namespace)?.version;
+        return Ok(Transition::reply(Reply::FactsNeeded { version }));
     };
-    let facts_with_rows = command.rows.and(command.facts.as_ref());
-    // Rows that have changed since a decision are for people to see. A reading that follows
-    // retried look-ups voids no decision, and takes the place of a first one that failed.
-    let is_first = wanted.may_allow && (before.number == 0 || !wanted.is_void);
-    let mut used = None;
-    let is_released = release::decide(&context, Request::Policy(&judged.decision))?.is_released();
-    if let Some(facts) = facts_with_rows.filter(|_| is_first) {
-        let counts = command.rows.map(|rows| rows.counts);
-        let kind =
-            KindOf { decision: &judged.decision, ..KindOf::stored(head.agent, &content, counts) };
-        if let Cover::By(covering) = standing_use::cover(
-            &context,
-            kind,
-            &Write::from_content(head.agent, &content),
-            facts,
-            &judged.rule,
-        )? {
-            covering.allow(&mut judged.decision);
-            used = Some(covering.event(head.id));
-        }
+    if command.rows.is_none() {
+        judged.hold_unread(command.fault.as_deref());
     }
-    let is_allowed = wanted.may_allow && (is_released || used.is_some());
+    let is_allowed =
+        wanted.may_allow && release::is_released(&context, Request::Policy(&judged.decision))?;
     let (intent, decision) = (head.id, &mut judged.decision);
-    let retry = match facts_with_rows {
+    let retry = match command.rows.and(command.facts.as_ref()) {
         Some(facts) => {
             NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, &head)?
         }
         None => None,
     };
+    let used = judged.used.take();
     let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
     let mut events =
         alloc::vec![judged.event(namespace, &head, &content, (&before, row), is_allowed)];
@@ -285,75 +266,57 @@ pub(crate) fn end(
     Ok(Transition { reply: Reply::Done, events, effects })
 }
 
-/// A new judgement of policy on a held intent, with the target's rows in view if they were read.
-pub(crate) struct Judged {
-    pub(crate) decision: Decision,
-    pub(crate) rule: policy::ApprovalRule,
-    pub(crate) involved: Option<Involved>,
+/// What replaces the decision of a held intent after a reading.
+struct Replacement {
+    decision: Decision,
+    rule: policy::ApprovalRule,
+    involved: Option<Involved>,
+    /// The use of a standing approval.
+    used: Option<Event>,
 }
 
-impl Judged {
-    /// By the policy in force; its version, if the facts were not made for it.
-    pub(crate) fn again(
-        context: &Context<'_, impl Read>,
-        head: &Head,
-        content: &Content,
-        rows: Option<&RowsRead>,
-        facts: Option<&policy::Facts>,
-    ) -> Result<Result<Self, u64>, Stop> {
-        let Context { ledger, namespace, stamp } = *context;
-        let policy = policy_in_force(ledger, namespace)?;
-        let Some(facts) = policy.current(ledger, namespace, facts)? else {
-            return Ok(Err(policy.version));
-        };
-        let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
-        let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
-        judged.check_accounts(ledger, (namespace, stamp.time), &policy.set)?;
-        let exposure = Exposure::Reading { head, earlier: &content.decision };
-        take_precaution(context, &policy.set, exposure, &mut judged)?;
-        let decision = Decision {
-            outcome: judged.outcome,
-            reasons: judged.reasons,
-            policy_version: policy.version,
-            policy_digest: policy.digest,
-            rules_digest: facts.rules_digest,
-            at: stamp.time,
-            destination: serving.map(|found| found.digest),
-            rows: rows.map(|rows| rows.digest),
-            rate_limit_ends_at: None,
-            grounds: judged.grounds,
-        };
-        let decisions = (&content.decision, &decision);
-        let (rule, involved) =
-            replace_rule(ledger, (namespace, head), decisions, judged.approvals, None)?;
-        Ok(Ok(Self { decision, rule, involved }))
-    }
-
-    fn after_reading(
+impl Replacement {
+    /// `None` if that needs other facts than the command has.
+    fn new(
         context: &Context<'_, impl Read>,
         head: &Head,
         content: &Content,
         before: &PreviewRow,
         command: &EndReading,
-    ) -> Result<Result<Self, u64>, Stop> {
-        let (facts, fault) = (command.facts.as_ref(), command.fault.as_deref());
-        if command.rows.is_some() {
-            return Self::again(context, head, content, command.rows.as_ref(), facts);
-        }
+    ) -> Result<Option<Self>, Fault> {
+        let Context { ledger, namespace, .. } = *context;
+        let rows = command.rows.as_ref();
         // What the rules said of the earlier rows does not outlast them.
         let loses_rows =
             before.rows.is_some() && before.revision == head.revision && !command.is_invalid;
-        let judged = if loses_rows && state::has_feature(context.ledger, Feature::PresentRules)? {
-            Self::again(context, head, content, None, facts)?
-        } else {
-            let (rule, involved) = (head.approval.rule.clone(), head.approval.involved.clone());
-            Ok(Self { decision: content.decision.clone(), rule, involved })
+        if rows.is_none() && !(loses_rows && state::has_feature(ledger, Feature::PresentRules)?) {
+            let ApprovalState { rule, involved, .. } = head.approval.clone();
+            return Ok(Some(Self {
+                decision: content.decision.clone(),
+                rule,
+                involved,
+                used: None,
+            }));
+        }
+        let policy = policy_in_force(ledger, namespace)?;
+        let Some(facts) = policy.current(ledger, namespace, command.facts.as_ref())? else {
+            return Ok(None);
         };
-        Ok(judged.map(|judged| judged.unreadable(fault)))
+        // Rows that have changed since a decision are for people to see. A reading that follows
+        // retried look-ups voids no decision, and takes the place of a first one that failed.
+        let is_first =
+            |wanted: RowsWanted| wanted.may_allow && (before.number == 0 || !wanted.is_void);
+        let may_cover = rows.is_some() && before.wanted.is_some_and(is_first);
+        let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
+        let held = HeldIntent { head, content, serving: serving.as_deref(), rows };
+        let judged = judge(context, &policy, facts, Occasion::Preview { held, may_cover })?;
+        let (decision, used) =
+            (held.decision(&judged), judged.cover.used().map(|used| used.event(head.id)));
+        Ok(Some(Self { decision, rule: judged.approvals, involved: judged.involved, used }))
     }
 
     /// Nothing could be read: people decide, and see the reason.
-    fn unreadable(mut self, fault: Option<&str>) -> Self {
+    fn hold_unread(&mut self, fault: Option<&str>) {
         let decision = &mut self.decision;
         decision.outcome = decision.outcome.max(Outcome::Hold);
         decision
@@ -363,7 +326,6 @@ impl Judged {
         let message = alloc::format!("What it would change could not be read at its target: {why}");
         decision.reasons.push(reason(UNREADABLE, message));
         decision.rows = None;
-        self
     }
 
     /// Rows that differ from those that people have seen make another revision without votes.

@@ -169,8 +169,4 @@ impl Verdict {
     fn released_unless(instead: Option<Transition>) -> Self {
         instead.map_or(Self::Released(Vec::new()), Self::Instead)
     }
-
-    pub(crate) fn is_released(&self) -> bool {
-        matches!(self, Self::Released(_))
-    }
 }
