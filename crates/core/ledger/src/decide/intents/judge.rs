@@ -7,7 +7,7 @@ use policy::{ApprovalRule, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet
 use types::codec::encode;
 use types::{AgentId, Destination, Digest, Feature, LogTime, NamespaceId, Outcome, Reason};
 
-use crate::decide::judgement::history::HistoryView;
+use crate::decide::judgement::history::{History, HistoryView};
 use crate::decide::people::standing_use::Cover;
 use crate::decide::previews::preview;
 use crate::decide::release::context::Context;
@@ -124,11 +124,6 @@ impl Judged {
         Ok(())
     }
 
-    fn enforced(mut self, ledger: &impl Read, facts: &Facts) -> Result<Self, Fault> {
-        self.enforce(ledger, facts)?;
-        Ok(self)
-    }
-
     /// Adds what an enforced decision has from feature level 16 on.
     pub(crate) fn enforce(&mut self, ledger: &impl Read, facts: &Facts) -> Result<(), Fault> {
         if self.unchecked.is_empty() && facts.answers().is_empty() {
@@ -195,7 +190,7 @@ impl Judged {
     }
 }
 
-/// Judges a stored intent again: its own windows and submits do not count against it.
+/// What the rules say of a stored intent, for the votes and claims of feature levels up to 16.
 pub(crate) fn judge_again(
     ledger: &impl Read,
     agent: AgentId,
@@ -203,7 +198,12 @@ pub(crate) fn judge_again(
     policy: &PolicyInForce,
     facts: &Facts,
 ) -> Result<Judged, Fault> {
-    run(&Nothing, agent, now, policy, facts)?.enforced(ledger, facts)
+    // Without a history, no row of a namespace is read.
+    let context = &Context::at(ledger, NamespaceId::CLUSTER, now);
+    let mut judged = Judged::new(policy, facts, now);
+    judged.evaluate(&policy.set, facts, &HistoryView { context, agent, history: History::None })?;
+    judged.enforce(ledger, facts)?;
+    Ok(judged)
 }
 
 pub(crate) fn run<W: LedgerView<Error = Fault>>(

@@ -7,12 +7,14 @@ use alloc::vec::Vec;
 use policy::{Facts, PolicySet};
 use types::Phase;
 
-use crate::decide::intents::judge::{Judged, judge_again};
+use crate::decide::intents::judge::Judged;
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::Occasion;
 use crate::decide::release::context::Context;
 use crate::decide::release::rebooking::Rebooking;
 use crate::decide::release::review::{Claimant, MEANINGS_CHANGED, Review, VALUES_CHANGED};
 use crate::decide::release::{Verdict, undo};
-use crate::decide::rules::verdict;
+use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
 use crate::forms::{Fault, Reply};
 use crate::query::rules::policies::policy_in_force;
@@ -36,7 +38,7 @@ pub(crate) fn run(
         return Ok(Verdict::Instead(turn));
     }
     review.reads_again |= may_be_stale(&review, facts, claimant);
-    let Context { ledger, namespace, stamp } = *review.context;
+    let Context { ledger, namespace, .. } = *review.context;
     let (head, earlier) = (review.head, &review.content.decision);
     let (policy, must_judge) = (policy_in_force(ledger, namespace)?, review.must_judge()?);
     if review.has_same_versions(&policy) && !must_judge {
@@ -57,7 +59,8 @@ pub(crate) fn run(
         return Ok(Verdict::released_unless(review.refusal()));
     }
 
-    let mut judged = judge_again(ledger, head.agent, stamp.time, &policy, facts)?;
+    let occasion = if claimant.is_some() { Occasion::Claim(head) } else { Occasion::Vote(head) };
+    let mut judged = judge(review.context, &policy, facts, occasion)?;
     let changes = changes(&review, &policy.set, &judged, facts, rebooking.as_ref())?;
     let fits = rebooking.as_ref().is_none_or(|rebooking| rebooking.fits);
     if review.has_other_meanings(facts, || review.comparison().has_other_bookings(&judged)) {
@@ -72,11 +75,9 @@ pub(crate) fn run(
     if changes.values && review.comparison().has_other_answers(facts) {
         judged.reasons.push(previews::reason("lookups_changed", VALUES_CHANGED.into()));
     }
-    let (at, new) = ((namespace, stamp), (&*policy.set, &mut judged));
-    match rebooking {
-        Some(rebooking) => verdict::check_with(ledger, at, &rebooking.pending, new)?,
-        None => verdict::check_again(ledger, at, (head, earlier), new)?,
-    }
+    let own = || Pending::releasing(head, earlier.grounds.as_deref());
+    let pending = rebooking.map_or_else(own, |rebooking| rebooking.pending);
+    judged.add_objections(review.context, &policy.set, &pending)?;
     review.explain_hold(&mut judged);
     review.hold_again(judged, facts).map(Verdict::Instead)
 }

@@ -185,24 +185,6 @@ impl<'r, R: Read> Review<'r, R> {
         judged.outcome = judged.outcome.max(Outcome::Hold);
     }
 
-    /// The decision that replaces the earlier one. It has the same rows in view.
-    fn new_decision(&self, judged: &mut Judged, facts: &Facts) -> Decision {
-        let earlier = &self.content.decision;
-        unknown_time::keep_warning(earlier, judged);
-        Decision {
-            outcome: judged.outcome,
-            reasons: core::mem::take(&mut judged.reasons),
-            policy_version: judged.policy_version,
-            policy_digest: judged.policy_digest,
-            rules_digest: facts.rules_digest,
-            at: self.context.stamp.time,
-            destination: self.destination,
-            rows: earlier.rows,
-            rate_limit_ends_at: None,
-            grounds: judged.grounds.take(),
-        }
-    }
-
     pub(crate) fn hold_again(
         &self,
         mut judged: Judged,
@@ -210,7 +192,10 @@ impl<'r, R: Read> Review<'r, R> {
     ) -> Result<Transition, Fault> {
         let Context { ledger, namespace, .. } = *self.context;
         let (head, earlier) = (self.head, &self.content.decision);
-        let mut decision = self.new_decision(&mut judged, facts);
+        unknown_time::keep_warning(earlier, &mut judged);
+        // The new decision has the same rows in view.
+        let mut decision =
+            Decision { destination: self.destination, rows: earlier.rows, ..judged.decision(None) };
         let rule =
             replace_rule(ledger, (namespace, head), (earlier, &decision), judged.approvals, None)?;
         let has_other_lookups = decision.lookups() != earlier.lookups();

@@ -12,9 +12,12 @@ use policy::judge::BLOCK_UNCHECKED;
 use policy::{ApprovalRule, Facts, Finding, PolicySet, RuleKind, RuleList};
 use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase, Reason};
 
-use crate::decide::intents::judge::{by_policy, judge_again};
+use crate::decide::intents::judge::by_policy;
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::Occasion;
 use crate::decide::release::context::Context;
 use crate::decide::release::review::Claimant;
+use crate::decide::rules::check::Pending;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{Decided, Decision, Ended, Head};
@@ -44,8 +47,8 @@ pub fn step_objection(
 ) -> Result<Option<Reason>, Fault> {
     let policy = policy_in_force(ledger, namespace)?;
     let facts = without_budgets(&policy.set, facts);
-    let mut judged = judge_again(ledger, starter, now, &policy, &facts)?;
-    judged.check_accounts(ledger, (namespace, now), &policy.set)?;
+    let context = Context::at(ledger, namespace, now);
+    let judged = judge(&context, &policy, &facts, Occasion::Forecast(starter))?;
     let is_left_to_people = |reason: &&Reason| {
         let mut rules = policy.set.lists().flat_map(RuleList::all);
         rules.any(|one| {
@@ -148,9 +151,9 @@ pub(crate) fn before_claim(
     let policy = policy_in_force(ledger, namespace)?;
     let content = state::shared_content(ledger, namespace, step)?;
     let facts = without_budgets(&policy.set, facts.clone());
-    let mut judged = judge_again(ledger, step.agent, stamp.time, &policy, &facts)?;
-    let earlier = (step, &content.decision);
-    verdict::check_again(ledger, (namespace, stamp), earlier, (&policy.set, &mut judged))?;
+    let mut judged = judge(context, &policy, &facts, Occasion::Claim(step))?;
+    let own = Pending::releasing(step, content.decision.grounds.as_deref());
+    judged.add_objections(context, &policy.set, &own)?;
     let undo = state::expect_head(ledger, namespace, undo)?;
     if covers(context, &undo, &content.proposal.destination, &mut judged.reasons)? {
         return Ok(None);

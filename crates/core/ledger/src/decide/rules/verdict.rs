@@ -9,6 +9,7 @@ use policy::{ApprovalRule, Facts, PolicySet};
 use types::{IntentId, NamespaceId, Outcome, Stamp};
 
 use crate::decide::intents::judge::{Judged, approval_digest};
+use crate::decide::release::context::Context;
 use crate::decide::rules::check::{self, Checker, Pending};
 use crate::decide::transition::Transition;
 use crate::forms::intents::{ApprovalState, Content, Decision, Head, Involved, PolicyChanged};
@@ -114,20 +115,7 @@ pub(crate) fn check_again(
     (set, judged): (&PolicySet, &mut Judged),
 ) -> Result<(), Fault> {
     let own = Pending::releasing(head, standing.grounds.as_deref());
-    check_with(ledger, (namespace, stamp), &own, (set, judged))
-}
-
-/// The same for a caller that knows which bookings do not count.
-pub(crate) fn check_with(
-    ledger: &impl Read,
-    (namespace, stamp): (NamespaceId, Stamp),
-    pending: &Pending,
-    (set, judged): (&PolicySet, &mut Judged),
-) -> Result<(), Fault> {
-    let Judged { outcome, reasons, grounds: Some(grounds), .. } = judged else { return Ok(()) };
-    let checker = Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
-    check::show(checker.objections(set, grounds)?, grounds, (outcome, reasons));
-    Ok(())
+    judged.add_objections(&Context { ledger, namespace, stamp }, set, &own)
 }
 
 /// The event that stores the look-ups of some facts, if they have any.
