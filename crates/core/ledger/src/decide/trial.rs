@@ -16,10 +16,14 @@ use alloc::string::ToString;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use types::{AgentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
+use types::{Outcome, Reason, RuleSource};
 
-use crate::decide::intents::judge::{Judged, LedgerWorld, Nothing, run};
-use crate::forms::intents::Submit;
+use crate::decide::intents::judge::Judged;
+use crate::decide::judgement::history::History;
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::Occasion;
+use crate::decide::release::context::Context;
+use crate::decide::sameness::submission::Submission;
 use crate::forms::rules::RulesEvent;
 use crate::forms::trial::{ShadowJudged, Share, TrialVerdict};
 use crate::forms::{Event, Fault, Refusal};
@@ -62,10 +66,8 @@ impl TrialVerdict {
 
 /// Judges a submit that is about to be stored by the gates in shadow mode.
 pub(crate) fn judged(
-    ledger: &impl Read,
-    (namespace, now): (NamespaceId, LogTime),
-    agent: AgentId,
-    command: &Submit,
+    context: &Context<'_, impl Read>,
+    Submission { command, agent, .. }: &Submission<'_>,
     policy: &PolicyInForce,
 ) -> Result<Option<Event>, Fault> {
     let facts = command.shadow.as_deref();
@@ -73,11 +75,8 @@ pub(crate) fn judged(
         return Ok(None);
     };
     let is_rollback = command.proposal.undoes.is_some();
-    let mut judged = match is_rollback {
-        true => run(&Nothing, agent, now, policy, facts)?,
-        false => run(&LedgerWorld { ledger, namespace, agent, now }, agent, now, policy, facts)?,
-    };
-    judged.check_accounts(ledger, (namespace, now), &policy.set)?;
+    let (agent, history) = (agent.id, History::for_submit(&command.proposal));
+    let mut judged = judge(context, policy, facts, Occasion::Trial { agent, history })?;
     // The built-in rules belong to the real decision.
     judged.reasons.retain(|reason| reason.source != RuleSource::System);
     let judged = ShadowJudged {

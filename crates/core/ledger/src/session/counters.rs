@@ -5,13 +5,16 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use policy::{Facts, LedgerView, OpenWindow, PolicySet, RuleKind};
+use policy::{Facts, LedgerView, PolicySet, RuleKind};
 use tlog::Edge;
 use types::codec::encode;
-use types::{AgentId, Digest, IntentId, LogIndex, LogTime, NamespaceId, NodeId, Phase, Stamp};
+use types::{AgentId, Digest, LogIndex, LogTime, NamespaceId, NodeId, Phase, Stamp};
 
 use crate::decide::intents::expire::tick;
-use crate::decide::intents::judge::{LedgerWorld, Nothing, run};
+use crate::decide::judgement::history::{ALL_SUBMITS, History};
+use crate::decide::judgement::judge;
+use crate::decide::judgement::occasion::Occasion;
+use crate::decide::release::context::Context;
 use crate::forms::intents::Head;
 use crate::forms::rules::PolicyHead;
 use crate::forms::trial::{Share, TrialVerdict};
@@ -22,9 +25,6 @@ use crate::record::Recorder;
 
 /// The counters belong to one policy set, so one namespace is enough.
 const NAMESPACE: NamespaceId = NamespaceId::DEFAULT;
-
-/// The scope under which all submits of an agent are counted.
-const ALL_SUBMITS: Digest = Digest([0; 32]);
 
 /// The counters of one policy set.
 pub struct Counters {
@@ -43,9 +43,9 @@ pub struct CounterSession<'c> {
     time: LogTime,
 }
 
-/// Why an intent is judged.
+/// Why a backtest judges an intent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Occasion {
+pub enum BacktestStep {
     /// It is submitted.
     Submit,
     /// It is submitted to roll another intent back.
@@ -117,16 +117,16 @@ impl CounterSession<'_> {
         now: LogTime,
         head: &Head,
         facts: &Facts,
-        occasion: Occasion,
+        step: BacktestStep,
     ) -> Result<TrialVerdict, Fault> {
-        let (ledger, policy, agent) = (&self.recorder.ledger, &self.counters.policy, head.agent);
-        let world = World(LedgerWorld { ledger, namespace: NAMESPACE, agent, now }, head.id);
-        let mut judged = match occasion {
-            Occasion::Submit => run(&world, agent, now, policy, facts)?,
-            Occasion::Rollback | Occasion::Again => run(&Nothing, agent, now, policy, facts)?,
+        let history = match step {
+            BacktestStep::Submit => History::Backtest(head.id),
+            BacktestStep::Rollback | BacktestStep::Again => History::None,
         };
-        judged.check_accounts(ledger, (NAMESPACE, now), &policy.set)?;
-        Ok(TrialVerdict::new(judged, facts, occasion == Occasion::Rollback))
+        let context = Context::at(&self.recorder.ledger, NAMESPACE, now);
+        let occasion = Occasion::Trial { agent: head.agent, history };
+        let judged = judge(&context, &self.counters.policy, facts, occasion)?;
+        Ok(TrialVerdict::new(judged, facts, step == BacktestStep::Rollback))
     }
 
     /// Counts a stored submit in the rate limits of its agent, and in those of these scopes.
@@ -192,24 +192,5 @@ impl Read for Counters {
 
     fn compiled(&self, _: NamespaceId, _: u64) -> Result<Arc<PolicySet>, Fault> {
         Ok(self.policy.set.clone())
-    }
-}
-
-/// The counters as one intent sees them. Its own windows do not count against it.
-struct World<'l, R>(LedgerWorld<'l, R>, IntentId);
-
-impl<R: Read> LedgerView for World<'_, R> {
-    type Error = Fault;
-
-    fn nth_last_submit(&self, n: u64) -> Result<Option<LogTime>, Fault> {
-        self.0.nth_last_in(&ALL_SUBMITS, n)
-    }
-
-    fn nth_last_in(&self, scope: &Digest, n: u64) -> Result<Option<LogTime>, Fault> {
-        self.0.nth_last_in(scope, n)
-    }
-
-    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        Ok(self.0.window(fingerprint)?.filter(|window| window.first != self.1))
     }
 }

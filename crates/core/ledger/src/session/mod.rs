@@ -30,7 +30,7 @@ use crate::query::sameness::keys::{self, Keys};
 use crate::query::{Overlay, Read, retention};
 use crate::record::Recorder;
 
-pub use self::counters::{CounterSession, Counters, Occasion};
+pub use self::counters::{BacktestStep, CounterSession, Counters};
 pub use self::rehearsal::Rehearsal;
 
 /// A run of entries.

@@ -11,7 +11,7 @@ use ledger::forms::audit::{Leaf, LeafBody, LeafReason};
 use ledger::forms::intents::Head;
 use ledger::forms::trial::{Share, TrialVerdict};
 use ledger::query::{self, Read};
-use ledger::session::{CounterSession, Occasion};
+use ledger::session::{BacktestStep, CounterSession};
 use policy::Facts;
 use policy_compiler::Traffic;
 use types::{
@@ -205,8 +205,8 @@ impl Replay {
             return Ok(counters.count(leaf.time, agent, &[])?);
         };
         let is_rollback = examined.material.proposal.undoes.is_some();
-        let occasion = if is_rollback { Occasion::Rollback } else { Occasion::Submit };
-        let mut verdict = counters.judge(leaf.time, &open.head, &examined.facts, occasion)?;
+        let step = if is_rollback { BacktestStep::Rollback } else { BacktestStep::Submit };
+        let mut verdict = counters.judge(leaf.time, &open.head, &examined.facts, step)?;
         let scopes = std::mem::take(&mut verdict.counted_in);
         open.share = std::mem::take(&mut verdict.share);
         let mut outcome = None;
@@ -291,8 +291,8 @@ impl Replay {
         open.revision = open.head.revision;
         if let Ok(Examined { facts, material, .. }) = self.examine(state, &mut open, leaf.time)? {
             let is_rollback = material.proposal.undoes.is_some();
-            let occasion = if is_rollback { Occasion::Rollback } else { Occasion::Again };
-            open.share = counters.judge(leaf.time, &open.head, &facts, occasion)?.share;
+            let step = if is_rollback { BacktestStep::Rollback } else { BacktestStep::Again };
+            open.share = counters.judge(leaf.time, &open.head, &facts, step)?.share;
         }
         let was_held = matches!(leaf.body, LeafBody::Allowed | LeafBody::Revised(_));
         if !was_held && open.head.allowed_at.is_some_and(|at| at < leaf.time) {
@@ -363,7 +363,7 @@ impl Replay {
             }
         };
         let mut verdict =
-            counters.judge(leaf.time, &open.head, &examined.facts, Occasion::Again)?;
+            counters.judge(leaf.time, &open.head, &examined.facts, BacktestStep::Again)?;
         open.share.grounds = verdict.share.grounds.take();
         match self.compare(state, (leaf.time, open.head.id), (&examined, &verdict), past)? {
             // Where both agree, the next leaves say how it went on.
@@ -396,8 +396,9 @@ impl Replay {
         open: &mut Open,
     ) -> Result<Option<Share>, GateError> {
         let Ok(Examined { facts, .. }) = self.examine(state, open, now)? else { return Ok(None) };
-        let occasion = if open.share.is_rollback { Occasion::Rollback } else { Occasion::Again };
-        Ok(Some(counters.judge(now, &open.head, &facts, occasion)?.share))
+        let step =
+            if open.share.is_rollback { BacktestStep::Rollback } else { BacktestStep::Again };
+        Ok(Some(counters.judge(now, &open.head, &facts, step)?.share))
     }
 
     /// Extracts the facts of an intent from what was recorded up to a time.

@@ -3,7 +3,7 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use policy::{ApprovalRule, DuplicateOf, Facts, LedgerView, OpenWindow, PolicySet, WindowToOpen};
+use policy::{ApprovalRule, DuplicateOf, Facts, PolicySet, WindowToOpen};
 use types::codec::encode;
 use types::{AgentId, Destination, Digest, Feature, LogTime, NamespaceId, Outcome, Reason};
 
@@ -11,18 +11,14 @@ use crate::decide::judgement::history::{History, HistoryView};
 use crate::decide::people::standing_use::Cover;
 use crate::decide::previews::preview;
 use crate::decide::release::context::Context;
-use crate::decide::rules::check::check_accounts;
 use crate::decide::rules::check::{self, Checker, Pending};
 use crate::forms::Fault;
 use crate::forms::intents::Involved;
 use crate::forms::intents::{Content, Decided, Decision, Head};
 use crate::forms::rules::Grounds;
-use crate::query::intents::lists;
 use crate::query::previews::pending_reason;
-use crate::query::quotas::Counted;
 use crate::query::rules::accounts::Accounts;
 use crate::query::rules::policies::PolicyInForce;
-use crate::query::sameness::windows;
 use crate::query::{Read, state};
 
 /// What the steps of a [judgement](crate::decide::judgement) have found.
@@ -173,21 +169,6 @@ impl Judged {
     pub(crate) fn skip(&mut self, name: &'static str, words: &'static str) {
         self.skipped.push((name, words));
     }
-
-    /// Adds what budgets and order rules say of an intent that is not booked. A duplicate is not
-    /// checked: the first intent may be what has used the budget up.
-    pub(crate) fn check_accounts(
-        &mut self,
-        ledger: &impl Read,
-        at: (NamespaceId, LogTime),
-        set: &PolicySet,
-    ) -> Result<(), Fault> {
-        let Self { outcome, reasons, grounds, .. } = self;
-        match grounds.as_deref_mut().filter(|_| *outcome != Outcome::Duplicate) {
-            Some(grounds) => check_accounts(ledger, at, set, grounds, (outcome, reasons)),
-            None => Ok(()),
-        }
-    }
 }
 
 /// What the rules say of a stored intent, for the votes and claims of feature levels up to 16.
@@ -204,76 +185,6 @@ pub(crate) fn judge_again(
     judged.evaluate(&policy.set, facts, &HistoryView { context, agent, history: History::None })?;
     judged.enforce(ledger, facts)?;
     Ok(judged)
-}
-
-pub(crate) fn run<W: LedgerView<Error = Fault>>(
-    world: &W,
-    agent: AgentId,
-    now: LogTime,
-    policy: &PolicyInForce,
-    facts: &Facts,
-) -> Result<Judged, Fault> {
-    let context = policy::Context { now, agent };
-    let judgement = policy::judge(facts, &policy.set, &context, world)?;
-    Ok(Judged {
-        order_key: facts.order_key,
-        outcome: judgement.outcome,
-        reasons: judgement.reasons,
-        unchecked: judgement.unchecked,
-        windows: judgement.windows,
-        approvals: judgement.approvals,
-        expires_after_ms: judgement.expires_after_ms,
-        duplicate: judgement.duplicate,
-        counted_in: judgement.counted_in,
-        rate_limit_ends_at: judgement.rate_limit_ends_at,
-        policy_version: policy.version,
-        policy_digest: policy.digest,
-        grounds: Grounds::from_facts(facts),
-        ..Judged::new(policy, facts, now)
-    })
-}
-
-pub(crate) struct LedgerWorld<'l, R> {
-    pub(crate) ledger: &'l R,
-    pub(crate) namespace: NamespaceId,
-    pub(crate) agent: AgentId,
-    pub(crate) now: LogTime,
-}
-
-impl<R: Read> LedgerView for LedgerWorld<'_, R> {
-    type Error = Fault;
-
-    fn nth_last_submit(&self, n: u64) -> Result<Option<LogTime>, Fault> {
-        let submits = lists::submits(self.ledger, self.namespace, self.agent)?;
-        let Some(number) = submits.checked_sub(n) else { return Ok(None) };
-        let row = lists::agent_submit(self.ledger, self.namespace, self.agent, number)?;
-        Ok(row.map(|row| row.at))
-    }
-
-    fn nth_last_in(&self, scope: &Digest, n: u64) -> Result<Option<LogTime>, Fault> {
-        Counted::of(self.namespace, scope, self.agent).nth_last(self.ledger, n)
-    }
-
-    fn window(&self, fingerprint: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        let row = windows::window(self.ledger, self.namespace, fingerprint)?;
-        let open = row.filter(|row| windows::is_open(row, self.now));
-        Ok(open.map(|row| OpenWindow { first: row.first, ends_at: row.ends_at }))
-    }
-}
-
-/// A ledger without windows and submits.
-pub(crate) struct Nothing;
-
-impl LedgerView for Nothing {
-    type Error = Fault;
-
-    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Fault> {
-        Ok(None)
-    }
-
-    fn window(&self, _: &Digest) -> Result<Option<OpenWindow>, Fault> {
-        Ok(None)
-    }
 }
 
 pub(crate) fn by_policy(at: LogTime) -> Decided {

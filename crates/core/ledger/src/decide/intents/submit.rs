@@ -127,7 +127,7 @@ fn judge_new(
     submission: &Submission<'_>,
     policy: &PolicyInForce,
 ) -> Result<Transition, Stop> {
-    let Context { ledger, namespace, stamp } = *context;
+    let Context { ledger, namespace, .. } = *context;
     let Submission { command, agent, identity, .. } = *submission;
     let Submit { intent, ref proposal, ref facts, .. } = *command;
     let serving =
@@ -175,8 +175,7 @@ fn judge_new(
     done.events.extend(retry.map(Event::from));
     done.events.extend(used.map(|used| used.event(intent)));
     if !judged.skips_rules {
-        let at = (namespace, stamp.time);
-        done.events.extend(trial::judged(ledger, at, agent.id, command, policy)?);
+        done.events.extend(trial::judged(context, submission, policy)?);
     }
     if !judged.counted_in.is_empty() && phase != Phase::Blocked {
         done.events.push(Event::Quota(Box::new(QuotaEvent::Counted(agent.id, judged.counted_in))));
