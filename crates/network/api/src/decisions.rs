@@ -202,7 +202,8 @@ pub struct Simulation {
     pub warnings: Vec<Diagnostic>,
     /// Always false, because a simulation stores nothing.
     pub stored: bool,
-    /// The checks that the simulation skipped.
+    /// The checks that the simulation skipped, such as `windows` or `standing_approvals`. Each of
+    /// them can give a submit another result.
     pub not_consulted: Vec<String>,
     /// A sentence that explains the limitations of the simulation.
     pub note: String,

@@ -3,7 +3,6 @@
 //! With `--policies` it works offline, with the parser and the engine of the gate and an empty
 //! world: no window is open, no rate or budget is used up, and no look-up is read.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -11,29 +10,27 @@ use clap::Args;
 use client::{Request, TypedBody, Verdict};
 use gate::SubmitRequest;
 use gate::ids::unix_ms;
-use ledger::decide;
+use ledger::decide::{Simulated, Simulation};
 use ledger::forms::Refusal;
 use ledger::forms::rules::Grounds;
 use ledger::query::MapState;
 use payloads::{AgentView, Inputs, Subject};
 use policy::approvers::{NamedApprovers, Nominees};
-use policy::{Context, Facts, Finding, GroupNeed, LedgerView, OpenWindow};
+use policy::{Facts, Finding, GroupNeed};
 use policy_compiler::Engine;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, Output, cell, harmless, note};
 use serde_json::{Map, Value, json};
 use service::read_intent;
-use types::{AgentId, Digest, LogTime, NamespaceId, Outcome as PolicyOutcome, Reason, RuleSource};
+use types::{AgentId, LogTime, NamespaceId, Phase, Reason, RuleSource};
 
 use crate::common::{read_json, reasons};
 use crate::intent::view::{OWNER_MAY_CONFIRM, approvers};
 use crate::policy::checked;
 use crate::policy::sources::{Sources, shown};
 
-const NOTE: &str = "simulated offline: nothing was stored; dedup windows, rate limits, the agent's \
-                    own scope and the environment of a destination were not consulted";
-
+const DESTINATIONS_NOTE: &str = "; the environment of a destination is not known";
 const LOOKUPS_NOTE: &str = "; look-ups were not read, and `qgate policy test` can answer them";
 const ACCOUNTS_NOTE: &str = "; budgets and order rules saw no earlier intents";
 const NAMES_NOTE: &str = "; every name was taken for somebody who may approve";
@@ -202,53 +199,41 @@ fn judge(sources: &Sources, intent: Map<String, Value>) -> Result<Value, Failure
         return Err(Failure::refused(Refusal::Profile(fault.clone()).to_string()));
     }
     trust_names(&mut facts);
-    let context = Context { now, agent: AGENT.id };
-    let Ok(mut judgement) = ::policy::judge(&facts, engine.set(), &context, &EmptyWorld);
-    let mut not_consulted = vec!["windows", "rates", "agent_scope", "destinations"];
-    let mut note = NOTE.to_owned();
+    let (namespace, set) = (NamespaceId::DEFAULT, engine.set());
+    let simulation = Simulation { namespace, agent: AGENT.id, set, facts: &facts, hidden: &[] };
+    let simulated = simulation.run(&MapState::default(), now);
+    let Simulated { outcome, phase, reasons, approvals, mut not_consulted, note, .. } =
+        simulated.map_err(|fault| Failure::refused(fault.to_string()))?;
+    not_consulted.push("destinations");
+    let mut note = format!("simulated offline: {note}{DESTINATIONS_NOTE}");
     if !facts.wanted().is_empty() {
         not_consulted.push("lookups");
         note.push_str(LOOKUPS_NOTE);
     }
-    if let Some(mut grounds) = Grounds::from_facts(&facts).filter(|all| !all.stakes.is_empty()) {
-        let (at, verdict) =
-            ((NamespaceId::DEFAULT, now), (&mut judgement.outcome, &mut judgement.reasons));
-        decide::check_accounts(&MapState::default(), at, engine.set(), &mut grounds, verdict)
-            .map_err(|fault| Failure::refused(fault.to_string()))?;
+    if Grounds::from_facts(&facts).is_some_and(|all| !all.stakes.is_empty()) {
         note.push_str(ACCOUNTS_NOTE);
     }
-    let is_held = judgement.outcome == PolicyOutcome::Hold;
+    let is_held = phase == Phase::Held;
     // A look-up that was not read names nobody yet.
-    let needs = judgement.approvals.all_of.iter().filter(|_| is_held && facts.wanted().is_empty());
+    let needs = approvals.all_of.iter().filter(|_| is_held && facts.wanted().is_empty());
     let named_approvals: Vec<_> = needs.filter_map(named_approval).collect();
     if named_approvals.iter().any(|one| !one.fallback) {
         not_consulted.push("people");
         note.push_str(NAMES_NOTE);
     }
-    let is_confirmable = judgement.approvals.owner_may_confirm
-        && judgement.reasons.iter().all(Reason::permits_confirmation);
     Ok(json!(OfflineSimulation {
-        outcome: judgement.outcome.name(),
-        status: status(judgement.outcome),
-        required_approvals: if is_held { judgement.approvals.count.max(1) } else { 0 },
+        outcome: outcome.name(),
+        status: phase.status().into(),
+        required_approvals: approvals.count,
         named_approvals,
-        owner_may_confirm: is_confirmable.then_some(true),
+        owner_may_confirm: approvals.owner_may_confirm.then_some(true),
         record_count: facts.count(),
         counted: facts.counted.as_deref(),
         covered: facts.covered,
-        reasons: judgement.reasons.iter().map(reason).collect(),
+        reasons: reasons.iter().map(reason).collect(),
         not_consulted,
         note,
     }))
-}
-
-fn status(outcome: PolicyOutcome) -> api::Status {
-    match outcome {
-        PolicyOutcome::Allow => api::Status::Approved,
-        PolicyOutcome::Hold => api::Status::PendingApproval,
-        PolicyOutcome::Duplicate => api::Status::DuplicateBlocked,
-        PolicyOutcome::Block => api::Status::Blocked,
-    }
 }
 
 /// There are no people offline, so each name stands for a group of its own.
@@ -265,21 +250,6 @@ fn trust_names(facts: &mut Facts) {
 fn named_approval(need: &GroupNeed) -> Option<NamedApproval> {
     let fallback = need.named.as_ref()?.is_fallback;
     Some(NamedApproval { count: need.count, label: need.group.clone(), fallback })
-}
-
-/// Nothing was ever submitted.
-struct EmptyWorld;
-
-impl LedgerView for EmptyWorld {
-    type Error = Infallible;
-
-    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Infallible> {
-        Ok(None)
-    }
-
-    fn window(&self, _: &Digest) -> Result<Option<OpenWindow>, Infallible> {
-        Ok(None)
-    }
 }
 
 fn reason(reason: &Reason) -> OfflineReason<'_> {

@@ -5,7 +5,7 @@
 use alloc::sync::Arc;
 use alloc::vec::Vec;
 
-use policy::{Facts, LedgerView, PolicySet, RuleKind};
+use policy::{Facts, PolicySet, RuleKind};
 use tlog::Edge;
 use types::codec::encode;
 use types::{AgentId, Digest, LogIndex, LogTime, NamespaceId, NodeId, Phase, Stamp};

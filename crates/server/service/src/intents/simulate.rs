@@ -1,30 +1,28 @@
 //! Simulation: evaluates policy for an intent without storing anything.
 //!
-//! Uses the same facts and judgement as for a real intent. Dedup windows and rate limits depend on
-//! the ledger at apply and are not checked; the response says so.
+//! Uses the same facts and judgement as for a real intent, and lists the checks that it skips.
 //! Invariant: look-ups are read only for the policies in force. A caller's own documents could
 //! otherwise run any query at a destination. A simulation leaves no record, so it reads nothing
 //! about intents that would be hidden from its caller. An agent learns nothing from the rules of a
 //! resource that it may not use.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use api::{SimulateRequest, field};
 use gate::{Asker, Candidates, ErrorCode, History, Nominator, SubmitRequest, agent_view};
-use ledger::decide;
+use ledger::decide::{self, Simulated, Simulation};
 use ledger::forms::Refusal;
 use ledger::forms::access::AgentRow;
-use ledger::forms::rules::Grounds;
-use ledger::query::{self, Read, Sight};
+use ledger::forms::rules::{Grounds, Stake};
+use ledger::query::{self, MapState, Read, Sight};
 use payloads::http::twins;
 use payloads::{Inputs, Subject};
-use policy::{Applies, Context, Facts, LedgerView, OpenWindow};
+use policy::{Applies, Facts};
 use policy_compiler::Engine;
 use serde_json::Value;
 use types::{
-    Destination, Digest, IntentId, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal,
-    Reason, Role,
+    Destination, IntentId, LogTime, LookupAnswer, NamespaceId, Outcome, Phase, Proposal, Reason,
+    Role,
 };
 use yaml_reader::Problem as PolicyProblem;
 
@@ -41,9 +39,6 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::{Problem, places};
 use crate::response::refusals::refused;
 
-const NOTE: &str = "simulated: nothing was stored; dedup windows, rate limits and the agent's own \
-                    scope were not consulted";
-
 const OUT_OF_SCOPE_NOTE: &str = "simulated: nothing was stored; no rule was consulted, because the \
                                  agent's own scope forbids this intent";
 
@@ -51,9 +46,6 @@ const LOOKUPS_NOTE: &str = "; look-ups were not read, because only the policies 
                             destinations";
 
 const RESTRICTED_LOOKUPS_NOTE: &str = "; look-ups were not read, because the intent is restricted";
-
-const RESTRICTED_HISTORY_NOTE: &str =
-    "; budgets and order rules that may count restricted intents were not read";
 
 const SIMULATE: Permission = Permission::role(
     |role| role.may_submit() || role.may_read_all(),
@@ -160,12 +152,15 @@ async fn simulate(
         }
     };
     let now = call.app.gate.now().max(applied);
-    let mut grounds = Grounds::from_facts(&facts);
-    if is_limited && let Some(grounds) = &mut grounds {
-        keep_visible_stakes(&call, &both.1, grounds).await?;
-    }
-    if grounds.is_none() && facts.nominations().next().is_none() {
-        let judge = move || judged(None, now, &both.0, &both.1, &facts).map(|one| Answer::ok(&one));
+    let grounds = Grounds::from_facts(&facts);
+    let needs_state = grounds.is_some() || facts.nominations().next().is_some();
+    let hidden = match grounds.filter(|_| is_limited) {
+        Some(grounds) => hidden_stakes(&call, &both.1, &grounds.stakes).await?,
+        None => Vec::new(),
+    };
+    if !needs_state {
+        let judge =
+            move || judged(None, now, &both.0, &both.1, &facts, &[]).map(|one| Answer::ok(&one));
         return Ok(call.app.gate.pool().run(cost, judge).await??.at(point));
     }
     let judged = call.app.gate.read_aside(call.caller.reader(), move |_, state, progress| {
@@ -173,30 +168,28 @@ async fn simulate(
         let (set, proposal) = (rules.engine.set(), &trial.request.proposal);
         let intent = Nominator { agent: trial.agent.id, proposal, history: &History::default() };
         Candidates::new(namespace).complete(state, set, intent, &mut facts)?;
-        Ok(judged(Some((state, grounds)), now.max(progress.time), trial, rules, &facts))
+        Ok(judged(Some(state), now.max(progress.time), trial, rules, &facts, &hidden))
     });
     Ok(Answer::ok(&judged.await??).at(point))
 }
 
-/// Removes the budgets and order rules that may count intents which the caller cannot see.
-async fn keep_visible_stakes(
+/// The budgets and order rules that may count intents which the caller cannot see.
+async fn hidden_stakes(
     call: &Authed,
     rules: &Rules,
-    grounds: &mut Grounds,
-) -> Result<(), Problem> {
-    let stakes = std::mem::take(&mut grounds.stakes);
+    stakes: &[Stake],
+) -> Result<Vec<Stake>, Problem> {
     let read = call.read(|state, reader, _| {
-        let (viewer, mut visible) = (reader.viewer(state)?, Vec::new());
-        for stake in &stakes {
+        let (viewer, mut hidden) = (reader.viewer(state)?, Vec::new());
+        for stake in stakes {
             // The caller's own documents could name the budgets of any gate.
-            if rules.version.is_some() && viewer.sees_history(rules.engine.set(), stake)? {
-                visible.push(stake.clone());
+            if rules.version.is_none() || !viewer.sees_history(rules.engine.set(), stake)? {
+                hidden.push(stake.clone());
             }
         }
-        Ok(visible)
+        Ok(hidden)
     });
-    grounds.stakes = read.await?.0;
-    Ok(())
+    Ok(read.await?.0)
 }
 
 /// Whether such a write by somebody else would be hidden from the caller. If so, it fails for a
@@ -297,92 +290,60 @@ fn out_of_scope(trial: &Trial, rules: &Rules, reasons: &[Reason]) -> api::Simula
         risk_level: risk.level.name().into(),
         warnings: Vec::new(),
         stored: false,
-        not_consulted: vec!["rules".into()],
+        not_consulted: ["rules", "idempotency_keys", "quotas"].map(Into::into).into(),
         note: OUT_OF_SCOPE_NOTE.into(),
     }
 }
 
 /// The answer: what the rules say of the facts, with budgets and order rules as they are now.
-/// Only an intent that has grounds, or approvers from data, needs the state in `stored`.
+/// Only an intent that has grounds, or approvers from data, needs the state.
 fn judged(
-    stored: Option<(&dyn Read, Option<Box<Grounds>>)>,
+    state: Option<&dyn Read>,
     now: LogTime,
     trial: &Trial,
     rules: &Rules,
     facts: &Facts,
+    hidden: &[Stake],
 ) -> Result<api::Simulation, Problem> {
     if let Some(fault) = &facts.profile_fault {
         return Err(refused(&Refusal::Profile(fault.clone())));
     }
-    let (set, context) = (rules.engine.set(), Context { now, agent: trial.agent.id });
-    let Ok(mut judgement) = policy::judge(facts, set, &context, &Nothing);
-    let (mut skips_accounts, state) = (false, stored.as_ref().map(|(state, _)| *state));
-    if let Some((state, Some(mut grounds))) = stored {
-        skips_accounts =
-            Grounds::from_facts(facts).is_some_and(|all| all.stakes.len() > grounds.stakes.len());
-        let verdict = (&mut judgement.outcome, &mut judgement.reasons);
-        decide::check_accounts(state, (trial.namespace, now), set, &mut grounds, verdict)?;
-    }
-    let (mut not_consulted, mut note) = (vec!["windows", "rates", "agent_scope"], NOTE.to_owned());
+    let (namespace, set) = (trial.namespace, rules.engine.set());
+    let simulation = Simulation { namespace, agent: trial.agent.id, set, facts, hidden };
+    let Simulated { outcome, phase, reasons, approvals, windows, mut not_consulted, mut note } =
+        simulation.run(state.unwrap_or(&MapState::default()), now)?;
     if !facts.wanted().is_empty() {
         not_consulted.push("lookups");
         note.push_str(if rules.version.is_none() { LOOKUPS_NOTE } else { RESTRICTED_LOOKUPS_NOTE });
     }
-    if skips_accounts {
-        not_consulted.push("budgets");
-        note.push_str(RESTRICTED_HISTORY_NOTE);
-    }
-    let phase = match judgement.outcome {
-        Outcome::Allow => Phase::Allowed,
-        Outcome::Block => Phase::Blocked,
-        Outcome::Hold | Outcome::Duplicate => Phase::Held,
-    };
-    let held = phase == Phase::Held;
-    let required = if held { judgement.approvals.count.max(1) } else { 0 };
     // The names are data of look-ups, which agents do not get. Unread ones name nobody yet.
-    let shows_names = held && trial.agent.role.may_read_all() && facts.wanted().is_empty();
+    let shows_names =
+        phase == Phase::Held && trial.agent.role.may_read_all() && facts.wanted().is_empty();
     let named = state.filter(|_| shows_names);
-    let named = named.map(|state| named_approvals(state, trial.namespace, &judgement.approvals));
-    let is_confirmable = judgement.approvals.owner_may_confirm
-        && judgement.reasons.iter().all(Reason::permits_confirmation);
-    let first = judgement.reasons.first().map(|reason| reason.message.as_str());
+    let named = named.map(|state| named_approvals(state, namespace, &approvals));
+    let first = reasons.first().map(|reason| reason.message.as_str());
     Ok(api::Simulation {
-        outcome: judgement.outcome.name().into(),
+        outcome: outcome.name().into(),
         status: phase.status().into(),
         phase: phase.name().into(),
-        reasons: reason_views(&judgement.reasons),
+        reasons: reason_views(&reasons),
         reason_detail: first.map(Into::into),
         block_reason: first.filter(|_| phase != Phase::Allowed).map(Into::into),
-        required_approvals: required,
+        required_approvals: approvals.count,
         named_approvals: named.transpose()?.unwrap_or_default(),
-        owner_may_confirm: is_confirmable.then_some(true),
+        owner_may_confirm: approvals.owner_may_confirm.then_some(true),
         covered: facts.covered,
         record_count: facts.record_count,
         counted: facts.counted.clone(),
         carried_out: trial.carried_out.clone(),
         policy_version: rules.version,
         policy_digest: set.digest.to_string(),
-        windows_it_would_open: judgement.windows.len(),
+        windows_it_would_open: windows,
         risk_score: score(&facts.risk),
         risk_level: facts.risk.level.name().into(),
         warnings: places(&rules.warnings),
         stored: false,
         not_consulted: not_consulted.into_iter().map(Into::into).collect(),
-        note,
+        note: format!("simulated: {note}"),
     })
-}
-
-/// A ledger without dedup windows and submits.
-struct Nothing;
-
-impl LedgerView for Nothing {
-    type Error = Infallible;
-
-    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Infallible> {
-        Ok(None)
-    }
-
-    fn window(&self, _: &Digest) -> Result<Option<OpenWindow>, Infallible> {
-        Ok(None)
-    }
 }

@@ -7,6 +7,7 @@
 
 pub(crate) mod history;
 pub(crate) mod occasion;
+pub(crate) mod simulation;
 
 use alloc::vec::Vec;
 use core::cmp::Reverse;

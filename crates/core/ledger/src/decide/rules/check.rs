@@ -67,24 +67,6 @@ pub(crate) struct Fit {
     pub(crate) is_exceeded: bool,
 }
 
-/// Adds what budgets and order rules say to the reasons and the outcome of a judgement.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
-pub fn check_accounts(
-    ledger: &(impl Read + ?Sized),
-    (namespace, now): (NamespaceId, LogTime),
-    set: &PolicySet,
-    grounds: &mut Grounds,
-    (outcome, reasons): (&mut Outcome, &mut Vec<Reason>),
-) -> Result<(), Fault> {
-    let pending = &Pending::default();
-    let checker = Checker { accounts: Accounts { ledger, namespace }, now, pending };
-    let objections = checker.objections(set, grounds)?;
-    show(objections, grounds, (outcome, reasons));
-    Ok(())
-}
-
 /// Adds objections to a judgement, in the order that its reasons have.
 pub(crate) fn show(
     objections: Vec<Objection>,
