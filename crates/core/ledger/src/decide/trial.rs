@@ -20,8 +20,7 @@ use types::{Outcome, Reason, RuleSource};
 
 use crate::decide::intents::judge::Judged;
 use crate::decide::judgement::history::History;
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::Occasion;
+use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::decide::sameness::submission::Submission;
 use crate::forms::rules::RulesEvent;

@@ -12,8 +12,7 @@ use types::{AgentId, Digest, LogIndex, LogTime, NamespaceId, NodeId, Phase, Stam
 
 use crate::decide::intents::expire::tick;
 use crate::decide::judgement::history::{ALL_SUBMITS, History};
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::Occasion;
+use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::forms::intents::Head;
 use crate::forms::rules::PolicyHead;

@@ -11,10 +11,11 @@ use policy::{PolicySet, RuleKind};
 use types::{Feature, LogTime, Outcome, Reason};
 
 use crate::decide::intents::judge::Judged;
+use crate::decide::judgement::HeldIntent;
 use crate::decide::release::context::Context;
 use crate::forms::Fault;
 use crate::forms::cluster::ClusterRow;
-use crate::forms::intents::{Decision, HELD_BEFORE_RESTORE, Head};
+use crate::forms::intents::{Decision, HELD_BEFORE_RESTORE};
 use crate::forms::table::{Meta, inline};
 use crate::query::{Read, decoded, previews, state};
 
@@ -57,22 +58,13 @@ fn put_first(reason: Reason, reasons: &mut Vec<Reason>) {
     reasons.insert(place, reason);
 }
 
-/// How an intent comes to be judged, which says what the lost time may hide about it.
-#[derive(Clone, Copy)]
-pub(crate) enum Exposure<'o> {
-    /// It is new, and has a key that lasts this long, or none.
-    Submit { key_lifetime_ms: Option<u64> },
-    /// A reviewer has replaced its payload.
-    Revision,
-    /// Its preview or its look-ups have arrived, so policy may allow it now.
-    Reading { head: &'o Head, earlier: &'o Decision },
-}
-
-/// Holds an intent whose judgement may depend on what happened in the lost time.
+/// Holds an intent whose judgement may depend on what happened in the lost time. `held` is the
+/// intent if its payload was judged before. A new one may have keys that last `key_lifetime_ms`.
 pub(crate) fn take_precaution(
     context: &Context<'_, impl Read>,
     set: &PolicySet,
-    exposure: Exposure<'_>,
+    held: Option<HeldIntent<'_>>,
+    key_lifetime_ms: Option<u64>,
     judged: &mut Judged,
 ) -> Result<(), Fault> {
     let Context { ledger, namespace, stamp } = *context;
@@ -80,13 +72,10 @@ pub(crate) fn take_precaution(
     let Some(cluster) = cluster else { return Ok(()) };
     let Some(restored_at) = cluster.unknown_until else { return Ok(()) };
     let level = state::feature_level(ledger)?;
-    let has_windows = match exposure {
-        Exposure::Reading { head, .. } => head.has_windows,
-        _ => !judged.windows.is_empty(),
-    };
+    let has_windows = held.map_or(!judged.windows.is_empty(), |held| held.head.has_windows);
     let windows_end = has_windows.then(|| restored_at.plus_ms(set.longest_window_ms()));
     let is_ahead = |end: &LogTime| stamp.time < *end;
-    let message = match exposure {
+    let message = match held.map(|held| (held.head, &held.content.decision)) {
         // Messages are stored, so all nodes must agree on them.
         _ if !Feature::Precaution.is_on_at(level) => windows_end.filter(is_ahead).map(|_| {
             let restored = if !Feature::RestoreWording.is_on_at(level) {
@@ -99,19 +88,20 @@ pub(crate) fn take_precaution(
                  look at its target, then decide"
             )
         }),
-        Exposure::Reading { earlier, .. } if earlier.restore_warning().is_some() => {
+        Some((_, earlier)) if earlier.restore_warning().is_some() => {
             keep_warning(earlier, judged);
             None
         }
-        Exposure::Reading { head, .. } if head.submitted_at < restored_at => Some(
+        Some((head, _)) if head.submitted_at < restored_at => Some(
             "The cluster was restored from a copy, and the old cluster may have carried this out \
              already. Check its target before you decide"
                 .into(),
         ),
-        Exposure::Reading { earlier, .. }
-            if let Some(held) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) =>
+        Some((_, earlier))
+            if let Some(reason) =
+                earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) =>
         {
-            Some(held.message.clone())
+            Some(reason.message.clone())
         }
         _ if cluster.has_ended_precaution => None,
         // A temporary namespace is for trials, and has no destinations.
@@ -119,7 +109,7 @@ pub(crate) fn take_precaution(
             None
         }
         _ => {
-            let keys_end = exposure.key_lifetime_ms().map(|ms| restored_at.plus_ms(ms));
+            let keys_end = key_lifetime_ms.map(|ms| restored_at.plus_ms(ms));
             let end = windows_end.max(keys_end).max(bookings_end(set, judged, restored_at));
             end.filter(is_ahead).map(|end| {
                 format!(
@@ -142,15 +132,6 @@ pub(crate) fn take_precaution(
         }
     }
     Ok(())
-}
-
-impl Exposure<'_> {
-    fn key_lifetime_ms(self) -> Option<u64> {
-        match self {
-            Self::Submit { key_lifetime_ms } => key_lifetime_ms,
-            _ => None,
-        }
-    }
 }
 
 /// When the last lost booking stops counting in the budgets and order rules of an intent.

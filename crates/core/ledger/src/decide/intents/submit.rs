@@ -20,8 +20,7 @@ use crate::decide::intents::agent_scope::{
 };
 use crate::decide::intents::first_head::first_head;
 use crate::decide::intents::judge::{Judged, approval_digest_with};
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::{Occasion, Proposed};
+use crate::decide::judgement::{Occasion, Proposed, judge};
 use crate::decide::people::standing_use::Cover;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
@@ -37,6 +36,7 @@ use crate::forms::intents::{Content, Decision, HELD_BEFORE_RESTORE, Head, Submit
 use crate::forms::previews::{PreviewEvent, RowsWanted};
 use crate::forms::quotas::QuotaEvent;
 use crate::forms::rules::RulesEvent;
+use crate::forms::undo::UndoPart;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
 use crate::query::archive::catalog::may_be_archived;
 use crate::query::rules::policies::{PolicyInForce, policy_in_force};
@@ -168,7 +168,7 @@ fn judge_new(
     let retry = NewDecision { namespace, intent, decision, facts }.begin_retries(ledger)?;
     let bound_key = bound_key_digest(agent.id, proposal);
     let runs_by = serving.filter(|found| found.runs_on_approval()).map(|found| found.digest);
-    let new = NewIntent { content, phase, bound_key, runs_by };
+    let new = NewIntent { content, phase, bound_key, runs_by, undo: None };
 
     let mut done = accepted(context, submission, &judged, new);
     done.events.extend(evidence(command));
@@ -244,6 +244,7 @@ pub(crate) struct NewIntent {
     pub(crate) bound_key: Option<Digest>,
     /// The destination whose connector runs it once it is allowed.
     pub(crate) runs_by: Option<Digest>,
+    pub(crate) undo: Option<UndoPart>,
 }
 
 /// The proposal with its decision.
@@ -271,7 +272,7 @@ pub(crate) fn accepted(
     context: &Context<'_, impl Read>,
     submission: &Submission<'_>,
     judged: &Judged,
-    NewIntent { content, phase, bound_key, runs_by }: NewIntent,
+    NewIntent { content, phase, bound_key, runs_by, undo }: NewIntent,
 ) -> Transition {
     let Context { namespace, stamp, .. } = *context;
     let Submission { command, agent, credential, .. } = *submission;
@@ -281,7 +282,7 @@ pub(crate) fn accepted(
     let expires_at = stamp.time.plus_ms(by_policy.unwrap_or(command.proposal.expires_in_ms));
     let first = first_head(stamp, command, agent.id, credential, phase, judged.approvals.clone());
     let (order_key, standing) = (judged.order_key, judged.cover.used().map(|used| used.row.id));
-    let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, ..first };
+    let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, undo, ..first };
     let proposal = encode(&content.proposal);
     head.approval.digest =
         approval_digest_with(namespace, &head, (&content, &proposal), &content.decision);

@@ -6,7 +6,6 @@
 #![deny(clippy::wildcard_enum_match_arm)]
 
 pub(crate) mod history;
-pub(crate) mod occasion;
 pub(crate) mod simulation;
 
 use alloc::vec::Vec;
@@ -14,14 +13,13 @@ use core::cmp::Reverse;
 
 use policy::Facts;
 use policy::visibility::Restriction;
-use types::{Outcome, Reason};
+use types::{AgentId, Destination, Outcome, Reason};
 
-use self::history::{History, HistoryView};
-use self::occasion::Occasion::{
-    self, Claim, Forecast, Preview, Retry, Revision, Simulation, Submit, Trial, UndoStep, Vote,
+use self::Occasion::{
+    Claim, Forecast, Preview, Retry, Revision, Simulation, Submit, Trial, UndoStep, Vote,
 };
-use self::occasion::{HeldIntent, Proposed};
-use crate::decide::cluster::unknown_time::{Exposure, keep_warning, take_precaution};
+use self::history::{History, HistoryView};
+use crate::decide::cluster::unknown_time::{keep_warning, take_precaution};
 use crate::decide::intents::agent_scope::ScopeCheck;
 use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::judge::Judged;
@@ -30,9 +28,13 @@ use crate::decide::people::standing_use::cover;
 use crate::decide::previews::preview;
 use crate::decide::release::context::Context;
 use crate::decide::rules::check::Pending;
+use crate::decide::sameness::submission::Submission;
 use crate::decide::undo::guarded_rollback::explain_blocked_rollback;
 use crate::decide::undo::rollback;
 use crate::forms::Fault;
+use crate::forms::intents::{Content, Decision, Head};
+use crate::forms::previews::RowsRead;
+use crate::forms::rules::Stake;
 use crate::forms::sameness::Write;
 use crate::query::rules::policies::PolicyInForce;
 use crate::query::sameness::rejections;
@@ -40,6 +42,50 @@ use crate::query::{Read, previews, state};
 
 const WAS_HELD_ANYWAY: &str =
     "No rule objects now, but the failed look-up was not the only reason to hold this";
+
+/// Why an intent is judged. `serving` is the destination that serves its resource now.
+#[derive(Clone, Copy)]
+pub(crate) enum Occasion<'o> {
+    /// An agent submits it, or asks for a rollback.
+    Submit(Proposed<'o>),
+    /// An undo submits it.
+    UndoStep(Proposed<'o>),
+    /// A reviewer has replaced its payload.
+    Revision { head: &'o Head, earlier: &'o Decision, serving: Option<&'o Destination> },
+    /// A reading of its target has ended. A standing approval `may_cover` only the first rows.
+    Preview { held: HeldIntent<'o>, may_cover: bool },
+    /// Its failed look-ups have answered. `may_allow` is true if nothing else held it.
+    Retry { held: HeldIntent<'o>, may_allow: bool },
+    /// Somebody votes on it, and its decision may be out of date.
+    Vote(&'o Head),
+    /// It is claimed for its first attempt, and its decision may be out of date.
+    Claim(&'o Head),
+    /// The plan of this person's undo asks what would happen to a step.
+    Forecast(AgentId),
+    /// A gate in shadow mode or a backtest tries rules on it.
+    Trial { agent: AgentId, history: History },
+    /// Somebody asks what a submit would get. They may not learn about the `hidden` stakes.
+    Simulation { agent: AgentId, hidden: &'o [Stake] },
+}
+
+/// An intent that is not stored yet.
+#[derive(Clone, Copy)]
+pub(crate) struct Proposed<'p> {
+    pub(crate) sent: &'p Submission<'p>,
+    pub(crate) serving: Option<&'p Destination>,
+    /// How long its keys would have recognised a repeat at most, if it has any.
+    pub(crate) key_lifetime_ms: Option<u64>,
+}
+
+/// A held intent for which rows or look-ups were read.
+#[derive(Clone, Copy)]
+pub(crate) struct HeldIntent<'h> {
+    pub(crate) head: &'h Head,
+    pub(crate) content: &'h Content,
+    pub(crate) serving: Option<&'h Destination>,
+    /// The target's rows, if they are in view.
+    pub(crate) rows: Option<&'h RowsRead>,
+}
 
 /// A judgement in progress.
 struct Steps<'s, R> {
@@ -63,7 +109,7 @@ pub(crate) fn judge(
     if !steps.judged.skips_rules {
         steps.apply_policy()?;
         // An objection of a budget sorts the reasons that came before it.
-        if occasion.proposed().is_some() {
+        if let Submit(_) | UndoStep(_) = occasion {
             steps.take_precaution()?;
             steps.check_budgets()?;
         } else {
@@ -101,7 +147,9 @@ impl<R: Read> Steps<'_, R> {
     fn apply_policy(&mut self) -> Result<(), Fault> {
         let Self { context, policy, facts, occasion, ref mut judged } = *self;
         let (agent, history) = match occasion {
-            Submit(new) | UndoStep(new) => (new.sent.agent.id, History::for_submit(new.proposal())),
+            Submit(new) | UndoStep(new) => {
+                (new.sent.agent.id, History::for_submit(&new.sent.command.proposal))
+            }
             Revision { head, .. } => (head.agent, History::WindowsExcept(head.id)),
             Preview { held, .. } | Retry { held, .. } => (held.head.agent, History::None),
             Vote(head) | Claim(head) => (head.agent, History::None),
@@ -118,7 +166,8 @@ impl<R: Read> Steps<'_, R> {
         if !matches!(occasion, Trial { .. } | Simulation { .. }) {
             judged.enforce(context.ledger, facts)?;
         }
-        if let Some(proposal) = occasion.proposed().map(Proposed::proposal)
+        if let Submit(new) | UndoStep(new) = occasion
+            && let proposal = &new.sent.command.proposal
             && proposal.undoes.is_some()
         {
             // A rollback opens no window, and no rate limit counts it.
@@ -133,17 +182,17 @@ impl<R: Read> Steps<'_, R> {
     /// Holds an intent that may repeat a write which a restore has lost.
     fn take_precaution(&mut self) -> Result<(), Fault> {
         let Self { context, policy, occasion, ref mut judged, .. } = *self;
-        let mut take = |exposure| take_precaution(context, &policy.set, exposure, judged);
+        let set = &policy.set;
         match occasion {
             Submit(new) | UndoStep(new) => {
-                take(Exposure::Submit { key_lifetime_ms: new.key_lifetime_ms })?;
+                take_precaution(context, set, None, new.key_lifetime_ms, judged)?;
             }
             Revision { earlier, .. } => {
-                take(Exposure::Revision)?;
+                take_precaution(context, set, None, None, judged)?;
                 keep_warning(earlier, judged);
             }
             Preview { held, .. } | Retry { held, .. } => {
-                take(Exposure::Reading { head: held.head, earlier: &held.content.decision })?;
+                take_precaution(context, set, Some(held), None, judged)?;
             }
             Simulation { .. } => judged.skip("precaution", "the precaution after a restore"),
             // The restore has itself dealt with the intents that were open.
@@ -178,8 +227,9 @@ impl<R: Read> Steps<'_, R> {
         let Context { ledger, namespace, .. } = *context;
         match occasion {
             Submit(new) | UndoStep(new) => {
+                let proposal = &new.sent.command.proposal;
                 // A rollback's payload has only records, so it takes these from the original.
-                if let Some(first) = new.proposal().undoes {
+                if let Some(first) = proposal.undoes {
                     let rule = state::expect_head(ledger, namespace, first)?.approval.rule;
                     judged.approvals.restrict(rule.restrictions.iter().map(Restriction::settled));
                     judged.order_key = rollback::order_key(ledger, namespace, first)?;
@@ -187,7 +237,7 @@ impl<R: Read> Steps<'_, R> {
                 // No `when` was evaluated, so any gate of the resource may be meant.
                 let skips_gates = facts.trigger_unmatched && !facts.has_present_rules;
                 if judged.skips_rules || skips_gates || facts.breaks_schema() {
-                    let names = [&new.proposal().destination].into_iter().chain(&facts.resembles);
+                    let names = [&proposal.destination].into_iter().chain(&facts.resembles);
                     let gates = names.flat_map(|name| policy.set.restricting_gates(name, None));
                     judged.approvals.restrict(gates.filter_map(|gate| gate.restriction()));
                 }
@@ -274,5 +324,12 @@ impl<R: Read> Steps<'_, R> {
             judged.reasons.insert(0, used.reason());
         }
         Ok(())
+    }
+}
+
+impl HeldIntent<'_> {
+    /// Its new decision.
+    pub(crate) fn decision(self, judged: &Judged) -> Decision {
+        Decision { rows: self.rows.map(|rows| rows.digest), ..judged.decision(self.serving) }
     }
 }

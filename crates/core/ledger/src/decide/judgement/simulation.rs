@@ -9,8 +9,7 @@ use policy::{ApprovalRule, Facts, PolicySet};
 use types::{AgentId, LogTime, NamespaceId, Outcome, Phase, Reason};
 
 use crate::decide::intents::judge::Judged;
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::Occasion;
+use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::forms::Fault;
 use crate::forms::rules::Stake;

@@ -5,14 +5,14 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use types::{Feature, LogTime, Outcome, Phase, Reason, RuleSource};
+use types::{Feature, LogTime, Outcome, Phase, Reason};
 
 use crate::decide::intents::judge::by_policy;
 use crate::forms::intents::{Decided, Decision, Ended, Head, Judgement};
 use crate::forms::previews::{EndReading, PreviewEvent, PreviewRow};
 use crate::forms::{Event, Fault};
 use crate::query::previews::INVALID_STATEMENT;
-use crate::query::{Read, state};
+use crate::query::{Read, previews, state};
 
 /// Whether the end of this reading blocks its intent.
 pub(crate) fn applies(ledger: &impl Read, head: &Head, end: &EndReading) -> Result<bool, Fault> {
@@ -25,16 +25,7 @@ pub(crate) fn block(now: LogTime, head: &Head, decision: Decision, row: PreviewR
     let why = row.fault.as_deref().unwrap_or_default();
     let message = alloc::format!("The statement cannot run: {why}");
     let decided = Decided { reason: Some(message.clone()), ..by_policy(now) };
-    let reason = Reason {
-        source: RuleSource::System,
-        rule: INVALID_STATEMENT.into(),
-        outcome: Outcome::Block,
-        message,
-        place: types::SourceLocation::default(),
-        hits: Vec::new(),
-        hits_total: 0,
-        identity: None,
-    };
+    let reason = Reason { outcome: Outcome::Block, ..previews::reason(INVALID_STATEMENT, message) };
     let judgement = Judgement {
         decision: Decision { outcome: Outcome::Block, reasons: alloc::vec![reason], ..decision },
         approval: head.approval.clone(),

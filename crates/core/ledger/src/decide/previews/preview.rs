@@ -13,8 +13,7 @@ use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason,
 
 use crate::decide::access::credential::{current, principal_who};
 use crate::decide::intents::judge::{approval_digest, by_policy};
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::{HeldIntent, Occasion};
+use crate::decide::judgement::{HeldIntent, Occasion, judge};
 use crate::decide::previews::invalid_statement;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};

@@ -8,8 +8,7 @@ use policy::{Facts, PolicySet};
 use types::Phase;
 
 use crate::decide::intents::judge::Judged;
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::Occasion;
+use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::decide::release::rebooking::Rebooking;
 use crate::decide::release::review::{Claimant, MEANINGS_CHANGED, Review, VALUES_CHANGED};

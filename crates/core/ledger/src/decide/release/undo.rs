@@ -13,8 +13,7 @@ use policy::{ApprovalRule, Facts, Finding, PolicySet, RuleKind, RuleList};
 use types::{AgentId, IntentId, LogTime, NamespaceId, Outcome, Phase, Reason};
 
 use crate::decide::intents::judge::by_policy;
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::Occasion;
+use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::decide::release::review::Claimant;
 use crate::decide::rules::check::Pending;

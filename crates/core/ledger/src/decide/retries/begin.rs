@@ -9,14 +9,14 @@ use policy::facts::{Applies, ScopeFacts};
 use policy::judge::BLOCK_UNCHECKED;
 use policy::rules::RateLimits;
 use policy::{Facts, Finding, PolicySet};
-use types::{IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource, SourceLocation};
+use types::{IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource};
 
 use crate::forms::Fault;
 use crate::forms::intents::{Decision, Head};
 use crate::forms::retries::{LookupRetry, RETRYING, RetryEvent};
 use crate::query::retries::{failed_requests, lookup_retry, retry_span_ms};
 use crate::query::rules::policies::policy_set;
-use crate::query::{Read, state};
+use crate::query::{Read, previews, state};
 
 /// The gate's own reasons that come with a failed look-up. Any other one needs a reviewer.
 const REASONS_OF_A_FAILURE: [&str; 3] = [BLOCK_UNCHECKED, "lookups_changed", "preview_pending"];
@@ -109,17 +109,9 @@ fn is_unevaluated(set: &PolicySet, scope: &ScopeFacts, reason: &Reason) -> bool 
 
 fn explain(retry: &LookupRetry) -> Reason {
     let (names, until) = (retry.lookups.join("`, `"), shown_time(retry.until));
-    Reason {
-        source: RuleSource::System,
-        rule: RETRYING.into(),
-        outcome: Outcome::Hold,
-        message: format!(
-            "Unless a reviewer acts first, the gate judges this again once it can look up \
-             `{names}`. It retries until {until}"
-        ),
-        place: SourceLocation::default(),
-        hits: Vec::new(),
-        hits_total: 0,
-        identity: None,
-    }
+    let message = format!(
+        "Unless a reviewer acts first, the gate judges this again once it can look up `{names}`. \
+         It retries until {until}"
+    );
+    previews::reason(RETRYING, message)
 }

@@ -9,18 +9,15 @@ use alloc::vec::Vec;
 use policy::Facts;
 use types::{NamespaceId, Outcome, Phase, Stamp};
 
-use crate::decide::intents::judge::Judged;
-use crate::decide::intents::judge::{approval_digest, by_policy};
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::{HeldIntent, Occasion};
+use crate::decide::intents::judge::by_policy;
+use crate::decide::judgement::{HeldIntent, Occasion, judge};
 use crate::decide::people::standing_use::Cover;
 use crate::decide::previews::preview;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
-use crate::forms::intents::Decision;
-use crate::forms::intents::{Allowed, ApprovalState, Decided, Ended, Head};
+use crate::forms::intents::{Allowed, Decided, Ended, Head};
 use crate::forms::previews::{PreviewEvent, RowsWanted};
 use crate::forms::retries::{LookupRetry, RetryEvent, RetryLookups};
 use crate::forms::{Effect, Event, Reply, Stop};
@@ -94,28 +91,20 @@ fn decide(
             by: None,
         }))
     };
-    let mut events = alloc::vec![judgement(namespace, held, decision, judged)];
+    let approval = verdict::next_round(
+        namespace,
+        head,
+        &content,
+        &decision,
+        judged.approvals,
+        judged.involved,
+    );
+    let (decision, approval) = (Box::new(decision), Box::new(approval));
+    let mut events = alloc::vec![RetryEvent::Judged { intent, decision, approval }.into()];
     events.extend(verdict::evidence(intent, Some(facts)));
     events.extend(used);
     events.extend(next);
     Ok(changed(head, events))
-}
-
-/// The event that replaces the decision. An approval of the earlier one no longer fits.
-fn judgement(
-    namespace: NamespaceId,
-    held: HeldIntent<'_>,
-    decision: Decision,
-    judged: Judged,
-) -> Event {
-    let (HeldIntent { head, content, .. }, Judged { approvals: rule, involved, .. }) =
-        (held, judged);
-    let (mut next, digests) = (head.clone(), head.approval.digests.saturating_add(1));
-    let digest = head.approval.digest;
-    next.approval = ApprovalState { rule, votes: Vec::new(), digest, digests, involved };
-    next.approval.digest = approval_digest(namespace, &next, content, &decision);
-    let (decision, approval) = (Box::new(decision), Box::new(next.approval));
-    RetryEvent::Judged { intent: head.id, decision, approval }.into()
 }
 
 fn changed(head: &Head, events: Vec<Event>) -> Transition {

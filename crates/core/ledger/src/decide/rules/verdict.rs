@@ -93,17 +93,29 @@ pub(crate) fn ask_again(
     decision: Decision,
     (rule, involved): (ApprovalRule, Option<Involved>),
 ) -> Transition {
-    let (digest, digests) = (head.approval.digest, head.approval.digests.saturating_add(1));
-    let mut changed = head.clone();
-    changed.approval = ApprovalState { rule, votes: Vec::new(), digest, digests, involved };
-    let digest = approval_digest(namespace, &changed, content, &decision);
-    let approval = ApprovalState { digest, ..changed.approval };
+    let approval = next_round(namespace, head, content, &decision, rule, involved);
+    let digest = approval.digest;
     let (intent, decision) = (head.id, Box::new(decision));
     Transition {
         reply: Reply::PolicyChanged { intent, digest },
         events: alloc::vec![Event::PolicyChanged(PolicyChanged { intent, decision, approval })],
         effects: alloc::vec![Effect::PhaseChanged(intent)],
     }
+}
+
+/// The approvals of an intent under another decision, which no earlier vote fits.
+pub(crate) fn next_round(
+    namespace: NamespaceId,
+    head: &Head,
+    content: &Content,
+    decision: &Decision,
+    rule: ApprovalRule,
+    involved: Option<Involved>,
+) -> ApprovalState {
+    let (digest, digests) = (head.approval.digest, head.approval.digests.saturating_add(1));
+    let mut next = head.clone();
+    next.approval = ApprovalState { rule, votes: Vec::new(), digest, digests, involved };
+    ApprovalState { digest: approval_digest(namespace, &next, content, decision), ..next.approval }
 }
 
 /// Adds what budgets and order rules say of an intent that gets a new decision. What it has booked

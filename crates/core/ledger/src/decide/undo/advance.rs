@@ -4,15 +4,13 @@
 
 use types::{IntentId, NamespaceId, Outcome, Phase, Stamp};
 
-use crate::decide::intents::submit;
-use crate::decide::judgement::judge;
-use crate::decide::judgement::occasion::{Occasion, Proposed};
+use crate::decide::intents::submit::{self, NewIntent};
+use crate::decide::judgement::{Occasion, Proposed, judge};
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request, undo};
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
 use crate::decide::undo::guarded_rollback;
-use crate::decide::undo::start::NewPart;
 use crate::forms::intents::{Head, OpenEvent, Submit};
 use crate::forms::previews::PreviewEvent;
 use crate::forms::undo::{AdvanceUndo, UndoAction, UndoEvent, UndoPart};
@@ -146,13 +144,14 @@ fn submit_step(
     let request = Request::Step { undo, resource, reasons: &mut judged.reasons };
     let is_released = release::is_released(context, request)?;
     judged.outcome = if is_released { Outcome::Allow } else { Outcome::Block };
-    let new = NewPart {
-        part: UndoPart::StepOf(undo.id),
+    let new = NewIntent {
+        content: submit::content(&command, judged.decision(step.serving)),
         phase: if is_released { Phase::Allowed } else { Phase::Blocked },
-        serving: step.serving,
-        is_run_by_gate,
+        bound_key: None,
+        runs_by: step.serving.filter(|_| is_run_by_gate).map(|found| found.digest),
+        undo: Some(UndoPart::StepOf(undo.id)),
     };
-    let mut done = new.store(context, &sent, &judged);
+    let mut done = submit::accepted(context, &sent, &judged, new);
     done.events.extend(submit::evidence(&command));
     done.events.extend(writes.iter().map(|write| {
         Event::Preview(PreviewEvent::RollbackBegan {

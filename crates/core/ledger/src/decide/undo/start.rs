@@ -4,16 +4,16 @@ use alloc::collections::BTreeSet;
 use alloc::format;
 
 use policy::ApprovalRule;
-use types::{Destination, NamespaceId, Outcome, Phase, Role, Stamp};
+use types::{NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
 use crate::decide::intents::judge::Judged;
-use crate::decide::intents::submit;
+use crate::decide::intents::submit::{self, NewIntent};
 use crate::decide::release::context::Context;
 use crate::decide::release::undo::RULE;
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
-use crate::forms::intents::{Decided, Ended, OpenEvent, Submitted};
+use crate::forms::intents::{Decided, Ended, OpenEvent};
 use crate::forms::people::PeopleRefusal;
 use crate::forms::undo::{StartUndo, UndoEvent, UndoPart};
 use crate::forms::{Effect, Envelope, Event, Fault, Stop};
@@ -21,14 +21,6 @@ use crate::query::people::viewer::head_for;
 use crate::query::rules::policies::policy_in_force;
 use crate::query::undo::undos::reserving_undo;
 use crate::query::{Read, Sight, Viewer, previews, state};
-
-/// An undo or a step that is about to be stored.
-pub(crate) struct NewPart<'p> {
-    pub(crate) part: UndoPart,
-    pub(crate) phase: Phase,
-    pub(crate) serving: Option<&'p Destination>,
-    pub(crate) is_run_by_gate: bool,
-}
 
 /// Starts an undo.
 ///
@@ -56,15 +48,17 @@ pub(crate) fn start(
     if let Sight::Hidden(by) = viewer.sight_of_undo(&judged.approvals.restrictions, &command.row)? {
         return Err(PeopleRefusal::WouldBeHidden(undo, by).into());
     }
+    let (content, part) =
+        (submit::content(&command.submit, judged.decision(None)), UndoPart::Whole);
     let new =
-        NewPart { part: UndoPart::Whole, phase: Phase::Held, serving: None, is_run_by_gate: false };
+        NewIntent { content, phase: Phase::Held, bound_key: None, runs_by: None, undo: Some(part) };
     let sent = Submission {
         command: &command.submit,
         agent: &starter,
         credential: key.id,
         identity: None,
     };
-    let mut done = new.store(&context, &sent, &judged);
+    let mut done = submit::accepted(&context, &sent, &judged, new);
     let open: BTreeSet<_> = command.open.iter().copied().collect();
     let planned = UndoEvent::Planned(command.row.clone());
     done.events.insert(0, Event::Open(OpenEvent::Undo(undo, planned)));
@@ -118,22 +112,4 @@ fn held(context: &Context<'_, impl Read>, command: &StartUndo) -> Result<Judged,
         approvals: command.row.strictest_rule(&policy.set, rule),
         ..Judged::new(&policy, &command.submit.facts, context.stamp.time)
     })
-}
-
-impl NewPart<'_> {
-    pub(crate) fn store(
-        &self,
-        context: &Context<'_, impl Read>,
-        sent: &Submission<'_>,
-        judged: &Judged,
-    ) -> Transition {
-        let content = submit::content(sent.command, judged.decision(self.serving));
-        let runs_by = content.decision.destination.filter(|_| self.is_run_by_gate);
-        let new = submit::NewIntent { content, phase: self.phase, bound_key: None, runs_by };
-        let mut done = submit::accepted(context, sent, judged, new);
-        if let Some(Event::Submitted(Submitted { head, .. })) = done.events.first_mut() {
-            head.undo = Some(self.part);
-        }
-        done
-    }
 }
