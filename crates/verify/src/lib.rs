@@ -28,6 +28,7 @@ use clap::Args;
 use types::LogTime;
 
 pub use fault::Fault;
+pub use meaning::LogChecker;
 
 use crate::keys::Keys;
 use crate::period::Coverage;

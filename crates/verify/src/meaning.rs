@@ -29,22 +29,27 @@ impl Order {
     }
 }
 
-/// The state after the leaves so far.
+/// Checks what the leaves of a log say, one after the other. It checks no hash or signature.
 #[derive(Default)]
-pub(crate) struct LogChecker {
+pub struct LogChecker {
     order: Order,
     lives: Lifecycles,
 }
 
 impl LogChecker {
     /// For a log from its first leaf on, or for a later part of it.
-    pub(crate) fn new(from: u64) -> Self {
+    #[must_use]
+    pub fn new(from: u64) -> Self {
         let lives =
             if from == 0 { Lifecycles::from_the_beginning() } else { Lifecycles::default() };
         Self { lives, ..Self::default() }
     }
 
-    pub(crate) fn take(&mut self, leaf: &Leaf) -> Result<(), Fault> {
+    /// Continues with the next leaf.
+    ///
+    /// # Errors
+    /// The [`Fault`] names the rule that the leaf violates.
+    pub fn take(&mut self, leaf: &Leaf) -> Result<(), Fault> {
         self.order.take(leaf)?;
         self.lives.take(leaf)
     }
