@@ -128,6 +128,13 @@ function recipes(gate, balances) {
             await gate.ask("POST", "/v1/standing-approvals", { like, digest, ...limits }, { key: gate.keys.reviewer });
             return submit("payout.routine", HELD);
         },
+        // A restored gate is frozen, so these two come last in states.json.
+        async held_before_restore() {
+            const id = await submit("payout.plain", HELD);
+            await gate.restore();
+            return id;
+        },
+        unknown_windows: () => submit("payout.plain", ALLOWED),
     };
     const others = {
         blocked_now: overdrawn,

@@ -2,7 +2,7 @@
 //
 // Invariant: every process that is started here is ended here, by its id.
 
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import { randomInt, randomUUID } from "node:crypto";
 import { once } from "node:events";
 import fs from "node:fs";
@@ -115,6 +115,21 @@ class Gate {
         Object.assign(node, { pid: child.pid, isDown: false });
         const isReady = () => fetch(`${node.http}/readyz`).then(({ ok }) => ok, () => false);
         await until(`node ${node.id} to be ready`, () => this.#runs(child) && isReady());
+    }
+
+    /** Replaces a gate of one node with a new cluster that has its data and its address. */
+    async restore() {
+        const [old] = this.nodes, folder = path.dirname(old.config), home = fs.mkdtempSync(`${folder}-`);
+        await this.kill(0);
+        const id = old.id + 1, config = path.join(home, "node.yaml");
+        fs.writeFileSync(config, JSON.stringify({
+            node: { id }, data_dir: "data", data_key_file: path.join(folder, "../data.key"),
+            http: { listen: new URL(old.http).host },
+        }));
+        const from = ["--from", path.join(folder, "data"), "--by", "Ada", "--reason", "a test"];
+        execFileSync(this.bin, ["cluster", "force-new", "--config", config, ...from], { stdio: "pipe" });
+        this.nodes = [{ ...old, id, config }];
+        await this.start(0);
     }
 
     /** Restarts all nodes; `change(text, node)` returns the new content of each configuration. */
