@@ -173,4 +173,7 @@ features! {
     /// The preview of a statement counts the values that it overwrites in each column, and says if
     /// a count is unknown.
     OverwrittenValues = 18,
+    /// An intent that a restore puts in doubt blocks its whole `order_by` queue until it is
+    /// resolved.
+    RestoredQueues = 18,
 }

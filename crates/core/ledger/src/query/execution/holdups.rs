@@ -4,7 +4,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::decode;
-use types::{AgentStatus, Destination, Digest, FreezeId, IntentId, LogTime, NamespaceId, Phase};
+use types::{
+    AgentStatus, Destination, Digest, Feature, FreezeId, IntentId, LogTime, NamespaceId, Phase,
+};
 
 use crate::forms::Fault;
 use crate::forms::execution::BreakerRow;
@@ -112,7 +114,39 @@ pub fn before_it(
         go_on(false)
     })?;
     // The list has only intents that run without a request.
-    Ok(first.transpose()?.filter(|first| head.runs_by.is_some() && other(first)))
+    match first.transpose()?.filter(|_| head.runs_by.is_some()) {
+        Some(first) if first == head.id => later_in_doubt(ledger, namespace, head),
+        first => Ok(first),
+    }
+}
+
+/// A later intent of the same key that a restore has put in doubt. It may have overtaken this one
+/// while that was held.
+fn later_in_doubt(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<IntentId>, Fault> {
+    let restored_at = state::cluster(ledger)?.and_then(|row| row.unknown_until);
+    if restored_at.is_none_or(|at| at < head.submitted_at)
+        || head.phase != Phase::Allowed
+        || !state::has_feature(ledger, Feature::RestoredQueues)?
+    {
+        return Ok(None);
+    }
+    let place = |id| table::intent_by_phase(namespace, table::phase_byte(Phase::InDoubt), id);
+    let (from, to, mut in_doubt) = (place(IntentId(0)), place(IntentId(u64::MAX)), Vec::new());
+    ledger.scan(&from, &to, Direction::Ascending, &mut |key, _| {
+        in_doubt.extend(table::last_u64(key).map(IntentId));
+        go_on(true)
+    })?;
+    for id in in_doubt {
+        let other = state::head(ledger, namespace, id)?;
+        if other.is_some_and(|other| other.order_key == head.order_key) {
+            return Ok(Some(id));
+        }
+    }
+    Ok(None)
 }
 
 /// The intent that has the turn of a key.

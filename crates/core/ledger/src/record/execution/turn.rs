@@ -34,7 +34,11 @@ impl<R: Read> Recorder<R> {
         // A restore puts intents in doubt that have not had their turn here.
         let is_restored = (head.phase, phase) == (Phase::Allowed, Phase::InDoubt)
             && state::has_feature(&self.ledger, Feature::ReleaseChecks)?;
-        let waits = (phase == Phase::Allowed || is_restored) && head.runs_by.is_some();
+        let keeps_place = (head.phase, phase) == (Phase::InDoubt, Phase::InDoubt)
+            && state::has_feature(&self.ledger, Feature::RestoredQueues)?
+            && self.ledger.get(&table::turn(namespace, key, Some(head.first_leaf)))?.is_some();
+        let waits =
+            keeps_place || ((phase == Phase::Allowed || is_restored) && head.runs_by.is_some());
         self.set_waiting(namespace, head, waits);
         let is_on_its_way = matches!(phase, Phase::Claimed | Phase::InDoubt);
         if !is_on_its_way && running(&self.ledger, namespace, key)? == Some(head.id) {
