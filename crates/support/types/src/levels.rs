@@ -176,4 +176,6 @@ features! {
     /// An intent that a restore puts in doubt blocks its whole `order_by` queue until it is
     /// resolved.
     RestoredQueues = 18,
+    /// Data names as approvers of a rollback only people who may see its original.
+    RollbackApprovers = 18,
 }

@@ -14,8 +14,8 @@ use policy::visibility::Restriction;
 use policy::{Facts, PolicySet};
 use serde_json::Value;
 use types::{
-    AgentId, IntentId, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind, Phase,
-    Proposal, TraceContext,
+    AgentId, Feature, IntentId, LogTime, LookupAnswer, NamespaceId, OverwrittenField, PayloadKind,
+    Phase, Proposal, TraceContext,
 };
 
 use crate::errors::GateError;
@@ -80,6 +80,24 @@ pub(crate) struct Reading {
     affected: Option<u64>,
     is_irreversible: bool,
     overwritten: Option<Vec<OverwrittenField>>,
+}
+
+impl History {
+    /// That of a new intent. A rollback inherits the restrictions of its original.
+    pub(crate) fn at_submit(
+        state: &dyn Read,
+        namespace: NamespaceId,
+        proposal: &Proposal,
+    ) -> Result<Self, GateError> {
+        let original = match proposal.undoes {
+            Some(id) if query::has_feature(state, Feature::RollbackApprovers)? => {
+                query::head(state, namespace, id)?
+            }
+            _ => None,
+        };
+        let restrictions = original.map(|head| head.approval.rule.restrictions).unwrap_or_default();
+        Ok(Self { restrictions, ..Self::default() })
+    }
 }
 
 impl Reading {

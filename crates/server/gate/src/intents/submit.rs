@@ -223,8 +223,9 @@ impl Gate {
         }
         if candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
-            let intent =
-                Nominator { agent: caller.agent.id, proposal, history: &History::default() };
+            let (history, _) =
+                self.look(|state, _| History::at_submit(state, caller.namespace, proposal))?;
+            let intent = Nominator { agent: caller.agent.id, proposal, history: &history };
             self.find_approvers(caller.namespace, intent, facts)?;
             return Ok(self.pool().run(candidate.bytes, move || candidate.encoded()).await?);
         }
