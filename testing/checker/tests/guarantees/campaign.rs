@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use ledger::forms::audit::Leaf;
 use ledger::query::MapState;
 use tokio::runtime::{Builder, Runtime};
+use types::levels::FEATURE_LEVEL;
+use verify::LogChecker;
 
 use crate::coverage::{Meetings, Pairs};
-use crate::generate::{self, Dice, Steps};
+use crate::generate::{self, Dice, Outline, Steps};
 use crate::model::{Model, Violation};
-use crate::scenario::{History, Name, Phase, Policy, Step};
+use crate::scenario::{Event, History, Name, Phase, Policy, Step};
 use crate::shrink::shrink;
 use crate::system::{Entry, Snapshot, System};
 
@@ -21,9 +24,10 @@ const LENGTHS: [usize; 5] = [8, 8, 10, 12, 26];
 pub(crate) struct Campaign {
     level: u32,
     runtime: Runtime,
-    empty: Snapshot,
-    /// The same with the policy that was used last.
-    prepared: Snapshot,
+    /// A new cluster for each feature level that was needed.
+    empty: BTreeMap<u32, Snapshot>,
+    /// One of them, with the policy that was used last.
+    prepared: Option<(u32, Snapshot)>,
     /// The first seed and history that showed each violation.
     pub(crate) failures: BTreeMap<Violation, (u64, History)>,
     pub(crate) pairs: Pairs,
@@ -31,6 +35,8 @@ pub(crate) struct Campaign {
     pub(crate) page_states: BTreeSet<String>,
     /// How many intents were allowed in each of the rare ways.
     pub(crate) rare_releases: BTreeMap<&'static str, usize>,
+    /// How many intents were in each phase at an upgrade or a restore.
+    pub(crate) crossings: BTreeMap<String, usize>,
 }
 
 /// The log of a history, with the rows before and after it.
@@ -45,6 +51,14 @@ struct Run {
     system: System,
     model: Model,
     meetings: Meetings,
+    verifier: Verifier,
+}
+
+/// The checks of `qgate-verify` on the audit log of a history.
+struct Verifier {
+    checker: LogChecker,
+    leaves_taken: usize,
+    fault: Option<verify::Fault>,
 }
 
 impl Campaign {
@@ -52,38 +66,45 @@ impl Campaign {
         // With a paused clock, no deadline of the gate can pass because the machine is busy.
         let runtime = Builder::new_current_thread().enable_time().start_paused(true).build();
         let runtime = runtime.expect("the runtime starts");
-        let empty = runtime.block_on(Snapshot::new(level));
         Self {
             level,
             runtime,
-            prepared: empty.clone(),
-            empty,
+            empty: BTreeMap::new(),
+            prepared: None,
             failures: BTreeMap::new(),
             pairs: Pairs::default(),
             kinds: BTreeSet::new(),
             page_states: BTreeSet::new(),
             rare_releases: BTreeMap::new(),
+            crossings: BTreeMap::new(),
         }
     }
 
     /// Generates and checks the history of a seed.
     pub(crate) fn run(&mut self, seed: u64) {
         let _named = NameOnPanic(seed);
-        let (policy, main) =
-            generate::policy(&mut Dice::new(!(seed / SEEDS_PER_POLICY)), self.level);
-        let mut generator = Steps::new(Dice::new(seed), main, self.level);
-        let (mut run, mut steps) = (self.start(&policy), Vec::new());
+        let mut dice = Dice::new(!(seed / SEEDS_PER_POLICY));
+        let level = generate::first_level(&mut dice, self.level);
+        let (policy, main) = generate::policy(&mut dice, level);
+        let (mut run, mut steps) = (self.start(level, &policy), Vec::new());
         let length = LENGTHS[usize::try_from(seed % SEEDS_PER_POLICY).unwrap()];
-        while steps.len() < length || generator.is_in_sequence() {
-            let step = generator.next(&run.model);
+        let mut outline = Outline::new(Dice::new(seed ^ (1 << 62)), length);
+        if self.level == FEATURE_LEVEL {
+            outline.add_operations(level);
+        }
+        let mut generator = Steps::new(Dice::new(seed), main, level);
+        while let Some(step) = outline.next(&mut generator, &run.model) {
             let checked = self.step(&mut run, &step);
             steps.push(step);
             if let Err(violation) = checked {
-                self.failures.entry(violation).or_insert((seed, History { policy, steps }));
+                self.failures.entry(violation).or_insert((seed, History { level, policy, steps }));
                 break;
             }
         }
         self.pairs.add(&run.meetings);
+        for crossing in run.meetings.crossings {
+            *self.crossings.entry(crossing).or_default() += 1;
+        }
         self.kinds.extend(run.system.kinds());
         for (name, intent) in &run.model.intents {
             for (way, was_taken) in intent.rare_releases() {
@@ -103,6 +124,9 @@ impl Campaign {
         for (way, count) in other.rare_releases {
             *self.rare_releases.entry(way).or_default() += count;
         }
+        for (crossing, count) in other.crossings {
+            *self.crossings.entry(crossing).or_default() += count;
+        }
         self.page_states.extend(other.page_states);
     }
 
@@ -112,7 +136,7 @@ impl Campaign {
         const DAY: u64 = 24 * 60 * 60;
         let (policy, main) = generate::policy(&mut Dice::new(!(seed / 2)), self.level);
         let (mut generator, mut run) =
-            (Steps::new(Dice::new(seed), main, self.level), self.start(&policy));
+            (Steps::new(Dice::new(seed), main, self.level), self.start(self.level, &policy));
         let before = run.system.rows();
         let pause = [60, DAY, 8 * DAY, 30 * DAY, 90 * DAY][usize::try_from(seed % 5).unwrap()];
         for number in 0..45 {
@@ -132,7 +156,7 @@ impl Campaign {
 
     /// The phases in which a history leaves its intents.
     pub(crate) fn check(&mut self, history: &History) -> Result<Vec<Phase>, Violation> {
-        let mut run = self.start(&history.policy);
+        let mut run = self.start(history.level, &history.policy);
         history.steps.iter().try_for_each(|step| self.step(&mut run, step))?;
         Ok(run.system.phases().map(|(_, phase)| phase).collect())
     }
@@ -144,7 +168,8 @@ impl Campaign {
 
     /// The policy and the steps of a history, with the phases that each step changed.
     pub(crate) fn explain(&mut self, history: &History) -> String {
-        let (mut run, mut text) = (self.start(&history.policy), history.policy.to_string());
+        let mut run = self.start(history.level, &history.policy);
+        let mut text = format!("# feature level {}\n{}", history.level, history.policy);
         for step in &history.steps {
             let before: Vec<(Name, Phase)> = run.system.phases().collect();
             let checked = self.step(&mut run, step);
@@ -154,24 +179,51 @@ impl Campaign {
                     _ = writeln!(text, "    {name} is {phase:?} {:?}", run.system.reasons(name));
                 }
             }
+            if checked.is_err() {
+                break;
+            }
+        }
+        if let Some(fault) = run.verifier.fault {
+            _ = writeln!(text, "qgate-verify: {fault}");
         }
         text
     }
 
-    fn start(&mut self, policy: &Policy) -> Run {
-        if self.prepared.policy != *policy {
-            self.prepared = self.runtime.block_on(self.empty.with_policy(policy.clone()));
-        }
-        let (system, model) = (self.prepared.start(), Model::new(policy.clone()));
-        Run { system, model, meetings: Meetings::default() }
+    fn start(&mut self, level: u32, policy: &Policy) -> Run {
+        self.prepared.take_if(|(old_level, old)| (*old_level, &old.policy) != (level, policy));
+        let (_, prepared) = self.prepared.get_or_insert_with(|| {
+            let new = || self.runtime.block_on(Snapshot::new(level));
+            let empty = self.empty.entry(level).or_insert_with(new);
+            (level, self.runtime.block_on(empty.with_policy(policy.clone())))
+        });
+        let (system, model) = (prepared.start(), Model::new(policy.clone()));
+        Run { system, model, meetings: Meetings::default(), verifier: Verifier::new() }
     }
 
     fn step(&self, run: &mut Run, step: &Step) -> Result<(), Violation> {
         for event in self.runtime.block_on(run.system.perform(step)) {
             run.model.observe(&event)?;
             run.meetings.note(step, &event, &run.model);
+            if let Event::ClusterLost = event {
+                run.verifier = Verifier::new();
+            }
         }
-        run.system.phases().try_for_each(|(name, phase)| run.model.check_phase(name, phase))
+        run.system.phases().try_for_each(|(name, phase)| run.model.check_phase(name, phase))?;
+        run.verifier.check(run.system.audit_log())
+    }
+}
+
+impl Verifier {
+    fn new() -> Self {
+        // No intent is older than the history, so its leaves count as a whole log.
+        Self { checker: LogChecker::new(0), leaves_taken: 0, fault: None }
+    }
+
+    /// Checks the leaves that a log has gained.
+    fn check(&mut self, log: &[Leaf]) -> Result<(), Violation> {
+        self.fault = log[self.leaves_taken..].iter().find_map(|leaf| self.checker.take(leaf).err());
+        self.leaves_taken = log.len();
+        if self.fault.is_some() { Err(Violation::AUDIT_LOG) } else { Ok(()) }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Which pairs of features have met in one intent.
+//! Which pairs of features have met in one intent, and in which phases the cluster has changed.
 //!
 //! An intent meets the rules that apply to it, the steps that take effect on it, and the changes
 //! around it while it waits.
@@ -24,10 +24,10 @@ const FEATURES: &[&str] = &[
     // What happens to the intent.
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
-    "retry", "near miss", "two records", "owner's vote", "undo",
+    "retry", "near miss", "two records", "owner's vote", "undo", "precaution",
     // What happens around it.
     "freeze", "policy change", "rename", "people change", "target change", "time",
-    "key rotation", "declaration change",
+    "key rotation", "declaration change", "upgrade", "restore",
 ];
 
 /// The pairs that cannot meet.
@@ -46,11 +46,23 @@ const INCOMPATIBLE: &[(&str, &[&str])] = &[
     ("rejection", &["doubt"]),
     // An undo has nothing to restore or withdraw there.
     ("rejection", &["undo"]),
+    // What the precaution holds is left to reviewers.
+    ("precaution", &["standing approval", "retry"]),
 ];
+
+const LOST: &str = "lost in a restore";
 
 /// The features that each intent of one history has met, as bits in the order of [`FEATURES`].
 #[derive(Default)]
-pub(crate) struct Meetings(BTreeMap<Name, u128>);
+pub(crate) struct Meetings {
+    features: BTreeMap<Name, u128>,
+    /// The same at the last backup.
+    backup: Option<BTreeMap<Name, u128>>,
+    /// What intents had met in clusters that were lost.
+    lost: Vec<u128>,
+    /// An item for each intent that was open at an upgrade or a restore, as in [`crossings`].
+    pub(crate) crossings: Vec<String>,
+}
 
 /// For each pair of features, the number of intents in which they have met.
 pub(crate) struct Pairs([[u32; FEATURES.len()]; FEATURES.len()]);
@@ -120,6 +132,12 @@ impl Meetings {
             Event::PeopleChanged(_) => self.add_to_waiting(model, "people change"),
             Event::BankChanged(_) => self.add_to_waiting(model, "target change"),
             Event::Waited(_) => self.add_to_waiting(model, "time"),
+            Event::Upgraded => self.add_to_open(model, "upgrade"),
+            Event::BackedUp => self.backup = Some(self.features.clone()),
+            Event::ClusterLost => {
+                self.go_back();
+                self.add_to_open(model, "restore");
+            }
             _ => {}
         }
     }
@@ -145,6 +163,7 @@ impl Meetings {
             "before",
         );
         self.add_if(model.is_near_miss(&request), name, "near miss");
+        self.add_if(intent.has_met_precaution, name, "precaution");
         self.add_if(request.second.is_some(), name, "two records");
         self.add_if(intent.has_lookup(), name, "look-up");
         self.add_if(intent.has_lookup() && model.policy.pin.is_some(), name, "pin");
@@ -160,6 +179,24 @@ impl Meetings {
         }
     }
 
+    fn go_back(&mut self) {
+        let Some(backup) = self.backup.clone() else { return };
+        for (name, bits) in std::mem::replace(&mut self.features, backup) {
+            self.crossings.extend((!self.features.contains_key(&name)).then(|| LOST.into()));
+            self.lost.push(bits);
+        }
+    }
+
+    fn add_to_open(&mut self, model: &Model, feature: &str) {
+        for intent in model.intents.values().filter(|one| one.phase.is_open()) {
+            self.add(intent.name, feature);
+            self.crossings.push(crossing(intent.phase, feature));
+            if intent.is_running_undo() {
+                self.crossings.push(running_undo(feature));
+            }
+        }
+    }
+
     fn add_if(&mut self, has_met: bool, name: Name, feature: &str) {
         if has_met {
             self.add(name, feature);
@@ -168,7 +205,7 @@ impl Meetings {
 
     fn add(&mut self, name: Name, feature: &str) {
         let bit = FEATURES.iter().position(|one| *one == feature).expect("the feature is listed");
-        *self.0.entry(name).or_default() |= 1 << bit;
+        *self.features.entry(name).or_default() |= 1 << bit;
     }
 }
 
@@ -186,7 +223,7 @@ impl Pairs {
     }
 
     pub(crate) fn add(&mut self, meetings: &Meetings) {
-        for bits in meetings.0.values() {
+        for bits in meetings.features.values().chain(&meetings.lost) {
             let met: Vec<usize> = (0..FEATURES.len()).filter(|bit| bits >> bit & 1 == 1).collect();
             for one in &met {
                 met.iter().for_each(|other| self.0[*one][*other] += 1);
@@ -199,6 +236,21 @@ impl Pairs {
         let unmet = compatible_pairs().filter(|(one, other)| self.0[*one][*other] == 0);
         unmet.map(|(one, other)| [FEATURES[one], FEATURES[other]]).collect()
     }
+}
+
+/// The ways in which intents must have met an upgrade or a restore.
+pub(crate) fn crossings() -> impl Iterator<Item = String> {
+    let phases = [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::InDoubt].into_iter();
+    let open = phases.flat_map(|phase| ["upgrade", "restore"].map(|one| crossing(phase, one)));
+    open.chain(["upgrade", "restore"].map(running_undo)).chain([LOST.into()])
+}
+
+fn running_undo(feature: &str) -> String {
+    format!("running undos at the {feature}")
+}
+
+fn crossing(phase: Phase, feature: &str) -> String {
+    format!("{phase:?} at the {feature}")
 }
 
 fn compatible_pairs() -> impl Iterator<Item = (usize, usize)> {

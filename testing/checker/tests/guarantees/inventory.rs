@@ -44,7 +44,8 @@ inventory! {
         DecideInSlack IssueLink DecideByLink Reject Cancel Revise ChangeStanding ChangeDelegation
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
-        RetryLookups StartUndo AdvanceUndo RotateKey;
+        RetryLookups StartUndo AdvanceUndo RotateKey RaiseFeatureLevel RestoreCluster DoubtAll
+        ChangeCluster;
     excluded "it stores what a running write does, and changes no intent":
         KeepEffect;
     excluded "it concerns authentication, and every step has a known caller":
@@ -59,8 +60,6 @@ inventory! {
         Archive;
     excluded "a history stays in one namespace":
         CreateNamespace CreateTemporaryNamespace RemoveNamespace;
-    excluded "it changes the cluster, which the tests of faults, upgrades and recovery cover":
-        ChangeCluster RaiseFeatureLevel RestoreCluster DoubtAll;
 }
 
 /// The kind of a command, and those of the rules that it puts in force.

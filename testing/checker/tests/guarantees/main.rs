@@ -2,6 +2,7 @@
 //!
 //! ```text
 //! generate --Step--> system (the real gate) --Event--> model --Violation--> shrink
+//!                                           --Leaf---> qgate-verify --^
 //! ```
 //!
 //! Start reading at `model/claim.rs`, which says when a write may run and when it must.
@@ -10,6 +11,7 @@
 
 mod archive;
 mod campaign;
+mod corrections;
 mod coverage;
 mod generate;
 mod inventory;
@@ -29,6 +31,7 @@ use std::thread;
 use types::levels::FEATURE_LEVEL;
 
 use campaign::Campaign;
+use scenario::History;
 use types::Feature;
 
 /// Enough histories to produce every kind of rule and command.
@@ -46,6 +49,9 @@ fn random_histories_keep_the_guarantees() {
     for (way, count) in &campaign.rare_releases {
         println!("{count} intents were allowed {way}.");
     }
+    for (crossing, count) in &campaign.crossings {
+        println!("{count} intents were {crossing}.");
+    }
     for (violation, (seed, _)) in campaign.failures.clone() {
         let history = campaign.shrunk(violation);
         println!("\nseed {seed}: {violation}\n{}", campaign.explain(&history));
@@ -62,6 +68,9 @@ fn random_histories_keep_the_guarantees() {
         }
         for (way, count) in &campaign.rare_releases {
             assert!(*count > 0, "no intent was allowed {way}");
+        }
+        for crossing in coverage::crossings() {
+            assert!(campaign.crossings.contains_key(&crossing), "no intents were {crossing}");
         }
     }
     if histories >= LONG_CAMPAIGN {
@@ -131,7 +140,7 @@ fn find_and_shrink(level: u32, faults: &[&str]) {
         let (seed, history) = (campaign.failures[&violation].0, campaign.shrunk(violation));
         println!("seed {seed}: {violation}\n{}", campaign.explain(&history));
         assert!(history.steps.len() <= 12, "the history did not shrink");
-        assert_eq!(Campaign::at_level(FEATURE_LEVEL).check(&history).err(), None);
+        assert_eq!(campaign.check(&History { level: FEATURE_LEVEL, ..history }).err(), None);
     }
 }
 

@@ -49,6 +49,20 @@ fn a_rollback_is_blocked_although_a_later_write_has_set_the_same_value() {
 }
 
 #[test]
+fn a_restore_opens_the_closed_dedup_window_of_an_allowed_intent_again() {
+    for (seconds, intents) in [(WINDOW - 1, 2), (WINDOW, 1), (WINDOW + 1, 1), (2 * WINDOW, 1)] {
+        let steps = [
+            submit(1, Resource::Payout, Fields::PLAIN),
+            Step::Wait(seconds),
+            Step::Operate(Operation::Restore),
+            Step::Resolve { intent: 1, succeeded: true },
+            submit(2, Resource::Payout, Fields::PLAIN),
+        ];
+        assert_eq!(phases(&[Rule::Dedup], &steps).len(), intents, "after {seconds} seconds");
+    }
+}
+
+#[test]
 fn an_undo_overrules_holds_but_not_blocks_stricter_approvers_or_a_stop() {
     let put = |rule| Step::EditPolicy { gate: 0, edit: Edit::Put(rule) };
     let stop = Step::End(2, Ending::Withdraw { agent: STARTER_AS_AGENT });
@@ -367,13 +381,13 @@ fn a_revision_that_makes_a_confirmable_condition_true_does_not_bar_its_reviser()
     assert_eq!(phases(&[Rule::ConfirmWhen(Condition::AmountOver(50))], &steps), [Phase::Claimed]);
 }
 
-fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
+pub(crate) fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request =
         Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };
     Step::Submit(name, request, SubmitMode::Plain)
 }
 
-fn approve(name: Name) -> Step {
+pub(crate) fn approve(name: Name) -> Step {
     Step::Approve(name, Reviewer::Ann.into(), Channel::Key)
 }
 
@@ -385,7 +399,7 @@ fn phases_when(when: Option<Condition>, rules: &[Rule], steps: &[Step]) -> Vec<P
     phases_under(policy(when, rules), steps)
 }
 
-fn policy(when: Option<Condition>, rules: &[Rule]) -> Policy {
+pub(crate) fn policy(when: Option<Condition>, rules: &[Rule]) -> Policy {
     let gate = Gate {
         id: 0,
         resource: None,
@@ -399,7 +413,7 @@ fn policy(when: Option<Condition>, rules: &[Rule]) -> Policy {
 }
 
 fn phases_under(policy: Policy, steps: &[Step]) -> Vec<Phase> {
-    let history = History { policy, steps: steps.into() };
+    let history = History { level: FEATURE_LEVEL, policy, steps: steps.into() };
     let mut campaign = Campaign::at_level(FEATURE_LEVEL);
     let checked = campaign.check(&history);
     checked.unwrap_or_else(|violation| panic!("{violation}\n{}", campaign.explain(&history)))

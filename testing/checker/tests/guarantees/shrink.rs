@@ -1,5 +1,7 @@
 //! Shrinks a failing history until no step, gate, rule or detail can be left out.
 
+use types::levels::FEATURE_LEVEL;
+
 use crate::scenario::*;
 
 pub(crate) fn shrink(
@@ -38,6 +40,7 @@ fn simpler_histories(history: &History) -> Vec<History> {
             add(&|new| new.policy = new.policy.edited(gate.id, edit));
         }
     }
+    add(&|new| new.level = FEATURE_LEVEL);
     add(&|new| new.policy.pin = None);
     add(&|new| new.policy.declarations = Declarations::Nothing);
     add(&|new| new.policy.has_schema = false);

@@ -3,12 +3,14 @@
 //! Each policy and each history uses only a random subset of the features ("swarm testing"). Those
 //! few then meet often, while a uniform mix would rarely get an intent past all of its rules.
 
+mod operations;
 mod policies;
 mod steps;
 
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
+pub(crate) use operations::{Outline, first_level};
 pub(crate) use policies::policy;
 pub(crate) use steps::Steps;
 

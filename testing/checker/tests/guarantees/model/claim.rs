@@ -86,6 +86,7 @@ impl Model {
             FreezeScope::Resource(resource) => resource == request.resource,
         });
         Stops.forbids(is_frozen, "a frozen intent ran")?;
+        Stops.forbids(self.recovery.is_frozen, "a write ran before the cluster took over")?;
         let is_suspended = self.people.is_agent_suspended[request.agent];
         Stops.forbids(is_suspended, "the intent of a suspended agent ran")?;
         let must_wait = self.queue(intent).any(|other| other.phase.is_running())

@@ -66,6 +66,10 @@ pub(crate) struct Intent {
     pub(super) first_policy: Option<Policy>,
     /// The gates of that policy whose approvals the undo does not need.
     pub(super) skipped_gates: Vec<usize>,
+    /// Whether it awaited approval in the copy that a cluster was restored from.
+    pub(super) was_held_at_restore: bool,
+    /// Whether the precaution after a restore has held it.
+    pub(crate) has_met_precaution: bool,
 }
 
 /// How an intent was allowed. This is also its booking in budgets and order rules.
@@ -129,6 +133,8 @@ impl Intent {
             selected: Vec::new(),
             first_policy: None,
             skipped_gates: Vec::new(),
+            was_held_at_restore: false,
+            has_met_precaution: false,
         }
     }
 
@@ -139,6 +145,14 @@ impl Intent {
 
     pub(crate) fn is_undo(&self) -> bool {
         self.request.agent == STARTER_AS_AGENT && self.step_of.is_none()
+    }
+
+    pub(crate) fn is_running_undo(&self) -> bool {
+        self.is_undo() && self.phase == Phase::Allowed
+    }
+
+    pub(crate) fn may_be_hidden(&self) -> bool {
+        self.stays_hidden || self.shown.quorum.insiders_only
     }
 
     pub(crate) fn was_allowed(&self) -> bool {
@@ -158,7 +172,7 @@ impl Intent {
     }
 
     /// The rare ways to be allowed, and whether it was allowed in each.
-    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 6] {
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 8] {
         let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
         let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
         let is_confirmed =
@@ -173,6 +187,8 @@ impl Intent {
             ("by a standing approval of approvers from data", is_standing && has_named),
             ("by a fallback group", named().any(|who| *who == Nominees::Fallback)),
             ("as an undo that skips a gate", is_reviewed && !self.skipped_gates.is_empty()),
+            ("by new votes after a restore", is_reviewed && self.was_held_at_restore),
+            ("after the precaution held it", is_reviewed && self.has_met_precaution),
         ]
     }
 
@@ -199,6 +215,11 @@ impl Intent {
 
     pub(super) fn is_run_by_gate(&self) -> bool {
         self.request.resource != Resource::Payout
+    }
+
+    pub(super) fn inherit_restrictions(&mut self, original: &Self) {
+        self.is_restricted = original.is_restricted;
+        self.stays_hidden = original.may_be_hidden();
     }
 
     pub(super) fn allow(&mut self, release: Release) {

@@ -13,6 +13,7 @@ mod judge;
 mod named;
 mod people;
 mod quorum;
+mod recovery;
 mod repeats;
 mod restore;
 mod retry;
@@ -33,6 +34,7 @@ use standing::Standing;
 pub(crate) use violation::Violation;
 use violation::{Check, Guarantee};
 
+#[derive(Clone)]
 pub(crate) struct Model {
     pub(crate) policy: Policy,
     /// Names grow in the order of submission.
@@ -44,6 +46,9 @@ pub(crate) struct Model {
     pub(crate) bank: Bank,
     policy_changed_at: Moment,
     now: Moment,
+    /// The model as it was at the last backup.
+    backup: Option<Box<Self>>,
+    recovery: recovery::Recovery,
 }
 
 /// A point in a history. Many events can happen in the same second.
@@ -65,6 +70,8 @@ impl Model {
             bank: Bank::default(),
             policy_changed_at: Moment::default(),
             now: Moment::default(),
+            backup: None,
+            recovery: recovery::Recovery::default(),
         }
     }
 
@@ -73,11 +80,26 @@ impl Model {
         self.now.event += 1;
         self.people.may_be_restricted |= self.policy.gates.iter().any(|gate| gate.is_restricted);
         self.intents.values_mut().for_each(|one| one.is_restricted |= one.shown.is_restricted);
-        let phases: Vec<_> = self.intents.values().map(|one| (one.name, one.phase)).collect();
+        let mut phases = Vec::from_iter(self.intents.values().map(|one| (one.name, one.phase)));
+        if let Event::ClusterLost = event {
+            phases.clear();
+        }
+        self.apply(event)?;
+        self.intents.values_mut().for_each(|intent| intent.apply_deadlines(self.now));
+        for (name, before) in phases {
+            let phase = self.intents[&name].phase;
+            if phase != before && phase.is_open() {
+                self.reopen_windows(name);
+            }
+        }
+        Ok(())
+    }
+
+    fn apply(&mut self, event: &Event) -> Check {
         match event {
             Event::Submitted { name, request, mode, answer } => {
                 if !self.refused_as_repeat(*request, *mode, answer)? {
-                    self.submitted(*name, *request, mode.joins(), answer)?;
+                    self.submitted(*name, *request, *mode, answer)?;
                     self.bind(*mode, answer);
                 }
             }
@@ -102,7 +124,8 @@ impl Model {
             Event::Reported(name, attempt) => self.reported(*name, *attempt),
             Event::StatesKept(name) => self.intent(*name).has_states = true,
             Event::Restores(name, writes) => self.intent(*name).restores.clone_from(writes),
-            Event::KeyRotated => {}
+            // Neither may change anything about an intent.
+            Event::KeyRotated | Event::Upgraded => {}
             Event::RollbackRefused(name) => self.rollback_refused(*name)?,
             Event::Redacted(name) => {
                 let is_open = self.intents[name].phase.is_open();
@@ -123,13 +146,13 @@ impl Model {
             Event::FreezeChanged(scope) => self.freeze = *scope,
             Event::ExecutorReplaced => self.intents.values_mut().for_each(Intent::lose_executor),
             Event::Waited(seconds) => self.now.time += seconds,
-        }
-        self.intents.values_mut().for_each(|intent| intent.apply_deadlines(self.now));
-        for (name, before) in phases {
-            let phase = self.intents[&name].phase;
-            if phase != before && phase.is_open() {
-                self.reopen_windows(name);
+            Event::BackedUp => self.backed_up(),
+            Event::ClusterLost => self.cluster_lost(),
+            Event::Restored { age, views, same_digests } => {
+                self.restored(*age, views, same_digests)?;
             }
+            Event::TookOver => self.recovery.is_frozen = false,
+            Event::PrecautionEnded => self.recovery.precaution_since = None,
         }
         Ok(())
     }

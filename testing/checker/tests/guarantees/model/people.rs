@@ -3,6 +3,7 @@
 use super::{Intent, Moment};
 use crate::scenario::*;
 
+#[derive(Clone)]
 pub(crate) struct People {
     /// Reviewers who are suspended or demoted.
     pub(crate) absent: Vec<Reviewer>,
@@ -17,6 +18,7 @@ pub(crate) struct People {
     security: Vec<Reviewer>,
 }
 
+#[derive(Clone)]
 pub(crate) struct Delegation {
     pub(crate) from: Reviewer,
     pub(crate) to: Reviewer,

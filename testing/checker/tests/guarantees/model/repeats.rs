@@ -5,6 +5,7 @@ use super::{Model, Violation};
 use crate::scenario::*;
 
 /// The latest intent that such a call created or started. An intent has at most one.
+#[derive(Clone)]
 pub(crate) struct Binding {
     pub(crate) request: Request,
     pub(crate) key: Option<u8>,

@@ -26,7 +26,7 @@ impl Model {
         let is_due =
             |lookup| is_retried && !intent.awaits_preview && lookup != Some(Lookup::Failed);
         if !view.asks_again {
-            let says_so = view.reasons.iter().any(|(_, rule)| rule == "lookup_retrying");
+            let says_so = view.has_reason("lookup_retrying");
             let is_untrue = says_so != is_retried && !was_interrupted;
             WhatWasShown.forbids(is_untrue, "the reasons are wrong about retries")?;
             let is_stuck = is_due(fresh.lookup) && !was_interrupted;
@@ -59,6 +59,7 @@ impl Model {
 
 fn can_be_retried(intent: &Intent) -> bool {
     intent.is_held_with_failed_lookup()
+        && !intent.has_met_precaution
         && !intent.shown.has(Severity::Block)
         && intent.shown.objections.iter().all(|one| one.gate.is_some())
         && intent.shown.objections.iter().all(|one| one.rule != Some(Rule::RateLimit))

@@ -162,6 +162,7 @@ impl Model {
     /// Notes what reviewers see from now on. They can approve only objections that are among the
     /// reasons, which may still list an earlier objection of a budget or an order rule.
     pub(super) fn show(&mut self, view: &View) -> Check {
+        self.intents[&view.name].check_warning(view)?;
         self.intent(view.name).stays_hidden = self.stays_hidden(&self.intents[&view.name]);
         self.intent(view.name).shown.nominations.clear();
         let mut verdict = self.judge_with(&self.intents[&view.name], view.lookup);

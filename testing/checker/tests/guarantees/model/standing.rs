@@ -7,6 +7,7 @@ use super::verdict::Verdict;
 use super::{Check, Intent, Model, Moment, Violation};
 use crate::scenario::*;
 
+#[derive(Clone)]
 pub(crate) struct Standing {
     /// The intent as it was when the standing approval was created from it.
     pub(crate) sample: Intent,

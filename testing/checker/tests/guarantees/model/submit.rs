@@ -14,10 +14,13 @@ impl Model {
         &mut self,
         name: Name,
         request: Request,
-        joins: bool,
+        mode: SubmitMode,
         answer: &Answer,
     ) -> Check {
-        let mut intent = Intent::new(name, request, self.now);
+        let (mut intent, joins) = (Intent::new(name, request, self.now), mode.joins());
+        if let Answer::Created(View { original: Some(original), .. }) = answer {
+            intent.inherit_restrictions(&self.intents[original]);
+        }
         intent.shown = self.judge_with(&intent, None);
         intent.first_rules =
             Some(intent.shown.gates.iter().flat_map(|gate| gate.rules.clone()).collect());
@@ -55,6 +58,9 @@ impl Model {
             intent.end_without_effect(Phase::Blocked, self.now);
         }
         self.intents.insert(name, intent);
+        if !is_blocked {
+            self.take_precaution(Some(mode), view)?;
+        }
         self.begin_retries(view);
         if is_blocked || view.awaits_preview { Ok(()) } else { self.decided_alone(view) }
     }
@@ -142,6 +148,7 @@ impl Model {
 
     /// The gate has allowed or held an intent, and no reviewer took part.
     pub(super) fn decided_alone(&mut self, view: &View) -> Check {
+        self.take_precaution(None, view)?;
         let intent = &self.intents[&view.name];
         let verdict = self.judge_with(intent, view.lookup);
         if view.phase == Phase::Held {

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-/// Guarantee 13 is about crashes, and is checked by fault injection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Guarantee {
     FailsClosed = 1,
@@ -17,6 +16,9 @@ pub(super) enum Guarantee {
     Once = 10,
     Stops = 11,
     NoNeedlessHold = 12,
+    /// It stands for the audit log, and for what the recovery guide promises after a restore.
+    /// Fault injection checks what it says about crashes.
+    Durability = 13,
     Erasure = 14,
     Undo = 15,
 }
@@ -25,6 +27,11 @@ pub(super) enum Guarantee {
 pub(crate) struct Violation {
     guarantee: Guarantee,
     pub(crate) what: &'static str,
+}
+
+impl Violation {
+    pub(crate) const AUDIT_LOG: Self =
+        Self { guarantee: Guarantee::Durability, what: "qgate-verify refuses the audit log" };
 }
 
 pub(super) type Check = Result<(), Violation>;

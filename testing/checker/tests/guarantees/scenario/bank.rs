@@ -216,6 +216,8 @@ pub(crate) struct Bank {
     pub(crate) mandates: [Fields; 2],
     pub(crate) is_closed: [bool; 2],
     pub(crate) is_down: bool,
+    /// A restored cluster makes no look-ups until it takes over.
+    pub(crate) is_cut_off: bool,
 }
 
 /// A change at the bank that does not go through the gate.
@@ -243,13 +245,14 @@ impl Default for Bank {
             mandates: [Fields { amount: Some(Amount::Number(40)), ..Fields::PLAIN }; 2],
             is_closed: [false; 2],
             is_down: false,
+            is_cut_off: false,
         }
     }
 }
 
 impl Bank {
     pub(crate) fn look_up(&self, account: usize) -> Lookup {
-        match (self.is_down, self.is_closed[account]) {
+        match (self.is_down || self.is_cut_off, self.is_closed[account]) {
             (true, _) => Lookup::Failed,
             (false, true) => Lookup::NotFound,
             (false, false) => Lookup::Found(self.accounts[account]),

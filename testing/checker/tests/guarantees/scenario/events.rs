@@ -79,6 +79,19 @@ pub(crate) enum Event {
     FreezeChanged(Option<FreezeScope>),
     ExecutorReplaced,
     Waited(Seconds),
+    Upgraded,
+    BackedUp,
+    /// The cluster is lost. What remains is the last backup, or else the data of a node.
+    ClusterLost,
+    /// A new cluster has begun with that copy, which was `age` old.
+    Restored {
+        age: Seconds,
+        views: Vec<View>,
+        /// The intents whose approval digest is the same as in the copy.
+        same_digests: Vec<Name>,
+    },
+    TookOver,
+    PrecautionEnded,
 }
 
 #[derive(Debug)]
@@ -103,6 +116,8 @@ pub(crate) struct View {
     /// Whether the bank got a look-up during the step.
     pub(crate) has_read: bool,
     pub(crate) standing: Option<Name>,
+    /// The write that it rolls back.
+    pub(crate) original: Option<Name>,
     /// The approvers from data that the audit log names, and how many of each must approve.
     pub(crate) named: Vec<(Nominees, usize)>,
     /// Whether the audit log has its last vote as a confirmation.
@@ -113,6 +128,10 @@ impl View {
     /// Whether the gate gives a reason of its own, such as a revision or a failed preview.
     pub(crate) fn has_built_in_reason(&self) -> bool {
         self.reasons.iter().any(|(gate, _)| gate.is_none())
+    }
+
+    pub(crate) fn has_reason(&self, key: &str) -> bool {
+        self.reasons.iter().any(|(_, rule)| rule == key)
     }
 }
 

@@ -34,6 +34,8 @@ pub(crate) const LEASE: Seconds = 900;
 /// A policy, and the steps that follow once it is applied.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct History {
+    /// The feature level at which it begins.
+    pub(crate) level: u32,
     pub(crate) policy: Policy,
     pub(crate) steps: Vec<Step>,
 }

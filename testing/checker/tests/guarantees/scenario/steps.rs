@@ -72,6 +72,20 @@ pub(crate) enum Step {
     Unfreeze,
     ReplaceExecutor,
     Wait(Seconds),
+    Operate(Operation),
+}
+
+/// What an operator does with the whole cluster.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Operation {
+    /// Raises the feature level to the newest one.
+    Upgrade,
+    BackUp,
+    /// Loses the cluster, and restores the last backup. Without one, a node has survived.
+    Restore,
+    /// Ends the freeze of the restore, which starts the executor.
+    TakeOver,
+    EndPrecaution,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]

@@ -3,11 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster_log::{Log as _, Reach};
 use gate::{FreezeRequest, GateError, GrantRequest, NewPolicies};
 use ledger::forms::people::{ChangeGroup, GroupRow};
 use ledger::forms::rules::SourceFile;
-use ledger::forms::{Command, Envelope, Reply, encode_command};
+use ledger::forms::{Command, Reply};
 use ledger::query;
 use types::{AgentStatus, NamespaceId, Role};
 
@@ -95,8 +94,9 @@ impl System {
         };
         let request = FreezeRequest { scope, reason: "incident".into(), until: None };
         let settle = async {
-            let unsettled = answered(gate.unsettled_freezes(self.epoch));
-            answered(gate.settle_freezes(self.epoch, unsettled, Vec::new()).await)
+            let epoch = self.executor()?;
+            let unsettled = answered(gate.unsettled_freezes(epoch));
+            Some(answered(gate.settle_freezes(epoch, unsettled, Vec::new()).await))
         };
         let freeze = gate.freeze(&principals.admin, request, None);
         let (frozen, _) = futures::future::join(freeze, settle).await;
@@ -119,15 +119,8 @@ impl System {
     pub(super) fn wait(&mut self, seconds: Seconds) -> Option<()> {
         let now = self.time_in(seconds);
         self.log.state.write().now = now;
-        let tick = Envelope {
-            request: [0; 16],
-            credential: None,
-            namespace: NamespaceId::CLUSTER,
-            request_key: None,
-            command: Command::Tick,
-        };
         while self.query(|state| query::next_due(state)).is_some_and(|due| due <= now) {
-            drop(self.log.propose(encode_command(&tick), Reach::Leader));
+            self.log.apply_own(NamespaceId::CLUSTER, Command::Tick);
         }
         self.emit(Event::Waited(seconds))
     }

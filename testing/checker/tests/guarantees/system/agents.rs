@@ -78,9 +78,7 @@ impl System {
     ) -> Option<()> {
         let answer = match reply {
             Reply::Submitted(head, _) => {
-                let (id, first_digest) = (head.id, head.approval.digest);
-                let round = (first_digest, head.approval.digests);
-                self.intents.insert(name, Submitted { id, request, first_digest, round, mode });
+                self.intents.insert(name, Submitted::new(&head, request, mode));
                 // The reply has the phase from before a claim that came with the submit.
                 Answer::Created(View { phase: phase(&head), ..self.view(name)? })
             }

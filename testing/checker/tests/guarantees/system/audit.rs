@@ -32,10 +32,15 @@ impl System {
         kinds.last() == Some(&"confirmation_recorded")
     }
 
-    /// Reads the entries that the log has gained, or those from `first` on if none was read yet.
-    pub(super) fn read_audit_log(&mut self, first: u64) {
+    /// The entries since the start of the history, as of the last step.
+    pub(crate) fn audit_log(&self) -> &[Leaf] {
+        &self.audit
+    }
+
+    /// Reads the entries that the log has gained.
+    pub(super) fn read_audit_log(&mut self) {
         let size = self.query(|state| query::tree_size(state));
-        for sequence in self.audit.last().map_or(first, |leaf| leaf.sequence + 1)..size {
+        for sequence in self.first_leaf + self.audit.len() as u64..size {
             let (leaf, _) = self.query(|state| query::leaf(state, sequence)).expect("it exists");
             self.audit.push(leaf);
         }

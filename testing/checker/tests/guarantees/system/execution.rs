@@ -15,6 +15,7 @@ const FUNCTION: &str = "pay_out";
 
 impl System {
     pub(super) async fn preview(&mut self, name: Name) -> Option<()> {
+        self.executor()?;
         let id = self.intents.get(&name)?.id;
         if answered(self.gate.preview(NS, id)).is_none_or(|row| row.wanted.is_none()) {
             accepted(self.gate.ask_for_rows(&self.principals.admin, id, None).await)?;
@@ -55,6 +56,7 @@ impl System {
     }
 
     pub(super) async fn retry(&mut self, name: Name, other: Option<&Step>) -> Option<()> {
+        self.executor()?;
         let reading = answered(self.gate.read_for_retry(NS, self.intents.get(&name)?.id).await);
         if let Some(other) = other {
             self.events = Box::pin(self.perform(other)).await;
@@ -87,7 +89,7 @@ impl System {
                 _ => Some(()),
             };
         }
-        let mut claimed = answered(self.gate.claim(self.epoch, NS, id).await);
+        let mut claimed = answered(self.gate.claim(self.executor()?, NS, id).await);
         if matches!(claimed, Claimed::RowsFirst) {
             if self.current_row(&request).is_none() {
                 return self.emit(Event::Stalled(name));
@@ -125,7 +127,8 @@ impl System {
 
     pub(super) async fn report(&mut self, name: Name, mut attempt: Attempt) -> Option<()> {
         let execution = self.head(name).filter(|head| phase(head).is_running())?.execution?;
-        let Submitted { id, request, .. } = self.intents[&name];
+        let Submitted { id, request, orphaned, .. } = self.intents[&name];
+        (orphaned != Some(execution)).then_some(())?;
         let writes = |attempt| matches!(attempt, Attempt::Succeeded | Attempt::FailedHalfway);
         if request.resource == Resource::Mandate
             && request.agent != STARTER_AS_AGENT
@@ -199,6 +202,7 @@ impl System {
     }
 
     pub(super) async fn replace_executor(&mut self) -> Option<()> {
+        self.executor()?;
         self.epoch = answered(self.gate.take_over().await);
         self.emit(Event::ExecutorReplaced)
     }

@@ -8,16 +8,18 @@ use cluster_log::{
     ReadPoint, Status,
 };
 use futures::future::{BoxFuture, ready};
-use ledger::forms::{BatchHeader, Effect, Fault, Reply, decode_batch, encode_batch};
+use ledger::forms::{
+    BatchHeader, Command, Effect, Envelope, Fault, Reply, decode_batch, encode_batch,
+    encode_command,
+};
 use ledger::query::{MapState, Read};
 use ledger::session::Session;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
-use types::{LogIndex, LogTime, NodeId};
+use types::{LogIndex, LogTime, NamespaceId, NodeId};
 
 use crate::inventory;
 
-pub(super) const NODE: NodeId = NodeId(1);
 const TERM: u64 = 1;
 
 pub(super) struct MemoryLog {
@@ -34,14 +36,33 @@ pub(crate) struct Entry {
     pub(crate) reply: Reply,
 }
 
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub(super) struct State {
     pub(super) rows: MapState,
     pub(super) now: LogTime,
+    /// The only node. Each restore has a new one.
+    pub(super) node: NodeId,
     /// The kinds of commands and rules that have passed through the log.
     pub(super) kinds: BTreeSet<&'static str>,
     pub(super) applied: Progress,
     pub(super) caches_changed: LogIndex,
+}
+
+impl State {
+    pub(super) fn new(now: LogTime) -> Self {
+        Self {
+            rows: MapState::default(),
+            now,
+            node: NodeId(1),
+            kinds: BTreeSet::new(),
+            applied: Progress::default(),
+            caches_changed: LogIndex::default(),
+        }
+    }
+
+    pub(super) fn cluster_id(&self) -> String {
+        format!("{:032x}", self.node.0)
+    }
 }
 
 impl MemoryLog {
@@ -50,10 +71,20 @@ impl MemoryLog {
         Self { state: RwLock::new(state), entries: Mutex::default(), effects, progress }
     }
 
+    /// Applies a command that a node sends itself, without an API key.
+    pub(super) fn apply_own(&self, namespace: NamespaceId, command: Command) -> Reply {
+        // The ledger would take a second command with the same id for a retry.
+        let request = u128::from(self.state.read().applied.index.0).to_be_bytes();
+        let envelope =
+            Envelope { request, credential: None, namespace, request_key: None, command };
+        self.apply(&encode_command(&envelope)).expect("no command stops the node").reply
+    }
+
     fn apply(&self, command: &[u8]) -> Result<Committed, Fault> {
         let mut state = self.state.write();
         let (index, time) = (LogIndex(state.applied.index.0 + 1), state.now);
-        let header = BatchHeader { level: types::levels::FEATURE_LEVEL, time, proposer: NODE };
+        let header =
+            BatchHeader { level: types::levels::FEATURE_LEVEL, time, proposer: state.node };
         let batch = encode_batch(&header, &[command]);
         state.kinds.extend(inventory::kinds_in(&decode_batch(&batch)?.1[0].command));
 
@@ -122,11 +153,12 @@ impl Log for MemoryLog {
     }
 
     fn status(&self) -> Status {
-        let applied = self.state.read().applied.index;
+        let state = self.state.read();
+        let applied = state.applied.index;
         Status {
-            node: NODE,
-            cluster_id: "c".repeat(32),
-            leader: Some(NODE),
+            node: state.node,
+            cluster_id: state.cluster_id(),
+            leader: Some(state.node),
             term: TERM,
             committed: applied,
             applied,

@@ -7,6 +7,7 @@
 mod admin;
 mod agents;
 mod audit;
+mod cluster;
 mod execution;
 mod json;
 mod log;
@@ -23,11 +24,12 @@ use futures::future::{BoxFuture, ready};
 use gate::{Caller, CommandReply, GateError, LookupReader};
 use ledger::forms::Reply;
 use ledger::forms::audit::Leaf;
+use ledger::forms::intents::Head;
 use ledger::query::MapState;
 use parking_lot::Mutex;
 use types::{
-    DelegationId, Destination, Digest, FreezeId, IntentId, LogIndex, LogTime, LookupRequest,
-    LookupResult, NamespaceId, StandingId,
+    DelegationId, Destination, Digest, ExecutionId, FreezeId, IntentId, LogIndex, LogTime,
+    LookupRequest, LookupResult, NamespaceId, StandingId,
 };
 
 use crate::scenario::*;
@@ -49,7 +51,10 @@ pub(crate) struct System {
     standing: BTreeMap<Name, (StandingId, LogTime)>,
     delegations: Vec<DelegationId>,
     freeze: Option<FreezeId>,
-    /// The entries of the audit log that have been read.
+    backup: Option<cluster::Backup>,
+    /// The size of the audit log at the start of the history.
+    first_leaf: u64,
+    /// The entries of the audit log from there on that have been read.
     audit: Vec<Leaf>,
     /// The events of the current step.
     events: Vec<Event>,
@@ -63,6 +68,7 @@ struct Principals {
     reviewers: Vec<Caller>,
 }
 
+#[derive(Clone)]
 struct Submitted {
     id: IntentId,
     request: Request,
@@ -71,6 +77,8 @@ struct Submitted {
     round: (Digest, u32),
     /// The mode of the latest submit that created or joined it. That call makes the claim.
     mode: SubmitMode,
+    /// Its last claim before a restore, if nobody is left who could report on that.
+    orphaned: Option<ExecutionId>,
 }
 
 /// The bank as the gate's look-ups reach it.
@@ -78,6 +86,14 @@ struct Submitted {
 struct Target {
     bank: Mutex<Bank>,
     was_read: Mutex<bool>,
+}
+
+impl Submitted {
+    fn new(head: &Head, request: Request, mode: SubmitMode) -> Self {
+        let (id, first_digest) = (head.id, head.approval.digest);
+        let round = (first_digest, head.approval.digests);
+        Self { id, request, first_digest, round, mode, orphaned: None }
+    }
 }
 
 impl LookupReader for Target {
@@ -130,7 +146,9 @@ impl System {
             Step::Unfreeze => self.unfreeze().await,
             Step::ReplaceExecutor => self.replace_executor().await,
             Step::Wait(seconds) => self.wait(seconds),
+            Step::Operate(operation) => self.operate(operation).await,
         };
+        self.read_audit_log();
         std::mem::take(&mut self.events)
     }
 
@@ -146,6 +164,11 @@ impl System {
     /// The log entries since the start of the history.
     pub(crate) fn into_entries(self) -> Vec<Entry> {
         std::mem::take(&mut *self.log.entries.lock())
+    }
+
+    /// The epoch of the executor. A restored cluster has none until it takes over.
+    fn executor(&self) -> Option<LogIndex> {
+        self.gate.is_in_production().then_some(self.epoch)
     }
 
     fn at_bank(&mut self, change: impl FnOnce(&mut Bank)) -> Option<()> {

@@ -7,9 +7,10 @@ use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use gate::keys::ApiKey;
 use gate::{DocumentChecks, Gate, NewPrincipal, Settings};
+use ledger::query;
 use types::{Feature, LogIndex, LogTime, Role};
 
-use super::log::{MemoryLog, NODE, State};
+use super::log::{MemoryLog, State};
 use super::{Principals, System, Target, answered, yaml};
 use crate::scenario::{Group, PeopleChange, Policy, Reviewer, STARTER};
 
@@ -27,7 +28,7 @@ pub(crate) struct Snapshot {
 impl Snapshot {
     /// A new cluster at this feature level, with its people and destinations.
     pub(crate) async fn new(level: u32) -> Self {
-        let (gate, log) = start_gate(State { now: START, ..State::default() });
+        let (gate, log) = start_gate(State::new(START), DataKey::draw());
         let key = ApiKey::draw();
         answered(gate.bootstrap_at(level, &log.status().cluster_id, &key).await);
         let principals = Arc::new(register_everybody(&gate, &key).await);
@@ -56,7 +57,7 @@ impl Snapshot {
     }
 
     pub(crate) fn start(&self) -> System {
-        let (gate, log) = start_gate(self.state.clone());
+        let (gate, log) = start_gate(self.state.clone(), DataKey::draw());
         let target = Arc::new(Target::default());
         gate.read_lookups_with(target.clone());
         System {
@@ -70,6 +71,8 @@ impl Snapshot {
             standing: BTreeMap::new(),
             delegations: Vec::new(),
             freeze: None,
+            backup: None,
+            first_leaf: query::tree_size(&self.state.rows).expect("the state is readable"),
             audit: Vec::new(),
             events: Vec::new(),
         }
@@ -83,15 +86,16 @@ impl System {
     }
 }
 
-fn start_gate(state: State) -> (Arc<Gate>, Arc<MemoryLog>) {
+pub(super) fn start_gate(state: State, data_key: DataKey) -> (Arc<Gate>, Arc<MemoryLog>) {
+    let node = state.node;
     let log = Arc::new(MemoryLog::new(state));
     let settings = Settings {
         open_registration: false,
-        data_key: DataKey::draw(),
+        data_key,
         documents: DocumentChecks::default(),
         witnesses: Vec::new(),
     };
-    (Gate::new(log.clone(), NODE, settings), log)
+    (Gate::new(log.clone(), node, settings), log)
 }
 
 async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {

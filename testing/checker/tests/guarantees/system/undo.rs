@@ -67,6 +67,7 @@ impl System {
     }
 
     pub(super) async fn advance_undo(&mut self, undo: Name, step: Name) -> Option<()> {
+        self.executor()?;
         let head = self.head(undo).filter(Head::is_undo)?;
         let plan =
             answered(self.query(|state| Ok(Plan::read(state, NS, &head)))).unwrap_or_default();
@@ -92,9 +93,6 @@ impl System {
     }
 
     fn remember(&mut self, name: Name, head: &Head, request: Request) {
-        let (id, first_digest) = (head.id, head.approval.digest);
-        let round = (first_digest, head.approval.digests);
-        self.intents
-            .insert(name, Submitted { id, request, first_digest, round, mode: SubmitMode::Plain });
+        self.intents.insert(name, Submitted::new(head, request, SubmitMode::Plain));
     }
 }

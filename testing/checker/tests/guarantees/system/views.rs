@@ -46,8 +46,8 @@ impl System {
 
     pub(super) fn view(&mut self, name: Name) -> Option<View> {
         let head = self.head(name)?;
-        self.read_audit_log(head.first_leaf);
-        let decision = self.content(&head).decision;
+        self.read_audit_log();
+        let Content { decision, proposal, .. } = self.content(&head);
         let round = (head.approval.digest, head.approval.digests);
         let last_round = std::mem::replace(&mut self.intents.get_mut(&name)?.round, round);
         let preview = self.query(|state| query::preview(state, NS, head.id));
@@ -69,6 +69,7 @@ impl System {
             lookup: lookups.and_then(|row| json::parse_lookup(&row.answers[0])),
             has_read: *self.target.was_read.lock(),
             standing: standing.map(|(name, _)| *name),
+            original: proposal.undoes.map(|id| self.name_of(id)),
             named: self.named_approvers(head.id),
             is_confirmed: self.is_confirmed(head.id),
         })
