@@ -56,7 +56,7 @@ export function running({ intent, events, order }, me) {
                     : "the agent or a worker carries it out."),
         facts([
             ...plan,
-            ["Waiting because", why(intent, events)],
+            ["Waiting because", intent.pause_reason ?? why(intent, events)],
             ["Attempts", intent.attempts > 0 && count(intent.attempts)],
             ["Started", order && localTime(order.issued_at)],
         ]),

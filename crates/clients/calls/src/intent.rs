@@ -222,7 +222,10 @@ impl Intent {
             origin,
             position: position(&intent.audit_trail),
             was_joined: intent.audit_trail.iter().any(|event| event.event_type == JOINED),
-            held_back: intent.held_back.map(|why| why.replace('_', " ")),
+            held_back: intent.held_back.map(|why| match intent.pause_reason {
+                Some(cause) => format!("destination paused: {cause}"),
+                None => why.replace('_', " "),
+            }),
             awaits_preview: awaits_preview(&summary.phase, &intent.reasons),
             runs_on_approval: intent.runs_on_approval,
             was_requested: intent

@@ -264,6 +264,11 @@ pub struct Intent {
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
+    /// The failure that opened the circuit breaker, if `held_back` is `destination_paused`. An
+    /// agent gets it only for a `postgres` destination.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub pause_reason: Option<String>,
     /// The id of the freeze that prevents the execution.
     #[schema(required)]
     pub frozen_by: Option<String>,

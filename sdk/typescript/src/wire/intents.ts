@@ -201,6 +201,7 @@ interface components {
             on_behalf_of: string | null;
             on_behalf_of_verified?: boolean;
             owner_may_confirm?: boolean;
+            pause_reason?: string;
             payload: unknown;
             payload_hash: string | null;
             payload_path: string | null;

@@ -25,6 +25,7 @@ const ONE: &[Column<api::Intent>] = &[
     ("undone by", |row| cell(&row.undone_by)),
     ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
     ("held back", |row| cell(&row.held_back)),
+    ("paused because", |row| cell(&row.pause_reason)),
     ("frozen by", |row| cell(&row.frozen_by)),
     ("why", |row| why(&row.summary.phase, &row.audit_trail)),
     ("equal to", |row| equal(&row.equal_intents)),

@@ -26,6 +26,7 @@ const OUTCOME: &[Column<api::Intent>] = &[
     ("action", |row| filled(&row.description.title)),
     ("phase", |row| cell(&row.summary.phase)),
     ("held back", |row| cell(&row.held_back)),
+    ("paused because", |row| cell(&row.pause_reason)),
     ("effect", |row| cell(&row.summary.effect)),
     ("reason", |row| cell(&row.summary.block_reason)),
 ];

@@ -72,6 +72,8 @@ pub(crate) struct Rows {
     pub(crate) decider: Option<String>,
     /// What prevents its execution.
     pub(crate) holdup: Holdup,
+    /// Why its destination is paused, if that holds it back and the caller may know.
+    pub(crate) pause_reason: Option<String>,
     /// The destination that serves the resource, for callers that may read destinations.
     pub(crate) carried_out_by: Option<api::CarriedOutBy>,
     /// Whether it is open, and that destination carries it out without a request.
@@ -126,6 +128,7 @@ impl Rows {
             why_not: self.why_not.clone(),
             decided: head.decided.as_ref().map(|decided| self.decided(decided)),
             held_back: self.holdup.reason.map(Into::into),
+            pause_reason: self.pause_reason.clone(),
             frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),
             execution_id: head.execution.map(|id| id.to_string()),
             attempts: head.attempts,

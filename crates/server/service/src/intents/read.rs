@@ -5,10 +5,11 @@ use std::time::Duration;
 use gate::{Freshness, Until};
 use http::StatusCode;
 use ledger::decide;
+use ledger::forms::Fault;
 use ledger::forms::intents::Head;
-use ledger::query::{self, Read};
+use ledger::query::{self, Holdup, Read};
 use types::limits::PAGE_ROWS_MAX;
-use types::{Feature, IntentId, NamespaceId, Phase, Role};
+use types::{Connector, Destination, Feature, IntentId, NamespaceId, Phase, Role};
 
 use crate::access::permission::Permission;
 use crate::admin::setting_view::carried_out_by;
@@ -150,8 +151,8 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let serving = query::serving(state, namespace, resource)?;
         let runs_on_approval =
             !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());
+        let pause_reason = pause_reason(state, namespace, holdup, serving.as_deref(), reader.role)?;
         let serving = serving.filter(|_| reader.role.may_read_all());
-        let carried_out_by = serving.map(|found| carried_out_by(&found));
         let preview = query::preview(state, namespace, head.id)?;
         let preview = preview.map(|row| diff::summary(Some(&row)));
         let has_run = matches!(head.phase, Phase::Succeeded | Phase::Failed);
@@ -201,7 +202,8 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             void_votes,
             too_few,
             holdup,
-            carried_out_by,
+            pause_reason,
+            carried_out_by: serving.map(|found| carried_out_by(&found)),
             runs_on_approval,
         }))
     });
@@ -229,4 +231,21 @@ pub(crate) fn intent_id(call: &Authed, unknown: &'static str) -> Result<IntentId
     let id = call.path("id").parse().map_err(problem)?;
     traces::logs::note_intent(id);
     Ok(id)
+}
+
+/// Why the circuit breaker of a paused destination is open. The failure of an HTTP call may be
+/// about another agent's intent, but that of a database is about the server or the login.
+fn pause_reason(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    holdup: Holdup,
+    serving: Option<&Destination>,
+    role: Role,
+) -> Result<Option<String>, Fault> {
+    let paused = serving.filter(|_| holdup.reason == Some("destination_paused"));
+    let is_shown = |found: &&Destination| {
+        role.may_read_all() || matches!(found.connector, Connector::Postgres(_))
+    };
+    let Some(destination) = paused.filter(is_shown) else { return Ok(None) };
+    Ok(query::breaker(state, namespace, destination)?.map(|breaker| breaker.why))
 }

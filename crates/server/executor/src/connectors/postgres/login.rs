@@ -101,6 +101,9 @@ pub(super) fn of_code(code: &SqlState, why: String) -> Fault {
     refused(why)
 }
 
+/// Every rejection makes writes wait: a password changes at the server and in the gate at different
+/// moments, and no rejection is the fault of an intent.
+///
 /// Hosts, addresses and users are for the log alone: what is kept is shown to agents.
 fn no_login(error: &Error, redactor: &Redactor) -> Fault {
     let shown = redactor.text(&error.to_string());
@@ -110,8 +113,15 @@ fn no_login(error: &Error, redactor: &Redactor) -> Fault {
     };
     let (code, message) = (reported.code().code(), redactor.text(reported.message()));
     tracing::info!(code, message, "no session with PostgreSQL");
-    let why = format!("PostgreSQL rejected the login (code {code})");
-    of_code(reported.code(), why)
+    let cause = match code {
+        "28P01" => ": the password is wrong or has expired",
+        "28000" => ": the role may not log in, or `pg_hba.conf` does not admit it",
+        "3D000" => ": the database does not exist",
+        "42501" => ": the role lacks a privilege, such as `CONNECT`",
+        "55000" => ": the database does not accept connections",
+        _ => "",
+    };
+    Fault::Down { why: format!("PostgreSQL rejected the login (code {code}){cause}") }
 }
 
 fn hung_up(error: &std::io::Error) -> Fault {

@@ -149,6 +149,30 @@ async fn a_changed_password_or_changed_settings_close_the_connection() {
 }
 
 #[tokio::test]
+async fn a_rejected_login_makes_a_write_wait_and_names_its_cause() {
+    let scene = Scene::of(20).await;
+    #[rustfmt::skip]
+    let cases = [
+        ("ALTER ROLE gate VALID UNTIL '2000-01-01'", "ALTER ROLE gate VALID UNTIL 'infinity'",
+         "(code 28P01): the password is wrong or has expired"),
+        ("ALTER ROLE gate NOLOGIN", "ALTER ROLE gate LOGIN",
+         "(code 28000): the role may not log in"),
+        ("REVOKE CONNECT ON DATABASE postgres FROM public",
+         "GRANT CONNECT ON DATABASE postgres TO public",
+         "(code 42501): the role lacks a privilege"),
+    ];
+    for (id, (fault, cure, cause)) in (1..).zip(cases) {
+        scene.admin.batch_execute(fault).await.unwrap();
+        scene.context.pools.clear();
+        let outcome = scene.call(1, 7, &json!([{"id": id, "set": {"phone": "new"}}])).await;
+        let waits = matches!(&outcome, Outcome::Unavailable { why, .. } if why.contains(cause));
+        assert!(waits, "{fault}: {outcome:?}");
+        scene.admin.batch_execute(cure).await.unwrap();
+        assert_eq!(described(&scene.carry_out(id, new_phone(id)).await), "1 written now, 0 left");
+    }
+}
+
+#[tokio::test]
 async fn a_connection_that_breaks_at_any_moment_doubles_nothing() {
     let (scene, relay) = connected(COUNTING).await;
     let moments = (0..4).flat_map(|at| [(at, Fate::Dropped), (at, Fate::AnswerLost)]);

@@ -126,8 +126,9 @@ async fn only_a_first_attempt_proves_by_itself_that_nothing_happened() {
     assert!(matches!(second, Outcome::RuledOut { .. }), "{second:?}");
     scene.target.database = "nowhere".into();
     let third = scene.call(2, 9, &all).await;
-    let Outcome::Failed { why, .. } = third else { panic!("nobody could be asked: {third:?}") };
-    assert_eq!(why, "PostgreSQL rejected the login (code 3D000)");
+    assert!(matches!(third, Outcome::Unavailable { .. }), "it waits: {third:?}");
+    let fourth = scene.call(2, 10, &json!([{"id": 1, "set": {"id": 2}}])).await;
+    assert!(matches!(fourth, Outcome::Failed { .. }), "nobody could be asked: {fourth:?}");
 }
 
 #[tokio::test]

@@ -107,8 +107,8 @@ async fn the_password_shows_up_nowhere() {
 
     std::fs::write(scene.folder.path().join("crm"), "canary of another").unwrap();
     let outcome = scene.call(1, 7, &one()).await;
-    let Outcome::Failed { why, .. } = &outcome else { panic!("{outcome:?}") };
-    assert_eq!(why, "PostgreSQL rejected the login (code 28P01)");
+    let Outcome::Unavailable { why, .. } = &outcome else { panic!("{outcome:?}") };
+    assert!(why.starts_with("PostgreSQL rejected the login (code 28P01)"), "{why}");
 
     #[rustfmt::skip]
     let cases = [
