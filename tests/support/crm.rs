@@ -42,6 +42,8 @@ pub struct State {
     /// How often each record was written, and under which fences.
     pub written: BTreeMap<String, Vec<u64>>,
     pub reads: usize,
+    /// It answers every read with this status.
+    pub read_status: Option<u16>,
     /// Method and path of every request.
     pub heads: Vec<String>,
     /// It stores texts in lower case, as many CRMs do with mail addresses.
@@ -176,6 +178,9 @@ impl Crm {
 
 impl State {
     fn read(&self, asked: &CrmRequest) -> CrmResponse {
+        if let Some(status) = self.read_status {
+            return (status, String::new(), json!({}));
+        }
         if let Some((headers, record)) = self.cached.clone() {
             return (200, headers, record);
         }

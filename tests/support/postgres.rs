@@ -62,9 +62,19 @@ impl Postgres {
             server.port
         );
         fs::write(data.join("postgresql.conf"), lines).unwrap();
-        let started = server.control(&["start", "-w", "-l"], Some("log"));
-        assert!(started, "{}", fs::read_to_string(data.join("log")).unwrap_or_default());
+        server.start_again();
         server
+    }
+
+    /// Stops the server, and ends its sessions.
+    pub fn stop(&self) {
+        assert!(self.control(&["stop", "-w", "-m", "fast"], None));
+    }
+
+    /// Starts a server that is not running.
+    pub fn start_again(&self) {
+        let started = self.control(&["start", "-w", "-l"], Some("log"));
+        assert!(started, "{}", fs::read_to_string(self.data().join("log")).unwrap_or_default());
     }
 
     /// Starts a read-only standby of this server. From then on commits are synchronous: a commit is
@@ -90,8 +100,7 @@ impl Postgres {
         let path = data.join("postgresql.conf");
         let lines = fs::read_to_string(&path).unwrap();
         fs::write(path, format!("{lines}port = {}\n", standby.port)).unwrap();
-        let started = standby.control(&["start", "-w", "-l"], Some("log"));
-        assert!(started, "{}", fs::read_to_string(data.join("log")).unwrap_or_default());
+        standby.start_again();
         let admin = self.admin("postgres").await;
         for line in ["ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()"]
         {

@@ -17,6 +17,7 @@ mod mail_tokens;
 mod mails;
 mod notices;
 mod orders;
+mod outages;
 mod paused;
 mod previews;
 mod proxied;

@@ -178,4 +178,6 @@ features! {
     RestoredQueues = 18,
     /// Data names as approvers of a rollback only people who may see its original.
     RollbackApprovers = 18,
+    /// A preview that meets a passing fault is retried, and costs no vote.
+    PreviewRetries = 18,
 }

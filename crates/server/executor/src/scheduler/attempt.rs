@@ -75,6 +75,8 @@ pub(crate) enum AttemptResult {
     Later(u32),
     /// It may be claimed again once its destination's secrets are available.
     NoSecret,
+    /// Its preview is retried after a back-off; the target's `Retry-After`, or zero.
+    Unread(Duration),
 }
 
 impl LeaderTerm {
@@ -132,7 +134,9 @@ impl LeaderTerm {
     ) -> AttemptResult {
         match &pending.step {
             None => AttemptResult::Done,
-            Some(Step::ReadRows) => self.read_rows(namespace, pending.head.id).await,
+            Some(Step::ReadRows | Step::RetryRows) => {
+                self.read_rows(namespace, pending.head.id).await
+            }
             Some(Step::Call(order)) => {
                 self.run_open(namespace, order, pending.destination.as_deref()).await
             }

@@ -12,6 +12,7 @@ use gate::{EarlyClaim, FreeSlots, GateError, Obstacle, Pending};
 use ledger::query::Step;
 use tokio::time::Instant;
 use types::LogTime;
+use types::limits::RETRY_AFTER_MS_MAX;
 
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm};
 use crate::scheduler::lanes::{LaneId, Lanes, Slot};
@@ -28,6 +29,9 @@ const AGAIN_AFTER: [Duration; 5] = [
     Duration::from_secs(30),
     Duration::from_secs(120),
 ];
+/// The first back-off of a failed preview, and the pause of its destination's other retries.
+const PREVIEW_BACK_OFF_MIN: Duration = Duration::from_secs(1);
+const PREVIEW_BACK_OFF_MAX: Duration = Duration::from_secs(30);
 
 /// The waiting and the running intents of one term.
 pub(super) struct Dispatcher {
@@ -40,12 +44,21 @@ pub(super) struct Dispatcher {
     turns: BTreeSet<Wait>,
     /// The destinations for which this term has claimed an intent.
     tried: BTreeSet<LaneId>,
+    /// The intents whose previews have failed in this term, and are retried.
+    unread: BTreeMap<Job, Unread>,
+}
+
+#[derive(Clone, Copy)]
+struct Unread {
+    failures: u32,
+    failed_at: Instant,
 }
 
 struct Running {
     slot: Slot,
     /// False once the call has succeeded, and only its report is left.
     has_slot: bool,
+    is_retry: bool,
     rank: Rank,
     turn: Option<Wait>,
 }
@@ -60,6 +73,7 @@ impl Dispatcher {
             running: BTreeMap::new(),
             turns: BTreeSet::new(),
             tried: BTreeSet::new(),
+            unread: BTreeMap::new(),
         }
     }
 
@@ -80,9 +94,13 @@ impl Dispatcher {
     /// Frees what a task had, however it ended.
     pub(super) fn ended(&mut self, ended: TaskResult) {
         let (job, result) = ended;
-        let Some(Running { slot, has_slot, rank, turn }) = self.running.remove(&job) else {
+        let Some(Running { slot, has_slot, is_retry, rank, turn }) = self.running.remove(&job)
+        else {
             return;
         };
+        if is_retry {
+            self.lanes.of(&slot).is_retrying = false;
+        }
         if has_slot {
             self.lanes.give_back(&slot, false);
         }
@@ -101,7 +119,23 @@ impl Dispatcher {
             AttemptResult::Done => self.queues.mark_changed(job),
             AttemptResult::Later(attempt) => self.back_off(job, attempt),
             AttemptResult::NoSecret => self.queues.put(job, Wait::Secret(slot.lane), rank),
+            AttemptResult::Unread(retry_after) => self.retry_preview(job, &slot, retry_after),
         }
+    }
+
+    /// The intent backs off, and its destination pauses, so that the load on a failing target does
+    /// not grow with the number of intents.
+    fn retry_preview(&mut self, job: Job, slot: &Slot, retry_after: Duration) {
+        let (now, first) = (Instant::now(), PREVIEW_BACK_OFF_MIN);
+        let pause = retry_after.clamp(first, Duration::from_millis(RETRY_AFTER_MS_MAX));
+        let lane = self.lanes.of(slot);
+        lane.retry_at = lane.retry_at.max(Some(now + pause));
+        let failures = self.unread.get(&job).map_or(0, |unread| unread.failures);
+        self.unread.insert(job, Unread { failures: failures.saturating_add(1), failed_at: now });
+        let back_off = backoff::exponential(first, failures).min(PREVIEW_BACK_OFF_MAX);
+        self.queues.put(job, Wait::Until(now + back_off), Rank::Failed(now));
+        // A reviewer may have decided during the read.
+        self.queues.mark_changed(job);
     }
 
     /// Reads some changed intents, and starts some ready ones. Returns whether more are left.
@@ -119,7 +153,10 @@ impl Dispatcher {
             let next = self.lanes.choose(|id, lane| {
                 let claim = || self.queues.first(&Wait::Claim(id.clone()));
                 let other = self.queues.first(&Wait::Slot(id.clone()));
-                other.or_else(|| lane.may_claim(now).then(claim).flatten())
+                let retry = || self.queues.first(&Wait::Retry(id.clone()));
+                other
+                    .or_else(|| lane.may_claim(now).then(claim).flatten())
+                    .or_else(|| retry().filter(|_| lane.may_retry(Instant::now())))
             });
             let Some(job) = next else { return self.queues.has_unread() };
             if let Err(error) = self.try_to_start(job, now) {
@@ -148,14 +185,15 @@ impl Dispatcher {
         }
         let lane = LaneId::new(job.namespace, Some(&claim.destination));
         let slot = Slot { lane, is_claim: true };
-        self.mark_running(job, slot, Rank::Submitted(0), None);
+        let rank = Rank::Submitted(0);
+        self.mark_running(job, Running { slot, has_slot: true, is_retry: false, rank, turn: None });
         let term = self.term.clone();
         self.tasks.spawn(job, async move { term.run_early_claim(claim).await });
     }
 
     pub(super) fn close_idle_lanes(&mut self) {
         self.lanes.close_idle(|id| {
-            let waits = [Wait::Slot(id.clone()), Wait::Claim(id.clone())];
+            let waits = [Wait::Slot(id.clone()), Wait::Claim(id.clone()), Wait::Retry(id.clone())];
             waits.iter().any(|wait| self.queues.first(wait).is_some())
         });
     }
@@ -171,10 +209,13 @@ impl Dispatcher {
         if !pending.needs_claim() {
             self.pass_turn(job, &pending);
         }
-        if !matches!(self.queues.wait_of(job), Some(Wait::Until(_))) {
+        // What a reviewer has approved or refreshed does not wait for the back-off of its preview.
+        let is_overtaken = !is_retry(&pending) && self.unread.remove(&job).is_some();
+        if is_overtaken || !matches!(self.queues.wait_of(job), Some(Wait::Until(_))) {
             let lane = LaneId::new(job.namespace, pending.destination.as_deref());
             self.lanes.open(&lane, concurrency(&pending));
-            self.queues.put(job, ready_queue(lane, &pending), rank(&pending));
+            let failed = self.unread.get(&job).map(|unread| Rank::Failed(unread.failed_at));
+            self.queues.put(job, ready_queue(lane, &pending), failed.unwrap_or(rank(&pending)));
         }
         Ok(())
     }
@@ -236,16 +277,18 @@ impl Dispatcher {
         if slot.is_claim {
             self.tried.insert(slot.lane.clone());
         }
-        self.mark_running(job, slot, rank(&pending), turn);
+        let (is_retry, rank) = (is_retry(&pending), rank(&pending));
+        self.mark_running(job, Running { slot, has_slot: true, is_retry, rank, turn });
         let term = self.term.clone();
         self.tasks.spawn(job, async move { term.take_step(job.namespace, &pending).await });
     }
 
-    fn mark_running(&mut self, job: Job, slot: Slot, rank: Rank, turn: Option<Wait>) {
+    fn mark_running(&mut self, job: Job, running: Running) {
         self.queues.remove(job);
-        self.lanes.take(&slot);
-        self.turns.extend(turn.clone());
-        self.running.insert(job, Running { slot, has_slot: true, rank, turn });
+        self.lanes.take(&running.slot);
+        self.lanes.of(&running.slot).is_retrying |= running.is_retry;
+        self.turns.extend(running.turn.clone());
+        self.running.insert(job, running);
     }
 
     /// Forgets an intent for which nothing is left to do.
@@ -256,6 +299,7 @@ impl Dispatcher {
             Some(_) => return pending,
         }
         self.queues.remove(job);
+        self.unread.remove(&job);
         self.term.waiting.forget(job.intent);
         self.pass_turn(job, &pending?);
         None
@@ -280,7 +324,15 @@ impl Dispatcher {
 }
 
 fn ready_queue(lane: LaneId, pending: &Pending) -> Wait {
-    if pending.needs_claim() { Wait::Claim(lane) } else { Wait::Slot(lane) }
+    match pending.step {
+        Some(Step::RetryRows) => Wait::Retry(lane),
+        _ if pending.needs_claim() => Wait::Claim(lane),
+        _ => Wait::Slot(lane),
+    }
+}
+
+fn is_retry(pending: &Pending) -> bool {
+    matches!(pending.step, Some(Step::RetryRows))
 }
 
 fn turn_queue(job: Job, pending: &Pending) -> Option<Wait> {

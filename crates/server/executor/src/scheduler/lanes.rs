@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use tokio::time::Instant;
 use types::{Destination, LogTime, NamespaceId};
 
 /// The slots that any destination can take.
@@ -42,6 +43,10 @@ pub(super) struct Lane {
     has_succeeded: bool,
     /// Its circuit breaker was found open, and admits one call from this time on.
     pub(super) probe_at: Option<LogTime>,
+    /// The retry of a preview is running. There is one at a time.
+    pub(super) is_retrying: bool,
+    /// A preview has failed, and none is retried before this time.
+    pub(super) retry_at: Option<Instant>,
 }
 
 /// The right to run one task.
@@ -60,6 +65,10 @@ impl Lane {
     pub(super) fn may_claim(&self, now: LogTime) -> bool {
         self.probe_at.is_none_or(|at| at <= now && self.claims == 0)
     }
+
+    pub(super) fn may_retry(&self, now: Instant) -> bool {
+        !self.is_retrying && self.retry_at.is_none_or(|at| at <= now)
+    }
 }
 
 impl Lanes {
@@ -68,6 +77,11 @@ impl Lanes {
         let lane = self.lanes.entry(id.clone()).or_default();
         lane.concurrency = usize::from(concurrency.max(1));
         lane
+    }
+
+    /// A lane that has a running task.
+    pub(super) fn of(&mut self, slot: &Slot) -> &mut Lane {
+        self.lanes.get_mut(&slot.lane).expect("a lane with a task is not closed")
     }
 
     /// The work that gets the next slot: that of the lane which runs the fewest tasks, and among
@@ -107,8 +121,8 @@ impl Lanes {
     }
 
     pub(super) fn give_back(&mut self, slot: &Slot, has_succeeded: bool) {
-        let lane = self.lanes.get_mut(&slot.lane).expect("a lane with a task is not closed");
         self.running -= 1;
+        let lane = self.of(slot);
         lane.running -= 1;
         lane.claims -= usize::from(slot.is_claim);
         lane.has_succeeded = has_succeeded;
@@ -119,9 +133,10 @@ impl Lanes {
         self.lanes.values_mut().for_each(|lane| lane.probe_at = None);
     }
 
-    /// Removes the lanes that have neither running nor ready work.
+    /// Removes the lanes that have neither running nor ready work, nor a pause between retries.
     pub(super) fn close_idle(&mut self, has_work: impl Fn(&LaneId) -> bool) {
-        self.lanes.retain(|id, lane| lane.running > 0 || has_work(id));
+        let now = Instant::now();
+        self.lanes.retain(|id, lane| lane.running > 0 || !lane.may_retry(now) || has_work(id));
     }
 }
 
@@ -167,6 +182,18 @@ mod tests {
         }
         let free: Vec<_> = lanes.free().collect();
         assert_eq!(free, [(&lane(0), 3), (&lane(2), SHARED_SLOTS - 3 - 3)]);
+    }
+
+    #[test]
+    fn an_idle_lane_keeps_its_pause_between_retries() {
+        let (mut lanes, now) = (Lanes::default(), Instant::now());
+        let later = now + std::time::Duration::from_secs(3_600);
+        lanes.open(&lane(0), 4).retry_at = Some(later);
+        lanes.close_idle(|_| false);
+        let paused = lanes.open(&lane(0), 4);
+        assert!(!paused.may_retry(now) && paused.may_retry(later));
+        paused.is_retrying = true;
+        assert!(!paused.may_retry(later), "one at a time");
     }
 
     #[test]

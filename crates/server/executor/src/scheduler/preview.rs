@@ -16,16 +16,19 @@ use ledger::forms::previews::{
 };
 use tokio::time::{sleep, timeout};
 use types::limits::{ROWS_AT_A_TIME, ROWS_BYTES_MAX, ROWS_CHUNK_BYTES, SQL_TRANSACTION_MS_MAX};
-use types::{Connector, Digest, Feature, IntentId, NamespaceId, Operation};
+use types::{Connector, Destination, Digest, Feature, IntentId, NamespaceId, Operation, Phase};
 
-use crate::connectors::records::{Current, Fault, Record, place, records, refused};
-use crate::connectors::retry::{RetryPolicy, pause};
+use crate::connectors::records::{Current, Fault, Record, Refused, place, records, refused};
+use crate::connectors::retry::pause;
 use crate::connectors::{self, Reader};
 use crate::material::material;
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm, NOT_READY, REPORT_AGAIN_AFTER};
 use crate::scheduler::breakers::HealthSignal;
 use crate::scheduler::spans;
 use crate::slots::Slots;
+
+/// The failures of one preview that are recorded, since a target may vary its error with each try.
+const RECORDED_FAILURES_MAX: u32 = 20;
 
 /// Why a reading was not completed.
 enum Stopped {
@@ -66,6 +69,8 @@ impl LeaderTerm {
         let work = self.gate.work(namespace, intent)?;
         let serving = self.serving(namespace, intent)?;
         let (Some(reading), Some(work)) = (reading, work) else { return Ok(AttemptResult::Done) };
+        let preview = self.gate.preview(namespace, intent)?;
+        let retry = preview.filter(|row| row.wanted.is_none()).and_then(|row| row.retry);
         let connector = serving.as_ref().map_or(&Connector::Worker, |serving| serving.writer());
         let table = StatementTable::from_proposal(&work.content.proposal);
         let connector = &*StatementTable::writer(table.as_ref(), connector);
@@ -74,48 +79,85 @@ impl LeaderTerm {
             Some(destination) => self.slots.get(&work.namespace_name, destination, u16::MAX),
             None => Arc::new(Slots::new(1)),
         };
-        let rows = self.rows_with_patience(&work, connector, &slots, reading);
+        // The scheduler paces a retry, which must not keep a slot while it waits.
+        let tries_max = if retry.is_some() { 0 } else { self.context.retries.tries_max };
+        let rows = self.rows_with_patience(&work, connector, &slots, reading, tries_max);
         let rows = spans::within(span.context(), rows);
         let rows = rows.await.inspect_err(|_| span.fail("preview_failed"));
-        drop(span);
-        let is_invalid =
-            matches!(&rows, Err(Stopped::Fault(Fault::Refused(why))) if why.is_invalid);
-        let read = match rows {
-            Ok(rows) => Ok(rows),
-            Err(Stopped::Void) => return Ok(AttemptResult::Later(NOT_READY)),
-            Err(Stopped::Fault(fault)) => {
-                let is_down = matches!(fault, Fault::Down { .. });
-                let may_pass = !matches!(fault, Fault::Refused(_));
-                let why = fault.into_why();
-                // People see the error, and can have it read again; what is allowed waits.
-                if may_pass && work.head.phase != types::Phase::Held {
-                    tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
-                    let waiting = serving.as_deref().filter(|found| found.waits_if_unreachable);
-                    if let Some(destination) = waiting.filter(|_| is_down) {
-                        self.meters.target_unreachable();
-                        let signal =
-                            HealthSignal::Unavailable(connectors::short(why), Duration::ZERO);
-                        self.note_health(namespace, destination, signal).await;
-                    }
-                    return Ok(AttemptResult::Later(NOT_READY));
-                }
-                Err(why)
-            }
-        };
+        let is_held = work.head.phase == Phase::Held;
         // It may be large, and policy is about to read its payload again.
-        drop(work);
-        let ended = match read {
-            Err(why) if is_invalid => {
-                self.gate.refuse_statement(namespace, reading, connectors::short(why)).await?
+        drop((span, work));
+        let void = match retry {
+            Some(_) => AttemptResult::Unread(Duration::ZERO),
+            None => AttemptResult::Later(NOT_READY),
+        };
+        let (ended, result) = match rows {
+            Ok(rows) => {
+                (self.gate.end_reading(namespace, reading, Ok(rows)).await?, AttemptResult::Done)
             }
-            read => self.gate.end_reading(namespace, reading, read).await?,
+            Err(Stopped::Void) => return Ok(void),
+            Err(Stopped::Fault(Fault::Refused(refusal)))
+                if !(is_held && refusal.is_unauthorized) =>
+            {
+                (self.end_refused(namespace, reading, refusal).await?, AttemptResult::Done)
+            }
+            Err(Stopped::Fault(fault)) if is_held => {
+                let result = AttemptResult::Unread(fault.retry_after());
+                let why = connectors::short(fault.into_why());
+                tracing::info!(%intent, why, "its preview cannot be read now");
+                // An outage must not fill the log.
+                if retry.is_some_and(|retry| {
+                    retry.why == why || retry.failures >= RECORDED_FAILURES_MAX
+                }) {
+                    return Ok(result);
+                }
+                (self.gate.postpone_reading(namespace, reading, why).await?, result)
+            }
+            Err(Stopped::Fault(fault)) => {
+                self.wait_for_target(namespace, intent, serving.as_deref(), fault).await;
+                return Ok(AttemptResult::Later(NOT_READY));
+            }
         };
         match ended {
             Read::EpochOver => self.over.store(true, Ordering::Release),
-            Read::Void => return Ok(AttemptResult::Later(NOT_READY)),
+            Read::Void => return Ok(void),
             Read::Kept => {}
         }
-        Ok(AttemptResult::Done)
+        Ok(result)
+    }
+
+    /// Ends a reading that a retry would not change.
+    async fn end_refused(
+        &self,
+        namespace: NamespaceId,
+        reading: Reading,
+        Refused { why, is_invalid, .. }: Refused,
+    ) -> Result<Read, GateError> {
+        if is_invalid {
+            return self.gate.refuse_statement(namespace, reading, connectors::short(why)).await;
+        }
+        self.gate.end_reading(namespace, reading, Err(why)).await
+    }
+
+    /// An allowed intent waits until its rows can be read, and may open the circuit breaker.
+    async fn wait_for_target(
+        &self,
+        namespace: NamespaceId,
+        intent: IntentId,
+        serving: Option<&Destination>,
+        fault: Fault,
+    ) {
+        let is_down = matches!(fault, Fault::Down { .. });
+        let why = fault.into_why();
+        tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
+        let waits = |found: &&Destination| {
+            found.waits_if_unreachable || matches!(found.writer(), Connector::Postgres(_))
+        };
+        if let Some(destination) = serving.filter(waits).filter(|_| is_down) {
+            self.meters.target_unreachable();
+            let signal = HealthSignal::Unavailable(connectors::short(why), Duration::ZERO);
+            self.note_health(namespace, destination, signal).await;
+        }
     }
 
     /// Retries temporary failures.
@@ -125,9 +167,9 @@ impl LeaderTerm {
         connector: &Connector,
         slots: &Slots,
         reading: Reading,
+        tries_max: u32,
     ) -> Result<RowsRead, Stopped> {
         let within = Duration::from_millis(SQL_TRANSACTION_MS_MAX);
-        let RetryPolicy { tries_max, first_pause, .. } = self.context.retries;
         let (mut tries, _slot) = (0, slots.take().await);
         loop {
             let read = timeout(within, self.rows(work, connector, slots, reading)).await;
@@ -137,7 +179,7 @@ impl LeaderTerm {
             if !may_pass || tries >= tries_max || !self.is_current() {
                 return read;
             }
-            sleep(pause(first_pause, tries)).await;
+            sleep(pause(self.context.retries.first_pause, tries)).await;
             tries += 1;
         }
     }

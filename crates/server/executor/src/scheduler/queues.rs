@@ -27,6 +27,8 @@ pub(super) enum Wait {
     Slot(LaneId),
     /// A slot, and the end of its destination's pause.
     Claim(LaneId),
+    /// A slot that nothing else needs, and its destination's next retry of a preview.
+    Retry(LaneId),
     /// The turn of its `order_by` key.
     Turn(NamespaceId, Digest),
     /// The end of a freeze.
@@ -44,6 +46,8 @@ pub(super) enum Rank {
     Requested(u64),
     /// The number of the intent's first audit entry.
     Submitted(u64),
+    /// When its preview last failed, so that the retries of a destination take turns.
+    Failed(Instant),
 }
 
 type Queue = BTreeSet<(Rank, Job)>;

@@ -317,7 +317,10 @@ impl Replay {
                 open.head.effect = *effect;
             }
             LeafBody::RowsRead(read) => {
-                open.reading = read.rows.map(|rows| (read.number, rows));
+                // A failure that was not judged leaves the earlier rows in place.
+                if read.rows.is_some() || read.outcome.is_some() {
+                    open.reading = read.rows.map(|rows| (read.number, rows));
+                }
                 let is_awaited = |past: &mut Past| past.preview == Preview::ReadAt(leaf.sequence);
                 if let Some(past) = open.waiting.take_if(is_awaited) {
                     return self.judge_with_rows(state, counters, (leaf, open), &past);

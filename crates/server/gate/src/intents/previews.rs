@@ -124,6 +124,33 @@ impl Gate {
             Ok(rows) => (Some(rows), None),
             Err(why) => (None, Some(why)),
         };
+        let end =
+            EndReading { reading, rows, fault, facts: None, is_invalid: false, may_pass: false };
+        self.end_with_facts(namespace, end).await
+    }
+
+    /// Ends a reading that a passing fault has stopped. From feature level 18 on it is retried.
+    ///
+    /// # Errors
+    /// [`GateError`]: it must be reported again.
+    pub async fn postpone_reading(
+        &self,
+        namespace: NamespaceId,
+        reading: Reading,
+        why: String,
+    ) -> Result<Read, GateError> {
+        let (fault, may_pass) = (Some(why), self.has_feature(Feature::PreviewRetries)?);
+        let end =
+            EndReading { reading, rows: None, fault, facts: None, is_invalid: false, may_pass };
+        self.end_with_facts(namespace, end).await
+    }
+
+    async fn end_with_facts(
+        &self,
+        namespace: NamespaceId,
+        end: EndReading,
+    ) -> Result<Read, GateError> {
+        let EndReading { reading, rows, .. } = end;
         let mut attempts = Attempts::default();
         loop {
             let chunks = rows.map(|rows| (reading.number, rows.chunks));
@@ -133,7 +160,7 @@ impl Gate {
             } else {
                 None
             };
-            let end = EndReading { reading, rows, fault: fault.clone(), facts, is_invalid: false };
+            let end = EndReading { facts, ..end.clone() };
             let answer = self.without_key(namespace, Command::EndReading(Box::new(end))).await?;
             if attempts.is_judged(&answer)? {
                 return Ok(became(&answer.reply));
@@ -152,7 +179,8 @@ impl Gate {
         why: String,
     ) -> Result<Read, GateError> {
         let is_invalid = self.has_feature(Feature::SqlEffects)?;
-        let end = EndReading { reading, rows: None, fault: Some(why), facts: None, is_invalid };
+        let (fault, may_pass) = (Some(why), false);
+        let end = EndReading { reading, rows: None, fault, facts: None, is_invalid, may_pass };
         Ok(became(&self.without_key(namespace, Command::EndReading(Box::new(end))).await?.reply))
     }
 

@@ -127,7 +127,8 @@ impl Scene {
         let payload: Value = serde_json::from_slice(&payload).unwrap();
         let facts = Some(self.node.facts_with_rows(intent, payload));
         let rows = Some(RowsRead { chunks, digest, counts: DiffCounts::default() });
-        let end = EndReading { reading, rows, fault: None, facts, is_invalid: false };
+        let end =
+            EndReading { reading, rows, fault: None, facts, is_invalid: false, may_pass: false };
         assert_eq!(self.node.send(None, Command::EndReading(Box::new(end))), Reply::Done);
     }
 

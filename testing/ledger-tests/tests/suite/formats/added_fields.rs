@@ -3,7 +3,9 @@
 use ledger::forms::access::{ChangeAccess, Disclosed, Disclosure};
 use ledger::forms::audit::LeafBody;
 use ledger::forms::people::{HiddenBy, PeopleRefusal};
-use ledger::forms::previews::{AffectedTable, EndReading, Reading};
+use ledger::forms::previews::{
+    AffectedTable, EndReading, PreviewRetry, PreviewRow, Reading, RowsWanted,
+};
 use ledger::forms::rules::RuleCause;
 use types::codec::encode;
 use types::{AgentId, Digest, Incomplete, IntentId, KeyId, LogIndex, LookupOptions, Outcome, hex};
@@ -31,7 +33,14 @@ fn refusals_disclosures_and_previews_of_level_16_have_stable_bytes() {
 #[test]
 fn readings_and_lookups_of_level_16_have_stable_bytes() {
     let reading = Reading { epoch: LogIndex(1), intent: IntentId(2), revision: 3, number: 4 };
-    let end = EndReading { reading, rows: None, fault: None, facts: None, is_invalid: true };
+    let end = EndReading {
+        reading,
+        rows: None,
+        fault: None,
+        facts: None,
+        is_invalid: true,
+        may_pass: false,
+    };
     assert_eq!(hex(&encode(&end)), "858401020304f6f6f6f5");
     let accepted = vec![Incomplete::FirstPage, Incomplete::Html404, Incomplete::HiddenRows];
     assert_eq!(hex(&encode(&LookupOptions { accepted, follows_links: true })), "8283000103f5");
@@ -44,4 +53,24 @@ fn readings_and_lookups_of_level_16_have_stable_bytes() {
         is_retry: Some(true),
     };
     assert_eq!(hex(&encode(&retried)), format!("820685015820{0}005820{0}f5", "07".repeat(32)));
+}
+
+#[test]
+fn preview_retries_have_stable_bytes() {
+    let reading = Reading { epoch: LogIndex(1), intent: IntentId(2), revision: 3, number: 4 };
+    let end = EndReading {
+        reading,
+        rows: None,
+        fault: None,
+        facts: None,
+        is_invalid: false,
+        may_pass: true,
+    };
+    assert_eq!(hex(&encode(&end)), "868401020304f6f6f6f4f5");
+    let wanted = RowsWanted { may_allow: true, is_void: false };
+    let row = PreviewRow {
+        retry: Some(PreviewRetry { wanted, why: "a".into(), failures: 2 }),
+        ..PreviewRow::default()
+    };
+    assert_eq!(hex(&encode(&row)), "8a0000f6f6f6f6f4f6f48382f5f4616102");
 }

@@ -7,6 +7,7 @@ pub(crate) mod earlier_previews;
 pub(crate) mod guards;
 pub(crate) mod links;
 pub(crate) mod pages;
+pub(crate) mod preview_retries;
 pub(crate) mod previews;
 pub(crate) mod removals;
 pub(crate) mod repeats;

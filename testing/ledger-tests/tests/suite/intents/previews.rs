@@ -30,7 +30,7 @@ pub(super) struct Scene {
     pub(super) node: Node,
     agent: KeyId,
     pub(super) person: KeyId,
-    epoch: LogIndex,
+    pub(super) epoch: LogIndex,
 }
 
 impl Scene {
@@ -51,7 +51,7 @@ impl Scene {
         accepted(&reply)
     }
 
-    fn reading(&self, intent: IntentId) -> Reading {
+    pub(super) fn reading(&self, intent: IntentId) -> Reading {
         let number = query::next_preview_number(&self.node.state, NS, intent).unwrap();
         let revision = self.node.head(intent).revision;
         Reading { epoch: self.epoch, intent, revision, number }
@@ -80,7 +80,8 @@ impl Scene {
         }
         let facts = Some(self.node.facts_with_rows(reading.intent, payload));
         let rows = Some(RowsRead { chunks: 1, digest, counts });
-        let end = EndReading { reading, rows, fault: None, facts, is_invalid: false };
+        let end =
+            EndReading { reading, rows, fault: None, facts, is_invalid: false, may_pass: false };
         word(&self.node.send(None, Command::EndReading(Box::new(end))))
     }
 
@@ -103,7 +104,7 @@ impl Scene {
     }
 
     /// Phase, revision, votes and the rules that hold it.
-    fn stands(&self, intent: IntentId) -> (&'static str, u32, usize, Vec<String>) {
+    pub(super) fn stands(&self, intent: IntentId) -> (&'static str, u32, usize, Vec<String>) {
         let head = self.node.head(intent);
         let content = query::content(&self.node.state, NS, intent, head.revision).unwrap();
         let held = |reason: &&Reason| reason.outcome == Outcome::Hold;
@@ -112,7 +113,7 @@ impl Scene {
         (head.phase.name(), head.revision, head.approval.votes.len(), rules)
     }
 
-    fn wanted(&self) -> Vec<IntentId> {
+    pub(super) fn wanted(&self) -> Vec<IntentId> {
         let rows = query::rows_wanted(&self.node.state, None, 100).unwrap();
         rows.into_iter().map(|(_, intent)| intent).collect()
     }
@@ -291,13 +292,15 @@ fn what_cannot_be_read_is_for_people_who_are_told_so() {
     let intent = scene.submit("leads", &[json!("")]);
     let reading = scene.reading(intent);
     let fault = Some(String::from("no connection"));
-    let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: false };
+    let end =
+        EndReading { reading, rows: None, fault, facts: None, is_invalid: false, may_pass: false };
     scene.node.send(None, Command::EndReading(Box::new(end)));
     assert_eq!(scene.stands(intent), ("held", 1, 0, rules(&["preview_failed"])));
     assert_eq!(scene.approve(intent), "approved");
     assert_eq!(scene.claim(intent), Err("RowsFirst".into()), "they are kept before it is written");
     let (reading, fault) = (scene.reading(intent), Some(String::from("no such column")));
-    let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: false };
+    let end =
+        EndReading { reading, rows: None, fault, facts: None, is_invalid: false, may_pass: false };
     scene.node.send(None, Command::EndReading(Box::new(end)));
     scene.claim(intent).expect("its target's refusal is to be the outcome");
 }
@@ -314,7 +317,14 @@ fn an_invalid_statement_is_blocked_from_feature_level_16_unless_people_have_seen
             scene.node.send(Some(scene.person), Command::AskForRows(intent));
         }
         let (reading, fault) = (scene.reading(intent), Some(String::from("syntax error")));
-        let end = EndReading { reading, rows: None, fault, facts: None, is_invalid: true };
+        let end = EndReading {
+            reading,
+            rows: None,
+            fault,
+            facts: None,
+            is_invalid: true,
+            may_pass: false,
+        };
         assert_eq!(scene.node.send(None, Command::EndReading(Box::new(end))), Reply::Done);
         assert_eq!(scene.node.head(intent).phase, phase, "{level}, {was_seen}");
     }

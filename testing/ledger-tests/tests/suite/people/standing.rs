@@ -143,7 +143,8 @@ fn with_a_target_it_covers_only_what_loses_no_more_than_was_seen() {
         let shape = Some(Outline::of(&Payload::Json(records(2)), None).shape);
         let facts = Some(policy::Facts { shape, ..scene.node.facts_with_rows(intent, records(2)) });
         let reading = Reading { epoch, intent, revision: 1, number: 1 };
-        let end = EndReading { reading, rows, fault: None, facts, is_invalid: false };
+        let end =
+            EndReading { reading, rows, fault: None, facts, is_invalid: false, may_pass: false };
         assert_eq!(scene.node.send(None, Command::EndReading(end.into())), Reply::Done);
         scene.node.head(intent)
     };

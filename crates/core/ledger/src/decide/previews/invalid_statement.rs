@@ -1,6 +1,6 @@
 //! A statement that its preview shows can never run is blocked before anybody is asked.
 //!
-//! Invariant: an intent that people have seen or revised is left to them.
+//! Invariant: an intent is left to people who have seen its preview, revised it or voted on it.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
@@ -15,8 +15,17 @@ use crate::query::previews::INVALID_STATEMENT;
 use crate::query::{Read, previews, state};
 
 /// Whether the end of this reading blocks its intent.
-pub(crate) fn applies(ledger: &impl Read, head: &Head, end: &EndReading) -> Result<bool, Fault> {
-    let is_unseen = end.reading.number == 1 && head.revised.is_none() && !head.was_allowed;
+pub(crate) fn applies(
+    ledger: &impl Read,
+    head: &Head,
+    before: &PreviewRow,
+    end: &EndReading,
+) -> Result<bool, Fault> {
+    let is_first = match end.reading.number {
+        2 => before.awaits_first_rows() && head.approval.votes.is_empty(),
+        number => number == 1,
+    };
+    let is_unseen = is_first && head.revised.is_none() && !head.was_allowed;
     Ok(end.is_invalid && is_unseen && state::has_feature(ledger, Feature::SqlEffects)?)
 }
 

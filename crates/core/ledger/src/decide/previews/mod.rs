@@ -2,3 +2,4 @@
 
 mod invalid_statement;
 pub(crate) mod preview;
+mod retry;

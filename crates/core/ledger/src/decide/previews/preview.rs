@@ -15,6 +15,7 @@ use crate::decide::access::credential::{current, principal_who};
 use crate::decide::intents::judge::{approval_digest, by_policy};
 use crate::decide::judgement::{HeldIntent, Occasion, judge};
 use crate::decide::previews::invalid_statement;
+use crate::decide::previews::retry::{self, LateRows, UNREAD};
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
 use crate::decide::retries::begin::NewDecision;
@@ -22,17 +23,14 @@ use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{Allowed, ApprovalState, Content, Decision, Head, Involved, Judgement};
 use crate::forms::previews::{
-    EndReading, KeepEffect, KeepRows, MEASURED, PREVIEW_PENDING, PreviewEvent, PreviewRow, Reading,
-    RowsWanted,
+    EndReading, KeepEffect, KeepRows, MEASURED, PREVIEW_FAILED, PREVIEW_PENDING, PreviewEvent,
+    PreviewRow, Reading, RowsWanted,
 };
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
 use crate::query::people::viewer::head_for;
 use crate::query::previews::{next_preview_number, preview_row, reason};
 use crate::query::rules::policies::policy_in_force;
 use crate::query::{Read, outward, state};
-
-/// Why an intent is held whose target could not be read.
-const UNREADABLE: &str = "preview_failed";
 
 /// Why an approved intent is held again.
 const DRIFTED: &str = "rows_changed";
@@ -105,10 +103,11 @@ pub(crate) fn ask(
     if head.is_undo() || !serving.is_some_and(|found| found.reads_rows()) {
         return Err(Refusal::NoRows { id }.into());
     }
-    if before.is_some_and(|row| row.wanted.is_some()) {
+    if before.as_ref().is_some_and(|row| row.wanted.is_some()) {
         return Ok(Transition::reply(Reply::Done));
     }
-    let wanted = RowsWanted { may_allow: false, is_void: false };
+    // During retries, this only brings the next one forward.
+    let wanted = before.and_then(|row| row.due()).unwrap_or_default();
     Ok(Transition {
         reply: Reply::Done,
         events: alloc::vec![Event::Preview(PreviewEvent::RowsWanted {
@@ -165,7 +164,7 @@ pub(crate) fn keep_effect(
     Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: Vec::new() })
 }
 
-/// The intent and the state of its reading, if this is the next one.
+/// The intent and the state of its reading, if this is the next one. A retry counts as wanted.
 fn next(
     ledger: &impl Read,
     namespace: NamespaceId,
@@ -175,7 +174,12 @@ fn next(
     let id = reading.intent;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     let before = preview_row(ledger, namespace, id)?.unwrap_or_default();
-    let is_next = reading.number == next_preview_number(ledger, namespace, id)?;
+    let before = PreviewRow { wanted: before.due(), ..before };
+    // A retry that was under way when people approved must not replace the rows that they saw.
+    let is_overtaken = head.phase != Phase::Held
+        && before.standing(head.revision).is_some()
+        && state::has_feature(ledger, Feature::PreviewRetries)?;
+    let is_next = reading.number == next_preview_number(ledger, namespace, id)? && !is_overtaken;
     let may_run = match head.phase {
         Phase::Held => before.wanted.is_some(),
         Phase::Allowed => true,
@@ -205,6 +209,10 @@ pub(crate) fn end(
 ) -> Result<Transition, Stop> {
     let (namespace, reading) = (envelope.namespace, &command.reading);
     let (head, before) = next(ledger, namespace, reading)?;
+    let retry = retry::after(ledger, &before, command)?;
+    if let Some(done) = retry.as_ref().and_then(|retry| retry::postpone(&head, &before, retry)) {
+        return Ok(done);
+    }
     let row = PreviewRow {
         number: reading.number,
         revision: head.revision,
@@ -215,54 +223,83 @@ pub(crate) fn end(
         is_refused: head.phase != Phase::Held && command.rows.is_none(),
         measured: before.measured.clone(),
         is_voted_on: false,
+        retry,
     };
     let effects = alloc::vec![Effect::PhaseChanged(head.id)];
-    let Some(wanted) = before.wanted.filter(|_| head.phase == Phase::Held) else {
+    if head.phase != Phase::Held {
         let event = Event::Preview(PreviewEvent::RowsRead {
             intent: head.id,
             row: Box::new(row),
             judgement: None,
         });
         return Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects });
-    };
+    }
     let content = state::content(ledger, namespace, head.id, head.revision)?;
-    if invalid_statement::applies(ledger, &head, command)? {
+    if invalid_statement::applies(ledger, &head, &before, command)? {
         let events = invalid_statement::block(stamp.time, &head, content.decision, row);
         return Ok(Transition { reply: Reply::Done, events, effects });
     }
     let context = Context { ledger, namespace, stamp };
-    let Some(mut judged) = Replacement::new(&context, &head, &content, &before, command)? else {
+    decide_again(&context, &head, &content, command, Readings { before, row })
+}
+
+/// The state of an intent's preview before a reading, and after it.
+struct Readings {
+    before: PreviewRow,
+    row: PreviewRow,
+}
+
+/// Replaces the decision of a held intent at the end of a reading.
+fn decide_again(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    content: &Content,
+    command: &EndReading,
+    Readings { before, row }: Readings,
+) -> Result<Transition, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
+    let Some(mut judged) = Replacement::new(context, head, content, &before, command)? else {
         let version = policy_in_force(ledger, namespace)?.version;
         return Ok(Transition::reply(Reply::FactsNeeded { version }));
     };
     if command.rows.is_none() {
-        judged.hold_unread(command.fault.as_deref());
+        judged.hold_unread(&row);
     }
-    let is_allowed =
-        wanted.may_allow && release::is_released(&context, Request::Policy(&judged.decision))?;
+    let is_allowed = before.wanted.is_some_and(|wanted| wanted.may_allow)
+        && release::is_released(context, Request::Policy(&judged.decision))?;
     let (intent, decision) = (head.id, &mut judged.decision);
     let retry = match command.rows.and(command.facts.as_ref()) {
         Some(facts) => {
-            NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, &head)?
+            NewDecision { namespace, intent, decision, facts }.continue_retries(ledger, head)?
         }
         None => None,
     };
     let used = judged.used.take();
+    let late =
+        LateRows { before: &before, row: &row, decision: &judged.decision, rule: &judged.rule };
+    if !is_allowed && late.keep_votes(context, head, content)? {
+        // The approval digest stays that of the votes. The write still compares these rows.
+        judged.decision.rows = None;
+    }
     let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
     let mut events =
-        alloc::vec![judged.event(namespace, &head, &content, (&before, row), is_allowed)];
+        alloc::vec![judged.event(namespace, head, content, (&before, row), is_allowed)];
     events.extend(verdict::evidence(head.id, command.facts.as_ref().filter(|_| has_other_lookups)));
     events.extend(retry.map(Event::from));
     events.extend(used);
     if is_allowed {
-        let runs_by = outward::runs_by(ledger, namespace, &head)?;
+        let runs_by = outward::runs_by(ledger, namespace, head)?;
         events.push(Event::Allowed(Allowed {
             intent: head.id,
             decided: by_policy(stamp.time),
             runs_by,
         }));
     }
-    Ok(Transition { reply: Reply::Done, events, effects })
+    Ok(Transition {
+        reply: Reply::Done,
+        events,
+        effects: alloc::vec![Effect::PhaseChanged(intent)],
+    })
 }
 
 /// What replaces the decision of a held intent after a reading.
@@ -315,15 +352,16 @@ impl Replacement {
     }
 
     /// Nothing could be read: people decide, and see the reason.
-    fn hold_unread(&mut self, fault: Option<&str>) {
+    fn hold_unread(&mut self, row: &PreviewRow) {
         let decision = &mut self.decision;
         decision.outcome = decision.outcome.max(Outcome::Hold);
         decision
             .reasons
-            .retain(|reason| ![PREVIEW_PENDING, UNREADABLE].contains(&reason.rule.as_str()));
-        let why = fault.unwrap_or("nobody says why");
-        let message = alloc::format!("What it would change could not be read at its target: {why}");
-        decision.reasons.push(reason(UNREADABLE, message));
+            .retain(|reason| ![PREVIEW_PENDING, PREVIEW_FAILED].contains(&reason.rule.as_str()));
+        let why = row.fault.as_deref().unwrap_or("nobody says why");
+        let message = alloc::format!("{UNREAD}: {why}");
+        let retried = row.retry.as_ref().map(|retry| retry::explain(retry, false));
+        decision.reasons.push(retried.unwrap_or_else(|| reason(PREVIEW_FAILED, message)));
         decision.rows = None;
     }
 
@@ -339,7 +377,9 @@ impl Replacement {
         let digest = |row: &PreviewRow| row.rows.map(|rows| rows.digest);
         let is_first = before.number == 0;
         let is_void = before.wanted.is_some_and(|wanted| wanted.is_void);
-        let differs = !is_first && (is_void || digest(before) != digest(&row));
+        // The failed reading that a retry replaces has made the revision that was due.
+        let is_retry = before.awaits_first_rows();
+        let differs = !is_first && !is_retry && (is_void || digest(before) != digest(&row));
         if !is_allowed {
             // People see why an intent is held again that they have allowed.
             let is_revised = head.revised.is_some();
@@ -347,7 +387,8 @@ impl Replacement {
                 self.decision.reasons.push(revised());
             }
             let was_allowed = self.decision.outcome == Outcome::Allow && !is_revised;
-            if was_allowed || (is_void && !is_first) {
+            let is_told = is_retry && row.rows.is_none();
+            if was_allowed || (is_void && !is_first && !is_told) {
                 let message = "The target's rows changed since this was decided: look again";
                 self.decision.reasons.push(reason(DRIFTED, message.into()));
             }

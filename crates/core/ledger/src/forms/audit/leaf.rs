@@ -145,7 +145,7 @@ pub struct LeafRows {
     /// Commitment to the reason why they could not be read.
     #[n(3)]
     pub fault: Option<Digest>,
-    /// What policy says with the rows in view; `None` if the intent was decided before.
+    /// What policy says with the rows in view; `None` if it has not judged the intent again.
     #[n(4)]
     pub outcome: Option<Outcome>,
     /// What people approve from now on.

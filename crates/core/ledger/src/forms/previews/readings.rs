@@ -7,7 +7,7 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use policy::Facts;
-use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, LogTime, OverwrittenField};
+use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, LogTime, OverwrittenField, Reason};
 
 use crate::forms::intents::events::Judgement;
 use crate::forms::previews::effect::EffectSummary;
@@ -79,6 +79,9 @@ pub struct EndReading {
     /// 16 on.
     #[cbor(n(4), skip_if = "types::codec::is_false")]
     pub is_invalid: bool,
+    /// The fault may pass, so the reading is retried; from feature level 18 on.
+    #[cbor(n(5), skip_if = "types::codec::is_false")]
+    pub may_pass: bool,
 }
 
 /// What happens to previews and rollbacks.
@@ -123,6 +126,16 @@ pub enum PreviewEvent {
         row: Box<PreviewRow>,
         /// What policy says now; `None` of what was decided before.
         judgement: Option<Box<Judgement>>,
+    },
+    /// A passing fault has stopped a reading, and the earlier one stays. The next reading has the
+    /// same number.
+    Postponed {
+        /// For which intent.
+        intent: IntentId,
+        /// What follows.
+        retry: PreviewRetry,
+        /// What people are told of it.
+        reason: Box<Reason>,
     },
 }
 
@@ -175,6 +188,23 @@ pub struct PreviewRow {
     /// on.
     #[cbor(n(8), skip_if = "types::codec::is_false")]
     pub is_voted_on: bool,
+    /// The gate reads again, and people can decide meanwhile; from feature level 18 on.
+    #[cbor(n(9), skip_if = "Option::is_none")]
+    pub retry: Option<PreviewRetry>,
+}
+
+/// A reading that is retried after a passing fault.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct PreviewRetry {
+    /// What may follow once the target answers.
+    #[n(0)]
+    pub wanted: RowsWanted,
+    /// The latest fault that was recorded.
+    #[n(1)]
+    pub why: String,
+    /// How many were recorded.
+    #[n(2)]
+    pub failures: u32,
 }
 
 /// A reading that a newer one or a revision has replaced; from feature level 13 on.
@@ -189,7 +219,7 @@ pub(crate) struct EarlierPreview {
 }
 
 /// Who waits for a reading, and its possible consequences.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Encode, Decode)]
 pub struct RowsWanted {
     /// Policy may allow the intent once it has seen the rows; else people decide.
     #[n(0)]
@@ -339,7 +369,20 @@ impl PreviewRow {
     pub fn standing(&self, revision: u32) -> Option<&RowsRead> {
         self.rows.as_ref().filter(|_| self.revision == revision && self.wanted.is_none())
     }
+
+    /// What may follow the next reading, which is pending or a retry; `None` if none is due.
+    pub(crate) fn due(&self) -> Option<RowsWanted> {
+        self.wanted.or(self.retry.as_ref().map(|retry| retry.wanted))
+    }
+
+    /// Whether the next reading takes the place of one that a passing fault has stopped.
+    pub(crate) fn awaits_first_rows(&self) -> bool {
+        self.retry.is_some() && self.rows.is_none()
+    }
 }
 
 /// Why an intent is held until its target's rows are read.
 pub const PREVIEW_PENDING: &str = "preview_pending";
+
+/// Why an intent is held whose target could not be read.
+pub(crate) const PREVIEW_FAILED: &str = "preview_failed";

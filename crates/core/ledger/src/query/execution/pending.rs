@@ -17,6 +17,8 @@ use crate::query::{outward, previews, state};
 pub enum Step {
     /// Read the rows that it would change.
     ReadRows,
+    /// Read them again after a passing fault. People can decide meanwhile.
+    RetryRows,
     /// Claim it.
     Claim,
     /// Claim this order, which a caller has requested.
@@ -59,9 +61,9 @@ pub fn next_step(
     head: &Head,
 ) -> Result<Option<Step>, Fault> {
     Ok(match (head.phase, head.execution) {
-        (Phase::Held, _) => {
-            ledger.get(&table::rows_wanted(namespace, head.id))?.map(|_| Step::ReadRows)
-        }
+        (Phase::Held, _) => previews::preview_row(ledger, namespace, head.id)?.and_then(|row| {
+            row.wanted.map(|_| Step::ReadRows).or(row.retry.map(|_| Step::RetryRows))
+        }),
         (Phase::Allowed, _) => head.runs_by.map(|_| Step::Claim),
         (Phase::InDoubt, _) => {
             ledger.get(&table::runnable(namespace, head.id))?.map(|_| Step::Claim)

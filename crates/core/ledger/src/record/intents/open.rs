@@ -185,6 +185,7 @@ impl<R: Read> Recorder<R> {
         self.want_no_rows(namespace, id)?;
         self.replace_preview(namespace, id, None)?;
         self.unlist_retry(namespace, &old)?;
+        self.set_waiting_for_preview(namespace, &old, false)?;
         self.mark_unlisted(namespace, &old)?;
 
         let mut head = revision.head.clone();

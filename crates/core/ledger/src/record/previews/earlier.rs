@@ -115,7 +115,7 @@ fn add(earlier: &mut Vec<EarlierPreview>, row: PreviewRow) {
     }
     let stored_as = row.number;
     earlier.push(EarlierPreview {
-        row: PreviewRow { wanted: None, measured: None, ..row },
+        row: PreviewRow { wanted: None, measured: None, retry: None, ..row },
         stored_as,
     });
 }

@@ -6,15 +6,18 @@ use alloc::string::String;
 
 use types::codec::encode;
 use types::limits::REQUEST_KEY_KEPT_MS;
-use types::{Feature, IntentId, LogTime, NamespaceId, Phase, Stamp};
+use types::{Feature, IntentId, LogTime, NamespaceId, Outcome, Phase, Reason, Stamp};
 
 use crate::forms::audit::{LeafBody, LeafDetail, LeafRows};
 use crate::forms::execution::{EXECUTOR, OrderStatus};
 use crate::forms::intents::{Head, Judgement};
-use crate::forms::previews::{Drifted, MEASURED, PreviewEvent, PreviewRow, RowsWanted};
+use crate::forms::previews::{
+    Drifted, MEASURED, PREVIEW_FAILED, PreviewEvent, PreviewRetry, PreviewRow, RowsWanted,
+};
 use crate::forms::table::due::DueKind;
 use crate::forms::{Effect, Fault, table};
 use crate::query::previews::{self, effect_chunks};
+use crate::query::retries::lookup_retry;
 use crate::query::sameness::keys::needed_until;
 use crate::query::undo::rollbacks::rollbacks_of;
 use crate::query::{Read, state};
@@ -43,7 +46,12 @@ impl<R: Read> Recorder<R> {
             PreviewEvent::RowsWanted { intent, wanted, by } => {
                 // A void decision may have been about another database.
                 let before = previews::preview_row(&self.ledger, namespace, *intent)?;
+                let is_retried = before.as_ref().is_some_and(|row| row.retry.is_some());
                 let measured = before.and_then(|row| row.measured).filter(|_| !wanted.is_void);
+                // The gate asks for a new decision, of which an earlier retry knows nothing.
+                if by.is_none() && is_retried {
+                    self.want_no_rows(namespace, *intent)?;
+                }
                 self.want_rows(namespace, *intent, *wanted, measured)?;
                 let Some((person, name)) = by else { return Ok(()) };
                 self.end_retries(stamp, namespace, *intent)?;
@@ -66,6 +74,9 @@ impl<R: Read> Recorder<R> {
             }
             PreviewEvent::RowsRead { intent, row, judgement } => {
                 self.rows_read(stamp, namespace, *intent, row, judgement.as_deref())
+            }
+            PreviewEvent::Postponed { intent, retry, reason } => {
+                self.postponed(stamp, namespace, *intent, retry, reason)
             }
         }
     }
@@ -93,10 +104,60 @@ impl<R: Read> Recorder<R> {
         intent: IntentId,
     ) -> Result<(), Fault> {
         let row = previews::preview_row(&self.ledger, namespace, intent)?;
-        if let Some(row) = row.filter(|row| row.wanted.is_some()) {
-            let row = PreviewRow { wanted: None, ..row };
+        if let Some(row) = row.filter(|row| row.due().is_some()) {
+            let row = PreviewRow { wanted: None, retry: None, ..row };
             self.ledger.put(table::preview(namespace, intent), encode(&row));
             self.ledger.delete(table::rows_wanted(namespace, intent));
+        }
+        Ok(())
+    }
+
+    fn postponed(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        intent: IntentId,
+        retry: &PreviewRetry,
+        reason: &Reason,
+    ) -> Result<(), Fault> {
+        let before = previews::preview_row(&self.ledger, namespace, intent)?.unwrap_or_default();
+        let preview = PreviewRow { wanted: None, retry: Some(retry.clone()), ..before };
+        self.ledger.put_encoded(table::preview(namespace, intent), &preview);
+        let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        self.keep_first_answer(stamp.time, namespace, &head)?;
+        let mut row = state::content_row(&self.ledger, namespace, intent, head.revision)?;
+        row.content.decision.reasons.retain(|one| one.rule != PREVIEW_FAILED);
+        row.content.decision.reasons.push(reason.clone());
+        self.ledger.put_encoded(table::content(namespace, intent, head.revision), &row);
+        self.mark(&mut head, stamp, Phase::Held)?;
+        self.ledger.put_encoded(table::intent(namespace, intent), &head);
+        let body = LeafBody::RowsRead(Box::new(LeafRows {
+            number: preview.number.saturating_add(1),
+            rows: None,
+            counts: None,
+            fault: Some(row.content.salt.commit(retry.why.as_bytes())),
+            outcome: None,
+            approval_digest: None,
+        }));
+        let (actor_name, reason) = (Some(EXECUTOR.into()), Some(retry.why.clone()));
+        let detail = LeafDetail { actor_name, reason, ..LeafDetail::default() };
+        self.leaf(stamp, namespace, None, Some(intent), body, &detail)
+    }
+
+    /// An outage must not reorder writes that need no reviewer, so an intent that only a retried
+    /// preview holds keeps its place in the list of its `order_by` key.
+    pub(crate) fn set_waiting_for_preview(
+        &mut self,
+        namespace: NamespaceId,
+        head: &Head,
+        waits: bool,
+    ) -> Result<(), Fault> {
+        // Retried look-ups keep the place themselves.
+        if head.order_key.is_some()
+            && state::has_feature(&self.ledger, Feature::PreviewRetries)?
+            && lookup_retry(&self.ledger, head)?.is_none()
+        {
+            self.set_waiting(namespace, head, waits);
         }
         Ok(())
     }
@@ -110,9 +171,15 @@ impl<R: Read> Recorder<R> {
         judgement: Option<&Judgement>,
     ) -> Result<(), Fault> {
         self.replace_preview(namespace, intent, Some(row))?;
-        self.ledger.delete(table::rows_wanted(namespace, intent));
+        if row.retry.is_none() {
+            self.ledger.delete(table::rows_wanted(namespace, intent));
+        }
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
         if let Some(judgement) = judgement {
+            let objects = |one: &Reason| one.outcome > Outcome::Allow && one.rule != PREVIEW_FAILED;
+            let waits = row.due().is_some_and(|wanted| wanted.may_allow)
+                && !judgement.decision.reasons.iter().any(objects);
+            self.set_waiting_for_preview(namespace, &head, waits)?;
             self.judged_with_rows(stamp, namespace, &mut head, judgement)?;
         }
         let content = self.content(namespace, &head)?;
@@ -154,7 +221,7 @@ impl<R: Read> Recorder<R> {
         self.schedule_escalations(stamp.time, namespace, head);
         self.mark(head, stamp, Phase::Held)?;
         self.ledger.put(table::intent(namespace, id), encode(&*head));
-        if judgement.decision.outcome > types::Outcome::Allow
+        if judgement.decision.outcome > Outcome::Allow
             && !previews::is_invalid_statement(&judgement.decision)
         {
             self.tell(stamp, namespace, head, Phase::Held, &Attribution::by_policy(&row.content))?;
@@ -172,7 +239,7 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
         let mut row = state::content_row(&self.ledger, namespace, *intent, head.revision)?;
-        row.content.decision.outcome = types::Outcome::Hold;
+        row.content.decision.outcome = Outcome::Hold;
         row.content.decision.reasons.push(previews::pending_reason());
         self.ledger.put(table::content(namespace, *intent, head.revision), encode(&row));
         self.schedule_reminder(stamp.time, namespace, &head)?;

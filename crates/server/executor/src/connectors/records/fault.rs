@@ -21,8 +21,8 @@ pub enum Fault {
         /// What was in the way.
         why: String,
     },
-    /// Nothing was written: the target is unreachable, or closed the connection. A retry may
-    /// succeed.
+    /// Nothing was written: the target is unreachable, closed the connection, or is a database that
+    /// rejected the login. A retry may succeed.
     Down {
         /// What went wrong.
         why: String,
@@ -60,6 +60,8 @@ pub struct Refused {
     pub differences: Differences,
     /// The intent's statement is at fault, and not the destination or the moment.
     pub is_invalid: bool,
+    /// An HTTP target has rejected the gate's credentials. That fails a write, but not a preview.
+    pub is_unauthorized: bool,
 }
 
 /// Fields that are not as they were expected.
@@ -91,7 +93,7 @@ impl Differences {
             format!(", first `{}` of {}", first.field, shown(&first.id))
         });
         let why = format!("{} fields are not as expected{named}", self.count);
-        Refused { why, differences: self, is_invalid: false }
+        Refused { why, differences: self, ..Refused::default() }
     }
 
     /// As a member of a result.
@@ -131,6 +133,14 @@ impl Fault {
             | Self::OverQuota { why, .. }
             | Self::NoSecret { why }
             | Self::Doubt { why } => why,
+        }
+    }
+
+    /// How long the target has asked to be left alone.
+    pub(crate) fn retry_after(&self) -> Duration {
+        match self {
+            Self::OverQuota { retry_after, .. } => *retry_after,
+            _ => Duration::ZERO,
         }
     }
 

@@ -19,13 +19,16 @@ use types::{IntentId, destination};
 use super::current::{Purpose, RecordFields, resent_names};
 use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
-use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
+use crate::connectors::records::{
+    Current, Fault, Fields, Record, Refused, refused, shown, shows_a_secret,
+};
 use crate::connectors::request::{Rendered, Unanswered};
 use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
 use crate::connectors::transport::Transport;
 use crate::connectors::url::Origin;
 use crate::connectors::{Reader, Rows, answer};
 
+const UNAUTHORIZED: u16 = 401;
 /// The status of a record that does not exist.
 const NOT_FOUND: u16 = 404;
 /// Statuses that a retry may not meet.
@@ -286,6 +289,9 @@ impl<'a> Reading<'a> {
                 return Err(match status {
                     500.. => Fault::Down { why },
                     status if LATER.contains(&status) => Fault::Later { why },
+                    UNAUTHORIZED => {
+                        Fault::Refused(Refused { why, is_unauthorized: true, ..Refused::default() })
+                    }
                     _ => refused(why),
                 });
             }
