@@ -202,7 +202,16 @@ pub(super) fn best_case(
         if seated.iter().any(|other| persons.are_same(one, *other)) || !may(one)? {
             continue;
         }
-        if seats.take(roster.counts_for(ballot, one, LogTime(u64::MAX))?) {
+        let mut counts = roster.counts_for(ballot, one, LogTime(u64::MAX))?;
+        if seats.clone().take(counts.clone()) {
+            // The person can approve with whichever of their accounts helps most.
+            for &other in listed.iter().filter(|other| persons.are_same(one, **other)) {
+                if persons.decides(other) && may(other)? {
+                    let more = roster.counts_for(ballot, other, LogTime(u64::MAX))?;
+                    counts.iter_mut().zip(more).for_each(|(own, more)| *own |= more);
+                }
+            }
+            seats.take(counts);
             seated.push(one);
         } else if !listed.contains(&one) {
             // Those whom the rule does not list all count for the same seats.

@@ -29,6 +29,8 @@ const LABEL_NAMES_MAX: usize = 3;
 pub struct Candidates {
     namespace: NamespaceId,
     index: Option<Arc<AccountIndex>>,
+    /// An undo has one rule for all its intents, so the entries of each are considered alone.
+    is_for_undo: bool,
 }
 
 /// An intent whose data may name approvers.
@@ -59,6 +61,13 @@ struct Requirement<'a> {
     nominations: &'a mut [Nomination],
 }
 
+/// The position of a nomination among the requirements of an intent.
+#[derive(Clone, Copy)]
+struct Place {
+    rule: usize,
+    value: usize,
+}
+
 impl Gate {
     /// Completes the facts of an agent's intent with the approvers that their names stand for.
     pub(crate) fn find_approvers(
@@ -73,7 +82,7 @@ impl Gate {
         self.look(|state, progress| {
             let set = state.compiled(namespace, facts.policy_version)?;
             let index = Some(self.account_index(state, progress, namespace)?);
-            Candidates { namespace, index }.complete(state, &set, intent, facts)
+            Candidates { index, ..Candidates::new(namespace) }.complete(state, &set, intent, facts)
         })?;
         Ok(())
     }
@@ -83,7 +92,11 @@ impl Candidates {
     /// Nothing is read yet.
     #[must_use]
     pub fn new(namespace: NamespaceId) -> Self {
-        Self { namespace, index: None }
+        Self { namespace, index: None, is_for_undo: false }
+    }
+
+    pub(crate) fn for_undo(namespace: NamespaceId) -> Self {
+        Self { is_for_undo: true, ..Self::new(namespace) }
     }
 
     /// Fills in whom the nominations in the facts of an intent stand for.
@@ -126,6 +139,9 @@ impl Candidates {
                 let Some(from) = rule.from.get(nomination.entry as usize) else { continue };
                 nomination.found = eligibility.nominees(&mut roster, from, &nomination.names)?;
             }
+        }
+        if self.is_for_undo {
+            return Ok(());
         }
         eligibility.resolve_overlaps(&mut roster, &mut required)
     }
@@ -183,30 +199,29 @@ impl Eligibility<'_> {
     }
 
     /// A person gives one approval, so somebody who is named may be needed for another entry. The
-    /// fallback group then takes their place, unless even that leaves too few.
+    /// fallback group takes the place of all such names, if it can then give as many approvals.
     fn resolve_overlaps(
         &self,
         roster: &mut Roster<'_, dyn Read + '_>,
         required: &mut [Requirement<'_>],
     ) -> Result<(), GateError> {
-        let mut missing = self.missing(roster, &whole_rule(required))?;
-        let mut replaced = Vec::new();
-        for at in 0..required.len() {
-            for value in 0..required[at].nominations.len() {
-                let found = &mut required[at].nominations[value].found;
-                let Some(named) = found.take_if(|_| missing > 0) else { continue };
-                let still_missing = self.missing(roster, &whole_rule(required))?;
-                if still_missing < missing {
-                    missing = still_missing;
-                    replaced.push((at, value, named));
-                } else {
-                    required[at].nominations[value].found = Some(named);
+        let named = whole_rule(required, &[]);
+        let missing = self.missing(roster, &named)?;
+        if missing == 0 {
+            return Ok(());
+        }
+        let mut overlaps = Vec::new();
+        for (rule, Requirement { nominations, .. }) in required.iter().enumerate() {
+            for place in (0..nominations.len()).map(|value| Place { rule, value }) {
+                if self.missing(roster, &whole_rule(required, &[place]))? < missing {
+                    overlaps.push(place);
                 }
             }
         }
-        if missing > 0 {
-            for (at, value, named) in replaced {
-                required[at].nominations[value].found = Some(named);
+        let replaced = whole_rule(required, &overlaps);
+        if replaced.count >= named.count && self.missing(roster, &replaced)? == 0 {
+            for Place { rule, value } in overlaps {
+                required[rule].nominations[value].found = None;
             }
         }
         Ok(())
@@ -244,11 +259,15 @@ fn requirements<'a>(set: &'a PolicySet, facts: &'a mut Facts) -> Vec<Requirement
     required
 }
 
-/// The approvals that all these rules require together.
-fn whole_rule(required: &[Requirement<'_>]) -> ApprovalRule {
+/// The approvals that all these rules require together, with the fallback group in some places.
+fn whole_rule(required: &[Requirement<'_>], replaced: &[Place]) -> ApprovalRule {
     let mut whole = ApprovalRule::default();
-    for Requirement { rule, nominations } in required {
-        whole.add(rule.count, &rule.needs(nominations));
+    for (at, Requirement { rule, nominations }) in required.iter().enumerate() {
+        let mut nominations = nominations.to_vec();
+        for place in replaced.iter().filter(|place| place.rule == at) {
+            nominations[place.value].found = None;
+        }
+        whole.add(rule.count, &rule.needs(&nominations));
     }
     whole
 }

@@ -48,7 +48,7 @@ pub(super) fn evaluate(
         revisers: Vec::new(),
         excluded: excludes_starter.then_some(starter.agent.id),
     };
-    let mut candidates = Candidates::new(namespace);
+    let mut candidates = Candidates::for_undo(namespace);
     let mut applying = BTreeMap::<ScopeRef, Nominated>::new();
     for id in intents {
         let Some(head) = query::head(state, namespace, *id)? else { continue };

@@ -2,7 +2,7 @@
 
 use super::Guarantee::Quorum;
 use super::people::person;
-use super::quorum::{Holders, Seats};
+use super::quorum::{self, Holders, Seats};
 use super::verdict::{Severity, Verdict};
 use super::{Check, Intent, Model};
 use crate::scenario::*;
@@ -24,6 +24,9 @@ pub(super) struct Candidates<'a> {
     pub(super) earlier: &'a [Nomination],
 }
 
+/// A rule, with the values of each of its entries that have `from`.
+type Named = (Rule, Vec<Vec<Nomination>>);
+
 impl Model {
     /// Adds the approvers that the rules of a verdict take from data.
     pub(super) fn name_approvers(&self, verdict: &mut Verdict, intent: &Intent) {
@@ -34,11 +37,57 @@ impl Model {
             earlier: &intent.shown.nominations,
         };
         let lookup = verdict.lookup.unwrap_or(Lookup::Failed);
-        for (_, rule) in &verdict.rules {
-            let entries = self.nominations(*rule, &intent.request, lookup, &candidates);
-            seats(*rule, &entries).into_iter().for_each(|seats| verdict.quorum.require(seats));
-            verdict.nominations.extend(entries.into_iter().flatten());
+        let nominate = |(_, rule): &(_, Rule)| {
+            (*rule, self.nominations(*rule, &intent.request, lookup, &candidates))
+        };
+        let mut named: Vec<Named> = verdict.rules.iter().map(nominate).collect();
+        let mut all = named.iter().flat_map(|(_, entries)| entries.iter().flatten());
+        if all.any(|one| !candidates.earlier.contains(one)) {
+            named = self.without_overlaps(&verdict.quorum, named, &candidates);
         }
+        verdict.quorum = with_seats(&verdict.quorum, &named);
+        verdict.nominations.extend(named.into_iter().flat_map(|(_, entries)| entries).flatten());
+    }
+
+    /// Named people who are needed for another seat give way to the fallback group, if the same
+    /// number of approvals can then be given.
+    fn without_overlaps(
+        &self,
+        base: &quorum::Quorum,
+        named: Vec<Named>,
+        among: &Candidates,
+    ) -> Vec<Named> {
+        let present: Vec<_> =
+            Reviewer::ALL.into_iter().filter(|who| self.can_approve(*who, among)).collect();
+        let missing = |named: &[Named]| with_seats(base, named).missing(&present, &self.people);
+        let replace = |all: &mut [Named], rule: usize, entry: usize, names| {
+            let same = all[rule].1[entry].iter_mut().filter(|one| one.names == names);
+            same.for_each(|one| one.nominees = Nominees::Fallback);
+        };
+        let (before, mut replaced) = (missing(&named), named.clone());
+        for (rule, (_, entries)) in named.iter().enumerate().filter(|_| before > 0) {
+            for (entry, values) in entries.iter().enumerate() {
+                for value in values {
+                    let mut alone = named.clone();
+                    replace(&mut alone, rule, entry, value.names);
+                    if missing(&alone) < before {
+                        replace(&mut replaced, rule, entry, value.names);
+                    }
+                }
+            }
+        }
+        let people = |named: &[Named]| with_seats(base, named).people();
+        if missing(&replaced) == 0 && people(&replaced) >= people(&named) {
+            replaced
+        } else {
+            named
+        }
+    }
+
+    fn can_approve(&self, who: Reviewer, among: &Candidates<'_>) -> bool {
+        !self.people.absent.contains(&who)
+            && !among.excluded.iter().any(|other| person(*other) == person(who))
+            && (!among.insiders_only || self.people.is_insider(who))
     }
 
     /// Only the same policy, on the same payload, can find that `visible_to` does not apply.
@@ -92,11 +141,7 @@ impl Model {
             Some(Names::Group(group)) => self.people.is_member(who, group),
             Some(Names::Empty | Names::Unknown) | None => false,
         };
-        let can_approve = |who: Reviewer| {
-            !self.people.absent.contains(&who)
-                && !among.excluded.iter().any(|other| person(*other) == person(who))
-                && (!among.insiders_only || self.people.is_insider(who))
-        };
+        let can_approve = |who| self.can_approve(who, among);
         let accounts: Vec<_> =
             Reviewer::ALL.into_iter().filter(|who| is_named(*who) && can_approve(*who)).collect();
         let has_account = |one: &&Reviewer| accounts.iter().any(|who| person(*who) == **one);
@@ -128,6 +173,15 @@ impl Verdict {
             view.phase == Phase::Held && can_be_approved && !self.quorum.named().all(is_recorded);
         Quorum.forbids(differs, "the audit log does not name the approvers")
     }
+}
+
+fn with_seats(base: &quorum::Quorum, named: &[Named]) -> quorum::Quorum {
+    let mut quorum = base.clone();
+    named
+        .iter()
+        .flat_map(|(rule, entries)| seats(*rule, entries))
+        .for_each(|it| quorum.require(it));
+    quorum
 }
 
 /// The seats of one rule. Its entries never share one, so they never lower the number of people.

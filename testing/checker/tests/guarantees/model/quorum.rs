@@ -1,6 +1,6 @@
 //! The approvals that rules require, and whether some votes give them.
 
-use super::people::Approval;
+use super::people::{Approval, People, person};
 use crate::scenario::*;
 
 /// The demands of all approval rules on an intent. By default, any one person is enough.
@@ -100,7 +100,15 @@ impl Quorum {
             || !other.seats.iter().all(keeps)
     }
 
-    fn people(&self) -> usize {
+    /// How many seats stay empty if all these accounts approve before any escalation.
+    pub(super) fn missing(&self, accounts: &[Reviewer], people: &People) -> usize {
+        let mut seats: Vec<_> =
+            self.seats.iter().flat_map(|seats| vec![Some(&seats.holders); seats.count]).collect();
+        seats.resize(self.people(), None);
+        empty_seats(&seats, accounts, people)
+    }
+
+    pub(super) fn people(&self) -> usize {
         let seats: usize = self.seats.iter().map(|seats| seats.count).sum();
         seats.max(if self.two_people { 2 } else { 1 })
     }
@@ -124,4 +132,26 @@ fn can_fill(seats: &[Option<&Seats>], approvals: &[&Approval]) -> bool {
         let others = approvals.iter().copied().filter(|other| other.is_independent_of(one));
         can_fill(rest, &Vec::from_iter(others))
     })
+}
+
+/// The fewest seats that stay empty, among all ways to give each to another person.
+fn empty_seats(seats: &[Option<&Holders>], accounts: &[Reviewer], people: &People) -> usize {
+    let Some((seat, rest)) = seats.split_first() else { return 0 };
+    let fits = |who: &&Reviewer| match seat {
+        None => true,
+        Some(Holders::Group(group) | Holders::Named(Nominees::Group(group))) => {
+            people.is_member(**who, *group)
+        }
+        Some(Holders::Named(Nominees::Fallback)) => people.is_member(**who, FALLBACK),
+        Some(Holders::Named(Nominees::People(named))) => named.contains(who),
+    };
+    let taken_by = |who: &Reviewer| {
+        let others = accounts.iter().copied().filter(|other| person(*other) != person(*who));
+        empty_seats(rest, &Vec::from_iter(others), people)
+    };
+    let taken = accounts.iter().filter(fits).map(taken_by).min();
+    match taken {
+        Some(0) => 0,
+        _ => taken.unwrap_or(usize::MAX).min(1 + empty_seats(rest, accounts, people)),
+    }
 }
