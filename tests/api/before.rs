@@ -52,6 +52,18 @@ async fn a_rule_sees_fields_that_are_not_set_and_ignores_what_the_agent_claims()
 }
 
 #[tokio::test]
+async fn a_rule_that_needs_the_preview_ends_the_intent_as_blocked() {
+    let (node, crm, _home) = start().await;
+    let records = json!([{ "id": "2", "set": { "status": "draft" } }]);
+    let intent = json!({ "resource": "invoices", "payload": { "records": records } });
+    let submitted = node.agent.submit(&intent, None).await.unwrap();
+    assert_eq!(submitted.answer.body["phase"], "held");
+    let blocked = node.in_phase(&submitted.id, "blocked").await;
+    assert_eq!(blocked["reasons"][0]["rule"], "block_when");
+    assert_eq!(crm.state().writes, 0);
+}
+
+#[tokio::test]
 async fn a_record_is_read_again_at_the_claim() {
     let (node, crm, _home) = start().await;
     let id = submit(&node, &["1"]).await;

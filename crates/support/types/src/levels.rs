@@ -180,4 +180,6 @@ features! {
     RollbackApprovers = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
+    /// A rule that blocks after a preview ends the intent, unless it is already with people.
+    BlocksAfterPreview = 18,
 }

@@ -7,7 +7,6 @@ use types::codec::decode;
 use types::{IntentId, NamespaceId, Outcome, Reason, RuleSource, SourceLocation};
 
 use crate::forms::Fault;
-use crate::forms::intents::Decision;
 use crate::forms::previews::{
     EarlierPreview, MEASURED, PREVIEW_PENDING, PreviewRow, RowsRead, TargetRow, TargetRows,
 };
@@ -16,13 +15,7 @@ use crate::query::outward::keys;
 use crate::query::read::{Direction, Read};
 use crate::query::state::{self, go_on};
 
-/// The rule that the reason names.
-pub(crate) const INVALID_STATEMENT: &str = "invalid_statement";
-
 /// The state of the reading of a target's rows for an intent; `None` if it was never requested.
-///
-/// # Errors
-/// See [`crate::query::cluster`]; so for every function here.
 pub fn preview(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -33,9 +26,6 @@ pub fn preview(
 
 /// Every reading of an intent that has ended and is still stored, oldest first. Below feature level
 /// 13 that is only the newest one.
-///
-/// # Errors
-/// See [`preview`].
 pub fn previews(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -50,9 +40,6 @@ pub fn previews(
 ///
 /// Below feature level 13, the numbers began again at 1 when a person revised the payload. Compare
 /// the digest to be sure that it is the reading that an older leaf is about.
-///
-/// # Errors
-/// See [`preview`].
 pub fn preview_reading(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -64,9 +51,6 @@ pub fn preview_reading(
 }
 
 /// The number that the next reading of an intent must have.
-///
-/// # Errors
-/// See [`preview`].
 pub fn next_preview_number(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -77,9 +61,6 @@ pub fn next_preview_number(
 }
 
 /// One chunk of a reading, from 0, as it is encoded.
-///
-/// # Errors
-/// See [`preview`].
 pub fn preview_chunk(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -94,9 +75,6 @@ pub fn preview_chunk(
 }
 
 /// One chunk of a reading, from 0; empty if there is none.
-///
-/// # Errors
-/// See [`preview`].
 pub fn preview_rows(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -111,9 +89,6 @@ pub fn preview_rows(
 }
 
 /// All rows of a reading with so many chunks, in the order of the intent's records.
-///
-/// # Errors
-/// See [`preview`].
 pub fn all_preview_rows(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -129,9 +104,6 @@ pub fn all_preview_rows(
 }
 
 /// Intents whose targets are to be read, after `after` if that is given, at most `limit`.
-///
-/// # Errors
-/// See [`preview`].
 pub fn rows_wanted(
     ledger: &(impl Read + ?Sized),
     after: Option<(NamespaceId, IntentId)>,
@@ -148,9 +120,6 @@ pub fn rows_wanted(
 }
 
 /// One chunk of a write's effect, from 0, if it was kept.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn effect_chunk(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -162,9 +131,6 @@ pub fn effect_chunk(
 }
 
 /// The number of chunks of a write's effect.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn effect_chunks(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -218,12 +184,4 @@ pub(crate) fn earlier(
 ) -> Result<Vec<EarlierPreview>, Fault> {
     let key = table::outward::earlier_previews(namespace, intent);
     Ok(state::row(ledger, &key, |bytes| decode(bytes, "earlier previews"))?.unwrap_or_default())
-}
-
-/// Whether [`block`] made this decision.
-pub(crate) fn is_invalid_statement(decision: &Decision) -> bool {
-    decision
-        .reasons
-        .iter()
-        .any(|one| one.source == RuleSource::System && one.rule == INVALID_STATEMENT)
 }

@@ -222,7 +222,7 @@ impl Steps {
     }
 
     fn due_preview(&mut self, model: &Model) -> Option<Step> {
-        self.intent(model, |one| one.phase == Phase::Held && one.awaits_preview).map(Step::Preview)
+        self.intent(model, Intent::needs_reading).map(Step::Preview)
     }
 
     fn refresh_preview(&mut self, model: &Model) -> Option<Step> {

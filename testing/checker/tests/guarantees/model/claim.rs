@@ -66,7 +66,10 @@ impl Model {
                 let may_wait = self.may_start(intent).is_err()
                     || self.has_earlier_in_queue(intent)
                     || self.queue(intent).any(is_stalled)
-                    || self.earlier_in_queue(intent).any(Intent::is_held_with_failed_lookup);
+                    || self.earlier_in_queue(intent).any(Intent::is_held_with_failed_lookup)
+                    || self
+                        .earlier_in_queue(intent)
+                        .any(|one| one.phase == Phase::Held && one.retries_preview);
                 NoNeedlessHold.forbids(!may_wait, "a claim was refused")?;
             }
         }
@@ -237,8 +240,11 @@ impl Model {
     }
 
     fn has_earlier_in_queue(&self, intent: &Intent) -> bool {
-        self.earlier_in_queue(intent)
-            .any(|other| other.phase == Phase::Allowed || self.waits_only_for_retry(other))
+        self.earlier_in_queue(intent).any(|other| {
+            other.phase == Phase::Allowed
+                || self.waits_only_for_retry(other)
+                || other.waits_only_for_preview()
+        })
     }
 
     fn earlier_in_queue(&self, intent: &Intent) -> impl Iterator<Item = &Intent> {

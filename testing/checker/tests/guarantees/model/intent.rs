@@ -11,6 +11,10 @@ pub(crate) struct Intent {
     pub(crate) request: Request,
     pub(crate) phase: Phase,
     pub(crate) awaits_preview: bool,
+    /// Whether the gate retries its preview after a passing fault. People can decide meanwhile.
+    pub(crate) retries_preview: bool,
+    /// Whether such a retry has read its first rows.
+    pub(super) has_late_rows: bool,
     /// The request as the agent sent it, before any revision.
     pub(super) original: Request,
     pub(super) submitted_at: Moment,
@@ -102,6 +106,8 @@ impl Intent {
             request,
             phase: Phase::Held,
             awaits_preview: false,
+            retries_preview: false,
+            has_late_rows: false,
             original: request,
             submitted_at: now,
             expires_at: now.time + EXPIRY,
@@ -172,7 +178,7 @@ impl Intent {
     }
 
     /// The rare ways to be allowed, and whether it was allowed in each.
-    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 8] {
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 9] {
         let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
         let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
         let is_confirmed =
@@ -182,6 +188,7 @@ impl Intent {
         let has_named = named().any(|who| *who != Nominees::Fallback);
         [
             ("above a budget in an approved run", is_standing && is_in_excess),
+            ("after their preview was retried", release.is_some() && self.has_late_rows),
             ("by a confirmation", is_confirmed),
             ("by approvers from data", has_named),
             ("by a standing approval of approvers from data", is_standing && has_named),
@@ -224,6 +231,7 @@ impl Intent {
 
     pub(super) fn allow(&mut self, release: Release) {
         self.phase = Phase::Allowed;
+        self.retries_preview = false;
         self.timer = Some(release.verdict.at);
         self.is_with_people |= release.by != Authority::Policy;
         self.release = Some(release);

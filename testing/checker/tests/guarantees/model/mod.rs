@@ -12,6 +12,7 @@ mod intent;
 mod judge;
 mod named;
 mod people;
+mod preview;
 mod quorum;
 mod recovery;
 mod repeats;
@@ -115,7 +116,10 @@ impl Model {
                 self.voted(cast, *is_accepted, views)?;
             }
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
-            Event::Previewed { row, view } => self.previewed(*row, view)?,
+            Event::Previewed { is_retried: true, view, .. } => self.preview_postponed(view)?,
+            Event::Previewed { row, may_block, view, .. } => {
+                self.previewed(*row, *may_block, view)?
+            }
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
             Event::StartedOnce(name, key) => self.bind_to(*name, *key),
             Event::Claimed { order, view } => self.claimed(*order, view)?,

@@ -156,6 +156,7 @@ impl Model {
         intent.hold();
         intent.is_with_people = true;
         intent.awaits_preview = view.awaits_preview;
+        intent.retries_preview &= !view.awaits_preview;
         self.show(view)
     }
 

@@ -118,34 +118,6 @@ impl Model {
             && first.request.account == second.request.account
     }
 
-    pub(super) fn previewed(&mut self, row: Option<Fields>, view: &View) -> Check {
-        let intent = self.intent(view.name);
-        let has_changed = intent.row != row;
-        intent.row = row;
-        if intent.phase != Phase::Held {
-            let replaces = has_changed && intent.shown.row.is_some();
-            return WhatWasShown.forbids(replaces, "the preview of an allowed intent was replaced");
-        }
-        // A preview that was not due is one that a reviewer asked for.
-        if !intent.awaits_preview || view.lookup.is_none() {
-            intent.retried_until = None;
-        }
-        intent.awaits_preview = false;
-        if has_changed || view.asks_again {
-            intent.votes.clear();
-        }
-        if row.is_none() {
-            intent.shown.row = None;
-            intent.is_with_people = true;
-            if has_changed {
-                self.show(view)?;
-            }
-            return Ok(());
-        }
-        self.show(view)?;
-        self.decided_alone(view)
-    }
-
     /// The gate has allowed or held an intent, and no reviewer took part.
     pub(super) fn decided_alone(&mut self, view: &View) -> Check {
         self.take_precaution(None, view)?;

@@ -42,6 +42,10 @@ pub(crate) enum Event {
     /// `row` is `None` if the bank could not be read.
     Previewed {
         row: Option<Fields>,
+        /// The fault is one that passes, and that the gate promises to retry.
+        is_retried: bool,
+        /// The gate promises to end the intent if a rule blocks it now.
+        may_block: bool,
         view: View,
     },
     /// An attempt to retry the look-up. If another step came in between, the gate may ignore it.

@@ -3,7 +3,7 @@
 use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
 use ledger::forms::Reply;
 use ledger::forms::execution::{AttemptEnd, KeptStates, ReportAttempt, Resolve};
-use ledger::forms::previews::{DiffCounts, RowsRead, TargetRow, TargetRows};
+use ledger::forms::previews::{DiffCounts, PreviewRow, RowsRead, TargetRow, TargetRows};
 use types::{Effect, Feature, IntentId, Operation};
 
 use super::views::phase;
@@ -17,7 +17,8 @@ impl System {
     pub(super) async fn preview(&mut self, name: Name) -> Option<()> {
         self.executor()?;
         let id = self.intents.get(&name)?.id;
-        if answered(self.gate.preview(NS, id)).is_none_or(|row| row.wanted.is_none()) {
+        let is_due = |row: &PreviewRow| row.wanted.is_some() || row.retry.is_some();
+        if answered(self.gate.preview(NS, id)).is_none_or(|row| !is_due(&row)) {
             accepted(self.gate.ask_for_rows(&self.principals.admin, id, None).await)?;
         }
         self.read_mandate(name).await
@@ -38,10 +39,17 @@ impl System {
             let (_, digest) = answered(self.gate.keep_rows(NS, reading, 0, &chunk).await);
             result = Ok(RowsRead { chunks: 1, digest, counts });
         }
-        let ended = answered(self.gate.end_reading(NS, reading, result).await);
+        // The faults of one account pass, and the others last.
+        let may_pass = row.is_none() && request.account == 0;
+        let ended = answered(match result {
+            Err(why) if may_pass => self.gate.postpone_reading(NS, reading, why).await,
+            result => self.gate.end_reading(NS, reading, result).await,
+        });
         matches!(ended, gate::Read::Kept).then_some(())?;
         let view = self.view(name)?;
-        self.emit(Event::Previewed { row, view })
+        let is_retried = may_pass && answered(self.gate.has_feature(Feature::PreviewRetries));
+        let may_block = answered(self.gate.has_feature(Feature::BlocksAfterPreview));
+        self.emit(Event::Previewed { row, is_retried, may_block, view })
     }
 
     fn current_row(&self, request: &Request) -> Option<Fields> {

@@ -5,17 +5,19 @@ use alloc::vec::Vec;
 
 use policy::{ApprovalRule, DuplicateOf, Facts, PolicySet, WindowToOpen};
 use types::codec::encode;
-use types::{AgentId, Destination, Digest, Feature, LogTime, NamespaceId, Outcome, Reason};
+use types::{
+    AgentId, Destination, Digest, Feature, IntentId, LogTime, NamespaceId, Outcome, Phase, Reason,
+};
 
 use crate::decide::judgement::history::{History, HistoryView};
 use crate::decide::people::standing_use::Cover;
-use crate::decide::previews::preview;
+use crate::decide::previews::needed;
 use crate::decide::release::context::Context;
 use crate::decide::rules::check::{self, Checker, Pending};
-use crate::forms::Fault;
 use crate::forms::intents::Involved;
-use crate::forms::intents::{Content, Decided, Decision, Head};
+use crate::forms::intents::{Content, Decided, Decision, Ended, Head};
 use crate::forms::rules::Grounds;
+use crate::forms::{Event, Fault};
 use crate::query::previews::pending_reason;
 use crate::query::rules::accounts::Accounts;
 use crate::query::rules::policies::PolicyInForce;
@@ -159,7 +161,7 @@ impl Judged {
 
     /// Holds the intent if its target must be read first.
     pub(crate) fn wait_for_preview(&mut self, serving: Option<&Destination>, facts: &Facts) {
-        self.reads_rows = preview::comes_first(serving, self.outcome, facts);
+        self.reads_rows = needed::comes_first(serving, self.outcome, facts);
         if self.reads_rows {
             self.outcome = self.outcome.max(Outcome::Hold);
             self.reasons.push(pending_reason());
@@ -189,6 +191,13 @@ pub(crate) fn judge_again(
 
 pub(crate) fn by_policy(at: LogTime) -> Decided {
     Decided { at, by: None, name: "system".into(), reason: None, rejection: None }
+}
+
+/// The end of a held intent that a new decision blocks.
+pub(crate) fn blocked_by_policy(intent: IntentId, decision: &Decision, now: LogTime) -> Event {
+    let reason = decision.reasons.first().map(|reason| reason.message.clone());
+    let decided = Decided { reason, ..by_policy(now) };
+    Event::Ended(Ended { intent, phase: Phase::Blocked, decided })
 }
 
 /// What people approve: payload, destination and its document, the target's rows, the rules that

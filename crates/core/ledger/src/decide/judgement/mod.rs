@@ -25,7 +25,7 @@ use crate::decide::intents::exclusions::replace_rule;
 use crate::decide::intents::judge::Judged;
 use crate::decide::people::kind::KindOf;
 use crate::decide::people::standing_use::cover;
-use crate::decide::previews::preview;
+use crate::decide::previews::needed;
 use crate::decide::release::context::Context;
 use crate::decide::rules::check::Pending;
 use crate::decide::sameness::submission::Submission;
@@ -264,7 +264,7 @@ impl<R: Read> Steps<'_, R> {
             // A revised intent is held, whatever policy says of it.
             Revision { serving, .. } => {
                 judged.outcome = Outcome::Hold;
-                judged.reasons.push(preview::revised());
+                judged.reasons.push(needed::revised());
                 judged.wait_for_preview(serving, facts);
                 judged.reasons.sort_by_key(|reason| Reverse(reason.outcome));
             }

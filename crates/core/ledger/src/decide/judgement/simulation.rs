@@ -50,9 +50,6 @@ pub struct Simulated {
 
 impl Simulation<'_> {
     /// Judges the intent at a time. Only budgets and order rules read the ledger.
-    ///
-    /// # Errors
-    /// [`Fault`] if state cannot be read.
     pub fn run(&self, ledger: &dyn Read, now: LogTime) -> Result<Simulated, Fault> {
         let Self { namespace, agent, set, facts, hidden } = *self;
         let policy =

@@ -11,8 +11,10 @@ use crate::decide::intents::judge::by_policy;
 use crate::forms::intents::{Decided, Decision, Ended, Head, Judgement};
 use crate::forms::previews::{EndReading, PreviewEvent, PreviewRow};
 use crate::forms::{Event, Fault};
-use crate::query::previews::INVALID_STATEMENT;
 use crate::query::{Read, previews, state};
+
+/// The rule that the reason names.
+const INVALID_STATEMENT: &str = "invalid_statement";
 
 /// Whether the end of this reading blocks its intent.
 pub(crate) fn applies(
@@ -39,6 +41,7 @@ pub(crate) fn block(now: LogTime, head: &Head, decision: Decision, row: PreviewR
         decision: Decision { outcome: Outcome::Block, reasons: alloc::vec![reason], ..decision },
         approval: head.approval.clone(),
         revision: head.revision,
+        is_final: true,
     };
     let (intent, judgement) = (head.id, Some(Box::new(judgement)));
     alloc::vec![

@@ -9,12 +9,13 @@
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
-use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Reason, Role, Stamp};
+use types::{Destination, Feature, IntentId, NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::{current, principal_who};
-use crate::decide::intents::judge::{approval_digest, by_policy};
+use crate::decide::intents::judge::{approval_digest, blocked_by_policy, by_policy};
 use crate::decide::judgement::{HeldIntent, Occasion, judge};
 use crate::decide::previews::invalid_statement;
+use crate::decide::previews::needed::revised;
 use crate::decide::previews::retry::{self, LateRows, UNREAD};
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
@@ -37,19 +38,6 @@ const DRIFTED: &str = "rows_changed";
 
 /// From this revision on people decide, also where policy alone has allowed the intent so far.
 const REVISIONS_BY_POLICY_MAX: u32 = 5;
-
-/// Whether an intent's target is read before it is decided.
-#[must_use]
-pub fn comes_first(serving: Option<&Destination>, outcome: Outcome, facts: &policy::Facts) -> bool {
-    let wants_rows = facts.wants_rows || serving.is_some_and(Destination::takes_statements);
-    let is_decided = outcome == Outcome::Block || (outcome == Outcome::Allow && !wants_rows);
-    !is_decided && serving.is_some_and(Destination::reads_rows)
-}
-
-/// A reason that tells people that the payload is not the agent's own.
-pub(crate) fn revised() -> Reason {
-    reason("revised", "A reviewer revised the payload: it needs approval as it is now".into())
-}
 
 /// Nobody decides before the rows were read.
 ///
@@ -265,8 +253,14 @@ fn decide_again(
     if command.rows.is_none() {
         judged.hold_unread(&row);
     }
-    let is_allowed = before.wanted.is_some_and(|wanted| wanted.may_allow)
-        && release::is_released(context, Request::Policy(&judged.decision))?;
+    let decides_alone = before.wanted.is_some_and(|wanted| wanted.may_allow);
+    let is_allowed =
+        decides_alone && release::is_released(context, Request::Policy(&judged.decision))?;
+    judged.is_blocked = decides_alone
+        && judged.decision.outcome == Outcome::Block
+        && state::has_feature(ledger, Feature::BlocksAfterPreview)?;
+    let blocked =
+        judged.is_blocked.then(|| blocked_by_policy(head.id, &judged.decision, stamp.time));
     let (intent, decision) = (head.id, &mut judged.decision);
     let retry = match command.rows.and(command.facts.as_ref()) {
         Some(facts) => {
@@ -287,6 +281,7 @@ fn decide_again(
     events.extend(verdict::evidence(head.id, command.facts.as_ref().filter(|_| has_other_lookups)));
     events.extend(retry.map(Event::from));
     events.extend(used);
+    events.extend(blocked);
     if is_allowed {
         let runs_by = outward::runs_by(ledger, namespace, head)?;
         events.push(Event::Allowed(Allowed {
@@ -309,6 +304,8 @@ struct Replacement {
     involved: Option<Involved>,
     /// The use of a standing approval.
     used: Option<Event>,
+    /// Whether the decision ends the intent.
+    is_blocked: bool,
 }
 
 impl Replacement {
@@ -332,6 +329,7 @@ impl Replacement {
                 rule,
                 involved,
                 used: None,
+                is_blocked: false,
             }));
         }
         let policy = policy_in_force(ledger, namespace)?;
@@ -348,7 +346,13 @@ impl Replacement {
         let judged = judge(context, &policy, facts, Occasion::Preview { held, may_cover })?;
         let (decision, used) =
             (held.decision(&judged), judged.cover.used().map(|used| used.event(head.id)));
-        Ok(Some(Self { decision, rule: judged.approvals, involved: judged.involved, used }))
+        Ok(Some(Self {
+            decision,
+            rule: judged.approvals,
+            involved: judged.involved,
+            used,
+            is_blocked: false,
+        }))
     }
 
     /// Nothing could be read: people decide, and see the reason.
@@ -420,6 +424,7 @@ impl Replacement {
                 decision: self.decision,
                 approval: changed.approval,
                 revision: changed.revision,
+                is_final: self.is_blocked,
             })),
         })
     }

@@ -7,9 +7,9 @@ use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use types::{NamespaceId, Outcome, Phase, Stamp};
+use types::{NamespaceId, Outcome, Stamp};
 
-use crate::decide::intents::judge::by_policy;
+use crate::decide::intents::judge::{blocked_by_policy, by_policy};
 use crate::decide::judgement::{HeldIntent, Occasion, judge};
 use crate::decide::people::standing_use::Cover;
 use crate::decide::previews::preview;
@@ -17,7 +17,7 @@ use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
-use crate::forms::intents::{Allowed, Decided, Ended, Head};
+use crate::forms::intents::{Allowed, Head};
 use crate::forms::previews::{PreviewEvent, RowsWanted};
 use crate::forms::retries::{LookupRetry, RetryEvent, RetryLookups};
 use crate::forms::{Effect, Event, Reply, Stop};
@@ -80,9 +80,7 @@ fn decide(
         let runs_by = outward::runs_by(ledger, namespace, head)?;
         Some(Event::Allowed(Allowed { intent, decided: by_policy(stamp.time), runs_by }))
     } else if decision.outcome == Outcome::Block {
-        let reason = decision.reasons.first().map(|reason| reason.message.clone());
-        let decided = Decided { reason, ..by_policy(stamp.time) };
-        Some(Event::Ended(Ended { intent, phase: Phase::Blocked, decided }))
+        Some(blocked_by_policy(intent, &decision, stamp.time))
     } else {
         let wanted = RowsWanted { may_allow: true, is_void: false };
         judged.reads_rows.then_some(Event::Preview(PreviewEvent::RowsWanted {

@@ -213,4 +213,6 @@ pub struct Judgement {
     pub approval: ApprovalState,
     /// The revision that it is about: a new one if other rows were decided on before.
     pub revision: u32,
+    /// Whether the intent now ends as blocked, so that nobody is asked.
+    pub is_final: bool,
 }

@@ -221,9 +221,7 @@ impl<R: Read> Recorder<R> {
         self.schedule_escalations(stamp.time, namespace, head);
         self.mark(head, stamp, Phase::Held)?;
         self.ledger.put(table::intent(namespace, id), encode(&*head));
-        if judgement.decision.outcome > Outcome::Allow
-            && !previews::is_invalid_statement(&judgement.decision)
-        {
+        if judgement.decision.outcome > Outcome::Allow && !judgement.is_final {
             self.tell(stamp, namespace, head, Phase::Held, &Attribution::by_policy(&row.content))?;
         }
         Ok(())
