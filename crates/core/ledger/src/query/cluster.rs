@@ -23,9 +23,6 @@ use crate::query::read::{Direction, Read};
 use crate::query::state::{self, go_on, namespaces, row};
 
 /// `None` if the cluster was never restored, or only by a release up to `ed34ae8`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn last_restore(ledger: &(impl Read + ?Sized)) -> Result<Option<RestoreRow>, Fault> {
     row(ledger, &inline::meta(Meta::Restore), |bytes| decode(bytes, "restore"))
 }
@@ -42,9 +39,6 @@ pub enum ClusterMode {
 }
 
 /// The mode of the cluster, or `None` if the state has no cluster yet.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn cluster_mode(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterMode>, Fault> {
     let Some(cluster) = state::cluster(ledger)? else { return Ok(None) };
     Ok(Some(if cluster.unknown_until.is_none() {
@@ -59,9 +53,6 @@ pub fn cluster_mode(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterMode>
 }
 
 /// The ids of the clusters from which this one was restored, directly or not, oldest first.
-///
-/// # Errors
-/// See [`cluster_mode`].
 pub fn ancestors(ledger: &(impl Read + ?Sized)) -> Result<Vec<String>, Fault> {
     // A restore marks the keys that signed the audit log with the cluster that used them.
     let mut ids: Vec<_> =
@@ -72,9 +63,6 @@ pub fn ancestors(ledger: &(impl Read + ?Sized)) -> Result<Vec<String>, Fault> {
 }
 
 /// One sealed value, if there is any. May read every order that there is.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn sealed(ledger: &(impl Read + ?Sized)) -> Result<Option<Vec<u8>>, Fault> {
     let token = |row: &[u8]| decode::<LinkRow>(row, "approval link").map(|row| row.token_sealed);
     if let Some(found) = first(ledger, NamespaceId::CLUSTER, Table::Links, token)? {
@@ -118,9 +106,6 @@ pub(crate) fn payloads_stay_until(ledger: &impl Read) -> Result<Option<LogTime>,
 }
 
 /// What the ledger knows of a node.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn node(ledger: &(impl Read + ?Sized), node: NodeId) -> Result<Option<NodeRow>, Fault> {
     row(ledger, &table::node(node), |bytes| decode(bytes, "node"))
 }

@@ -23,9 +23,6 @@ use crate::query::{outward, state};
 
 /// The freezes that a namespace's people can see, oldest first: those of the whole cluster, then
 /// its own.
-///
-/// # Errors
-/// See [`crate::query::cluster`]; so for every function here.
 pub fn freezes(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -38,9 +35,6 @@ pub fn freezes(
 }
 
 /// A freeze of a namespace or of the whole cluster, also an expired one.
-///
-/// # Errors
-/// See [`freezes`].
 pub fn freeze(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -53,9 +47,6 @@ pub fn freeze(
 }
 
 /// The freeze that keeps an intent from being claimed now.
-///
-/// # Errors
-/// See [`freezes`].
 pub fn frozen_by(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -72,9 +63,6 @@ pub fn frozen_by(
 }
 
 /// Every freeze of every namespace with the namespace that holds it, and whether it is settled.
-///
-/// # Errors
-/// See [`freezes`].
 pub fn freeze_marks(
     ledger: &(impl Read + ?Sized),
 ) -> Result<Vec<(NamespaceId, FreezeId, bool)>, Fault> {
@@ -92,9 +80,6 @@ pub fn freeze_marks(
 }
 
 /// Freezes to settle, with the executor's claims of this epoch that each of them covers.
-///
-/// # Errors
-/// See [`freezes`].
 pub fn unsettled_freezes(
     ledger: &(impl Read + ?Sized),
     epoch: LogIndex,

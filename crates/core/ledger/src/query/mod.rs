@@ -1,4 +1,6 @@
 //! Queries on the ledger: pure functions over one consistent view.
+//!
+//! Each returns a [`Fault`](crate::forms::Fault) if the state cannot be read.
 
 pub(crate) mod access;
 pub mod archive;

@@ -24,9 +24,6 @@ use crate::query::undo::undos::undo_row;
 pub(crate) const RECEIVERS_BITS: u32 = 9;
 
 /// The present executor, if one ever began.
-///
-/// # Errors
-/// See [`crate::query::cluster`]; so for every function here.
 pub fn executor(ledger: &(impl Read + ?Sized)) -> Result<Option<ExecutorRow>, Fault> {
     match ledger.get(&table::meta(table::Meta::Executor))? {
         Some(bytes) => Ok(Some(decode(&bytes, "executor")?)),
@@ -35,9 +32,6 @@ pub fn executor(ledger: &(impl Read + ?Sized)) -> Result<Option<ExecutorRow>, Fa
 }
 
 /// Intents that the executor is to claim, after `after` if that is given, at most `limit`.
-///
-/// # Errors
-/// See [`executor`].
 pub fn runnable(
     ledger: &(impl Read + ?Sized),
     after: Option<(NamespaceId, IntentId)>,
@@ -59,9 +53,6 @@ pub fn runnable(
 
 /// Requested orders that the executor has not begun, after `after` if that is given, at most
 /// `limit`.
-///
-/// # Errors
-/// See [`executor`].
 pub fn waiting_orders(
     ledger: &(impl Read + ?Sized),
     after: Option<ExecutionId>,
@@ -90,9 +81,6 @@ pub fn waiting_orders(
 }
 
 /// The webhook of an intent.
-///
-/// # Errors
-/// See [`executor`].
 pub fn webhook(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -102,9 +90,6 @@ pub fn webhook(
 }
 
 /// A notification.
-///
-/// # Errors
-/// See [`executor`].
 pub fn delivery(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -114,9 +99,6 @@ pub fn delivery(
 }
 
 /// Notifications that will be tried, with when, in order of time from `since` on, at most `limit`.
-///
-/// # Errors
-/// See [`executor`].
 pub fn pending_deliveries(
     ledger: &(impl Read + ?Sized),
     since: LogTime,
@@ -137,9 +119,6 @@ pub fn pending_deliveries(
 }
 
 /// Notifications of a channel, newest first, only older than `before`, at most `limit`.
-///
-/// # Errors
-/// See [`executor`].
 pub fn channel_deliveries(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -213,9 +192,6 @@ impl core::ops::Deref for Serving {
 }
 
 /// The destination that serves a resource now.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn serving(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

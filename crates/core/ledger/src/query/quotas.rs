@@ -21,9 +21,6 @@ use crate::query::{decoded, state};
 
 /// The quotas that limit an agent: its own, its owner's and its namespace's, where there is one.
 /// Principals of other roles have none, so that people can always act.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn quotas_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -49,9 +46,6 @@ pub fn quotas_of(
 
 /// An operator's limit replaces that of the policy. Of a namespace the lower one holds, since its
 /// own admins write its policy.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn quota_in_force(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -67,9 +61,6 @@ pub fn quota_in_force(
 }
 
 /// What operators have set in a namespace.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn quotas_set(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -84,9 +75,6 @@ pub fn quotas_set(
 }
 
 /// What a subject has used on the day of `now`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn used_today(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -100,9 +88,6 @@ pub fn used_today(
 }
 
 /// The first of these quotas that is exhausted for the day.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn exhausted(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -57,9 +57,6 @@ pub(crate) fn covering(holds: &[LegalHold], head: &Head, content: &Content) -> O
 }
 
 /// The legal holds of a namespace, oldest first.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn legal_holds(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

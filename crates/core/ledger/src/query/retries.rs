@@ -15,9 +15,6 @@ use crate::query::rules::policies::policy_set;
 use crate::query::{outward, previews, state};
 
 /// The first `limit` intents whose look-ups are retried, in the order of their submits.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn lookup_retries(
     ledger: &(impl Read + ?Sized),
     limit: usize,
@@ -31,9 +28,6 @@ pub fn lookup_retries(
 }
 
 /// The row of an intent whose look-ups are retried.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn lookup_retry(
     ledger: &(impl Read + ?Sized),
     head: &Head,
@@ -42,9 +36,6 @@ pub fn lookup_retry(
 }
 
 /// Whether a listed intent must be left to reviewers now.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn is_retry_over(
     ledger: &(impl Read + ?Sized),
     retry: &LookupRetry,

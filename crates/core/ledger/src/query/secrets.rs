@@ -11,9 +11,6 @@ use crate::query::state::row;
 
 /// The log index at which a secret of a destination was last reported as unavailable, unless it has
 /// become available since.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn secret_unavailable_at(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -23,9 +20,6 @@ pub fn secret_unavailable_at(
 }
 
 /// Whether a report of an unavailable secret covers an intent of this destination.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn waits_for_secret(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -37,9 +31,6 @@ pub fn waits_for_secret(
 }
 
 /// The row of a grant.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn oauth_tokens(
     ledger: &(impl Read + ?Sized),
     grant: &Digest,

@@ -33,52 +33,34 @@ pub(crate) fn row<T>(
 }
 
 /// The cluster's own row, once it is initialised.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn cluster(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterRow>, Fault> {
     row(ledger, &inline::meta(Meta::Cluster), |bytes| decode(bytes, "cluster"))
 }
 
 /// The log time of the last applied entry.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn log_time(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> {
     let time = row(ledger, &inline::meta(Meta::LogTime), |bytes| decode(bytes, "log time"))?;
     Ok(time.unwrap_or_default())
 }
 
 /// Feature level in force.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn feature_level(ledger: &(impl Read + ?Sized)) -> Result<u32, Fault> {
     let level = decoded::row(ledger, &inline::meta(Meta::FeatureLevel), "feature level")?;
     Ok(level.map_or(types::levels::FIRST_FEATURE_LEVEL, |level| *level))
 }
 
 /// Whether the feature level in force has a feature.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn has_feature(ledger: &(impl Read + ?Sized), feature: Feature) -> Result<bool, Fault> {
     Ok(feature.is_on_at(feature_level(ledger)?))
 }
 
 /// Size and root of the audit tree.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn tree(ledger: &(impl Read + ?Sized)) -> Result<(u64, Digest), Fault> {
     let edge = edge(ledger)?;
     Ok((edge.size(), Digest(edge.root())))
 }
 
 /// Size of the audit tree, for callers that need no root: that one is hashed each time.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn tree_size(ledger: &(impl Read + ?Sized)) -> Result<u64, Fault> {
     Ok(edge(ledger)?.size())
 }
@@ -91,9 +73,6 @@ fn edge(ledger: &(impl Read + ?Sized)) -> Result<Edge, Fault> {
 }
 
 /// A namespace by name.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn namespace_by_name(
     ledger: &(impl Read + ?Sized),
     name: &str,
@@ -102,9 +81,6 @@ pub fn namespace_by_name(
 }
 
 /// Every namespace, by number.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn namespaces(ledger: &(impl Read + ?Sized)) -> Result<Vec<NamespaceRow>, Fault> {
     let prefix = table::prefix(NamespaceId::CLUSTER, Table::Namespaces);
     let mut rows: Vec<NamespaceRow> = collect(ledger, &prefix, |bytes| decode(bytes, "namespace"))?;
@@ -113,9 +89,6 @@ pub fn namespaces(ledger: &(impl Read + ?Sized)) -> Result<Vec<NamespaceRow>, Fa
 }
 
 /// A namespace by its number.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn namespace(
     ledger: &(impl Read + ?Sized),
     id: NamespaceId,
@@ -144,26 +117,17 @@ pub(crate) fn is_removed(ledger: &(impl Read + ?Sized), id: NamespaceId) -> Resu
 }
 
 /// A key by the SHA-256 of its text.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn key_by_hash(ledger: &(impl Read + ?Sized), hash: &Digest) -> Result<Option<KeyRow>, Fault> {
     let id: Option<KeyId> = row(ledger, &table::key_hash(hash), |b| decode(b, "key hash"))?;
     id.map_or(Ok(None), |id| key(ledger, id))
 }
 
 /// A key, whether it has ended or not.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn key(ledger: &(impl Read + ?Sized), id: KeyId) -> Result<Option<KeyRow>, Fault> {
     row(ledger, &table::key(id), |bytes| decode(bytes, "key"))
 }
 
 /// A principal.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn agent(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -173,9 +137,6 @@ pub fn agent(
 }
 
 /// Every principal of a namespace, oldest first, from `after` on, at most `limit`.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn agents(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -213,9 +174,6 @@ pub(crate) fn active_admins(
 }
 
 /// The head of an intent.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn head(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -234,9 +192,6 @@ pub(crate) fn expect_head(
 }
 
 /// The proposal in a revision of an intent, and its judgement.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn content(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -247,9 +202,6 @@ pub fn content(
 }
 
 /// Whether the texts of an intent have been erased.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn is_redacted(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -280,9 +232,6 @@ pub(crate) fn content_row(
 }
 
 /// The proposal in a revision of an intent, and its payload, if there is one and it was not erased.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn content_and_payload(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -300,9 +249,6 @@ pub fn content_and_payload(
 }
 
 /// The payload of a revision, if there is one and it was not erased.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn payload(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -313,9 +259,6 @@ pub fn payload(
 }
 
 /// The first reply to the submit of an intent.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn submitted(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -336,9 +279,6 @@ pub fn submitted(
 }
 
 /// An execution order.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn order(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -348,9 +288,6 @@ pub fn order(
 }
 
 /// An execution order of whatever namespace, for reporters that have only its token.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn find_order(
     ledger: &(impl Read + ?Sized),
     id: ExecutionId,
@@ -366,9 +303,6 @@ pub fn find_order(
 }
 
 /// The number of intents in each phase.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn phase_counts(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -383,9 +317,6 @@ pub fn phase_counts(
 }
 
 /// How many submits were refused as duplicates, ever.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn duplicate_count(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -395,9 +326,6 @@ pub fn duplicate_count(
 }
 
 /// How long people took to allow what was held.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn approval_waits(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -407,9 +335,6 @@ pub fn approval_waits(
 }
 
 /// The policies in force, as applied; `None` before the first set.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn policy_head(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -418,9 +343,6 @@ pub fn policy_head(
 }
 
 /// The documents of a version as written.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn policy_source(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -436,9 +358,6 @@ pub(crate) fn swept_to(ledger: &(impl Read + ?Sized)) -> Result<LogTime, Fault> 
 }
 
 /// When the next thing is due.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn next_due(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault> {
     let (from, to) = table::due_range(swept_to(ledger)?, LogTime(u64::MAX));
     let mut next = None;
@@ -451,9 +370,6 @@ pub fn next_due(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault>
 
 /// When the leader ticks next. Deadlines shortly after a tick wait for others, so that a busy
 /// cluster needs few ticks. Work that the last tick has left does not wait.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn next_tick(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault> {
     let last = swept_to(ledger)?;
     let gathered = |at: LogTime| if at <= last { at } else { at.max(last.plus_ms(TICK_PAUSE_MS)) };
@@ -461,9 +377,6 @@ pub fn next_tick(ledger: &(impl Read + ?Sized)) -> Result<Option<LogTime>, Fault
 }
 
 /// The versions of destinations, channels and sinks in force.
-///
-/// # Errors
-/// See [`cluster`].
 pub fn settings_head(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

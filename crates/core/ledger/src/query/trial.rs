@@ -13,9 +13,6 @@ use crate::query::read::Read;
 use crate::query::state;
 
 /// What the gates in shadow mode said about an intent, if any matched it.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn shadow_verdict(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

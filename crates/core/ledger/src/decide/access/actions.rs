@@ -17,9 +17,6 @@ use crate::query::{Read, state};
 
 /// Whether a refused action would be recorded. A node proposes no other one, so that a flood of
 /// refusals does not reach the replicated log.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn refused_action_has_effect(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -16,9 +16,6 @@ use crate::forms::{Fault, Reply};
 use crate::query::{Read, state};
 
 /// Whether a disclosure would be recorded. A node proposes no other one.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn disclosure_has_effect(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

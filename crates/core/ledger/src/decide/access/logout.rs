@@ -12,9 +12,6 @@ use crate::forms::{Effect, Event, Fault, Reply, table};
 use crate::query::{Read, state};
 
 /// Whether a logout would change the ledger. A node proposes no other one.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn logout_has_effect(ledger: &(impl Read + ?Sized), logout: &Logout) -> Result<bool, Fault> {
     Ok(ledger.get(&table::used_nonce(&logout.token))?.is_none())
 }

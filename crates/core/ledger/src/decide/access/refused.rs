@@ -27,9 +27,6 @@ use crate::query::{Read, state};
 
 /// Whether a refusal would change the ledger. A node proposes no other one, so that a flood of
 /// refusals does not reach the replicated log either.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn refusal_has_effect(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

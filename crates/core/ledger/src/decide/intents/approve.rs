@@ -55,9 +55,6 @@ pub(crate) fn approve(
 }
 
 /// The refusal that an approval by a person who may decide would get now. Nothing is changed.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn approval_objection(
     ledger: &impl Read,
     (namespace, time): (NamespaceId, LogTime),

@@ -46,9 +46,6 @@ impl<'l, R: Read + ?Sized> Exclusions<'l, R> {
     }
 
     /// The principals who must not be the person behind this voter, each with the reason.
-    ///
-    /// # Errors
-    /// [`Fault`] if state cannot be read.
     pub fn for_voter(
         &mut self,
         head: &Head,

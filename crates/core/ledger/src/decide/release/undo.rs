@@ -34,9 +34,6 @@ const MOVED: &str = "The destination has changed since the undo was planned; rep
 
 /// The reason for which a rule would block a step with these facts, or may do so. If there is none,
 /// the hold by which a blocking rule leaves a rollback that it cannot read to people.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn step_objection(
     ledger: &impl Read,
     namespace: NamespaceId,

@@ -144,7 +144,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let excess = used.plus(asked).minus(max);
             let mut times = Vec::new();
             for (account, row) in &rows {
-                times.push(self.accounts.freed_at(Account { id: *account, row }, span, excess)?);
+                times.push(self.accounts.freed_at(Account { id: account, row }, span, excess)?);
             }
             room_at = times.into_iter().min().or(Some(span.booked_at.plus_ms(span.keeps_ms)));
         }
@@ -376,9 +376,6 @@ fn objection(
 }
 
 /// The budgets that an intent touches, at most `limit` of their keys, exceeded ones first.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn budgets_of(
     ledger: &(impl Read + ?Sized),
     (namespace, now): (NamespaceId, LogTime),

@@ -27,9 +27,6 @@ pub enum Answer {
 }
 
 /// The answer for a submit that got this reply.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn answer(ledger: &dyn Read, namespace: NamespaceId, reply: &Reply) -> Result<Answer, Fault> {
     let (reply, is_replay) = match reply {
         Reply::Replayed(first) => (&**first, true),

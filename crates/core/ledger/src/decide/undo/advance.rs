@@ -80,9 +80,6 @@ pub(crate) fn advance(
 }
 
 /// Whether an intent is a guarded call that no other rollback may have restored.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn may_restore_call(
     ledger: &impl Read,
     namespace: NamespaceId,

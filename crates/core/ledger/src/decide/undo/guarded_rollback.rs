@@ -29,9 +29,6 @@ pub(crate) fn check(ledger: &impl Read, namespace: NamespaceId, head: &Head) -> 
 
 /// Adds advice to the reasons that block a guarded rollback. A rule that was added to stop a wrong
 /// call also matches the rollback of that call.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn explain_blocked_rollback(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -22,18 +22,12 @@ use crate::query::state::{go_on, namespaces};
 const SLOT_BITS: u32 = 39;
 
 /// How far archiving has come.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn state(ledger: &(impl Read + ?Sized)) -> Result<ArchiveState, Fault> {
     let row = decoded::row::<ArchiveState>(ledger, &inline::meta(Meta::Archive), "archive state")?;
     Ok(row.map_or_else(ArchiveState::default, |row| *row))
 }
 
 /// The audit segment that has a leaf.
-///
-/// # Errors
-/// See [`state`].
 pub fn audit_segment(
     ledger: &(impl Read + ?Sized),
     leaf: u64,
@@ -42,9 +36,6 @@ pub fn audit_segment(
 }
 
 /// The audit segments from the one that has a leaf on.
-///
-/// # Errors
-/// See [`state`].
 pub fn audit_segments(
     ledger: &(impl Read + ?Sized),
     from_leaf: u64,
@@ -65,9 +56,6 @@ impl ObjectCursor {
     const PAGE_SEGMENTS: usize = 256;
 
     /// The position before the first object.
-    ///
-    /// # Errors
-    /// See [`state`].
     pub fn new(ledger: &(impl Read + ?Sized)) -> Result<Self, Fault> {
         let rows = namespaces(ledger)?;
         Ok(Self {
@@ -77,9 +65,6 @@ impl ObjectCursor {
     }
 
     /// The next objects, which may be none, or `None` at the end.
-    ///
-    /// # Errors
-    /// See [`state`].
     pub fn next_page(
         &mut self,
         ledger: &(impl Read + ?Sized),
@@ -97,9 +82,6 @@ impl ObjectCursor {
 }
 
 /// The intent segment whose range has an id.
-///
-/// # Errors
-/// See [`state`].
 pub fn intent_segment(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -109,9 +91,6 @@ pub fn intent_segment(
 }
 
 /// The intent segments that end at an id or later.
-///
-/// # Errors
-/// See [`state`].
 pub fn intent_segments(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -122,9 +101,6 @@ pub fn intent_segments(
 }
 
 /// The last intent segment that begins before an id.
-///
-/// # Errors
-/// See [`state`].
 pub fn intent_segment_before(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -144,9 +120,6 @@ pub fn intent_segment_before(
 }
 
 /// The intent segment with the highest ids.
-///
-/// # Errors
-/// See [`state`].
 pub fn last_intent_segment(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -155,9 +128,6 @@ pub fn last_intent_segment(
 }
 
 /// Whether only the bucket can tell if there is an intent with this id.
-///
-/// # Errors
-/// See [`state`].
 pub fn may_be_archived(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -176,9 +146,6 @@ pub fn order_slot(id: ExecutionId) -> u64 {
 }
 
 /// The audit segments that may name an order, oldest first.
-///
-/// # Errors
-/// See [`state`].
 pub fn order_segments(
     ledger: &(impl Read + ?Sized),
     id: ExecutionId,
@@ -190,9 +157,6 @@ pub fn order_segments(
 }
 
 /// Intent segments that must be rewritten, because some of their intents were recalled.
-///
-/// # Errors
-/// See [`state`].
 pub fn stale(ledger: &(impl Read + ?Sized), limit: usize) -> Result<Vec<IntentSegment>, Fault> {
     let list = table::prefix(NamespaceId::CLUSTER, Table::StaleSegments);
     let listed = keys(ledger, &list, &table::end_of(&list), limit)?;
@@ -205,9 +169,6 @@ pub fn stale(ledger: &(impl Read + ?Sized), limit: usize) -> Result<Vec<IntentSe
 }
 
 /// The names of replaced objects, each with the index and time of the entry that replaced it.
-///
-/// # Errors
-/// See [`state`].
 pub fn retired(
     ledger: &(impl Read + ?Sized),
     after: LogIndex,

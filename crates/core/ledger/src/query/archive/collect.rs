@@ -30,9 +30,6 @@ const TRAIL_LEAVES_MAX: usize = 65_536;
 
 /// The range of the next intent segment, and whether it is full. It has at most `max` intents,
 /// whose ids are from before a time. `None` if there are none.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn next_range(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -68,9 +65,6 @@ pub fn next_range(
 }
 
 /// The bundles of the live intents in a range that can move at a time, in ascending order.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn movable(
     ledger: &dyn Read,
     namespace: NamespaceId,

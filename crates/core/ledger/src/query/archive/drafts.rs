@@ -143,9 +143,6 @@ pub fn draft_move(
 }
 
 /// The bundles of a segment, without the copies of intents that are live again.
-///
-/// # Errors
-/// See [`draft_move`].
 pub fn bundles(view: &View<'_>, segment: &IntentSegment) -> Result<Vec<Bundle>, Fault> {
     Ok(view.current_bundles(segment)?.into_iter().cloned().collect())
 }

@@ -35,17 +35,11 @@ pub struct ReadableLeaf {
 }
 
 /// The first leaf that is neither sealed nor older than a time. All later leaves are live.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn first_live_leaf_since(ledger: &dyn Read, time: LogTime) -> Result<u64, Fault> {
     Ok(first_leaf_since(live(ledger), time)?.max(catalog::state(ledger)?.sealed_to))
 }
 
 /// The archived intents below an id, newest first, as far as one segment has them.
-///
-/// # Errors
-/// See [`first_live_leaf_since`].
 pub fn intents(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -67,9 +61,6 @@ pub fn intents(
 
 /// The first leaves of a range, at least one, and the tree before them. They are verified against
 /// the signed head.
-///
-/// # Errors
-/// See [`first_live_leaf_since`].
 pub fn readable_leaves(
     ledger: &dyn Read,
     leaves: Range<u64>,

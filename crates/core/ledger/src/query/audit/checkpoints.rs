@@ -13,17 +13,11 @@ use crate::query::read::{Direction, Read};
 use crate::query::state;
 
 /// The newest signed head, if there is one yet.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn checkpoint(ledger: &(impl Read + ?Sized)) -> Result<Option<CheckpointRow>, Fault> {
     state::row(ledger, &table::meta(Meta::Checkpoint), |bytes| decode(bytes, "checkpoint"))
 }
 
 /// Every key with which nodes have signed, oldest first.
-///
-/// # Errors
-/// See [`checkpoint`].
 pub fn audit_keys(ledger: &(impl Read + ?Sized)) -> Result<Vec<AuditKeyRow>, Fault> {
     let from = table::prefix(NamespaceId::CLUSTER, Table::AuditKeys);
     let (mut rows, mut broken) = (Vec::new(), None);
@@ -38,26 +32,17 @@ pub fn audit_keys(ledger: &(impl Read + ?Sized)) -> Result<Vec<AuditKeyRow>, Fau
 }
 
 /// The key with which a node signs now; none if it was removed.
-///
-/// # Errors
-/// See [`checkpoint`].
 pub fn key_of(ledger: &(impl Read + ?Sized), node: NodeId) -> Result<Option<AuditKeyRow>, Fault> {
     Ok(audit_keys(ledger)?.into_iter().rfind(|row| row.node == node && row.until.is_none()))
 }
 
 /// The newest head that witnesses have cosigned, if there is one.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn cosigned(ledger: &(impl Read + ?Sized)) -> Result<Option<CosignedRow>, Fault> {
     state::row(ledger, &table::cosigned(), |bytes| decode(bytes, "cosigned head"))
 }
 
 /// A signed head of at least so many leaves that at least so many witnesses have cosigned. A
 /// cosigned one is preferred to a newer one.
-///
-/// # Errors
-/// See [`cosigned`].
 pub fn head_with(
     ledger: &(impl Read + ?Sized),
     leaves: u64,
@@ -73,9 +58,6 @@ pub fn head_with(
 
 /// The head that programs get that ask for no size: the cosigned one, unless it lags too far
 /// behind.
-///
-/// # Errors
-/// See [`cosigned`].
 pub fn shown_head(ledger: &(impl Read + ?Sized)) -> Result<Option<CosignedRow>, Fault> {
     let Some(newest) = checkpoint(ledger)? else { return Ok(None) };
     let is_near = |row: &CosignedRow| newest.at.since_ms(row.head.at) <= COSIGNED_BEHIND_MS_MAX;

@@ -43,9 +43,6 @@ pub struct FeedPage {
 }
 
 /// The changes among at most `limit` leaves about an agent's intents after the leaf `after`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn feed(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

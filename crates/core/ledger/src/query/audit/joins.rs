@@ -55,9 +55,6 @@ pub struct JoinedIntent {
 }
 
 /// Returns the joined fields of each entry, in the same order.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn join(
     ledger: &(impl Read + ?Sized),
     entries: &[&LeafEntry],

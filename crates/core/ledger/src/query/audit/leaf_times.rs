@@ -12,9 +12,6 @@ use crate::query::state::{go_on, row, tree_size};
 
 /// The position after the last leaf that is older than a time. Without the archive, only live
 /// leaves count.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn first_leaf_since(ledger: &(impl Read + ?Sized), time: LogTime) -> Result<u64, Fault> {
     let is_older = |ledger: &dyn Read, leaf: u64| -> Result<bool, Fault> {
         Ok(next_time(ledger, leaf)?.is_some_and(|found| found < time))

@@ -55,17 +55,11 @@ pub struct FoundLeaves {
 }
 
 /// Leaves of a search.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn search(ledger: &(impl Read + ?Sized), search: LeafSearch<'_>) -> Result<FoundLeaves, Fault> {
     search_any(ledger, search, &[])
 }
 
 /// Leaves of a search that also have at least one of the terms in `any_of`, unless that is empty.
-///
-/// # Errors
-/// See [`search`].
 pub fn search_any(
     ledger: &(impl Read + ?Sized),
     search: LeafSearch<'_>,
@@ -75,9 +69,6 @@ pub fn search_any(
 }
 
 /// The same among the leaves about these intents, if they are given.
-///
-/// # Errors
-/// See [`search`].
 pub fn search_among(
     ledger: &(impl Read + ?Sized),
     search: LeafSearch<'_>,
@@ -137,9 +128,6 @@ pub fn search_among(
 
 /// The intents of a namespace that the leaves in a range are about; `None` if one of those leaves
 /// is not stored. No intent changes without a leaf about it.
-///
-/// # Errors
-/// See [`search`].
 pub fn intents_changed(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -159,9 +147,6 @@ pub fn intents_changed(
 }
 
 /// The leaves with these sequence numbers, of all namespaces and without their texts.
-///
-/// # Errors
-/// See [`search`].
 pub fn leaves_in(ledger: &(impl Read + ?Sized), range: Range<u64>) -> Result<Vec<Leaf>, Fault> {
     let (from, to, mut found) = (table::leaf(range.start), table::leaf(range.end), Vec::new());
     ledger.scan(&from, &to, Direction::Ascending, &mut |_, value| {

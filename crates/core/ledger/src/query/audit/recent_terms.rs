@@ -18,9 +18,6 @@ use crate::query::state;
 const ROW_BYTES_MAX: usize = 2_048;
 
 /// A view of the ledger in which the index has the terms of all leaves.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn with_recent_terms<R: Read>(ledger: R) -> Result<Overlay<R>, Fault> {
     let mut view = Overlay::new(ledger);
     index_recent_terms(&mut view)?;

@@ -32,9 +32,6 @@ pub struct StreamedLeaf {
 }
 
 /// The cursor of a sink; `None` if there is none of that name.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn sink_row(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -44,9 +41,6 @@ pub fn sink_row(
 }
 
 /// Every sink of the cluster, or of one namespace, by its name.
-///
-/// # Errors
-/// See [`sink_row`].
 pub fn sink_rows(
     ledger: &(impl Read + ?Sized),
     namespace: Option<NamespaceId>,
@@ -69,9 +63,6 @@ pub fn sink_rows(
 
 /// How many leaves a sink has not received, and since when the oldest of them waits. If that one
 /// is archived, the time is the end of its segment.
-///
-/// # Errors
-/// See [`sink_row`].
 pub fn sink_lag(
     ledger: &(impl Read + ?Sized),
     row: &SinkRow,
@@ -88,9 +79,6 @@ pub fn sink_lag(
 }
 
 /// The sinks of a version, which never changes.
-///
-/// # Errors
-/// See [`sink_row`].
 pub fn sinks(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

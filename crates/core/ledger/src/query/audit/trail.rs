@@ -42,9 +42,6 @@ pub fn shown_to(own: NamespaceId) -> Vec<NamespaceId> {
 }
 
 /// The trail of an intent after a sequence, or from its beginning, at most `limit` leaves.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn trail(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -59,9 +56,6 @@ pub fn trail(
 }
 
 /// The same for a caller that has the intent's head.
-///
-/// # Errors
-/// See [`trail`].
 pub fn trail_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -102,9 +96,6 @@ pub fn trail_of(
 }
 
 /// A leaf of the audit tree with its readable side.
-///
-/// # Errors
-/// See [`trail`].
 pub fn leaf(
     ledger: &(impl Read + ?Sized),
     sequence: u64,

@@ -17,9 +17,6 @@ const CHECK_EVERY_MS: u64 = 60_000;
 const _: () = assert!(CHECK_EVERY_MS < ORDER_MS, "a check must come after its claims");
 
 /// Orders that the executor began, without an outcome, at most `limit`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn executor_claims(
     ledger: &(impl Read + ?Sized),
     limit: usize,

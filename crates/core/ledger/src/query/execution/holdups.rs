@@ -28,9 +28,6 @@ pub struct Holdup {
 }
 
 /// What holds back an intent for this resource.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn holdup(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -59,9 +56,6 @@ pub fn holdup(
 }
 
 /// Whether a namespace or the whole cluster has a freeze, also one that has just expired.
-///
-/// # Errors
-/// See [`holdup`].
 pub fn has_freezes(ledger: &(impl Read + ?Sized), namespace: NamespaceId) -> Result<bool, Fault> {
     Ok(!freezes::in_force(ledger, NamespaceId::CLUSTER)?.is_empty()
         || !freezes::in_force(ledger, namespace)?.is_empty())
@@ -94,9 +88,6 @@ fn of_destination(
 }
 
 /// The intent that must run before this one; `None` if it is its turn.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn before_it(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -162,9 +153,6 @@ pub(crate) fn running(
 }
 
 /// The breaker of a destination, if it is open for its present document.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn breaker(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -175,9 +163,6 @@ pub fn breaker(
 }
 
 /// The open circuit breakers of a namespace, each with the name of its destination.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn paused_destinations(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -51,9 +51,6 @@ pub struct PendingPage {
 }
 
 /// The step that the executor of this epoch owes an intent, even if something holds it back.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn next_step(
     ledger: &(impl Read + ?Sized),
     epoch: LogIndex,
@@ -80,9 +77,6 @@ pub fn next_step(
 }
 
 /// Lists intents that have a [`next_step`], and stops at the first list that yields `limit`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn pending_page(
     ledger: &(impl Read + ?Sized),
     mut cursor: PendingCursor,

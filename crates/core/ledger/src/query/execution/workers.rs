@@ -47,9 +47,6 @@ pub struct Offer {
 }
 
 /// Searches for an intent to claim, from one on.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn offer(
     ledger: &(impl Read + ?Sized),
     sought: &ClaimFilter,

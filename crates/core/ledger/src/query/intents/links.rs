@@ -11,9 +11,6 @@ use crate::query::read::Read;
 use crate::query::state;
 
 /// An approval link by the SHA-256 of its token.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn link(ledger: &(impl Read + ?Sized), token: &Digest) -> Result<Option<LinkRow>, Fault> {
     match ledger.get(&table::link(token))? {
         Some(bytes) => Ok(Some(decode(&bytes, "approval link")?)),
@@ -22,9 +19,6 @@ pub fn link(ledger: &(impl Read + ?Sized), token: &Digest) -> Result<Option<Link
 }
 
 /// The newest approval link of a reviewer to an intent.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn link_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -39,9 +33,6 @@ pub fn link_of(
 
 /// Why an approval link decides nothing now: it is used or expired, or its reviewer may not decide
 /// any more, or not under the key that requested it.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn link_objection(
     ledger: &(impl Read + ?Sized),
     row: &LinkRow,

@@ -41,9 +41,6 @@ pub struct IntentPage {
 }
 
 /// Heads of intents, newest first.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn intents(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -91,9 +88,6 @@ pub fn intents(
 }
 
 /// The ids of held intents below an id, at most this many; ascending is oldest first.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn held(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -117,9 +111,6 @@ fn end_before(prefix: &[u8], id: Option<IntentId>) -> Vec<u8> {
 }
 
 /// The ids of an agent's newest intents, at most this many, oldest first.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn newest_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

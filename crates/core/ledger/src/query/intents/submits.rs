@@ -25,9 +25,6 @@ pub struct SubmitPage {
 }
 
 /// The index of a namespace's labels, if it has begun.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn label_index(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

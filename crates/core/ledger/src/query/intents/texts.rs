@@ -39,9 +39,6 @@ struct TextSearch<'s> {
 }
 
 /// Whether any text of an intent matches.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn has_text(
     ledger: &dyn Read,
     namespace: NamespaceId,

@@ -16,9 +16,6 @@ use crate::query::read::{Direction, Read};
 use crate::query::state::{agent, go_on, row};
 
 /// The group of this name.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn group(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -28,9 +25,6 @@ pub fn group(
 }
 
 /// All groups, by name.
-///
-/// # Errors
-/// See [`group`].
 pub fn groups(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -39,9 +33,6 @@ pub fn groups(
 }
 
 /// The standing approvals of one agent or of all; those of one agent oldest first.
-///
-/// # Errors
-/// See [`group`].
 pub fn standing_approvals(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -51,9 +42,6 @@ pub fn standing_approvals(
 }
 
 /// One standing approval of an agent.
-///
-/// # Errors
-/// See [`group`].
 pub fn standing_approval(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -65,9 +53,6 @@ pub fn standing_approval(
 }
 
 /// The delegations to one delegate or to all.
-///
-/// # Errors
-/// See [`group`].
 pub fn delegations(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -77,9 +62,6 @@ pub fn delegations(
 }
 
 /// The principal that has signed in with this issuer and subject.
-///
-/// # Errors
-/// See [`group`].
 pub fn principal_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -80,9 +80,6 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     }
 
     /// Counts votes. Group claims that are too old at `now` do not count.
-    ///
-    /// # Errors
-    /// [`Fault`] if state cannot be read; so for every function here.
     pub fn tally(&mut self, ballot: Ballot<'_>, now: LogTime) -> Result<Tally, Fault> {
         let mut tally =
             Tally { counted: Vec::new(), void: Vec::new(), seats: Seats::of(ballot.rule) };
@@ -96,9 +93,6 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     }
 
     /// For each entry of the rule's `all_of`, whether a person's vote at this time counts for it.
-    ///
-    /// # Errors
-    /// See [`Roster::tally`].
     pub fn counts_for(
         &mut self,
         ballot: Ballot<'_>,
@@ -131,9 +125,6 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     }
 
     /// The delegator, if a delegation lets its delegate approve for this resource now.
-    ///
-    /// # Errors
-    /// See [`Roster::tally`].
     pub fn delegator(
         &mut self,
         row: &DelegationRow,
@@ -148,18 +139,12 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     }
 
     /// Whether a delegation is not revoked, and its delegator may decide as when they gave it.
-    ///
-    /// # Errors
-    /// See [`Roster::tally`].
     pub fn is_in_force(&mut self, row: &DelegationRow) -> Result<bool, Fault> {
         let decides = |from: &AgentRow| from.changes == row.changes && from.may_decide();
         Ok(row.revoked_at.is_none() && self.person(row.from)?.is_some_and(decides))
     }
 
     /// A principal.
-    ///
-    /// # Errors
-    /// See [`Roster::tally`].
     pub fn person(&mut self, id: AgentId) -> Result<Option<&AgentRow>, Fault> {
         if !self.people.contains_key(&id) {
             self.people.insert(id, state::agent(self.ledger, self.namespace, id)?);
@@ -168,9 +153,6 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
     }
 
     /// A group.
-    ///
-    /// # Errors
-    /// See [`Roster::tally`].
     pub fn group(&mut self, name: &str) -> Result<Option<&GroupRow>, Fault> {
         if !self.groups.contains_key(name) {
             self.groups.insert(name.into(), grants::group(self.ledger, self.namespace, name)?);

@@ -58,9 +58,6 @@ impl Sight {
 
 impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     /// Group claims that are too old at `now` do not count.
-    ///
-    /// # Errors
-    /// [`Fault`] if state cannot be read; so for every function here.
     pub fn new(
         ledger: &'l R,
         namespace: NamespaceId,
@@ -81,9 +78,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// What they can see of a stored intent.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sight(&self, head: &Head) -> Result<Sight, Fault> {
         if self.policy.is_none() && !has_destinations(self.person) {
             return Ok(Sight::Open);
@@ -93,9 +87,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// The same for a caller that knows the intent's resource and trigger.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sight_with(
         &self,
         head: &Head,
@@ -133,9 +124,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// What they could see of somebody else's write that is judged with these restrictions.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sight_of_write(
         &self,
         restrictions: &[Restriction],
@@ -156,9 +144,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// Whether the policy in force hides nothing from them for any of these names or patterns.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sees_all_of(&self, resources: &[&str]) -> Result<bool, Fault> {
         for gate in self.policy.iter().flat_map(|policy| &policy.gates) {
             if let Some(visible_to) = &gate.visible_to
@@ -172,9 +157,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// Whether they can see the intents that a budget or an order rule of this set remembers.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sees_history(&self, set: &PolicySet, stake: &Stake) -> Result<bool, Fault> {
         self.sees_all_of(&match stake.rule(set).map(|rule| &rule.kind) {
             Some(RuleKind::Order(order)) => order.resources().collect(),
@@ -183,17 +165,11 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
     }
 
     /// Whether a `visible_to` with these groups admits them.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn is_admitted(&self, groups: &[String]) -> Result<bool, Fault> {
         self.roster.borrow_mut().is_admitted(self.person.id, groups, self.now)
     }
 
     /// Whether the content of the intent with this id is not hidden from them.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sees(&self, id: IntentId) -> Result<bool, Fault> {
         if !self.is_limited() {
             return Ok(true);
@@ -206,9 +182,6 @@ impl<'l, R: Read + ?Sized> Viewer<'l, R> {
 
     /// Whether they may read an audit entry. The entries of an intent say which rules it broke, and
     /// the reason for a standing approval may describe the intent that it was made from.
-    ///
-    /// # Errors
-    /// See [`Viewer::new`].
     pub fn sees_leaf(&self, leaf: &Leaf) -> Result<bool, Fault> {
         let sample = match &leaf.body {
             LeafBody::People(people) => match **people {

@@ -54,9 +54,6 @@ pub struct BudgetPage {
 }
 
 /// The keys of the budgets of a set that `is_wanted` selects by gate and name, after an account.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn budget_page(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

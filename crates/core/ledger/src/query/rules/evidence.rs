@@ -27,9 +27,6 @@ pub(crate) fn key(namespace: NamespaceId, intent: IntentId, leaf: u64) -> Vec<u8
 }
 
 /// The reading of look-ups that a leaf commits to, unless it was erased.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn lookups_of_leaf(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -41,9 +38,6 @@ pub fn lookups_of_leaf(
 
 /// The newest reading of an intent's look-ups: of all, or of those with this digest. A decision
 /// names the one that it was made with in [`crate::forms::rules::Grounds::lookups`].
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn lookups(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -65,9 +59,6 @@ pub fn lookups(
 
 /// All answers that were recorded for an intent up to a time, newest first. Those that only gates
 /// in shadow mode have read come last.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn lookups_until(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

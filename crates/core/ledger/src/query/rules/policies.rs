@@ -61,9 +61,6 @@ pub(crate) fn policy_in_force(
 }
 
 /// The set in force; an empty one if there is none.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn policy_set(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

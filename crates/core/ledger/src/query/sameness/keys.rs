@@ -175,9 +175,6 @@ pub(crate) fn needed_until(
 }
 
 /// Whether a reply is kept under one of the keys of a request. Only a submit has an `identity`.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn is_known(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -194,9 +191,6 @@ pub fn is_known(
 }
 
 /// The digest of the body that a key was used with, unless the key has expired.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn request_body(
     ledger: &(impl Read + ?Sized),
     now: LogTime,

@@ -53,9 +53,6 @@ pub struct RejectedRequests(BTreeSet<Digest>);
 
 impl RejectedRequests {
     /// All that a namespace remembers; `None` if it has more than `limit` rejections.
-    ///
-    /// # Errors
-    /// [`Fault`] if state cannot be read.
     pub fn all(
         ledger: &(impl Read + ?Sized),
         namespace: NamespaceId,
@@ -82,9 +79,6 @@ impl RejectedRequests {
 
 /// The newest intent with an equal request that was rejected up to this time, and is still
 /// remembered.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn rejected_before(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -109,9 +103,6 @@ pub fn rejected_before(
 
 /// The requests that an intent's rejection is about. There are none if it was not rejected, or
 /// was erased.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn rejected_requests(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

@@ -19,9 +19,6 @@ const TRAIL_PAGE: usize = 1_000;
 
 /// The newest rollback that may have changed an intent's write, and was not rolled back itself.
 /// If there is none, an undo that may have done so before the cluster was restored.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn undone_by(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -43,9 +40,6 @@ pub fn undone_by(
 
 /// Whether an undo may have run steps that this cluster has no record of. Only a restore puts an
 /// undo in doubt, and only a reviewer can then say that it had no effect.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn may_have_lost_steps(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -62,9 +56,6 @@ pub fn may_have_lost_steps(
 }
 
 /// The newest rollback of an intent, if it has succeeded and was not rolled back itself.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn succeeded_rollback(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -77,9 +68,6 @@ pub fn succeeded_rollback(
 
 /// Every rollback of an intent that was ever requested, oldest first. Below feature level 17, only
 /// its audit trail records them.
-///
-/// # Errors
-/// Fails if the ledger cannot be read.
 pub fn rollbacks_of(
     ledger: &dyn Read,
     namespace: NamespaceId,
@@ -125,9 +113,6 @@ fn started_rollback(
 }
 
 /// The rollback of an intent that is under way, or has succeeded.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn rolled_back_by(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -146,9 +131,6 @@ pub fn rolled_back_by(
 }
 
 /// The states that were reported with a write, unless they were erased.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read.
 pub fn kept_states(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,

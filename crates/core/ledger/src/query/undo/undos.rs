@@ -13,9 +13,6 @@ use crate::query::read::{Direction, Read};
 use crate::query::state;
 
 /// The row of an intent that is an undo.
-///
-/// # Errors
-/// [`Fault`] if state cannot be read; so for every function here.
 pub fn undo_row(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -26,9 +23,6 @@ pub fn undo_row(
 }
 
 /// The rollback of a step, if it was submitted.
-///
-/// # Errors
-/// See [`undo_row`].
 pub fn undo_step(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -39,9 +33,6 @@ pub fn undo_step(
 }
 
 /// The undos of all namespaces that the leader has yet to finish.
-///
-/// # Errors
-/// See [`undo_row`].
 pub fn unfinished_undos(
     ledger: &(impl Read + ?Sized),
 ) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
@@ -55,9 +46,6 @@ pub fn unfinished_undos(
 }
 
 /// Whether an intent is about to run, is running, or is in doubt and will be retried.
-///
-/// # Errors
-/// See [`undo_row`].
 pub fn is_under_way(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -71,9 +59,6 @@ pub fn is_under_way(
 }
 
 /// The held or running undo whose plan has a write. Nothing else may restore it meanwhile.
-///
-/// # Errors
-/// See [`undo_row`].
 pub fn reserving_undo(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
@@ -88,9 +73,6 @@ pub fn reserving_undo(
 }
 
 /// The undos whose plans have a write.
-///
-/// # Errors
-/// See [`undo_row`].
 pub fn undos_of(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
