@@ -137,9 +137,8 @@ impl<'s> Rehearsal<'s> {
         facts: Option<&Facts>,
     ) -> Result<bool, Fault> {
         match at_last_vote(
-            ledger,
-            self.stamp,
-            (self.namespace, head),
+            &Context { ledger, namespace: self.namespace, stamp: self.stamp },
+            head,
             facts,
             &mut Pending::default(),
         ) {

@@ -192,8 +192,7 @@ impl<'l> Approver<'l> {
             who: Some(Identities { same: self.same(delegator), asked, may_confirm }),
             channel: None,
         };
-        let at = (self.namespace, now);
-        Ok(decide::approval_objection(&self.state, at, (person, key.id), &approve)?)
+        Ok(decide::approval_objection(&self.state, self.namespace, now, person, key.id, &approve)?)
     }
 
     /// Whether a principal's person has cast one of these votes, or delegated to who did.

@@ -76,7 +76,7 @@ impl GroundsRows {
             lookups,
             lookups_before_run,
             shadow,
-            budgets: decide::budgets_of(state, (namespace, now), (head, content), BUDGET_KEYS_MAX)?,
+            budgets: decide::budgets_of(state, namespace, now, head, content, BUDGET_KEYS_MAX)?,
         })
     }
 

@@ -130,7 +130,7 @@ pub(crate) fn before_claim(
         Decision { outcome: Outcome::Hold, at: stamp.time, destination, ..earlier.clone() };
     decision.reasons.insert(0, previews::reason(UNKNOWN_WINDOWS, message));
     let rule = (head.approval.rule.clone(), head.approval.involved.clone());
-    Ok(Some(verdict::ask_again(namespace, (head, &content), decision, rule)))
+    Ok(Some(verdict::ask_again(namespace, head, &content, decision, rule)))
 }
 
 /// Whether a lost write may have used an intent's key. A target refuses that key with another body,

@@ -74,7 +74,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             let content = state::content(ledger, namespace, intent, head.revision)?;
             let decision = unknown_time::with_warning(content.decision.clone(), stamp.time);
             let rule = (head.approval.rule.clone(), head.approval.involved.clone());
-            let asked = verdict::ask_again(namespace, (&head, &content), decision, rule);
+            let asked = verdict::ask_again(namespace, &head, &content, decision, rule);
             // The restore counts the effects as intents in doubt, so this has none.
             done.events.extend(asked.events.into_iter().map(|event| elsewhere(namespace, event)));
             continue;

@@ -51,19 +51,26 @@ pub(crate) fn approve(
     let (person, key) =
         principal_who(ledger, envelope, stamp.time, Role::may_decide, "reviewer or admin")?;
     let voter = Voter { person, credential: key.id, factor: None };
-    cast(ledger, stamp, envelope.namespace, &voter, (command, &mut Pending::default()))
+    cast(
+        &Context { ledger, namespace: envelope.namespace, stamp },
+        &voter,
+        command,
+        &mut Pending::default(),
+    )
 }
 
 /// The refusal that an approval by a person who may decide would get now. Nothing is changed.
 pub fn approval_objection(
     ledger: &impl Read,
-    (namespace, time): (NamespaceId, LogTime),
-    (person, credential): (AgentRow, KeyId),
+    namespace: NamespaceId,
+    time: LogTime,
+    person: AgentRow,
+    credential: KeyId,
     command: &Approve,
 ) -> Result<Option<Refusal>, Fault> {
     let stamp = Stamp { index: LogIndex(0), position: 0, time, proposer: NodeId(0) };
     let voter = Voter { person, credential, factor: None };
-    match cast(ledger, stamp, namespace, &voter, (command, &mut Pending::default())) {
+    match cast(&Context { ledger, namespace, stamp }, &voter, command, &mut Pending::default()) {
         Ok(Transition { reply: Reply::Refused(refusal), .. }) | Err(Stop::Refused(refusal)) => {
             Ok(Some(refusal))
         }
@@ -119,12 +126,12 @@ impl Voter {
 
 /// Records the approval of a person who may decide, in the order of checks of existing clients.
 pub(crate) fn cast(
-    ledger: &impl Read,
-    stamp: Stamp,
-    namespace: NamespaceId,
+    context: &Context<'_, impl Read>,
     voter: &Voter,
-    (command, pending): (&Approve, &mut Pending),
+    command: &Approve,
+    pending: &mut Pending,
 ) -> Result<Transition, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
     let id = command.intent;
     let head = head_for(ledger, namespace, &voter.person, id, stamp.time)?;
     if head.phase == Phase::Allowed && stamp.time < head.expires_at {
@@ -153,7 +160,7 @@ pub(crate) fn cast(
         check_not_excluded(ledger, namespace, &head, &voter.person, false)?;
     } else {
         let asked = command.who.as_ref().is_some_and(|who| who.asked);
-        check_independent(ledger, (namespace, &head), (&voter.person, voter.credential), asked)?;
+        check_independent(ledger, namespace, &head, &voter.person, voter.credential, asked)?;
     }
     if head.approval.rule.requires_digest && command.digest.is_none() {
         return Err(PeopleRefusal::DigestRequired(id).into());
@@ -165,15 +172,16 @@ pub(crate) fn cast(
         acts => acts?,
     }
     let capacity = match &command.on_behalf_of {
-        Some(principal) => delegation(ledger, stamp, namespace, (&head, voter), principal)?,
+        Some(principal) => delegation(context, &head, voter, principal)?,
         None if confirms => Capacity::Owner,
         None => Capacity::Reviewer,
     };
     let intent = Stored { head: &head, facts: command.facts.as_ref() };
-    if let Some(changed) = release::before_vote(&Context { ledger, namespace, stamp }, intent)? {
+    if let Some(changed) = release::before_vote(context, intent)? {
         return Ok(changed);
     }
-    let mut done = vote(ledger, stamp, (namespace, &head), (voter, capacity), (command, pending))?;
+    let mut done =
+        vote(&Context { ledger, namespace, stamp }, &head, voter, capacity, command, pending)?;
     if !matches!(done.reply, Reply::PolicyChanged { .. }) {
         guard::use_up(command.guard.as_ref(), &mut done.events);
     }
@@ -182,19 +190,19 @@ pub(crate) fn cast(
 
 /// The delegation under which a voter may approve an intent for a principal, and that principal.
 fn delegation(
-    ledger: &impl Read,
-    stamp: Stamp,
-    namespace: NamespaceId,
-    (head, voter): (&Head, &Voter),
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    voter: &Voter,
     principal: &str,
 ) -> Result<Capacity, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
     let resource = state::content(ledger, namespace, head.id, head.revision)?.proposal.destination;
     let (from, mut roster) = (principal.parse::<AgentId>().ok(), Roster::new(ledger, namespace));
     let given = grants::delegations(ledger, namespace, Some(voter.person.id))?;
     for row in given.iter().filter(|row| Some(row.from) == from) {
         let Some(delegator) = roster.delegator(row, &resource, stamp.time)? else { continue };
         head_for(ledger, namespace, delegator, head.id, stamp.time)?;
-        check_independent(ledger, (namespace, head), (delegator, voter.credential), false)?;
+        check_independent(ledger, namespace, head, delegator, voter.credential, false)?;
         return Ok(Capacity::Delegate(row.id, Box::new(delegator.clone())));
     }
     Err(Refusal::NoDelegation { principal: principal.into() }.into())
@@ -232,8 +240,10 @@ pub(crate) fn check_digest(head: &Head, named: Option<Digest>) -> Result<(), Ref
 /// finding of the node, which also compares spellings of names and the makers of keys.
 pub(crate) fn check_independent(
     ledger: &impl Read,
-    (namespace, head): (NamespaceId, &Head),
-    (person, credential): (&AgentRow, KeyId),
+    namespace: NamespaceId,
+    head: &Head,
+    person: &AgentRow,
+    credential: KeyId,
     asked: bool,
 ) -> Result<(), Stop> {
     let id = head.id;
@@ -312,12 +322,14 @@ fn same_person(one: PersonIdentity<'_>, other: PersonIdentity<'_>) -> bool {
 
 /// Counts the vote of a person who may approve, unless they or their delegator have voted.
 fn vote(
-    ledger: &impl Read,
-    stamp: Stamp,
-    (namespace, head): (NamespaceId, &Head),
-    (voter, capacity): (&Voter, Capacity),
-    (command, pending): (&Approve, &mut Pending),
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    voter: &Voter,
+    capacity: Capacity,
+    command: &Approve,
+    pending: &mut Pending,
 ) -> Result<Transition, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
     let (id, person, reason) = (head.id, &voter.person, command.reason.clone());
     let (mut roster, ballot) = (Roster::new(ledger, namespace), Ballot::of(head));
     let mut tally = roster.tally(ballot, stamp.time)?;

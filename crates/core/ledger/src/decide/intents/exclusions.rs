@@ -75,8 +75,10 @@ impl<'l, R: Read + ?Sized> Exclusions<'l, R> {
 /// that was, as for a changed destination, the rule is not lowered.
 pub(crate) fn replace_rule(
     ledger: &impl Read,
-    (namespace, head): (NamespaceId, &Head),
-    (standing, new): (&Decision, &Decision),
+    namespace: NamespaceId,
+    head: &Head,
+    standing: &Decision,
+    new: &Decision,
     mut rule: ApprovalRule,
     reviser: Option<AgentId>,
 ) -> Result<(ApprovalRule, Option<Involved>), Fault> {

@@ -154,7 +154,7 @@ impl Judged {
         let checker =
             Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
         if *outcome != Outcome::Duplicate {
-            check::show(checker.objections(set, grounds)?, grounds, (outcome, reasons));
+            check::show(checker.objections(set, grounds)?, grounds, outcome, reasons);
         }
         Ok(())
     }
@@ -210,14 +210,15 @@ pub(crate) fn approval_digest(
     content: &Content,
     decision: &Decision,
 ) -> Digest {
-    approval_digest_with(namespace, head, (content, &encode(&content.proposal)), decision)
+    approval_digest_with(namespace, head, content, &encode(&content.proposal), decision)
 }
 
 /// The same for a caller that has encoded the content's proposal already.
 pub(crate) fn approval_digest_with(
     namespace: NamespaceId,
     head: &Head,
-    (content, proposal): (&Content, &[u8]),
+    content: &Content,
+    proposal: &[u8],
     decision: &Decision,
 ) -> Digest {
     let rule = encode(&head.approval.rule);

@@ -14,6 +14,7 @@ use crate::decide::access::credential::principal_who;
 use crate::decide::intents::approve::{Voter, cast, check_independent};
 use crate::decide::intents::end;
 use crate::decide::intents::expired::too_late;
+use crate::decide::release::context::Context;
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{Approve, DecideByLink, Factor, IssueLink, LinkEvent, LinkRow, Reject};
@@ -44,7 +45,7 @@ pub(crate) fn issue(
         return Ok(too_late(&head, stamp.time));
     }
     let asked = command.who.as_ref().is_some_and(|who| who.asked);
-    check_independent(ledger, (namespace, &head), (&person, key.id), asked)?;
+    check_independent(ledger, namespace, &head, &person, key.id, asked)?;
     if let Some(issued) = links::link_of(ledger, namespace, id, person.id)?
         && link_reviewer(ledger, &issued, stamp.time)?.is_ok()
     {
@@ -105,7 +106,12 @@ pub(crate) fn decide(
             who,
             channel: None,
         };
-        cast(ledger, stamp, row.namespace, &voter, (&approve, &mut Pending::default()))?
+        cast(
+            &Context { ledger, namespace: row.namespace, stamp },
+            &voter,
+            &approve,
+            &mut Pending::default(),
+        )?
     } else {
         let requests_changes = command.requests_changes;
         let reject = Reject { intent, digest, reason, guard, channel: None, requests_changes };

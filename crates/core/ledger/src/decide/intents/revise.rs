@@ -87,9 +87,9 @@ pub(crate) fn revise(
         environment: facts.environment.clone(),
         ..before
     };
-    let (decisions, rule) = ((&earlier, &content.decision), judged.approvals.clone());
-    let rule = replace_rule(ledger, (namespace, &head), decisions, rule, Some(person.id))?;
-    let head = next_head(namespace, head, (&content, &judged), rule);
+    let (new, rule) = (&content.decision, judged.approvals.clone());
+    let rule = replace_rule(ledger, namespace, &head, &earlier, new, rule, Some(person.id))?;
+    let head = next_head(namespace, head, &content, &judged, rule);
     let reply = Reply::Revised(OpenIntent::of(&head));
     let (payload, reason) = (command.payload.clone(), command.reason.clone());
     let Judged { windows, reads_rows, .. } = judged;
@@ -117,7 +117,8 @@ fn fault(head: &Head, before: &Content, judged: &Judged) -> Option<RevisionFault
 fn next_head(
     namespace: NamespaceId,
     head: Head,
-    (content, judged): (&Content, &Judged),
+    content: &Content,
+    judged: &Judged,
     (rule, involved): (ApprovalRule, Option<Involved>),
 ) -> Head {
     let mut next = Head {

@@ -285,7 +285,7 @@ pub(crate) fn accepted(
     let mut head = Head { expires_at, runs_by, has_windows, order_key, standing, undo, ..first };
     let proposal = encode(&content.proposal);
     head.approval.digest =
-        approval_digest_with(namespace, &head, (&content, &proposal), &content.decision);
+        approval_digest_with(namespace, &head, &content, &proposal, &content.decision);
     let windows = if head.has_windows { judged.windows.clone() } else { Vec::new() };
     Transition {
         // `final_reply` replaces it.

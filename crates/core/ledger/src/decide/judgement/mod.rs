@@ -244,10 +244,10 @@ impl<R: Read> Steps<'_, R> {
             }
             Preview { held, .. } | Retry { held, .. } => {
                 let HeldIntent { head, content, serving, .. } = held;
-                let decisions = (&content.decision, &judged.decision(serving));
+                let new = judged.decision(serving);
                 let rule = core::mem::take(&mut judged.approvals);
                 (judged.approvals, judged.involved) =
-                    replace_rule(ledger, (namespace, head), decisions, rule, None)?;
+                    replace_rule(ledger, namespace, head, &content.decision, &new, rule, None)?;
             }
             // Their callers check what the policy alone demands before they replace the rule.
             Revision { .. } | Vote(_) | Claim(_) => {}

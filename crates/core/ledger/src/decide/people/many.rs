@@ -16,6 +16,7 @@ use types::{AgentId, AgentStatus, KeyId, NamespaceId, Phase, Role, Stamp};
 use crate::decide::access::credential::principal_who;
 use crate::decide::intents::approve::{Voter, cast};
 use crate::decide::intents::end::reject_as;
+use crate::decide::release::context::Context;
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{Approve, Factor, Identities, Reject, VoteChannel};
@@ -212,6 +213,6 @@ impl Verdict<'_> {
                 may_confirm: selected.may_confirm,
             }),
         };
-        cast(ledger, stamp, namespace, &self.voter, (&approve, pending))
+        cast(&Context { ledger, namespace, stamp }, &self.voter, &approve, pending)
     }
 }

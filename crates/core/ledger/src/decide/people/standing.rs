@@ -245,7 +245,7 @@ fn approve(
         let why = "it was revised, rejected or redacted since; create another from a newer intent";
         return Err(PeopleRefusal::NotCoverable(like.id, why.into()).into());
     }
-    check_independent(ledger, (namespace, &like), (person, *key), who.asked)?;
+    check_independent(ledger, namespace, &like, person, *key, who.asked)?;
     let mut roster = Roster::new(ledger, namespace);
     let ballot = Ballot { rule: &row.rule, since: None, votes: &row.votes };
     let mut tally = roster.tally(ballot, now)?;

@@ -277,7 +277,7 @@ fn decide_again(
     }
     let has_other_lookups = judged.decision.lookups() != content.decision.lookups();
     let mut events =
-        alloc::vec![judged.event(namespace, head, content, (&before, row), is_allowed)];
+        alloc::vec![judged.event(namespace, head, content, Readings { before, row }, is_allowed)];
     events.extend(verdict::evidence(head.id, command.facts.as_ref().filter(|_| has_other_lookups)));
     events.extend(retry.map(Event::from));
     events.extend(used);
@@ -375,7 +375,7 @@ impl Replacement {
         namespace: NamespaceId,
         head: &Head,
         content: &Content,
-        (before, mut row): (&PreviewRow, PreviewRow),
+        Readings { before, mut row }: Readings,
         is_allowed: bool,
     ) -> Event {
         let digest = |row: &PreviewRow| row.rows.map(|rows| rows.digest);
@@ -383,7 +383,7 @@ impl Replacement {
         let is_void = before.wanted.is_some_and(|wanted| wanted.is_void);
         // The failed reading that a retry replaces has made the revision that was due.
         let is_retry = before.awaits_first_rows();
-        let differs = !is_first && !is_retry && (is_void || digest(before) != digest(&row));
+        let differs = !is_first && !is_retry && (is_void || digest(&before) != digest(&row));
         if !is_allowed {
             // People see why an intent is held again that they have allowed.
             let is_revised = head.revised.is_some();

@@ -78,9 +78,8 @@ pub(crate) fn decide(
             if intent.head.is_undo() {
                 return Ok(Verdict::Released(Vec::new()));
             }
-            let Context { ledger, namespace, stamp } = *context;
             let Stored { head, facts, .. } = intent;
-            match verdict::at_last_vote(ledger, stamp, (namespace, head), facts, pending)? {
+            match verdict::at_last_vote(context, head, facts, pending)? {
                 LastVote::Allows(replaced) => Verdict::Released(Vec::from_iter(replaced)),
                 LastVote::AsksAgain(again) => Verdict::Instead(again),
             }

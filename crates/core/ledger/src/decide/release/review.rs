@@ -197,7 +197,7 @@ impl<'r, R: Read> Review<'r, R> {
         let mut decision =
             Decision { destination: self.destination, rows: earlier.rows, ..judged.decision(None) };
         let rule =
-            replace_rule(ledger, (namespace, head), (earlier, &decision), judged.approvals, None)?;
+            replace_rule(ledger, namespace, head, earlier, &decision, judged.approvals, None)?;
         let has_other_lookups = decision.lookups() != earlier.lookups();
         let is_unreviewed = head.phase != Phase::Held && !head.is_approved();
         let retry = if is_unreviewed && head.approval.digests < RETRIED_DECISIONS_MAX {
@@ -206,7 +206,7 @@ impl<'r, R: Read> Review<'r, R> {
         } else {
             None
         };
-        let mut done = verdict::ask_again(namespace, (head, self.content.as_ref()), decision, rule);
+        let mut done = verdict::ask_again(namespace, head, self.content.as_ref(), decision, rule);
         done.events.extend(verdict::evidence(head.id, Some(facts).filter(|_| has_other_lookups)));
         done.events.extend(retry.map(Event::from));
         if self.has_new_rows {

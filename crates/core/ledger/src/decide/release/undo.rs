@@ -114,7 +114,7 @@ pub(crate) fn before_vote(
         at: stamp.time,
         ..content.decision.clone()
     };
-    Ok(Some(verdict::ask_again(namespace, (undo, &content), decision, (rule, None))))
+    Ok(Some(verdict::ask_again(namespace, undo, &content, decision, (rule, None))))
 }
 
 /// Refuses the claim of an undo, and of a step that the claimant may not run or whose undo ended.

@@ -71,7 +71,8 @@ pub(crate) struct Fit {
 pub(crate) fn show(
     objections: Vec<Objection>,
     grounds: &mut Grounds,
-    (outcome, reasons): (&mut Outcome, &mut Vec<Reason>),
+    outcome: &mut Outcome,
+    reasons: &mut Vec<Reason>,
 ) {
     if objections.is_empty() {
         return;
@@ -111,7 +112,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
                 let is_new = |id: &Digest| blocks || grounds.objections.binary_search(id).is_err();
                 found.extend(objection.filter(|(ids, _)| ids.iter().any(is_new)));
             }
-            let Some(objection) = objection(set, (grounds, stake), blocks, found) else { continue };
+            let Some(objection) = objection(set, grounds, stake, blocks, found) else { continue };
             let is_unchecked = !stake.may_block
                 && stake.blocks(set)
                 && !matches!(stake.scope, ScopeRef::Shadow(_))
@@ -272,7 +273,8 @@ impl<R: Read + ?Sized> Checker<'_, R> {
     pub(crate) fn bookings(
         &self,
         set: &PolicySet,
-        (intent, grounds): (IntentId, &Grounds),
+        intent: IntentId,
+        grounds: &Grounds,
     ) -> Result<Pending, Fault> {
         let mut own = Pending::default();
         for stake in &grounds.stakes {
@@ -345,7 +347,8 @@ fn for_key(charge: &Charge, is_hidden: bool) -> String {
 /// One reason for all keys of a rule: the first key in its message, and the others as hits.
 fn objection(
     set: &PolicySet,
-    (grounds, stake): (&Grounds, &Stake),
+    grounds: &Grounds,
+    stake: &Stake,
     blocks: bool,
     found: Vec<Finding>,
 ) -> Option<Objection> {
@@ -378,8 +381,10 @@ fn objection(
 /// The budgets that an intent touches, at most `limit` of their keys, exceeded ones first.
 pub fn budgets_of(
     ledger: &(impl Read + ?Sized),
-    (namespace, now): (NamespaceId, LogTime),
-    (head, content): (&Head, &Content),
+    namespace: NamespaceId,
+    now: LogTime,
+    head: &Head,
+    content: &Content,
     limit: usize,
 ) -> Result<Vec<BudgetState>, Fault> {
     let Some(grounds) = content.decision.grounds.as_deref() else { return Ok(Vec::new()) };

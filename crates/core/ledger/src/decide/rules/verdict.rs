@@ -33,12 +33,12 @@ pub(crate) enum LastVote {
 /// Refused if a rule that blocks objects now or cannot be checked, and if the intent does not fit
 /// after what is `pending`. Nothing changes then, since there may be room later.
 pub(crate) fn at_last_vote(
-    ledger: &impl Read,
-    stamp: Stamp,
-    (namespace, head): (NamespaceId, &Head),
+    context: &Context<'_, impl Read>,
+    head: &Head,
     facts: Option<&Facts>,
     pending: &mut Pending,
 ) -> Result<LastVote, Stop> {
+    let Context { ledger, namespace, stamp } = *context;
     let content = state::content(ledger, namespace, head.id, head.revision)?;
     let shown = content.decision.grounds.as_deref();
     let version = state::policy_head(ledger, namespace)?.map_or(0, |head| head.version);
@@ -75,21 +75,22 @@ pub(crate) fn at_last_vote(
         if let Some(first) = checker(pending).objections(&set, &grounds)?.into_iter().next() {
             return refused(first.reason.place, RuleCause::Together);
         }
-        let own = checker(pending).bookings(&set, (head.id, &grounds))?;
+        let own = checker(pending).bookings(&set, head.id, &grounds)?;
         pending.add(own);
         return Ok(LastVote::Allows(replaced));
     }
     let mut decision = Decision { at: stamp.time, ..content.decision.clone() };
-    check::show(objections, &mut grounds, (&mut decision.outcome, &mut decision.reasons));
+    check::show(objections, &mut grounds, &mut decision.outcome, &mut decision.reasons);
     decision.grounds = Some(grounds);
     let rule = (head.approval.rule.clone(), head.approval.involved.clone());
-    Ok(LastVote::AsksAgain(ask_again(namespace, (head, &content), decision, rule)))
+    Ok(LastVote::AsksAgain(ask_again(namespace, head, &content, decision, rule)))
 }
 
 /// Holds an intent under another decision. Its votes are void.
 pub(crate) fn ask_again(
     namespace: NamespaceId,
-    (head, content): (&Head, &Content),
+    head: &Head,
+    content: &Content,
     decision: Decision,
     (rule, involved): (ApprovalRule, Option<Involved>),
 ) -> Transition {
