@@ -1,6 +1,7 @@
 //! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
 
 mod approvers;
+mod outages;
 mod standing;
 
 use std::collections::VecDeque;
@@ -89,6 +90,9 @@ impl Steps {
         if Feature::NamedApprovers.is_on_at(level) {
             let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));
             makers.extend(chosen.map(|(_, weight, maker)| (weight, maker)));
+        }
+        if main == Resource::Mandate && Feature::PreviewRetries.is_on_at(level) {
+            makers.push((2, Self::preview_outage));
         }
         let last_name = 0;
         Self {
@@ -297,31 +301,6 @@ impl Steps {
             (if model.bank.is_down { 40 } else { 2 }, BankChange::FailOrRecover),
         ];
         Some(Step::ChangeBank { account, change: self.dice.weighted(&changes) })
-    }
-
-    /// Takes the bank down until an intent waits for it, and then retries that intent.
-    fn outage(&mut self, model: &Model) -> Option<Step> {
-        let toggle = Step::ChangeBank { account: 0, change: BankChange::FailOrRecover };
-        let Some(name) = self.intent(model, Intent::is_held_with_failed_lookup) else {
-            let needs_lookup = model.policy.gates.iter().any(|gate| {
-                gate.when.and_then(Condition::looks_up).is_some()
-                    || gate.rules.iter().any(|rule| !rule.looks_up().is_empty())
-            });
-            return (needs_lookup && !model.bank.is_down && self.dice.percent(25))
-                .then_some(toggle);
-        };
-        let other = match self.dice.below(20) {
-            0..8 if model.bank.is_down => return Some(toggle),
-            0 => Some(Step::Approve(name, self.vote(model), Channel::Key)),
-            1 => {
-                let makers: [Maker; 5] =
-                    [Self::revise, Self::end, Self::edit_policy, Self::submit, Self::wait];
-                self.dice.pick(&makers)(self, model)
-            }
-            2..9 => None,
-            _ => return None,
-        };
-        Some(Step::Retry(name, other.map(Box::new)))
     }
 
     /// Aims at the short time between a decision and its claim.
