@@ -118,7 +118,7 @@ impl Model {
             Event::Revised { by, fields, view } => self.revised(*by, *fields, view)?,
             Event::Previewed { is_retried: true, view, .. } => self.preview_postponed(view)?,
             Event::Previewed { row, may_block, view, .. } => {
-                self.previewed(*row, *may_block, view)?
+                self.previewed(*row, *may_block, view)?;
             }
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
             Event::StartedOnce(name, key) => self.bind_to(*name, *key),

@@ -134,6 +134,7 @@ impl System {
         }
         self.emit(Event::TookOver);
         self.at_bank(|bank| bank.is_cut_off = false);
-        Some(self.replace_executor().await.expect("the cluster has taken over"))
+        self.replace_executor().await.expect("the cluster has taken over");
+        Some(())
     }
 }

@@ -8,7 +8,7 @@ use ledger::forms::audit::{
 };
 use ledger::forms::table::{self, Meta, Table};
 use ledger::forms::{Command, Reply};
-use ledger::query::{self, MapState, Read, Scrub, TreeFault};
+use ledger::query::{self, MapState, Scrub, TreeFault};
 use proptest::prelude::*;
 use proptest::sample::Index;
 use types::codec::{decode, encode};

@@ -3,7 +3,6 @@
 use ledger::forms::execution::AttemptEnd;
 use ledger::forms::table::{self, Meta, Table};
 use ledger::forms::{Command, Envelope, Reply, RequestKey};
-use ledger::query::Read;
 use proptest::prelude::*;
 use proptest::sample::select;
 use serde_json::json;
