@@ -63,6 +63,7 @@ nav:
       - concepts/README.md
       - concepts/guarantees.md
       - concepts/retries.md
+      - concepts/waiting.md
   - Guides:
       - Write agents:
           - guides/agents/python.md

@@ -1,5 +1,6 @@
-//! What reviewers and agents wait for: the first page of a queue of 10,000 held intents, and the
-//! answer to an agent's waiting call after a decision on many.
+//! What reviewers and agents wait for: the first page of a queue of 10,000 held intents, the
+//! answer to an agent's waiting call after a decision on many, and submits while the leader
+//! announces that nobody can approve any of them.
 //!
 //! `cargo bench --workspace --bench review -- --help` lists the options. Everything runs on
 //! loopback, below one directory that is removed at the end.
@@ -30,7 +31,10 @@ use crate::numbers::median;
 use crate::support::cluster::Cluster;
 use crate::support::ports::base_port;
 
-const GATES: &str = "gates: [{name: crm, resource: crm.*, policies: [{require_approval: always}]}]";
+const GATES: &str = "gates: [{name: crm, resource: crm.*, policies: [require_approval: always]}]";
+const WITH_GROUP: &str = "gates: [{name: crm, resource: crm.*, policies: [
+    require_approval: always, require_approvals: {group: sales, count: 1}]},
+    {name: notes, resource: note, policies: [require_approval_over: 100]}]";
 const KINDS: u64 = 20;
 /// Intents of one decision.
 const TOGETHER: u64 = 50;
@@ -70,6 +74,11 @@ async fn run(options: &Options) -> Result<()> {
     let [first, second] = [1, 2].map(|step| (leader + step - 1) % 3 + 1);
     let agent = cluster.client_at_within(first, "/agent_key", DEADLINE);
     let reviewer = cluster.client_at_within(second, "/reviewer_keys/0", DEADLINE);
+    let admin = cluster.client_at_within(leader, "/admin_key", DEADLINE);
+    let me = reviewer.get(&["v1", "me"]).await?;
+    let members = json!({ "members": [me.text("agent_id").context("an account without an id")?] });
+    admin.put(&["v1", "groups", "sales"], &members).await?;
+    admin.put(&["v1", "policies"], &json!({ "policies": { "gates": WITH_GROUP } })).await?;
     println!("\nsubmitting {} intents", options.held);
     let began = Instant::now();
     hold(&agent, 0..options.held).await?;
@@ -96,7 +105,33 @@ async fn run(options: &Options) -> Result<()> {
     }
     report("from sending a decision on 50 at one follower to a waiting call at the other", &waits);
     report("to the last of the 50 calls", &last);
+
+    let before = submits_until(&agent, |count| count >= 1_000).await?;
+    report("an allowed submit at a follower", &before);
+    admin.put(&["v1", "groups", "sales"], &json!({ "members": [] })).await?;
+    let (began, series) = (Instant::now(), "gate_intents_waiting{kind=\"people\"}");
+    let is_announced = |count| count % 100 == 99 && cluster.metric(leader, series) < 1.0;
+    let during = submits_until(&agent, is_announced).await?;
+    let seconds = began.elapsed().as_secs();
+    report(
+        &format!("the same in the {seconds} s from emptying their group until all are announced"),
+        &during,
+    );
     Ok(())
+}
+
+/// The times of submits, one after the other, until `is_done` says so for their number.
+async fn submits_until(agent: &Client, is_done: impl Fn(usize) -> bool) -> Result<Vec<Duration>> {
+    let mut times = Vec::new();
+    while !is_done(times.len()) {
+        let began = Instant::now();
+        let note = json!({ "resource": "note", "payload": { "id": times.len() } });
+        let submitted = agent.submit(&note, None).await?;
+        times.push(began.elapsed());
+        ensure!(submitted.verdict == Verdict::Allowed, "an intent was not allowed");
+        agent.post(&["v1", "intents", &submitted.id, "cancel"], &json!({})).await?;
+    }
+    Ok(times)
 }
 
 /// Submits intents that are held, and returns them as a decision names them.

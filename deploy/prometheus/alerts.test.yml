@@ -42,6 +42,7 @@ tests:
       - {series: 'gate_in_doubt_age_seconds{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_executions_without_secret{cluster="c", instance="a"}', values: 0x200}
       - {series: 'gate_destinations_paused{cluster="c", instance="a"}', values: 0x200}
+      - {series: 'gate_intents_waiting{cluster="c", instance="a", kind="people"}', values: 7x200}
       - {series: 'gate_sink_lag_seconds{cluster="c", instance="a", sink="siem"}', values: 1x200}
       - {series: 'gate_peer_contact_age_seconds{cluster="c", instance="a", peer="2"}', values: 0.3x200}
       - {series: 'gate_peer_replication_lag{cluster="c", instance="a", peer="2"}', values: 2x200}
@@ -608,6 +609,18 @@ tests:
         exp_samples:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateSecretMissing"}', value: 1}
+
+  - name: GateNobodyCanApprove  # Only the leader counts.
+    interval: 15s
+    input_series:
+      - {series: 'gate_intents_waiting{cluster="c", instance="a", kind="nobody"}', values: 2x80}
+      - {series: 'gate_intents_waiting{cluster="c", instance="b", kind="nobody"}', values: 0x80}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 16m
+        exp_samples:
+          - {labels: '{alertname="GateNobodyCanApprove"}', value: 1}
+          - {labels: '{alertname="GateGone"}', value: 1}
 
   - name: GateDestinationPaused
     interval: 15s

@@ -301,6 +301,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lacks a secret of a destination"
           description: "{{ $value }} allowed intents are not carried out."
+      - alert: GateNobodyCanApprove
+        expr: max by (cluster) (gate_intents_waiting{kind="nobody"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Nobody can approve or run {{ $value }} intents of cluster {{ $labels.cluster }}"
+          description: "They will expire. `qgate queue list --waiting-for nobody` lists those that are held."
       - alert: GateDestinationPaused
         expr: max by (cluster) (gate_destinations_paused) > 0
         for: 5m

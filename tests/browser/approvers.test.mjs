@@ -78,4 +78,20 @@ test("approvers", async (t) => {
         await checkScreen(page, "approvers-audit");
         await reads(await openPage(t, gate, { hash: "#/overview" }), "3 confirmed by the owner");
     });
+
+    await t.test("an intent that nobody can approve is listed apart, until its group has a member", async (t) => {
+        await gate.ask("PUT", "/v1/groups/controllers", { members: [] });
+        const page = await openPage(t, gate, { key: cy.key });
+        await reads(page.locator("#waiting-for-nobody"), /Nobody can approve these 1.*too few people/);
+        await reads(page, "Nothing is awaiting approval.");
+        await checkScreen(page, "approvers-nobody");
+        await page.locator("#waiting-for-nobody a").click();
+        await reads(page.locator("#waiting-for"), "Add reviewers or members of its groups");
+
+        await gate.ask("PUT", "/v1/groups/controllers", { members: [cy.id] });
+        await page.reload();
+        await press(page, "Approve …");
+        await press(page, "Approve");
+        await reads(page, "Approved by cy");
+    });
 });

@@ -27,4 +27,5 @@ mod support;
 mod synced;
 mod together;
 mod troubled;
+mod waiting;
 mod witnessed;

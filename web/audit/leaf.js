@@ -122,6 +122,8 @@ const BODIES = {
         ]),
         22: ([[required, [people, groups, fallback = false]]]) =>
             ["approvers_named", { required, approvers: people.map(agent), groups, fallback }],
+        30: "approval_impossible",
+        31: "approval_requested_again",
     }),
     65: "evidence_recorded",
     66: ([[result]]) => ["shadow_objected", { outcome: OUTCOMES[result] }],

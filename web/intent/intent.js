@@ -8,7 +8,7 @@ import { isAsking } from "../dialog.js";
 import { el, fill, head, notice, problem, prose } from "../dom.js";
 import { rollbackResult } from "../undo/rollback.js";
 import { StartedUndo } from "../undo/started.js";
-import { PHASES, UNDO_RESOURCE, counted, mark } from "../words.js";
+import { PHASES, UNDO_RESOURCE, mark } from "../words.js";
 import { concerns } from "./concerns.js";
 import { approveRun, decision, isFinal, putBack, putBackAgain } from "./decisions.js";
 import { whatChanged } from "./differences.js";
@@ -57,15 +57,9 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
     }
 }
 
-/** It cannot get enough approvals before it expires. */
-function tooFew({ too_few_approvers: few, approval }) {
-    const namesPeople = approval?.needs.some(({ named }) => named?.people.length > 0);
-    return few && notice("warn", el("p", null,
-        `It needs ${counted(few.needed, "approval")}, but only ${few.possible} can be given now, `,
-        namesPeople ? ["because somebody whom it names can no longer approve. ",
-            "Reject it, so that it can be submitted again for today’s approvers."]
-            : ["because the approval of someone who asked for it or changed it may not count. ",
-                "An admin can register another reviewer."]));
+/** What a held intent waits for, unless that is an approval or a preview that has not failed. */
+function obstacle({ waiting_for: { kind, cause, message } }) {
+    return kind !== "people" && cause !== "preview" && notice("warn", el("p", { id: "waiting-for" }, message));
 }
 
 /** Agents retry what was held, and each approval would execute it again. */
@@ -135,7 +129,7 @@ class Page {
         fill(root, heading(shown),
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
-                found.phase === "held" && [same(found.equal_intents), tooFew(found)]),
+                found.phase === "held" && [same(found.equal_intents), obstacle(found)]),
             el("div", { class: "columns" },
                 el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found), asked(shown, mails),
                     revised(shown), hasNewLookups && lookups(shown), story(shown)]),

@@ -15,14 +15,18 @@ export function filtersOf(query) {
     return Object.fromEntries(OF_QUEUE.filter((name) => query.get(name)).map((name) => [name, query.get(name)]));
 }
 
-/** Reads a list of the queue. A resource matches by any part of its name, as in the other lists. */
+/**
+ * Reads a list of the queue, by default of what waits for people. A resource matches by any part of its name, as in
+ * the other lists.
+ */
 export function askQueue(path, { resource, ...others }, signal) {
-    return ask("GET", ["v1", ...path], { query: { ...others, resource: resource && `*${resource}*` }, signal });
+    const query = { waiting_for: "people", ...others, resource: resource && `*${resource}*` };
+    return ask("GET", ["v1", ...path], { query, signal });
 }
 
 /** Their controls, with the agents and rules that the queue has now. */
 export async function filterFields(query, me, signal) {
-    const { groups } = await askQueue(["queue"], { limit: KINDS_MAX }, signal);
+    const { groups } = await askQueue(["queue"], { limit: KINDS_MAX, waiting_for: null }, signal);
     const menu = (name, title, pairs) => {
         const known = new Map(pairs), chosen = query.get(name);
         if (chosen && !known.has(chosen)) known.set(chosen, chosen);

@@ -64,7 +64,7 @@ async function findNext(signal) {
     if (here) passed.add(here);
     const read = (path, more) => askQueue(path, { ...more, limit: AHEAD }, signal);
     const isNew = (row) => !passed.has(row.id);
-    const doubt = (await read(["intents"], { phase: "in_doubt" })).intents.find(isNew);
+    const doubt = (await read(["intents"], { phase: "in_doubt", waiting_for: null })).intents.find(isNew);
     if (doubt) return intentAddress(doubt.id);
     // One who has left a kind's page by its buttons is done with that kind.
     if (isOneByOne && !passed.has(kind)) {

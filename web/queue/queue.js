@@ -1,10 +1,11 @@
-// The queue: intents in doubt, then held intents by kind, then the latest of the others.
+// The queue: intents in doubt, then held intents by what they wait for, then the latest of the others.
 
 import { address, intentAddress } from "../address.js";
 import { every } from "../api.js";
 import { el, fill, head, refill } from "../dom.js";
 import { count, counted } from "../words.js";
 import { amountsInShort } from "./amounts.js";
+import { Apart } from "./apart.js";
 import { askQueue, filterFields, filtersOf, orderField, resourceField } from "./filters.js";
 import { askerOf, expiry, impactOf, votesOfKind, warningsOfKind, why } from "./impact.js";
 import { List } from "./list.js";
@@ -28,7 +29,7 @@ export async function queue({ root, query, me, signal }) {
             about: ["The gate does not know whether these were carried out. ",
                 me.decides ? "Check the target, then resolve them." : "A reviewer resolves them."],
         }),
-        me.reads ? new Kinds(filters, query.get("after"), signal) : new List({
+        me.reads ? new Held(filters, query.get("after"), signal) : new List({
             id: "held", filter: { phase: "held" }, title: "Awaiting approval", signal, resource,
             columns: ["Why it is held", "Records", "Requested", "Expires"], oldest: query.get("order") === "oldest",
             none: "None of your intents is awaiting approval.",
@@ -64,15 +65,19 @@ export function unsortedNote(unsorted) {
         `${counted(unsorted, "more intent")} ${unsorted === 1 ? "is" : "are"} still being grouped.`);
 }
 
-/** One page of kinds, the soonest to expire first. */
-class Kinds {
+/** One page of the kinds that wait for people, the soonest to expire first, and the other held intents. */
+class Held {
     constructor(filters, after, signal) {
-        Object.assign(this, { filters, after, signal, node: el("section") });
+        const [kinds, apart] = [el("section"), ["nobody", "read"].map((kind) => new Apart(kind, filters, signal))];
+        Object.assign(this, { filters, after, signal, kinds, apart, node: [kinds, apart.map(({ node }) => node)] });
     }
 
     async read() {
-        const { filters, after, signal } = this;
-        const found = await askQueue(["queue"], { ...filters, after, limit: KINDS }, signal);
+        const { filters, after, signal, apart } = this;
+        const [found] = await Promise.all([
+            askQueue(["queue"], { ...filters, after, limit: KINDS }, signal), ...apart.map((list) => list.read()),
+        ]);
+        found.held = apart.reduce((held, { total }) => Math.max(0, held - total), found.held);
         const text = JSON.stringify(found);
         if (text !== this.drawn) this.draw(found);
         this.drawn = text;
@@ -86,7 +91,7 @@ class Kinds {
             : [after ? "There are no more groups. " : "No held intent matches. ",
                 el("a", { href: "#/queue" }, "Show all")];
         const turn = (id, title, to) => el("a", { id, href: address("queue", { ...filters, after: to }) }, title);
-        refill(this.node,
+        refill(this.kinds,
             el("div", { class: "head" },
                 el("h2", null, "Awaiting approval ",
                     matching > 0 && el("span", { class: "count" }, `${part} in ${counted(total, "group")}`)),

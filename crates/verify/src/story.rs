@@ -185,6 +185,8 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
                 approvers.people.iter().map(ToString::to_string).chain(groups).collect();
             format!("It needed {count} approval(s) from {}.", all.join(" or "))
         }
+        LeafPeople::NobodyCanApprove(_) => "Nobody could approve it.".into(),
+        LeafPeople::AskedAgain => "The gate asked for its approval again.".into(),
         LeafPeople::SlackUsed => format!("{who} decided in Slack."),
         LeafPeople::Escalated(groups) => format!("It was escalated to {}.", groups.join(", ")),
         _ => format!("{who} caused the event `{}`.", leaf.body.kind()),

@@ -17,6 +17,17 @@ const NO_REPEAT = "Do not repeat this call.";
 const FOR_MODEL = "Do not work around it; tell the user.";
 const WAIT = 'To learn the outcome, use gate.wait(intentId, { until: "done" }).';
 const RESUME = "To continue it or learn its outcome, use gate.resume with the intent's id.";
+const OBSTACLES = new Map([
+  ["nobody", "Held, and nobody can approve it"],
+  ["read", "Held while a read is retried"],
+]);
+
+/** Makes a hold say that no person is awaited, if that is so. */
+export function nameObstacle(error: GateError, { kind }: { kind: string }): void {
+  const what = OBSTACLES.get(kind);
+  const isUnchecked = error.reasons.some(({ rule }) => rule === BLOCK_UNCHECKED);
+  if (error instanceof Held && what && !isUnchecked) error.reword({ what });
+}
 
 /** An older gate does not say whether it writes by itself, so this assumes that it may. */
 export function adviseDuringPreview(error: GateError, runsOnApproval: boolean): void {

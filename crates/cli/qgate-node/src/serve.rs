@@ -274,6 +274,7 @@ impl Node {
         tasks.push(tokio::spawn(gate::run_tick(gate.clone(), told_to(stopping.subscribe()))));
         tasks.push(tokio::spawn(gate.clone().run_watch()));
         tasks.push(tokio::spawn(gate::run_lookup_retries(gate.clone())));
+        tasks.push(tokio::spawn(gate::run_sweeps(gate.clone())));
         tasks.push(tokio::spawn(gate::undo::run_undos(gate.clone())));
         if traces::is_enabled() {
             tasks.push(tokio::spawn(gate::run_hold_spans(gate.clone())));

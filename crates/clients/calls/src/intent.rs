@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use client::awaits_preview;
+use client::{awaits_preview, is_being_previewed};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -120,6 +120,8 @@ pub struct Intent {
     pub held_back: Option<String>,
     /// Whether it cannot be decided until the gate has read its target.
     pub awaits_preview: bool,
+    /// What has to happen next. An older gate does not say.
+    pub(crate) waiting_for: Option<api::WaitingFor>,
     /// Whether it is open, and the gate carries it out by itself once it is allowed. A repeat of
     /// the call could then write a second time.
     pub runs_on_approval: bool,
@@ -163,6 +165,7 @@ impl Intent {
             was_joined: false,
             held_back: None,
             awaits_preview: false,
+            waiting_for: None,
             runs_on_approval: false,
             was_requested: false,
             is_in_repeat_window: false,
@@ -193,7 +196,10 @@ impl Intent {
                 .map(|order| revision(&order.payload)),
             position: created.map_or(0, |new| new.audit_leaf),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
-            awaits_preview: created.is_some_and(|new| awaits_preview(&intent.phase, &new.reasons)),
+            awaits_preview: created.is_some_and(|new| {
+                awaits_preview(notes.waiting_for.as_ref(), &intent.phase, &new.reasons)
+            }),
+            waiting_for: notes.waiting_for,
             runs_on_approval,
             expires_at: intent.expires_at,
             owner_may_confirm: created.is_some_and(|new| new.owner_may_confirm == Some(true)),
@@ -210,6 +216,7 @@ impl Intent {
     ) -> Self {
         let is_undone = phase == Phase::Succeeded && intent.undone_by.is_some();
         let phase = if is_undone { Phase::Undone } else { phase };
+        let awaits_preview = is_being_previewed(&intent);
         let summary = intent.summary;
         let rules = rules(&intent.reasons, summary.block_reason.as_deref());
         Self {
@@ -226,7 +233,8 @@ impl Intent {
                 Some(cause) => format!("destination paused: {cause}"),
                 None => why.replace('_', " "),
             }),
-            awaits_preview: awaits_preview(&summary.phase, &intent.reasons),
+            awaits_preview,
+            waiting_for: intent.waiting_for,
             runs_on_approval: intent.runs_on_approval,
             was_requested: intent
                 .audit_trail

@@ -2,6 +2,7 @@
 //!
 //! Invariant: every text says whether something was done, and whether to repeat the call.
 
+use api::WaitKind;
 use client::Error;
 
 use crate::intent::{Intent, Phase, is_intent_id};
@@ -61,10 +62,17 @@ impl Intent {
                 "{id} is not decided yet: the gate is still reading its target, and may still make \
                  the write."
             ),
-            Phase::Held => format!(
-                "Held for a person's approval as {id}, until {expires_at}: {rules}. \
-                 {written}{owner}{earlier_rejection}"
-            ),
+            Phase::Held => match self.waiting_for.as_ref().filter(|it| it.kind != WaitKind::People)
+            {
+                Some(api::WaitingFor { message, .. }) => format!(
+                    "Held as {id}, until {expires_at}: {rules}. {message} \
+                     {written}{earlier_rejection}"
+                ),
+                None => format!(
+                    "Held for a person's approval as {id}, until {expires_at}: {rules}. \
+                     {written}{owner}{earlier_rejection}"
+                ),
+            },
             Phase::Allowed => {
                 let why = self.held_back.as_ref().map(|why| format!(" ({})", self.obstacle(why)));
                 format!("Allowed as {id}, but not started{}.{starts}", why.unwrap_or_default())
@@ -179,6 +187,18 @@ mod tests {
         assert!(!held.described().contains("owner"));
         let text = Intent { owner_may_confirm: true, ..held }.described();
         assert!(text.contains("Nothing was done. This agent's owner can confirm it"), "{text}");
+    }
+
+    #[test]
+    fn a_model_is_told_if_no_person_is_awaited() {
+        let held = Intent::new("int_1".into(), "pay".into(), Phase::Held, "large".into());
+        let (kind, message) = (WaitKind::Nobody, "Nobody can approve it.".into());
+        let waiting = api::WaitingFor { kind, cause: None, message, approvers: Vec::new() };
+        let text = Intent { waiting_for: Some(waiting), ..held }.described();
+        assert!(
+            text.contains("large. Nobody can approve it.") && !text.contains("person"),
+            "{text}"
+        );
     }
 
     #[test]

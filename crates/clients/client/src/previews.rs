@@ -15,10 +15,25 @@ use crate::send::Client;
 const FIRST_WAIT: Duration = Duration::from_millis(50);
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Whether an intent cannot be decided until the gate has read its target.
+/// Whether an intent cannot be decided until the gate has read its target. An older gate says that
+/// only in the reasons, as does the answer to a submit whose intent has changed already.
 #[must_use]
-pub fn awaits_preview(phase: &api::Phase, reasons: &[api::Reason]) -> bool {
-    *phase == api::Phase::Held && reasons.iter().any(|reason| reason.rule == "preview_pending")
+pub fn awaits_preview(
+    waiting_for: Option<&api::WaitingFor>,
+    phase: &api::Phase,
+    reasons: &[api::Reason],
+) -> bool {
+    *phase == api::Phase::Held
+        && match waiting_for {
+            Some(waiting) => waiting.cause.as_deref() == Some("preview"),
+            None => reasons.iter().any(|reason| reason.rule == "preview_pending"),
+        }
+}
+
+/// [`awaits_preview`] for an intent that was read.
+#[must_use]
+pub fn is_being_previewed(intent: &api::Intent) -> bool {
+    awaits_preview(intent.waiting_for.as_ref(), &intent.summary.phase, &intent.reasons)
 }
 
 impl Client {
@@ -36,9 +51,7 @@ impl Client {
             let request = Request::get(&["v1", "intents", id]);
             let request = request.query("wait", format!("{}ms", wait.as_millis())).patience(wait);
             let intent = self.whole(request).await?;
-            if !awaits_preview(&intent.data.summary.phase, &intent.data.reasons)
-                || Instant::now() >= ends
-            {
+            if !is_being_previewed(&intent.data) || Instant::now() >= ends {
                 return Ok(intent);
             }
             wait = WAIT_MAX.min(wait * 2);

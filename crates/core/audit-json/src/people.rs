@@ -70,6 +70,10 @@ pub(crate) enum PeopleMetadata<'a> {
     Escalated {
         groups: &'a [String],
     },
+    NobodyCanApprove {
+        cause: &'static str,
+    },
+    AskedAgain {},
     ApproversNamed {
         required: u32,
         approvers: Vec<String>,
@@ -182,6 +186,8 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
             },
             LeafPeople::SlackUsed => Self::SlackUsed {},
             LeafPeople::Escalated(groups) => Self::Escalated { groups },
+            LeafPeople::NobodyCanApprove(why) => Self::NobodyCanApprove { cause: why.name() },
+            LeafPeople::AskedAgain => Self::AskedAgain {},
             LeafPeople::ApproversNamed(named) => Self::ApproversNamed {
                 required: named.count,
                 approvers: named.approvers.people.iter().map(ToString::to_string).collect(),

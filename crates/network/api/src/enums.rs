@@ -104,6 +104,19 @@ open_enums! {
         Expired = "expired",
     }
 
+    /// What an open intent waits for.
+    WaitKind {
+        Read = "read",
+        People = "people",
+        Nobody = "nobody",
+        Caller = "caller",
+        Turn = "turn",
+        Freeze = "freeze",
+        SuspendedAgent = "suspended_agent",
+        Target = "target",
+        Resolution = "resolution",
+    }
+
     /// What a policy or one of its rules decided.
     Outcome {
         Allow = "allow",

@@ -261,6 +261,10 @@ pub struct Intent {
     /// Who ended the review, and when.
     #[schema(required)]
     pub decided: Option<Decided>,
+    /// What has to happen next. It is absent once the intent has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<crate::WaitingFor>,
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
@@ -344,6 +348,10 @@ pub struct IntentStatus {
     /// When the intent expires.
     #[schema(format = DateTime)]
     pub expires_at: String,
+    /// What has to happen next. It is absent once the intent has ended.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<crate::WaitingFor>,
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,

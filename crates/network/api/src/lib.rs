@@ -42,6 +42,7 @@ mod statistics;
 mod submit;
 mod trail;
 mod undo;
+mod waiting;
 
 pub use agents::*;
 pub use approvals::*;
@@ -70,3 +71,4 @@ pub use statistics::*;
 pub use submit::*;
 pub use trail::*;
 pub use undo::*;
+pub use waiting::*;

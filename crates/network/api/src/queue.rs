@@ -164,6 +164,10 @@ pub struct QueueIntent {
     /// A hash of the content that a reviewer sees. Send it as `digest` when you approve or reject
     /// the intent.
     pub approval_digest: String,
+    /// What has to happen next.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<crate::WaitingFor>,
     /// The name of the agent.
     #[schema(required)]
     pub agent_name: Option<String>,

@@ -316,6 +316,10 @@ pub struct ReviewNotes {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub too_few_approvers: Option<TooFewApprovers>,
+    /// What has to happen next. It is absent if the intent has changed since it was held.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub waiting_for: Option<crate::WaitingFor>,
 }
 
 /// A problem with a request that the gate accepted.

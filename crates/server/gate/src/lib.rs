@@ -76,6 +76,7 @@ pub use intents::revise::ReviseRequest;
 pub use intents::sameness::review_sameness;
 pub use intents::stored::History;
 pub use intents::submit::DecideRequest;
+pub use intents::sweep::{Swept, run_sweeps};
 pub use intents::watch::Until;
 pub use ledger::forms::audit::{SigningKey, WitnessKey};
 pub use long_reads::{Reader, long_read_threads};

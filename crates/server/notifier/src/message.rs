@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use gate::{Dispatch, NotifiedIntent, NotifiedNeed, TargetChanges};
+use ledger::forms::intents::WaitingFor;
 use ledger::forms::outward::{DeliveryRow, DeliveryStatus, Receiver};
 use ledger::forms::previews::DiffCounts;
 use serde_json::{Value, json};
@@ -68,9 +69,10 @@ impl Message {
             Notice::InDoubt => ("Check the target, then resolve the doubt", "intent resolve"),
             _ => ("What happened", "audit show"),
         };
-        let happened = match dispatch.intent.is_confirmed {
-            true => "Confirmed by the agent's owner",
-            false => happened(notice),
+        let happened = match &dispatch.intent {
+            intent if intent.is_confirmed => "Confirmed by the agent's owner",
+            intent if intent.has_no_approver() => "Held, and nobody can approve",
+            _ => happened(notice),
         };
         if others.is_empty() {
             return Self {
@@ -193,6 +195,8 @@ fn details(dispatch: &Dispatch, style: Style) -> Vec<String> {
         lines.push(format!("and {} more", said.len() - REASONS_MAX));
     }
     lines.extend(warning(intent));
+    let obstacle = intent.waiting_for.iter().filter(|one| !matches!(one, WaitingFor::People(_)));
+    lines.extend(obstacle.map(|one| one.message().into()));
     lines.extend(needed(intent).map(|needed| style.words(&needed, REASON_CHARS_MAX)));
     lines
 }
@@ -306,6 +310,7 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
             is_confirmed: false,
             approvers: Vec::new(),
             changes: if is_full { read } else { TargetChanges::NotRead },
+            waiting_for: None,
         },
         values: None,
         approval_needs_values: true,

@@ -50,6 +50,7 @@ impl Pace {
 pub(crate) fn may_share_message(one: &Dispatch, other: &Dispatch) -> bool {
     one.row.notice == other.row.notice
         && one.intent.is_confirmed == other.intent.is_confirmed
+        && one.intent.has_no_approver() == other.intent.has_no_approver()
         && one.addresses == other.addresses
 }
 

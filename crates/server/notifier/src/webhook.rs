@@ -8,7 +8,7 @@
 use audit_json::times::iso;
 use gate::Dispatch;
 use hmac::{Hmac, KeyInit, Mac};
-use serde_json::{Map, Value};
+use serde_json::{Map, Value, json};
 use sha2::Sha256;
 use types::{Notice, Phase};
 
@@ -52,6 +52,10 @@ pub(crate) fn body(dispatch: &Dispatch, attempt: u32) -> Vec<u8> {
     }
     if intent.is_confirmed {
         put("confirmation", true.into());
+    }
+    if let Some(waiting) = &intent.waiting_for {
+        let (kind, cause, message) = (waiting.kind(), waiting.cause(), waiting.message());
+        put("waitingFor", json!({ "kind": kind, "cause": cause, "message": message }));
     }
     Value::Object(body).to_string().into_bytes()
 }

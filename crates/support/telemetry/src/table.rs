@@ -100,6 +100,9 @@ table! {
     ["Ledger"]
     /// Reports the number of intents that are in each phase, across all namespaces.
     INTENTS: Gauge in Count, "gate_intents" ["phase"];
+    /// Reports the number of open intents by the `kind` of their `waiting_for`, as of the leader's
+    /// last sweep. The value is 0 on other nodes.
+    INTENTS_WAITING: Gauge in Count, "gate_intents_waiting" ["kind"];
     /// Reports the number of entries in the audit log, which are the leaves of its Merkle tree.
     AUDIT_TREE_SIZE: Gauge in Count, "gate_audit_tree_size" [];
     /// Reports the age of the oldest audit entry that no signed checkpoint covers yet. The value is

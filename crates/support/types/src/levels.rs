@@ -178,6 +178,8 @@ features! {
     RestoredQueues = 18,
     /// Data names as approvers of a rollback only people who may see its original.
     RollbackApprovers = 18,
+    /// The leader announces that nobody can approve a held intent, or that somebody new can.
+    Announcements = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
     /// A rule that blocks after a preview ends the intent, unless it is already with people.

@@ -6,12 +6,22 @@ written.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from .errors import BLOCK_UNCHECKED, Blocked, Duplicate, Frozen, GateError, Held, InDoubt
 
 _NO_REPEAT = "Do not repeat this call."
 _FOR_MODEL = "Do not work around it; tell the user."
 _WAIT = 'To learn the outcome, use gate.wait(intent_id, until="done").'
 _RESUME = "To continue it or learn its outcome, use gate.resume with the intent's id."
+_OBSTACLES = {"nobody": "Held, and nobody can approve it", "read": "Held while a read is retried"}
+
+
+def name_obstacle(error: GateError, waiting_for: Mapping[str, Any]) -> None:
+    """Makes a hold say that no person is awaited, if that is so."""
+    if isinstance(error, Held) and all(one.rule != BLOCK_UNCHECKED for one in error.reasons):
+        error._what = _OBSTACLES.get(waiting_for.get("kind", ""), error._what)
 
 
 def advise_during_preview(error: GateError, runs_on_approval: bool) -> None:

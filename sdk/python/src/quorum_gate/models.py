@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from . import errors
-from ._advice import advise_during_preview, advise_of_gates_write
+from ._advice import advise_during_preview, advise_of_gates_write, name_obstacle
 from ._http import Malformed
 from .errors import GateError, Reason
 
@@ -52,7 +52,14 @@ class Intent:
     @property
     def awaits_preview(self) -> bool:
         """Whether it is held while the gate reads its target. Policy then judges it again."""
+        if self.waiting_for is not None:
+            return self.awaits_approval and self.waiting_for.get("cause") == "preview"
         return self.awaits_approval and any(r.rule == errors.PREVIEW_PENDING for r in self.reasons)
+
+    @property
+    def waiting_for(self) -> Mapping[str, Any] | None:
+        """What has to happen next, with its `kind` and a `message`. Older gates omit it."""
+        return self.raw.get("waiting_for")
 
     @property
     def runs_on_approval(self) -> bool:
@@ -106,6 +113,8 @@ class Intent:
             raise
 
     def _advise(self, error: GateError) -> None:
+        if self.waiting_for is not None and not self.awaits_preview:
+            name_obstacle(error, self.waiting_for)
         if self.awaits_preview:
             advise_during_preview(error, self.runs_on_approval)
         elif self.runs_on_approval and self.phase in ("held", "allowed", "claimed"):

@@ -1,6 +1,6 @@
 // Intents, orders and simulations. `raw` always has the gate's whole answer.
 
-import { adviseDuringPreview, adviseOfGatesWrite } from "../advice.js";
+import { adviseDuringPreview, adviseOfGatesWrite, nameObstacle } from "../advice.js";
 import * as errors from "../errors.js";
 import { isPlainObject, type Json } from "../json.js";
 import type * as wire from "../wire/index.js";
@@ -62,7 +62,13 @@ export class Intent {
 
   /** Whether it is held while the gate reads its target. Policy then judges it again. */
   get awaitsPreview(): boolean {
+    if (this.waitingFor) return this.awaitsApproval && this.waitingFor.cause === "preview";
     return this.awaitsApproval && this.reasons.some(({ rule }) => rule === errors.PREVIEW_PENDING);
+  }
+
+  /** What has to happen next, with its `kind` and a `message`. Older gates omit it. */
+  get waitingFor(): wire.Intent["waiting_for"] {
+    return this.raw.waiting_for;
   }
 
   /** Whether the gate carries it out by itself. Answers of `submit` and `intents` omit it. */
@@ -125,6 +131,7 @@ export class Intent {
   }
 
   #advise(error: errors.GateError): void {
+    if (this.waitingFor && !this.awaitsPreview) nameObstacle(error, this.waitingFor);
     if (this.awaitsPreview) adviseDuringPreview(error, this.runsOnApproval);
     else if (this.runsOnApproval && ["held", "allowed", "claimed"].includes(this.phase)) {
       adviseOfGatesWrite(error);

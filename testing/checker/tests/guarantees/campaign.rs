@@ -6,15 +6,17 @@ use std::fmt::Write as _;
 use ledger::forms::audit::Leaf;
 use ledger::query::MapState;
 use tokio::runtime::{Builder, Runtime};
+use types::Feature;
 use types::levels::FEATURE_LEVEL;
 use verify::LogChecker;
 
 use crate::coverage::{Meetings, Pairs};
+use crate::ending::{self, Play};
 use crate::generate::{self, Dice, Outline, Steps};
 use crate::model::{Model, Violation};
-use crate::scenario::{Event, History, Name, Phase, Policy, Step};
+use crate::scenario::{Bank, Event, History, Name, Operation, Phase, Policy, Step};
 use crate::shrink::shrink;
-use crate::system::{Entry, Snapshot, System};
+use crate::system::{Entry, Position, Snapshot, System};
 
 /// Consecutive seeds share a policy, which is compiled once.
 const SEEDS_PER_POLICY: u64 = LENGTHS.len() as u64;
@@ -52,6 +54,13 @@ struct Run {
     model: Model,
     meetings: Meetings,
     verifier: Verifier,
+}
+
+/// Plays the steps of a history, and describes them if it has a transcript.
+struct Player<'p> {
+    campaign: &'p Campaign,
+    run: &'p mut Run,
+    transcript: Option<String>,
 }
 
 /// The checks of `qgate-verify` on the audit log of a history.
@@ -93,25 +102,27 @@ impl Campaign {
             outline.add_operations(level);
         }
         let mut generator = Steps::new(Dice::new(seed), main, level);
-        while let Some(step) = outline.next(&mut generator, &run.model) {
-            let checked = self.step(&mut run, &step);
+        let mut checked = Ok(());
+        while checked.is_ok()
+            && let Some(step) = outline.next(&mut generator, &run.model)
+        {
+            checked = self.step(&mut run, &step);
             steps.push(step);
-            if let Err(violation) = checked {
-                self.failures.entry(violation).or_insert((seed, History { level, policy, steps }));
-                break;
-            }
         }
         self.pairs.add(&run.meetings);
-        for crossing in run.meetings.crossings {
+        for crossing in std::mem::take(&mut run.meetings.crossings) {
             *self.crossings.entry(crossing).or_default() += 1;
         }
-        self.kinds.extend(run.system.kinds());
         for (name, intent) in &run.model.intents {
             for (way, was_taken) in intent.rare_releases() {
                 *self.rare_releases.entry(way).or_default() += usize::from(was_taken);
             }
             self.page_states.extend(run.system.page_states(*name));
         }
+        if let Err(violation) = checked.and_then(|()| self.player(&mut run).finish()) {
+            self.failures.entry(violation).or_insert((seed, History { level, policy, steps }));
+        }
+        self.kinds.extend(run.system.kinds());
     }
 
     /// Adds what another campaign has found.
@@ -154,11 +165,12 @@ impl Campaign {
         Recording { before, after: run.system.rows(), entries: run.system.into_entries() }
     }
 
-    /// The phases in which a history leaves its intents.
+    /// The phases in which a history leaves its intents before its ending.
     pub(crate) fn check(&mut self, history: &History) -> Result<Vec<Phase>, Violation> {
         let mut run = self.start(history.level, &history.policy);
         history.steps.iter().try_for_each(|step| self.step(&mut run, step))?;
-        Ok(run.system.phases().map(|(_, phase)| phase).collect())
+        let phases = run.system.phases().map(|(_, phase)| phase).collect();
+        self.player(&mut run).finish().map(|()| phases)
     }
 
     /// The shortest form of the history that showed a violation.
@@ -169,24 +181,21 @@ impl Campaign {
     /// The policy and the steps of a history, with the phases that each step changed.
     pub(crate) fn explain(&mut self, history: &History) -> String {
         let mut run = self.start(history.level, &history.policy);
-        let mut text = format!("# feature level {}\n{}", history.level, history.policy);
-        for step in &history.steps {
-            let before: Vec<(Name, Phase)> = run.system.phases().collect();
-            let checked = self.step(&mut run, step);
-            _ = writeln!(text, "{step:?}");
-            for (name, phase) in run.system.phases() {
-                if checked.is_err() || !before.contains(&(name, phase)) {
-                    _ = writeln!(text, "    {name} is {phase:?} {:?}", run.system.reasons(name));
-                }
-            }
-            if checked.is_err() {
-                break;
-            }
+        let text = format!("# feature level {}\n{}", history.level, history.policy);
+        let mut player = Player { transcript: Some(text), ..self.player(&mut run) };
+        if history.steps.iter().all(|step| player.step(step).is_ok()) {
+            player.note("# the ending");
+            _ = player.finish();
         }
+        let mut text = player.transcript.unwrap_or_default();
         if let Some(fault) = run.verifier.fault {
             _ = writeln!(text, "qgate-verify: {fault}");
         }
         text
+    }
+
+    fn player<'p>(&'p self, run: &'p mut Run) -> Player<'p> {
+        Player { campaign: self, run, transcript: None }
     }
 
     fn start(&mut self, level: u32, policy: &Policy) -> Run {
@@ -210,6 +219,58 @@ impl Campaign {
         }
         run.system.phases().try_for_each(|(name, phase)| run.model.check_phase(name, phase))?;
         run.verifier.check(run.system.audit_log())
+    }
+}
+
+impl Player<'_> {
+    /// Plays the ending. Levels before the last release have too many known faults for it.
+    fn finish(&mut self) -> Result<(), Violation> {
+        match self.campaign.level {
+            FEATURE_LEVEL => self.step(&Step::Operate(Operation::Upgrade))?,
+            level if Feature::PresentRules.is_on_at(level) => {}
+            _ => return Ok(()),
+        }
+        ending::finish(self)
+    }
+
+    fn note(&mut self, line: impl std::fmt::Display) {
+        if let Some(text) = &mut self.transcript {
+            _ = writeln!(text, "{line}");
+        }
+    }
+}
+
+impl Play for Player<'_> {
+    fn step(&mut self, step: &Step) -> Result<(), Violation> {
+        if self.transcript.is_none() {
+            return self.campaign.step(self.run, step);
+        }
+        let before: Vec<(Name, Phase)> = self.run.system.phases().collect();
+        let checked = self.campaign.step(self.run, step);
+        self.note(format_args!("{step:?}"));
+        for (name, phase) in Vec::from_iter(self.run.system.phases()) {
+            if checked.is_err() || !before.contains(&(name, phase)) {
+                let reasons = self.run.system.reasons(name);
+                self.note(format_args!("    {name} is {phase:?} {reasons:?}"));
+            }
+        }
+        checked
+    }
+
+    fn bank(&self) -> Bank {
+        self.run.model.bank
+    }
+
+    fn positions(&mut self) -> Vec<Position> {
+        let open = self.campaign.runtime.block_on(self.run.system.positions());
+        for Position { name, waiting, .. } in &open {
+            self.note(format_args!("    {name} waits for {waiting:?}"));
+        }
+        open
+    }
+
+    fn admin_completes(&mut self, name: Name) -> bool {
+        self.campaign.runtime.block_on(self.run.system.admin_completes(name))
     }
 }
 

@@ -13,6 +13,7 @@ mod archive;
 mod campaign;
 mod corrections;
 mod coverage;
+mod ending;
 mod generate;
 mod inventory;
 mod model;
@@ -125,6 +126,12 @@ fn known_faults_of_level_16_are_found_and_shrunk() {
         "a near miss escaped a blocking rule",
     ];
     find_and_shrink(Feature::PresentRules.level() - 1, &faults);
+}
+
+#[test]
+fn known_faults_of_level_17_are_found_and_shrunk() {
+    let faults = ["nobody was told that nobody can approve"];
+    find_and_shrink(Feature::Announcements.level() - 1, &faults);
 }
 
 fn find_and_shrink(level: u32, faults: &[&str]) {

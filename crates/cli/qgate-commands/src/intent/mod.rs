@@ -7,7 +7,7 @@ use std::io::{BufRead, IsTerminal};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use client::{Client, Decision, Request, Verdict, awaits_preview};
+use client::{Client, Decision, Request, Verdict, is_being_previewed};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, IntentRef};
 use qgate_terminal::names;
@@ -248,9 +248,7 @@ async fn show(global: &Global, args: ShowArgs) -> Outcome {
         request = request.query("until", "done");
     }
     let (client, output) = (global.client()?, global.output());
-    let is_undecided = |intent: &api::Intent| {
-        args.exit_decision && awaits_preview(&intent.summary.phase, &intent.reasons)
-    };
+    let is_undecided = |intent: &api::Intent| args.exit_decision && is_being_previewed(intent);
     let mut answer = client.whole(request).await?;
     if is_undecided(&answer.data) {
         answer = client.previewed(&args.intent.id, previewed::PREVIEW_WAIT).await?;

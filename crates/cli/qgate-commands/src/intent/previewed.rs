@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use client::{Client, Verdict, awaits_preview};
+use client::{Client, Verdict, awaits_preview, is_being_previewed};
 use qgate_terminal::output::{harmless, note};
 use serde_json::Value;
 
@@ -12,7 +12,7 @@ use serde_json::Value;
 pub(crate) const PREVIEW_WAIT: Duration = Duration::from_secs(30);
 
 /// The members of a submit's answer that the preview changes, as a read of the intent has them too.
-const DECISION: [&str; 14] = [
+const DECISION: [&str; 15] = [
     "phase",
     "revision",
     "approval_digest",
@@ -27,6 +27,7 @@ const DECISION: [&str; 14] = [
     "owner_may_confirm",
     "held_back",
     "frozen_by",
+    "waiting_for",
 ];
 
 /// The preview did not end in time, or the gate stopped answering.
@@ -40,8 +41,12 @@ pub(crate) async fn decide(
     status: &str,
 ) -> Result<Verdict, Undecided> {
     let Ok(submitted) = client::decode::<api::Submitted>(answer) else { return Ok(Verdict::Held) };
+    let waiting_for = client::decode(&answer["waiting_for"]).ok();
     // The answer to a join has no reasons.
-    if submitted.created.is_some_and(|new| !awaits_preview(&submitted.phase, &new.reasons)) {
+    if submitted
+        .created
+        .is_some_and(|new| !awaits_preview(waiting_for.as_ref(), &submitted.phase, &new.reasons))
+    {
         return Ok(Verdict::Held);
     }
     let id = &submitted.intent_id;
@@ -50,7 +55,7 @@ pub(crate) async fn decide(
         undecided(id)
     })?;
     let summary = &intent.data.summary;
-    if awaits_preview(&summary.phase, &intent.data.reasons) {
+    if is_being_previewed(&intent.data) {
         return Err(undecided(id));
     }
     for name in DECISION {

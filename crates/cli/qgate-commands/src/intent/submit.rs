@@ -14,7 +14,7 @@ use crate::common::{read_json, reasons};
 use crate::intent::batch;
 use crate::intent::held_back::{exit_of_allowed, unless_undone};
 use crate::intent::previewed::{self, Undecided};
-use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, too_few};
+use crate::intent::view::{OWNER_MAY_CONFIRM, equal, rejected_before, waiting_for};
 
 const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
     ("joined", |row| {
@@ -38,7 +38,10 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
         Some(format!("{}; approve one of them", equal(&newly_held(row)?.notes.equal_intents)?))
     }),
     ("rejected", |row| newly_held(row)?.notes.rejected_before.as_ref().map(rejected_before)),
-    ("too few", |row| Some(too_few(newly_held(row)?.notes.too_few_approvers.as_ref()?, None))),
+    ("waiting for", |row| {
+        let waiting = newly_held(row)?.notes.waiting_for.as_ref();
+        waiting.filter(|it| it.kind != api::WaitKind::People).map(waiting_for)
+    }),
 ];
 
 const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[

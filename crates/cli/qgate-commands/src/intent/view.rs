@@ -22,6 +22,7 @@ pub(crate) const OWNER_MAY_CONFIRM: &str = "the agent's owner may confirm it alo
 const ONE: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
     ("phase", |row| cell(&row.summary.phase)),
+    ("waiting for", |row| row.waiting_for.as_ref().map(waiting_for)),
     ("undone by", |row| cell(&row.undone_by)),
     ("redacted", |row| cell(&row.summary.redacted.as_ref()?.at)),
     ("held back", |row| cell(&row.held_back)),
@@ -55,7 +56,6 @@ const ONE: &[Column<api::Intent>] = &[
     ("payload hash", |row| cell(&row.summary.payload_hash)),
     ("approvals", |row| approvals(row)),
     ("confirmation", |row| confirmation(row)),
-    ("too few", |row| Some(too_few(row.too_few_approvers.as_ref()?, row.approval.as_ref()))),
     ("runs", |row| row.carried_out_by.as_ref().map(runs)),
     ("promise", |row| cell(&row.carried_out_by.as_ref()?.promise)),
     ("order", |row| cell(&row.execution_id)),
@@ -165,21 +165,14 @@ pub(crate) fn rejected_before(earlier: &api::RejectedBefore) -> String {
     format!("{by_name} rejected the equal request {intent} at {at}: {reason}")
 }
 
-/// Fewer people may approve it than it takes.
-pub(crate) fn too_few(
-    approvers: &api::TooFewApprovers,
-    progress: Option<&api::ApprovalProgress>,
-) -> String {
-    let needs = progress.map_or(&[][..], |progress| &progress.needs);
-    let mut named = needs.iter().filter_map(|need| need.named.as_ref());
-    let remedy = if named.any(|named| !named.people.is_empty()) {
-        "reject it so that it is submitted again for today's approvers"
-    } else if needs.is_empty() {
-        "register another reviewer"
-    } else {
-        "add members to its groups"
-    };
-    format!("{} people may approve it: {remedy}, or it expires", approvers.possible)
+/// What an open intent waits for: the gate's sentence, and whose approvals are missing.
+pub(crate) fn waiting_for(waiting: &api::WaitingFor) -> String {
+    let api::WaitingFor { kind, message, approvers, .. } = waiting;
+    match kind {
+        api::WaitKind::People if approvers.is_empty() => "people".into(),
+        api::WaitKind::People => format!("people: {}", approvers.join(", ")),
+        _ => format!("{kind}: {message}"),
+    }
 }
 
 /// Whether the caller's approval of an intent would be the confirmation of its agent's owner.

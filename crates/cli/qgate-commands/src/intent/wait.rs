@@ -15,6 +15,7 @@ use types::limits::WAIT_MS_MAX;
 
 use crate::agent::seconds;
 use crate::intent::rollback;
+use crate::intent::view::waiting_for;
 
 /// The deadline of a request without its long poll. A node takes five seconds to miss its quorum.
 const REQUEST_DEADLINE: Duration = Duration::from_secs(7);
@@ -25,6 +26,7 @@ const OUTCOME: &[Column<api::Intent>] = &[
     ("intent", |row| cell(&row.summary.id)),
     ("action", |row| filled(&row.description.title)),
     ("phase", |row| cell(&row.summary.phase)),
+    ("waiting for", |row| row.waiting_for.as_ref().map(waiting_for)),
     ("held back", |row| cell(&row.held_back)),
     ("paused because", |row| cell(&row.pause_reason)),
     ("effect", |row| cell(&row.summary.effect)),

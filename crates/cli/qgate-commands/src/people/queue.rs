@@ -110,6 +110,10 @@ pub(crate) struct FilterArgs {
     /// Show only intents that you can approve now, including as a delegate
     #[arg(long)]
     mine: bool,
+    /// Show only intents that wait for `people`, for a `read` of the gate or for `nobody`, e.g.
+    /// nobody
+    #[arg(long, value_name = "KIND")]
+    waiting_for: Option<String>,
 }
 
 #[derive(Debug, Args)]
@@ -169,6 +173,7 @@ pub(crate) async fn run(global: &Global, command: QueueCommand) -> Outcome {
                 Request::get(&["v1", "queue"])
                     .selection(&selection)
                     .query_if("rule", filter.rule.clone())
+                    .query_if("waiting_for", filter.waiting_for.clone())
                     .query("mine", filter.mine.to_string())
             };
             let queue = groups(&client, request).await?;

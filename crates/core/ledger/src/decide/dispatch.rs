@@ -10,7 +10,7 @@ use crate::decide::execution::{breaker, claim, orders, workers};
 use crate::decide::intents::submit_reply::final_reply;
 use crate::decide::intents::{approve, end, expire, link, revise, submit};
 use crate::decide::outward::{deliveries, settings};
-use crate::decide::people::{delegations, groups, many, sessions, standing};
+use crate::decide::people::{announcements, delegations, groups, many, sessions, standing};
 use crate::decide::previews::preview;
 use crate::decide::retention::{legal_hold, redact};
 use crate::decide::retries::judge;
@@ -109,6 +109,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::KeepEffect(command) => preview::keep_effect(ledger, envelope, command),
         Command::EndReading(command) => preview::end(ledger, stamp, envelope, command),
         Command::RetryLookups(command) => judge::retry(ledger, stamp, envelope.namespace, command),
+        Command::Announce(all) => announcements::announce(ledger, envelope.namespace, all),
         Command::StartUndo(command) => start::start(ledger, stamp, envelope, command),
         Command::AdvanceUndo(command) => advance::advance(ledger, stamp, envelope, command),
         Command::SwitchBreaker(command) => breaker::switch(ledger, stamp, envelope, command),

@@ -37,6 +37,7 @@ pub use self::intents::agent_scope::scope_reasons;
 pub use self::intents::approve::{approval_objection, void_votes};
 pub use self::intents::exclusions::Exclusions;
 pub use self::intents::submit::RULES_OUTSIDE_POLICY;
+pub use self::intents::waiting::{NodeFindings, waiting_for};
 pub use self::judgement::simulation::{Simulated, Simulation};
 pub use self::people::kind::KindOf;
 pub use self::people::many::NO_KEY;

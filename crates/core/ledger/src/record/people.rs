@@ -14,7 +14,7 @@ use types::{
 };
 
 use crate::forms::audit::{LeafBody, LeafDetail};
-use crate::forms::intents::{Decision, Factor, Head};
+use crate::forms::intents::{Announced, Announcement, Decision, Factor, Head};
 use crate::forms::people::{
     Actor, Addition, ChangeGroup, DelegationRow, GrantEvent, GroupEntry, GroupRow, LeafApprovers,
     LeafPeople, PeopleEvent, StoredGroup, group_key, identity_key,
@@ -163,6 +163,7 @@ impl<R: Read> Recorder<R> {
                 )?;
                 (LeafPeople::Escalated(groups.clone()), None, Some(*intent))
             }
+            PeopleEvent::Announced(one) => self.announced(stamp, namespace, one)?,
             PeopleEvent::SignedIn(row, session) => {
                 self.put_agent(namespace, row)?;
                 self.put_key(session);
@@ -190,6 +191,23 @@ impl<R: Read> Recorder<R> {
                 return Ok(None);
             }
         }))
+    }
+
+    fn announced(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        &Announcement { intent, digest, impasse, notifies }: &Announcement,
+    ) -> Result<Entry, Fault> {
+        let announced = Announced { at: stamp.time, digest, impasse };
+        self.change_head(namespace, intent, |head| head.announced = Some(Box::new(announced)))?;
+        if notifies {
+            let head = state::expect_head(&self.ledger, namespace, intent)?;
+            let content = self.content(namespace, &head)?;
+            self.notify(stamp, namespace, &head, Notice::Held, &Attribution::by_policy(&content))?;
+        }
+        let leaf = impasse.map_or(LeafPeople::AskedAgain, LeafPeople::NobodyCanApprove);
+        Ok((leaf, None, Some(intent)))
     }
 
     /// Lets equal requests find an intent that was just rejected.

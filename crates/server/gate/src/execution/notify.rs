@@ -3,7 +3,7 @@
 //! Invariant: the secret of a webhook is encrypted before it is sent to the log, and decrypted only
 //! to sign with it.
 
-use ledger::forms::intents::Head;
+use ledger::forms::intents::{Head, WaitingFor};
 use ledger::forms::outward::{DeliveryRow, Receiver, RegisterWebhook, ReportDelivery};
 use ledger::forms::previews::DiffCounts;
 use ledger::forms::{Command, RequestKey};
@@ -132,6 +132,16 @@ pub struct NotifiedIntent {
     pub approvers: Vec<String>,
     /// What it would change at its target.
     pub changes: TargetChanges,
+    /// What it waits for, if the event asks for a decision and it is still held.
+    pub waiting_for: Option<WaitingFor>,
+}
+
+impl NotifiedIntent {
+    /// Whether it is held, and nobody can approve it.
+    #[must_use]
+    pub fn has_no_approver(&self) -> bool {
+        matches!(self.waiting_for, Some(WaitingFor::Nobody(_)))
+    }
 }
 
 /// Some of the approvals that an intent needs.
@@ -274,6 +284,9 @@ impl Gate {
                 intent.asked =
                     asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
                 intent.owner_may_confirm = asked.is_owner && !asked.accounts.is_empty();
+            }
+            if row.notice.asks_for_approval() && head.phase == Phase::Held {
+                intent.waiting_for = self.waiting_for(state, progress, namespace, &head)?;
             }
             // Only its preview says how many rows a statement affects.
             let previewed = match intent.changes {
@@ -456,6 +469,7 @@ fn notified_intent(
         is_confirmed: false,
         approvers: head.approval.votes.iter().map(|vote| vote.shown_name().into()).collect(),
         changes,
+        waiting_for: None,
     })
 }
 

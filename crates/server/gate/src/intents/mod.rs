@@ -22,5 +22,7 @@ mod rows_in_payload;
 pub(crate) mod sameness;
 pub(crate) mod stored;
 pub(crate) mod submit;
+pub(crate) mod sweep;
 pub(crate) mod waiters;
+pub(crate) mod waiting;
 pub(crate) mod watch;

@@ -7,17 +7,19 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
+use cluster_log::Progress;
 use ledger::forms::Fault;
 use ledger::forms::audit::Term;
-use ledger::forms::intents::Head;
+use ledger::forms::intents::{Head, WaitingFor};
 use ledger::query::{self, Direction, LeafSearch, Read, RejectedRequests};
 use parking_lot::Mutex;
 use payload_views::describe::Description;
 use types::codec::encode;
 use types::limits::QUEUE_INTENTS_MAX;
-use types::{Digest, IntentId, NamespaceId, Phase};
+use types::{Digest, IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::errors::GateError;
+use crate::handle::Gate;
 use crate::people::amounts::KindAmounts;
 use crate::people::summary::Summary;
 
@@ -60,9 +62,37 @@ pub struct Held {
     pub repeats: Option<IntentId>,
     /// The newest rejected intent with an equal request.
     pub rejected_before: Option<IntentId>,
+    /// What it waited for at a log index, since which it has not changed.
+    waited_for: Arc<Mutex<Option<(LogIndex, WaitingFor)>>>,
 }
 
 impl Held {
+    /// What it waits for in the view that the queue was made for.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn waiting_for(
+        &self,
+        gate: &Gate,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+    ) -> Result<WaitingFor, GateError> {
+        // Other intents change what a budget or an order rule says, so that answer lasts one entry.
+        let changed = if self.summary.has_accounts {
+            progress.index
+        } else {
+            gate.log.cache_version().changed
+        };
+        let mut known = self.waited_for.lock();
+        if let Some((_, waiting)) = known.as_ref().filter(|(read_at, _)| *read_at >= changed) {
+            return Ok(waiting.clone());
+        }
+        let waiting = gate.waiting_for(state, progress, namespace, &self.head)?;
+        let waiting = waiting.ok_or_else(|| Fault("a held intent has ended".into()))?;
+        Ok(known.insert((progress.index, waiting)).1.clone())
+    }
+
     /// Its title and key fields. `state` is the view that the queue was made for.
     ///
     /// # Errors
@@ -271,5 +301,12 @@ fn look_at(
         }
         _ => return Ok(None),
     };
-    Ok(Some(Held { head: Arc::new(head), summary, kind: 0, repeats: None, rejected_before: None }))
+    Ok(Some(Held {
+        head: Arc::new(head),
+        summary,
+        kind: 0,
+        repeats: None,
+        rejected_before: None,
+        waited_for: Arc::default(),
+    }))
 }

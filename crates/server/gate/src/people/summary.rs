@@ -53,6 +53,8 @@ pub struct Summary {
     /// Whether a standing approval can cover intents of its kind, as long as its rules are current.
     pub is_coverable: bool,
     description: OnceLock<Description>,
+    /// Whether a budget or an order rule applies to it.
+    pub(super) has_accounts: bool,
     pub(super) sameness: Digest,
     pub(super) request: RequestDigests,
     /// The reading of its target that it was worked out with; it may change while the head stays.
@@ -166,6 +168,7 @@ impl Summary {
             impact,
             is_blocked: content.decision.outcome == types::Outcome::Block
                 || (content.decision.unchecked().is_some() && !content.decision.retries_lookups()),
+            has_accounts: content.decision.grounds.as_ref().is_some_and(|it| !it.stakes.is_empty()),
             sameness: review_sameness(head.agent, &content, stored.as_deref()).by_value,
             request: RequestDigests::new(head.agent, &content),
             preview,

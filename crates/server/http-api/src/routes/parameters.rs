@@ -264,6 +264,11 @@ fn filter(name: &str, operation: &str) -> Meaning {
             (String::schema(), "Only events with this `event_type`. Separate several with commas.")
         }
         ("mine", _) => (bool::schema(), "Only intents that the caller may approve."),
+        ("waiting_for", _) => (
+            String::schema(),
+            "Only intents that wait for `people`, for a `read` or for `nobody`. Separate several \
+             with commas.",
+        ),
         ("search", _) => (String::schema(), "Only items that contain this text, ignoring case."),
         ("revision", "getDiff") => {
             (u32::schema(), "The revision to show, with its last preview, instead of the current.")

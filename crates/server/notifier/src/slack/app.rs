@@ -98,7 +98,9 @@ fn mentions(app: &SlackApp, dispatch: &Dispatch, others: &[Dispatch]) -> Option<
 
 /// A message that asks for a decision on one intent.
 fn with_buttons(mut message: Message, channel: &str, dispatch: &Dispatch) -> Value {
-    let approval = if dispatch.values.as_ref().is_some_and(|values| values.was_rejected) {
+    let approval = if dispatch.intent.has_no_approver() {
+        None
+    } else if dispatch.values.as_ref().is_some_and(|values| values.was_rejected) {
         message.lines.push("To approve it all the same, open it and confirm that.".into());
         None
     } else if message.values.as_ref().is_some_and(|values| values.is_complete) {

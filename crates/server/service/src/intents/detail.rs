@@ -72,6 +72,7 @@ pub(crate) struct Rows {
     pub(crate) decider: Option<String>,
     /// What prevents its execution.
     pub(crate) holdup: Holdup,
+    pub(crate) waiting_for: Option<api::WaitingFor>,
     /// Why its destination is paused, if that holds it back and the caller may know.
     pub(crate) pause_reason: Option<String>,
     /// The destination that serves the resource, for callers that may read destinations.
@@ -127,6 +128,7 @@ impl Rows {
             is_run_coverable: (self.may_be_run_coverable && has_fit_shape).then_some(true),
             why_not: self.why_not.clone(),
             decided: head.decided.as_ref().map(|decided| self.decided(decided)),
+            waiting_for: self.waiting_for.clone(),
             held_back: self.holdup.reason.map(Into::into),
             pause_reason: self.pause_reason.clone(),
             frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),

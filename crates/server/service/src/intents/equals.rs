@@ -7,10 +7,11 @@ use std::sync::Arc;
 use cluster_log::Progress;
 use gate::{ErrorCode, Freshness, Gate, GateError};
 use ledger::forms::intents::{Content, Head};
-use ledger::query::Read;
-use types::{IntentId, LogIndex, NamespaceId, Phase};
+use ledger::query::{self, Read};
+use types::{IntentId, LogIndex, NamespaceId, Phase, Role};
 
 use crate::intents::rejections::rejected_before;
+use crate::intents::waiting;
 use crate::request::call::bounded;
 use crate::response::problem::Problem;
 
@@ -24,7 +25,7 @@ pub(crate) fn view(equal: &[Head]) -> Vec<api::EqualIntent> {
 }
 
 /// Notes for the response to an intent that was just held: equal ones, an earlier rejection, and
-/// too few approvers. Omitted if they cannot be read.
+/// what it waits for. Omitted if they cannot be read.
 pub(crate) async fn notes_at(
     gate: &Gate,
     namespace: NamespaceId,
@@ -38,7 +39,15 @@ pub(crate) async fn notes_at(
     let read = gate.read(Freshness::including(min_index), |state, progress| {
         let equal = gate.equals().of(state, namespace, (head, content)).unwrap_or_default();
         let rejected = rejected_before(state, namespace, progress.time, head.agent, head, content)?;
+        // The rest of the answer describes the intent as it was held, and this must agree with it.
+        let waiting_for = match query::head(state, namespace, head.id)? {
+            Some(now) if now.changed_index == head.changed_index => {
+                gate.waiting_for(state, progress, namespace, &now)?
+            }
+            _ => None,
+        };
         Ok(api::ReviewNotes {
+            waiting_for: waiting_for.map(|found| waiting::view(&found, Role::Agent)),
             equal_intents: view(&equal),
             rejected_before: rejected,
             too_few_approvers: too_few(gate, state, progress, namespace, head, content)?,

@@ -23,3 +23,4 @@ pub(crate) mod submitted;
 mod told;
 pub(crate) mod undo;
 pub(crate) mod view;
+pub(crate) mod waiting;

@@ -19,7 +19,7 @@ use crate::intents::grounds::GroundsRows;
 use crate::intents::rejections::rejected_before;
 use crate::intents::rollback_result;
 use crate::intents::status::read_status;
-use crate::intents::{diff, equals};
+use crate::intents::{diff, equals, waiting};
 use crate::operation::{Operation, get};
 use crate::people::progress as people;
 use crate::request::call::{Authed, bounded, read_problem};
@@ -106,7 +106,12 @@ pub(crate) fn wait_of(call: &Authed) -> Result<u64, Problem> {
 async fn status(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api::IntentStatus> {
     let read = call.read_at(freshness, |state, reader, progress| {
         let head = reader.intent(state, id)?;
-        read_status(state, reader.namespace, &head, progress.time)
+        let waiting_for = call.app.gate.waiting_for(state, progress, reader.namespace, &head)?;
+        let waiting_for = waiting_for.map(|found| waiting::view(&found, reader.role));
+        Ok(api::IntentStatus {
+            waiting_for,
+            ..read_status(state, reader.namespace, &head, progress.time)?
+        })
     });
     read.await.map(|(status, point)| Answer::ok(&status).at(point))
 }
@@ -148,6 +153,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let too_few = equals::too_few(&call.app.gate, state, progress, namespace, &head, &content)?;
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, &head, resource, progress.time)?;
+        let waiting_for = call.app.gate.waiting_for(state, progress, namespace, &head)?;
         let serving = query::serving(state, namespace, resource)?;
         let runs_on_approval =
             !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());
@@ -202,6 +208,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             void_votes,
             too_few,
             holdup,
+            waiting_for: waiting_for.map(|found| waiting::view(&found, reader.role)),
             pause_reason,
             carried_out_by: serving.map(|found| carried_out_by(&found)),
             runs_on_approval,

@@ -27,6 +27,7 @@ pub(crate) fn read_status(
         phase: head.phase.name().into(),
         revision: head.revision,
         expires_at: iso(head.expires_at),
+        waiting_for: None,
         held_back: holdup.reason.map(Into::into),
         frozen_by: holdup.frozen_by.map(|id| id.to_string()),
         execution_id: head.execution.map(|id| id.to_string()),

@@ -26,9 +26,21 @@ use crate::selection::{self, Matcher, Selection};
 /// Bytes of payloads and metadata that one search reads.
 const SEARCHED_BYTES_MAX: usize = 64 * 1024 * 1024;
 
+/// What a held intent can wait for.
+const HELD_KINDS: [&str; 3] = ["people", "read", "nobody"];
+
 /// The query parameters of both lists.
-const QUERY: &[&str] =
-    selection::query!["kind", "rule", "mine", "sort", "limit", "after", "consistency", "min_index"];
+const QUERY: &[&str] = selection::query![
+    "kind",
+    "rule",
+    "mine",
+    "waiting_for",
+    "sort",
+    "limit",
+    "after",
+    "consistency",
+    "min_index"
+];
 
 const LIST: Permission =
     Permission::role(Role::may_read_all, "the queue needs role reviewer, auditor or admin");
@@ -51,6 +63,8 @@ struct Filter {
     rule: Option<String>,
     order: Order,
     is_mine: bool,
+    /// The kinds of `waiting_for` that are wanted; without any, all are.
+    waiting_for: Vec<&'static str>,
     after: usize,
     limit: usize,
 }
@@ -139,6 +153,10 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
             if !matcher.matches(&held.head, Some(resource))? {
                 continue;
             }
+            let waiting = held.waiting_for(&gate, state, progress, namespace)?;
+            if !filter.waiting_for.is_empty() && !filter.waiting_for.contains(&waiting.kind()) {
+                continue;
+            }
             let about = (&*held.head, held.summary.on_behalf_of.as_deref());
             let part = approver.part(about, None, progress.time)?;
             let agent_name = match names.entry(held.head.agent) {
@@ -150,7 +168,7 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
             };
             let asked = (about, held.summary.resource.as_str());
             let delegators = approver.delegators(&delegations, asked, progress.time)?;
-            let entry = Entry::new(held, agent_name.clone(), &part, delegators);
+            let entry = Entry::new(held, waiting, agent_name.clone(), &part, delegators);
             if entry.is_callers() || !filter.is_mine {
                 entries.push(entry);
             }
@@ -159,6 +177,12 @@ async fn listed<T: Serialize + 'static>(call: Authed, show: Show<T>) -> Answered
         Ok(show(Source { gate: &gate, state, namespace }, selection, &filter)?)
     })
     .await
+}
+
+fn wait_kinds(text: &str) -> Result<Vec<&'static str>, Problem> {
+    let known = |name| HELD_KINDS.into_iter().find(|kind| *kind == name);
+    let kinds: Option<Vec<_>> = text.split(',').map(known).collect();
+    kinds.ok_or_else(|| Problem::field("waiting_for", "expected people, read or nobody"))
 }
 
 fn too_much_to_search() -> Problem {
@@ -180,6 +204,7 @@ impl Filter {
             rule: text("rule")?.map(Into::into),
             order: Order::parse(text("sort")?.unwrap_or("expires"))?,
             is_mine,
+            waiting_for: text("waiting_for")?.map_or(Ok(Vec::new()), wait_kinds)?,
             after: usize::try_from(call.query_number("after")?.unwrap_or(0)).unwrap_or(usize::MAX),
             limit: call.limit(PAGE_ROWS_DEFAULT)?,
         })

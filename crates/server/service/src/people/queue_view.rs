@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
+use ledger::forms::intents::{OwnRead, WaitingFor};
 use ledger::query::{self, Read};
 use payload_views::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value};
-use types::{AgentId, NamespaceId, Reason, RuleSource};
+use types::{AgentId, NamespaceId, Reason, Role, RuleSource};
 
 use crate::intents::view::description_view;
+use crate::intents::waiting;
 use crate::people::progress::delegators_view;
 use crate::people::queue_amounts::{amounts_view, member_amounts_view, outlier_view};
 use crate::response::times::iso;
@@ -23,6 +25,7 @@ const COMPARED_MAX: usize = 32;
 /// A held intent as one caller sees it.
 pub(super) struct Entry<'q> {
     pub(super) held: &'q Held,
+    waiting: WaitingFor,
     may_approve: bool,
     /// The caller's approval would be the confirmation of the agent's owner.
     may_confirm: bool,
@@ -164,15 +167,25 @@ impl Counts {
 impl<'q> Entry<'q> {
     pub(super) fn new(
         held: &'q Held,
+        waiting: WaitingFor,
         agent_name: Option<Rc<str>>,
         part: &Part,
         delegators: BTreeMap<AgentId, String>,
     ) -> Self {
-        let is_asked = held.summary.impact.preview != "pending" && !held.summary.is_blocked;
+        let is_asked = waiting != WaitingFor::Read(OwnRead::Preview) && !held.summary.is_blocked;
         let delegators = if is_asked { delegators } else { BTreeMap::new() };
         let (may_approve, votes) = (part.may_approve && is_asked, part.tally.seats.taken());
         let (may_confirm, has_approved) = (may_approve && part.may_confirm, part.has_approved);
-        Self { held, may_approve, may_confirm, delegators, agent_name, votes, has_approved }
+        Self {
+            held,
+            waiting,
+            may_approve,
+            may_confirm,
+            delegators,
+            agent_name,
+            votes,
+            has_approved,
+        }
     }
 
     /// Whether the caller may approve it, in their own name or a delegator's.
@@ -196,6 +209,7 @@ impl<'q> Entry<'q> {
             has_all_key_values: description.is_complete,
             kind: summary.kind.to_string(),
             approval_digest: head.approval.digest.to_string(),
+            waiting_for: Some(waiting::view(&self.waiting, Role::Reviewer)),
             agent_name: self.agent_name.as_deref().map(Into::into),
             resource: summary.resource.clone(),
             action: summary.action.clone(),

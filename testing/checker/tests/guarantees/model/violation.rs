@@ -21,6 +21,7 @@ pub(super) enum Guarantee {
     Durability = 13,
     Erasure = 14,
     Undo = 15,
+    Liveness = 16,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -32,6 +33,10 @@ pub(crate) struct Violation {
 impl Violation {
     pub(crate) const AUDIT_LOG: Self =
         Self { guarantee: Guarantee::Durability, what: "qgate-verify refuses the audit log" };
+
+    pub(crate) fn unless_live(is_stuck: bool, what: &'static str) -> Check {
+        Guarantee::Liveness.forbids(is_stuck, what)
+    }
 }
 
 pub(super) type Check = Result<(), Violation>;

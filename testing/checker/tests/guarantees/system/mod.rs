@@ -11,6 +11,7 @@ mod cluster;
 mod execution;
 mod json;
 mod log;
+mod positions;
 mod reviewers;
 mod setup;
 mod undo;
@@ -35,6 +36,7 @@ use types::{
 use crate::scenario::*;
 pub(crate) use log::Entry;
 use log::MemoryLog;
+pub(crate) use positions::Position;
 pub(crate) use setup::Snapshot;
 
 const NS: NamespaceId = NamespaceId::DEFAULT;

@@ -345,6 +345,8 @@ fn of_people() -> Vec<LeafBody> {
             escalates_at: Some(TIME),
         }),
         LeafPeople::Escalated(texts(GROUPS_MAX, 64)),
+        LeafPeople::NobodyCanApprove(ledger::forms::intents::Impasse::Duplicate),
+        LeafPeople::AskedAgain,
         LeafPeople::SignedIn { key: KEY, expires_at: Some(TIME), role: Role::Admin, groups },
         LeafPeople::SignedOut(KEY),
         LeafPeople::Access(LeafAccess::Refused {

@@ -65,6 +65,7 @@ pub(crate) fn first_head(
         rollbacks: None,
         last_leaf: None,
         has_early_claim: None,
+        announced: None,
         revocations: None,
     }
 }

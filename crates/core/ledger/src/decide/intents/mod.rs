@@ -14,3 +14,4 @@ pub(crate) mod link;
 pub(crate) mod revise;
 pub(crate) mod submit;
 pub(crate) mod submit_reply;
+pub(crate) mod waiting;

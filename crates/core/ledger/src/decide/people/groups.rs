@@ -15,7 +15,7 @@ use types::limits::{
 use crate::decide::access::principals::admin;
 use crate::decide::transition::Transition;
 use crate::forms::people::{Actor, ChangeGroup, GrantEvent, GroupRow, PeopleEvent, PeopleRefusal};
-use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
+use crate::forms::{Effect, Envelope, Event, Refusal, Reply, Stop};
 use crate::query::Read;
 use crate::query::people::grants;
 use crate::query::state::agent;
@@ -54,7 +54,8 @@ pub(crate) fn change(
     let event = PeopleEvent::Grant(GrantEvent::GroupChanged(command.clone(), Actor::of(&by, None)));
     Ok(Transition {
         events: alloc::vec![Event::People(Box::new(event))],
-        ..Transition::reply(Reply::Done)
+        effects: alloc::vec![Effect::PrincipalsChanged],
+        reply: Reply::Done,
     })
 }
 

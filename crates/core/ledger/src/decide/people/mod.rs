@@ -1,6 +1,7 @@
 //! People decide together: groups, decisions on many intents, standing approvals, delegations and
 //! sessions. All of it needs feature level 7.
 
+pub(crate) mod announcements;
 pub(crate) mod delegations;
 pub(crate) mod escalation;
 mod grants;

@@ -7,6 +7,7 @@ mod properties;
 
 use alloc::boxed::Box;
 use alloc::string::String;
+use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::{Digest, IntentId, KeyId, NamespaceId, NodeId};
@@ -25,6 +26,7 @@ use crate::forms::execution::commands::{
 use crate::forms::freezes::{Freeze, SettleFreezes, Unfreeze};
 use crate::forms::intents::commands::{Approve, Cancel, Reject, Revise, Submit};
 use crate::forms::intents::links::{DecideByLink, IssueLink};
+use crate::forms::intents::waiting::Announcement;
 use crate::forms::outward::{ApplyChannels, ApplyDestinations, RegisterWebhook, ReportDelivery};
 use crate::forms::people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, SignIn,
@@ -172,6 +174,10 @@ pub enum Command {
     /// The leader has read a held intent's failed look-ups again; from feature level 16 on.
     #[n(94)]
     RetryLookups(#[n(0)] Box<RetryLookups>),
+    /// The leader has found that nobody can approve these intents, or that somebody new can; from
+    /// feature level 18 on.
+    #[n(140)]
+    Announce(#[n(0)] Vec<Announcement>),
     /// A person starts an undo; from feature level 16 on.
     #[n(110)]
     StartUndo(#[n(0)] Box<StartUndo>),

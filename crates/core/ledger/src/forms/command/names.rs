@@ -103,6 +103,7 @@ fn are_short(command: &Command) -> bool {
         | Command::KeepEffect(_)
         | Command::EndReading(_)
         | Command::RetryLookups(_)
+        | Command::Announce(_)
         | Command::EndorseKey(_)
         | Command::KeepCheckpoint(_)
         | Command::Redact(_)

@@ -15,6 +15,7 @@ use types::{
 use crate::forms::access::principals::AgentRow;
 use crate::forms::intents::links::LinkMark;
 use crate::forms::intents::votes::{Exclusion, Factor, Involved, Rejection, Vote};
+use crate::forms::intents::waiting::Announced;
 use crate::forms::rules::grounds::Grounds;
 use crate::forms::undo::{Revoked, UndoPart};
 
@@ -147,6 +148,9 @@ pub struct Head {
     /// feature level 17 on.
     #[n(48)]
     pub has_early_claim: Option<bool>,
+    /// What the leader last announced about who can approve it; from feature level 18 on.
+    #[n(52)]
+    pub announced: Option<Box<Announced>>,
 }
 
 impl Head {

@@ -7,5 +7,8 @@ pub(crate) mod head;
 pub(crate) mod labels;
 pub(crate) mod links;
 pub(crate) mod votes;
+pub(crate) mod waiting;
 
-pub use self::{commands::*, content::*, events::*, head::*, labels::*, links::*, votes::*};
+pub use self::{
+    commands::*, content::*, events::*, head::*, labels::*, links::*, votes::*, waiting::*,
+};

@@ -12,6 +12,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, Stand
 use crate::forms::access::principals::{AgentRow, KeyRow};
 use crate::forms::access::sign_ins::{AccessEvent, LeafAccess};
 use crate::forms::intents::votes::VoteOrigin;
+use crate::forms::intents::waiting::{Announcement, Impasse};
 use crate::forms::people::commands::{ChangeGroup, SaltedReason};
 use crate::forms::people::rows::{DelegationRow, GroupRow, StandingLimits, StandingRow};
 
@@ -31,6 +32,8 @@ pub enum PeopleEvent {
     SlackUsed(IntentId, Actor, bool),
     /// The escalations of a held intent that begin at this time have begun, to these groups.
     Escalated(IntentId, LogTime, Vec<String>),
+    /// Nobody can approve a held intent, or somebody new can.
+    Announced(Announcement),
     /// A session began; the principal is as the provider says now.
     SignedIn(Box<AgentRow>, KeyRow),
     /// It was ended by its principal.
@@ -173,6 +176,12 @@ pub enum LeafPeople {
     /// Data requires an approval of these people for the leaf's intent; from feature level 17 on.
     #[n(22)]
     ApproversNamed(#[n(0)] LeafApprovers),
+    /// Nobody can approve the leaf's intent; from feature level 18 on.
+    #[n(30)]
+    NobodyCanApprove(#[n(0)] Impasse),
+    /// People who could not approve it before are asked; from feature level 18 on.
+    #[n(31)]
+    AskedAgain,
 }
 
 impl LeafPeople {
@@ -197,6 +206,8 @@ impl LeafPeople {
             Self::SignedOut(_) => "signed_out",
             Self::Access(access) => access.kind(),
             Self::ApproversNamed(_) => "approvers_named",
+            Self::NobodyCanApprove(_) => "approval_impossible",
+            Self::AskedAgain => "approval_requested_again",
         }
     }
 }

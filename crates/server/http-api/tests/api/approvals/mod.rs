@@ -11,3 +11,4 @@ pub(crate) mod origins;
 pub(crate) mod page;
 pub(crate) mod revisions;
 pub(crate) mod votes;
+pub(crate) mod waiting;

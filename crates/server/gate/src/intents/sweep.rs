@@ -1,0 +1,186 @@
+//! The leader's sweep over the open intents. It counts what they wait for, and announces that
+//! nobody can approve one, or that somebody new can.
+//!
+//! Promise: however many intents wait, it takes a small share of one thread, and each of its
+//! commands is short.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster_log::Progress;
+use ledger::forms::Command;
+use ledger::forms::intents::{Announcement, Head, Impasse, WaitingFor};
+use ledger::forms::people::DelegationRow;
+use ledger::query::{self, Ballot, IntentFilter, Read, Roster};
+use tokio::time::Instant;
+use types::{Feature, IntentId, NamespaceId, Phase};
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+
+/// The intents of one read, and so the most announcements of one command.
+const PAGE_INTENTS: usize = 100;
+/// The shortest pause between two sweeps.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// A pause lasts this many times as long as the reads of the sweep before it.
+const PAUSE_FACTOR: u32 = 20;
+const OPEN: [Phase; 4] = [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::InDoubt];
+
+/// What one sweep has found.
+#[derive(Debug, Default)]
+pub struct Swept {
+    /// The number of open intents, by [`WaitingFor::kind`].
+    pub counts: BTreeMap<&'static str, u64>,
+    /// The time that its reads took.
+    busy: Duration,
+    /// Whether a delegation has yet to begin, which no log entry will show.
+    awaits_delegation: bool,
+}
+
+#[derive(Default)]
+struct Page {
+    kinds: Vec<&'static str>,
+    announcements: Vec<Announcement>,
+    next: Option<IntentId>,
+    busy: Duration,
+    awaits_delegation: bool,
+}
+
+/// One view of a namespace.
+struct View<'v> {
+    gate: &'v Gate,
+    state: &'v dyn Read,
+    progress: Progress,
+    namespace: NamespaceId,
+    delegations: Vec<DelegationRow>,
+}
+
+/// Sweeps after changes of the ledger while this node leads. It runs until it is dropped.
+pub async fn run_sweeps(gate: Arc<Gate>) {
+    let gauges = WaitingFor::KINDS.map(|kind| (kind, telemetry::INTENTS_WAITING.gauge(&[kind])));
+    let mut progress = gate.log.progress();
+    loop {
+        progress.mark_unchanged();
+        let swept = match gate.leading_term() {
+            Some(_) => gate.sweep().await,
+            None => Ok(Swept::default()),
+        };
+        let swept = match swept {
+            Ok(swept) => swept,
+            Err(error) => {
+                tracing::debug!(%error, "a sweep over the open intents failed, retrying");
+                tokio::time::sleep(PAUSE_MIN).await;
+                continue;
+            }
+        };
+        for (kind, gauge) in &gauges {
+            gauge.set(telemetry::number(swept.counts.get(kind).copied().unwrap_or(0)));
+        }
+        tokio::time::sleep(PAUSE_MIN.max(swept.busy * PAUSE_FACTOR)).await;
+        if !swept.awaits_delegation && progress.changed().await.is_err() {
+            return;
+        }
+    }
+}
+
+impl Gate {
+    /// Looks at every open intent once, and commits the announcements that are due.
+    ///
+    /// # Errors
+    /// [`GateError`] if the state cannot be read, or this node does not lead.
+    pub async fn sweep(self: &Arc<Self>) -> Result<Swept, GateError> {
+        let mut swept = Swept::default();
+        let (namespaces, _) = self.look(|state, _| Ok(query::namespaces(state)?))?;
+        for namespace in namespaces.into_iter().map(|row| row.id) {
+            let mut before = None;
+            loop {
+                let read = move |gate: &Gate, state: &dyn Read, progress| {
+                    let delegations = query::delegations(state, namespace, None)?;
+                    View { gate, state, progress, namespace, delegations }.page(before)
+                };
+                let page = self.read_aside((namespace, None), read).await?;
+                page.kinds.iter().for_each(|kind| *swept.counts.entry(kind).or_default() += 1);
+                swept.busy += page.busy;
+                swept.awaits_delegation |= page.awaits_delegation;
+                if !page.announcements.is_empty() {
+                    self.without_key(namespace, Command::Announce(page.announcements)).await?;
+                }
+                before = page.next;
+                if before.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(swept)
+    }
+}
+
+impl View<'_> {
+    fn page(&self, before: Option<IntentId>) -> Result<Page, GateError> {
+        let (Self { gate, state, progress, namespace, .. }, began) = (self, Instant::now());
+        let filter = IntentFilter { phases: &OPEN, before, limit: PAGE_INTENTS, agent: None };
+        let listed = query::intents(*state, *namespace, filter)?;
+        let may_announce = query::has_feature(*state, Feature::Announcements)?;
+        let mut page = Page { next: listed.next, ..Page::default() };
+        for head in &listed.heads {
+            let Some(waiting) = gate.waiting_for(*state, *progress, *namespace, head)? else {
+                continue;
+            };
+            page.kinds.push(waiting.kind());
+            if may_announce && head.phase == Phase::Held {
+                page.announcements.extend(self.announcement(head, &waiting)?);
+            }
+        }
+        page.busy = began.elapsed();
+        Ok(page)
+    }
+
+    /// What people have to be told about a held intent, if they do not know it yet.
+    fn announcement(
+        &self,
+        head: &Head,
+        waiting: &WaitingFor,
+    ) -> Result<Option<Announcement>, GateError> {
+        let (digest, impasse) = (head.approval.digest, waiting.impasse());
+        let last = head.announced.as_deref().filter(|last| last.digest == digest);
+        let is_due = match waiting {
+            WaitingFor::Read(_) => false,
+            _ if impasse != last.and_then(|last| last.impasse) => true,
+            _ => impasse.is_none() && self.has_new_delegate(head)?,
+        };
+        // The notification of a hold says what the intent waits for when it is sent.
+        let was_said = last.is_none()
+            && head.approval.votes.is_empty()
+            && impasse.is_some_and(|impasse| impasse != Impasse::LimitReached)
+            && self.gate.log.cache_version().changed < head.changed_index;
+        Ok(is_due.then_some(Announcement { intent: head.id, digest, impasse, notifies: !was_said }))
+    }
+
+    /// Whether somebody whose approval is asked by name has delegated since people were last told.
+    fn has_new_delegate(&self, head: &Head) -> Result<bool, GateError> {
+        let needs = &head.approval.rule.all_of;
+        if self.delegations.is_empty() || needs.iter().all(|need| need.people().is_empty()) {
+            return Ok(false);
+        }
+        let now = self.gate.now().max(self.progress.time);
+        let content = query::content(self.state, self.namespace, head.id, head.revision)?;
+        let told_at = content
+            .decision
+            .at
+            .max(head.announced.as_ref().map_or_else(Default::default, |last| last.at));
+        let mut roster = Roster::new(self.state, self.namespace);
+        let seats = roster.tally(Ballot::of(head), now)?.seats;
+        let open = needs.iter().enumerate().filter(|(at, _)| seats.free_in(*at) > 0);
+        let awaited: Vec<_> = open.flat_map(|(_, need)| need.people()).collect();
+        for row in &self.delegations {
+            if row.created_at > told_at
+                && awaited.contains(&&row.from)
+                && roster.delegator(row, &content.proposal.destination, now)?.is_some()
+            {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}

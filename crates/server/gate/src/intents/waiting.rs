@@ -1,0 +1,49 @@
+//! What an open intent waits for: the ledger's answer, with the findings that it needs of a node.
+
+use cluster_log::Progress;
+use ledger::decide::{self, NodeFindings};
+use ledger::forms::intents::{Content, Head, WaitingFor};
+use ledger::query::Read;
+use types::NamespaceId;
+
+use crate::errors::GateError;
+use crate::handle::Gate;
+
+struct Findings<'v> {
+    gate: &'v Gate,
+    state: &'v dyn Read,
+    progress: Progress,
+    namespace: NamespaceId,
+}
+
+impl Gate {
+    /// What an intent waits for in this view of the state; `None` once it has ended. All nodes give
+    /// the same answer at the same log index.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn waiting_for(
+        &self,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+        head: &Head,
+    ) -> Result<Option<WaitingFor>, GateError> {
+        let findings = Findings { gate: self, state, progress, namespace };
+        decide::waiting_for(&state, namespace, head, progress.time, &findings)
+    }
+}
+
+impl NodeFindings for Findings<'_> {
+    type Error = GateError;
+
+    fn has_current_rules(&self, content: &Content) -> Result<bool, GateError> {
+        self.gate.has_current_rules(self.state, self.namespace, content)
+    }
+
+    fn has_enough_approvers(&self, head: &Head, content: &Content) -> Result<bool, GateError> {
+        let Self { gate, state, progress, namespace } = *self;
+        let possible = gate.count_approvers(state, progress, namespace, head, content)?;
+        Ok(possible >= head.approval.rule.count.max(1))
+    }
+}

@@ -1,0 +1,77 @@
+//! What the open intents wait for, as their pages and the leader's sweep say.
+
+use gate::DecideRequest;
+use ledger::forms::intents::WaitingFor;
+
+use super::views::phase;
+use super::{NS, System, accepted, answered};
+use crate::scenario::*;
+
+/// Where an open intent stands. It differs from an earlier one if the intent has moved on.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct Position {
+    pub(crate) name: Name,
+    pub(crate) request: Request,
+    pub(crate) phase: Phase,
+    pub(crate) waiting: WaitingFor,
+    pub(crate) is_undo: bool,
+    /// The number of its round of approvals.
+    pub(crate) round: u32,
+    /// Whether the leader has announced what it waits for.
+    pub(crate) is_announced: bool,
+    pub(crate) escalates_in: Option<Seconds>,
+    pub(crate) expires_in: Seconds,
+    votes: usize,
+}
+
+impl System {
+    pub(crate) async fn positions(&self) -> Vec<Position> {
+        let mut open = self.read_positions();
+        if open.iter().any(|one| one.waiting.impasse().is_some() && !one.is_announced) {
+            answered(self.gate.sweep().await);
+            open = self.read_positions();
+        }
+        open
+    }
+
+    fn read_positions(&self) -> Vec<Position> {
+        let now = self.time_in(0);
+        let position = |(&name, submitted): (&Name, &super::Submitted)| {
+            let head = self.head(name)?;
+            let read = self.gate.look(|state, at| {
+                let at = cluster_log::Progress { time: now, ..at };
+                self.gate.waiting_for(state, at, NS, &head)
+            });
+            let waiting = answered(read).0?;
+            let escalations = head.approval.rule.all_of.iter().flat_map(|need| &need.escalation);
+            let escalations = escalations.map(|one| head.submitted_at.plus_ms(one.after_ms));
+            let ahead = escalations.filter(|at| *at > now && phase(&head) == Phase::Held).min();
+            let announced = head.announced.as_deref();
+            Some(Position {
+                name,
+                request: submitted.request,
+                phase: phase(&head),
+                is_undo: head.is_undo(),
+                round: head.approval.digests,
+                is_announced: announced.is_some_and(|last| {
+                    (last.digest, last.impasse) == (head.approval.digest, waiting.impasse())
+                }),
+                escalates_in: ahead.map(|at| at.since_ms(now) / 1_000),
+                expires_in: head.expires_at.since_ms(now) / 1_000,
+                votes: head.approval.votes.len(),
+                waiting,
+            })
+        };
+        self.intents.iter().filter_map(position).collect()
+    }
+
+    /// Whether the admin's approval ends the present round of approvals.
+    pub(crate) async fn admin_completes(&self, name: Name) -> bool {
+        let Some(head) = self.head(name) else { return false };
+        let request = DecideRequest { digest: Some(head.approval.digest), ..Default::default() };
+        accepted(self.gate.approve(&self.principals.admin, head.id, request).await);
+        self.head(name).is_some_and(|now| {
+            now.phase != head.phase || now.approval.digest != head.approval.digest
+        })
+    }
+}
