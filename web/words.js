@@ -150,6 +150,7 @@ export const HELD_BACK = {
     submitter_revoked: "The requesting agent is revoked, so this will never start. Cancel it.",
     frozen: "A freeze stops it: it starts by itself once the freeze has ended.",
     not_its_turn: "An earlier intent in its queue must finish first.",
+    lookup_unavailable: "A look-up does not answer. The gate retries it, and the approvals still count.",
     destination_paused: "Calls to its destination are failing: the circuit breaker is open.",
     secret_unavailable: "The gate cannot get a secret or an access token for its destination.",
 };

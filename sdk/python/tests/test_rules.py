@@ -113,3 +113,31 @@ def test_a_submit_outlasts_a_look_up_that_times_out(shop, real):
         shop.refund(5, qg.Gate([proxy.url] * 5, real.keys["agent"]), hold="raise")
     ended.set()
     assert [json.loads(seen.body)["resource"] for seen in proxy.requests] == [shop.resource]
+
+
+def test_an_approved_call_outlasts_an_outage_of_its_look_up(shop, real):
+    call = background(shop.refund, 150, timeout=DEADLINE)
+    (held,) = real.held()
+    answer, reads = shop.answer, threading.Semaphore(0)
+    shop.answer = lambda: reads.release() or http_answer(503, {})
+    real.reviewer.approve(held.id)
+    # The claim reads first, and then the gate's retry.
+    assert reads.acquire(timeout=DEADLINE) and reads.acquire(timeout=DEADLINE)
+    assert real.agent.intent(held.id).raw["held_back"] == "lookup_unavailable"
+    assert (call.done(), shop.writes) == (False, [])
+    shop.answer = answer
+    call.result(DEADLINE)
+    assert len(shop.writes) == 1
+
+
+def test_a_call_that_does_not_wait_can_be_repeated_once_its_look_up_answers(shop, real):
+    with pytest.raises(qg.Held) as held:
+        shop.refund(150, hold="raise")
+    real.reviewer.approve(held.value.intent_id)
+    answer, shop.answer = shop.answer, lambda: http_answer(503, {})
+    with pytest.raises(qg.Refused, match=r"stays approved.*`order` answers; retry") as refused:
+        shop.refund(150, hold="raise")
+    assert (refused.value.code, shop.writes) == ("lookup_unavailable", [])
+    shop.answer = answer
+    shop.refund(150, hold="raise")
+    assert len(shop.writes) == 1

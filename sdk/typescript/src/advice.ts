@@ -11,6 +11,8 @@ import {
   type GateError,
   Held,
   InDoubt,
+  LOOKUP_UNAVAILABLE,
+  Refused,
 } from "./errors.js";
 
 const NO_REPEAT = "Do not repeat this call.";
@@ -39,7 +41,9 @@ export function adviseDuringPreview(error: GateError, runsOnApproval: boolean): 
 /** For an intent that has not ended, and that the gate carries out as soon as it may. */
 export function adviseOfGatesWrite(error: GateError): void {
   // The gate's message ends with advice for a caller that makes the write.
-  if (error instanceof Frozen) error.reword({}, error.detail.replace(/; retry once[^;]*$/, ""));
+  if (error instanceof Frozen || awaitsLookup(error)) {
+    error.reword({}, error.detail.replace(/; retry once[^;]*$/, ""));
+  }
   if (error instanceof Blocked || error instanceof Duplicate) return;
   advise(error, stateOf(error), WAIT);
 }
@@ -58,9 +62,16 @@ function stateOf(error: GateError): string {
   if (error instanceof Frozen) {
     return "Nothing has been written yet. After the freeze, the gate carries it out by itself.";
   }
+  if (awaitsLookup(error)) {
+    return "Nothing has been written yet. Once it answers, the gate carries it out by itself.";
+  }
   return error instanceof InDoubt
     ? "It may have been written. The gate carries it out by itself."
     : "The gate carries it out by itself once it is allowed, and may have done so.";
+}
+
+function awaitsLookup(error: GateError): boolean {
+  return error instanceof Refused && error.code === LOOKUP_UNAVAILABLE;
 }
 
 function advise(error: GateError, state: string, forProgram: string): void {

@@ -117,6 +117,9 @@ export class GateError extends Error {
   }
 }
 
+/** @internal The refusal of a claim, and the `held_back`, while a look-up does not answer. */
+export const LOOKUP_UNAVAILABLE = "lookup_unavailable";
+
 /** People have to decide first, or the gate is still reading the target. The intent stays open. */
 export class Held extends GateError {
   declare intentId: string;

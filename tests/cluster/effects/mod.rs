@@ -13,6 +13,7 @@ mod early_claims;
 mod faults;
 mod freezes;
 mod interfaces;
+mod lookup_outages;
 mod mail_tokens;
 mod mails;
 mod notices;

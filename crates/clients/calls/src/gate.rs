@@ -273,7 +273,7 @@ impl Gate {
         let answer = match self.client.send(identified(request, run, repeats)).await {
             Ok(answer) => answer,
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
-                let stays = ["frozen", "window_held", "submitter_inactive"];
+                let stays = ["frozen", "window_held", "submitter_inactive", "lookup_unavailable"];
                 let stays = stays.iter().any(|code| refusal.is(code));
                 return Ok(if stays { Claim::Deferred(refusal.message) } else { Claim::Gone });
             }

@@ -160,6 +160,9 @@ pub struct Evidence {
     /// The pinned values of each record that was looked up; from feature level 17 on.
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub pins: Vec<PinnedRecord>,
+    /// The positions of the answers that are failures which may pass; from feature level 18 on.
+    #[cbor(n(7), skip_if = "Vec::is_empty")]
+    pub passing_faults: Vec<u32>,
     /// Look-ups without an answer. Until the facts are extracted again with these answers, the
     /// rules that need them hold.
     #[cbor(skip)]
@@ -244,6 +247,12 @@ impl Facts {
     #[must_use]
     pub fn answers(&self) -> &[LookupAnswer] {
         self.evidence.as_ref().map_or(&[], |evidence| &evidence.answers)
+    }
+
+    /// The look-ups that met a passing fault.
+    pub fn passing_faults(&self) -> impl Iterator<Item = &LookupRequest> {
+        let positions = self.evidence.iter().flat_map(|evidence| &evidence.passing_faults);
+        positions.filter_map(|at| Some(&self.answers().get(*at as usize)?.request))
     }
 
     /// See [`Evidence::is_volatile`].

@@ -192,6 +192,7 @@ error_codes! {
     LimitReached: "limit_reached", 409;
     LinkAlreadyUsed: "link_already_used", 410;
     LinkExpired: "link_expired", 410;
+    LookupUnavailable: "lookup_unavailable", 409;
     NamespaceExists: "namespace_exists", 409;
     NamespacesFull: "namespaces_full", 409;
     NoExecutor: "no_executor", 503;

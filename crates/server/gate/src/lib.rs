@@ -67,7 +67,7 @@ pub use intents::describe::{describe, judging_policies};
 pub use intents::equals::{Equals, approved_since, has_effect};
 pub use intents::guarded_rollback::is_guarded_rollback;
 pub use intents::labels::{any_record_id, record_id, run_name, subject_fingerprint};
-pub use intents::lookup_reader::{Asker, LookupReader};
+pub use intents::lookup_reader::{Asker, LookupRead, LookupReader};
 pub use intents::lookups::Lookups;
 pub use intents::previews::{Read, count_changes};
 pub use intents::retries::RetryReading;

@@ -381,7 +381,7 @@ table! {
     /// Measures the duration of each read for a policy look-up, including the wait for a
     /// connection.
     LOOKUP_READ_SECONDS: Histogram in Seconds by SPANS, "gate_lookup_read_seconds" ["destination"];
-    /// Reports the number of held intents whose failed look-ups this node retries as the leader.
+    /// Reports the number of intents whose failed look-ups this node retries as the leader.
     LOOKUP_RETRY_INTENTS: Gauge in Count, "gate_lookup_retry_intents" [];
     /// Counts the attempts to deliver a notification.
     DELIVERY_ATTEMPTS: Counter in Count, "gate_delivery_attempts_total" ["receiver", "outcome"];

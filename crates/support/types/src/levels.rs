@@ -182,6 +182,8 @@ features! {
     Announcements = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
+    /// An approved write waits while its look-up meets a passing fault, and keeps its votes.
+    LookupWaits = 18,
     /// A rule that blocks after a preview ends the intent, unless it is already with people.
     BlocksAfterPreview = 18,
 }

@@ -9,7 +9,17 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from .errors import BLOCK_UNCHECKED, Blocked, Duplicate, Frozen, GateError, Held, InDoubt
+from .errors import (
+    BLOCK_UNCHECKED,
+    LOOKUP_UNAVAILABLE,
+    Blocked,
+    Duplicate,
+    Frozen,
+    GateError,
+    Held,
+    InDoubt,
+    Refused,
+)
 
 _NO_REPEAT = "Do not repeat this call."
 _FOR_MODEL = "Do not work around it; tell the user."
@@ -45,10 +55,11 @@ def advise_of_gates_write(error: GateError) -> None:
             "Nothing has been written yet. Once it is approved, the gate carries it out by itself."
         )
     elif isinstance(error, Frozen):
-        # The gate's message ends with advice for a caller that makes the write.
-        error.detail = error.detail.rpartition("; retry once")[0] or error.detail
-        error.args = (error.detail,)
+        _drop_retry_advice(error)
         state = "Nothing has been written yet. After the freeze, the gate carries it out by itself."
+    elif isinstance(error, Refused) and error.code == LOOKUP_UNAVAILABLE:
+        _drop_retry_advice(error)
+        state = "Nothing has been written yet. Once it answers, the gate carries it out by itself."
     elif isinstance(error, InDoubt):
         state = "It may have been written. The gate carries it out by itself."
     elif isinstance(error, Blocked | Duplicate):
@@ -56,6 +67,12 @@ def advise_of_gates_write(error: GateError) -> None:
     else:
         state = "The gate carries it out by itself once it is allowed, and may have done so."
     _advise(error, state, _WAIT)
+
+
+def _drop_retry_advice(error: GateError) -> None:
+    """The gate's message ends with advice for a caller that makes the write."""
+    error.detail = error.detail.rpartition("; retry once")[0] or error.detail
+    error.args = (error.detail,)
 
 
 def _advise(error: GateError, state: str, for_program: str) -> None:

@@ -28,6 +28,7 @@ from ._lease import ARGUMENTS_CHANGED, RETRYABLE, Lease, Report, log
 from ._runs import in_run
 from .call import WAITING, Call, Cancellation
 from .errors import (
+    LOOKUP_UNAVAILABLE,
     AlreadyDone,
     Cancelled,
     GateError,
@@ -43,6 +44,8 @@ from .outcomes import revision_note
 
 # Claims of one approval. One is refused and tried again only when policy changes at that moment.
 _CLAIMS_MAX = 8
+# The feed of changes does not announce that a look-up answers again.
+_LOOKUP_POLL_SECONDS = 2.0
 
 
 @dataclass(frozen=True)
@@ -246,7 +249,10 @@ class Attempt:
                 if error.status != 409:
                     raise
                 intent = await api.intent(intent.id)
-                if intent.phase == "allowed" and error.code not in (
+                if error.code == LOOKUP_UNAVAILABLE:
+                    intent = await self._after_lookup(api, intent, error)
+                    claims.clear()
+                elif intent.phase == "allowed" and error.code not in (
                     "policy_changed",
                     "not_allowed",
                 ):
@@ -259,6 +265,21 @@ class Attempt:
                     return await self._outcome(api, intent)
             intent = await self._after_preview(api, intent)
         raise Unavailable("it shows the intent as allowed, but refuses to hand it out")
+
+    async def _after_lookup(self, api: Api, intent: Intent, refusal: Refused) -> Intent:
+        """Waits while the gate retries a look-up. A call that may not wait raises the refusal."""
+        if self._call.hold in WAITING:
+            log.warning("%s See %s", refusal.summary, intent.url)
+        while intent.phase == "allowed":
+            left = self._left()
+            if self._call.hold not in WAITING or (left is not None and left <= 0):
+                raise refusal
+            pause = min(_LOOKUP_POLL_SECONDS, math.inf if left is None else left)
+            await api.watcher.wait(intent, ("allowed",), pause)
+            intent = await api.intent(intent.id)
+            if intent.raw.get("held_back") != LOOKUP_UNAVAILABLE:
+                break
+        return intent
 
     async def _claim(self, api: Api, intent: Intent) -> Lease | None:
         """None if a connector writes."""

@@ -13,6 +13,8 @@ MESSAGES_CHARS_MAX = 32_000
 BLOCK_UNCHECKED = "block_unchecked"
 # The rule of a reason that holds an intent only until the gate has read its target.
 PREVIEW_PENDING = "preview_pending"
+# The refusal of a claim, and the `held_back`, of an approved intent that waits for a look-up.
+LOOKUP_UNAVAILABLE = "lookup_unavailable"
 
 
 def one_line(text: str, chars_max: int = _DETAIL_CHARS_MAX) -> str:

@@ -12,6 +12,7 @@ import {
   Cancelled,
   GateError,
   InDoubt,
+  LOOKUP_UNAVAILABLE,
   NotDone,
   oneLine,
   Refused,
@@ -37,6 +38,8 @@ import { keepClaim, takeClaim } from "./unused.js";
 const CLAIMS_MAX = 8;
 /** Refusals of a claim after which the intent may be allowed again. */
 const JUDGED_AGAIN = ["policy_changed", "not_allowed"];
+/** The feed of changes does not announce that a look-up answers again. */
+const LOOKUP_POLL_MS = 2_000;
 /**
  * If a destination is safe to repeat, the gate pauses for 1, 5, 30 and 120 seconds before its
  * further attempts. These are the waits for them.
@@ -168,7 +171,10 @@ export class Attempt {
         this.#isClaiming = false;
         if (!(error instanceof Refused) || error.status !== 409) throw error;
         this.intent = intent = await client.intent(intent.id);
-        if (intent.phase === "allowed" && !JUDGED_AGAIN.includes(error.code)) throw error;
+        if (error.code === LOOKUP_UNAVAILABLE) {
+          intent = await this.#afterLookup(intent, error);
+          claims = 0;
+        } else if (intent.phase === "allowed" && !JUDGED_AGAIN.includes(error.code)) throw error;
         continue;
       }
       if (order.runBy === "caller") return this.#lease(intent, order, askedAt);
@@ -180,6 +186,19 @@ export class Attempt {
       if (intent.phase !== "held") return this.#outcome(intent);
     }
     throw new Unavailable("it shows the intent as allowed, but refuses to hand it out");
+  }
+
+  /** Waits while the gate retries a look-up. A call that may not wait throws the refusal. */
+  async #afterLookup(intent: Intent, refusal: Refused): Promise<Intent> {
+    const waits = this.#call.options.hold !== "throw";
+    if (waits) this.#client.transport.logger.warn(`${refusal.summary} See ${intent.url}`);
+    while (intent.phase === "allowed") {
+      if (!waits || performance.now() >= this.#call.deadline) throw refusal;
+      await this.#wait(intent, ({ phase }) => phase === "allowed", LOOKUP_POLL_MS);
+      this.intent = intent = await this.#client.intent(intent.id);
+      if (intent.raw.held_back !== LOOKUP_UNAVAILABLE) break;
+    }
+    return intent;
   }
 
   async #afterPreview(intent: Intent): Promise<Intent> {

@@ -54,6 +54,34 @@ fn a_rollback_names_only_approvers_who_may_see_its_original() {
     assert_eq!(phases, [Phase::Succeeded, Phase::Allowed]);
 }
 
+#[test]
+fn a_passing_fault_of_a_look_up_costs_no_vote() {
+    let toggle = ChangeBank { account: 0, change: BankChange::FailOrRecover };
+    let policy = policy(None, &[Rule::HoldWhen(Condition::PayeeIs(0))]);
+    let claims = [
+        (Resource::Payout, Claim(1)),
+        (Resource::Payout, Step::Pull(1)),
+        (Resource::Debit, Claim(1)),
+    ];
+    let corrected = Feature::LookupWaits.level();
+    for (resource, claim) in claims {
+        let steps = vec![
+            submit(1, resource, Fields::PLAIN),
+            approve(1),
+            toggle.clone(),
+            claim.clone(),
+            Step::Retry(1, None),
+            toggle.clone(),
+            Step::Retry(1, None),
+            claim,
+        ];
+        for (level, phase) in [(corrected - 1, Phase::Held), (corrected, Phase::Claimed)] {
+            let history = History { level, policy: policy.clone(), steps: steps.clone() };
+            assert_eq!(Campaign::at_level(level).check(&history), Ok(vec![phase]), "{resource:?}");
+        }
+    }
+}
+
 /// The phases after a history that has this fault if its upgrade is left out.
 fn phases_if_corrected(history: &History, fault: &str) -> Vec<Phase> {
     let (mut campaign, mut old) = (Campaign::at_level(history.level), history.clone());

@@ -488,6 +488,10 @@ pub enum Refusal {
     #[n(72)]
     #[error("{0}")]
     RuleBlocks(#[n(0)] RuleRefusal),
+    /// An approved intent waits for a look-up that has met a passing fault.
+    #[n(73)]
+    #[error("{0}")]
+    LookupUnavailable(#[n(0)] crate::forms::retries::UnavailableLookup),
     /// The archive has changed since the command was prepared.
     #[n(80)]
     #[error("the archive changed while the request was waiting; send it again")]

@@ -13,7 +13,7 @@ use crate::forms::intents::head::{ApprovalState, Decision};
 /// The rule of the reason which says that an intent's look-ups are retried.
 pub(crate) const RETRYING: &str = "lookup_retrying";
 
-/// A held intent whose look-ups are retried.
+/// An intent whose look-ups are retried.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct LookupRetry {
     /// The namespace of the intent.
@@ -28,12 +28,30 @@ pub struct LookupRetry {
     /// The destination of the first of them.
     #[n(3)]
     pub destination: String,
-    /// When the intent is left to reviewers.
+    /// When the retries end.
     #[n(4)]
     pub until: LogTime,
     /// False if a rule that could be evaluated holds it too, so that it needs an approval.
     #[n(5)]
     pub may_allow: bool,
+    /// It is approved, and waits to be claimed. Otherwise it is held. From feature level 18 on.
+    #[cbor(n(6), skip_if = "types::codec::is_false")]
+    pub is_approved: bool,
+}
+
+/// See [`crate::forms::Refusal::LookupUnavailable`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
+#[error(
+    "{intent} stays approved, but cannot start until the look-up `{lookup}` answers; retry once \
+     it does"
+)]
+pub struct UnavailableLookup {
+    /// The intent.
+    #[n(0)]
+    pub intent: IntentId,
+    /// The name of the look-up.
+    #[n(1)]
+    pub lookup: String,
 }
 
 /// See [`crate::forms::Command::RetryLookups`].
@@ -55,7 +73,8 @@ pub struct RetryLookups {
 pub enum RetryEvent {
     /// The look-ups of an intent are retried from now on. No leaf.
     Began(LookupRetry),
-    /// The decision that was made with its preview needs no retries. No leaf.
+    /// The decision that was made with its preview needs no retries, or an approved intent no
+    /// longer waits. No leaf.
     Ended(IntentId),
     /// The gate stops retrying, and leaves the intent to reviewers.
     GivenUp(IntentId),

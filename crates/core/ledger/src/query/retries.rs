@@ -4,13 +4,14 @@ use alloc::vec::Vec;
 
 use policy::{Facts, PolicySet};
 use types::codec::decode;
-use types::{AgentStatus, LogTime, LookupRequest, LookupResult, NamespaceId};
+use types::{AgentStatus, LogTime, LookupRequest, LookupResult, NamespaceId, Phase};
 
 use crate::forms::Fault;
 use crate::forms::intents::Head;
 use crate::forms::retries::LookupRetry;
 use crate::forms::table::{self, Table};
 use crate::query::read::{Direction, Read};
+use crate::query::rules::evidence;
 use crate::query::rules::policies::policy_set;
 use crate::query::{outward, previews, state};
 
@@ -35,7 +36,34 @@ pub fn lookup_retry(
     state::row(ledger, &key(head), |bytes| decode(bytes, "look-up retry"))
 }
 
-/// Whether a listed intent must be left to reviewers now.
+/// Whether an intent is approved, and does not start until one of its look-ups answers again.
+pub fn waits_for_lookup(ledger: &(impl Read + ?Sized), head: &Head) -> Result<bool, Fault> {
+    Ok(may_wait(head) && lookup_retry(ledger, head)?.is_some())
+}
+
+/// The look-up that an approved intent has to wait for, according to some new facts. Reviewers who
+/// approved it although a look-up had failed did not rely on that one.
+pub fn awaited_lookup<'f>(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+    facts: &'f Facts,
+) -> Result<Option<&'f LookupRequest>, Fault> {
+    if facts.passing_faults().next().is_none() || !may_wait(head) {
+        return Ok(None);
+    }
+    let decision = state::content(ledger, namespace, head.id, head.revision)?.decision;
+    // The approvers of an undo have seen no look-up.
+    let shown = match decision.lookups().filter(|_| head.undo.is_none()) {
+        Some(digest) => evidence::lookups(ledger, namespace, head.id, Some(digest))?,
+        None => None,
+    };
+    let mut failed = shown.map(|row| row.answers).unwrap_or_default();
+    failed.retain(|one| matches!(one.result, LookupResult::Failed(_)));
+    Ok(facts.passing_faults().find(|request| failed.iter().all(|one| one.request != **request)))
+}
+
+/// Whether a listed intent that is held must be left to reviewers now.
 pub fn is_retry_over(
     ledger: &(impl Read + ?Sized),
     retry: &LookupRetry,
@@ -69,6 +97,13 @@ pub(crate) fn failed_requests(facts: &Facts) -> impl Iterator<Item = &LookupRequ
 /// All namespaces share one audit log, so the first leaf identifies an intent.
 pub(crate) fn key(head: &Head) -> Vec<u8> {
     table::with_u64(NamespaceId::CLUSTER, Table::LookupRetries, head.first_leaf)
+}
+
+/// Whether people, a standing approval or an undo have allowed it. A requested order is claimed
+/// before the executor begins it.
+fn may_wait(head: &Head) -> bool {
+    matches!(head.phase, Phase::Allowed | Phase::Claimed)
+        && (head.is_decided_by_people() || head.step_of().is_some())
 }
 
 fn retry_for_ms(set: &PolicySet, name: &str) -> Option<u64> {

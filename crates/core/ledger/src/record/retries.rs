@@ -7,7 +7,7 @@ use crate::forms::audit::{LeafBody, LeafDetail};
 use crate::forms::intents::{ApprovalState, Decision, Head};
 use crate::forms::retries::{RETRYING, RetryEvent};
 use crate::forms::table::{self, inline};
-use crate::query::retries::key;
+use crate::query::retries::{key, waits_for_lookup};
 use crate::query::{Read, previews, state};
 use crate::record::Recorder;
 use crate::record::outward::deliveries::Attribution;
@@ -24,8 +24,10 @@ impl<R: Read> Recorder<R> {
             RetryEvent::Began(retry) => {
                 let head = state::expect_head(&self.ledger, namespace, retry.intent)?;
                 self.ledger.put_encoded(key(&head), retry);
-                // An outage must not reorder writes that need no reviewer.
-                self.set_waiting(namespace, &head, retry.may_allow);
+                if !retry.is_approved {
+                    // An outage must not reorder writes that need no reviewer.
+                    self.set_waiting(namespace, &head, retry.may_allow);
+                }
                 Ok(())
             }
             RetryEvent::Ended(intent) => self.end_retries(stamp, namespace, *intent),
@@ -40,7 +42,7 @@ impl<R: Read> Recorder<R> {
         }
     }
 
-    /// Removes a held intent from the list, together with the reason that promises a retry.
+    /// Removes an intent from the list, together with the reason that promises a retry.
     pub(crate) fn end_retries(
         &mut self,
         stamp: Stamp,
@@ -48,6 +50,9 @@ impl<R: Read> Recorder<R> {
         intent: IntentId,
     ) -> Result<(), Fault> {
         let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        if head.phase != Phase::Held {
+            return self.end_lookup_wait(&head);
+        }
         if !self.unlist_retry(namespace, &head)? {
             return Ok(());
         }
@@ -60,7 +65,15 @@ impl<R: Read> Recorder<R> {
         Ok(())
     }
 
-    /// Removes an intent from the list, and returns whether it was there.
+    /// Removes an approved intent from the list. It keeps its place in its `order_by` queue.
+    pub(crate) fn end_lookup_wait(&mut self, head: &Head) -> Result<(), Fault> {
+        if waits_for_lookup(&self.ledger, head)? {
+            self.ledger.delete(key(head));
+        }
+        Ok(())
+    }
+
+    /// Removes a held intent from the list, and returns whether it was there.
     pub(crate) fn unlist_retry(
         &mut self,
         namespace: NamespaceId,

@@ -6,7 +6,7 @@ use gate::Asker;
 use types::Destination;
 
 use super::{Lookups, ReadResult};
-use crate::connectors::records::Fault;
+use crate::connectors::records::refused;
 use crate::connectors::{self, Reader};
 use crate::material::material_of_asker;
 
@@ -25,9 +25,9 @@ impl Lookups {
         let material = &material_of_asker(namespace, asker);
         let reader = Reader { namespace, intent: asker.intent, material, slots: &slots };
         let rows = connectors::of(destination.writer()).preview(&self.context, reader, &[]);
-        let rows = rows.await.map_err(Fault::into_why)?;
-        let found = rows.fields(ids, names).await.map_err(Fault::into_why)?;
+        let rows = rows.await?;
+        let found = rows.fields(ids, names).await?;
         let by_id: BTreeMap<_, _> = ids.iter().zip(found).collect();
-        serde_json::to_string(&by_id).map(Some).map_err(|error| error.to_string())
+        serde_json::to_string(&by_id).map(Some).map_err(|error| refused(error.to_string()))
     }
 }

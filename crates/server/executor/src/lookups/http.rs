@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use minijinja::{Value, context};
-use outbound::{OutboundAnswer, Redactor};
+use outbound::{OutboundAnswer, Redactor, SendError};
 use serde::de::IgnoredAny;
 use templates::template;
 use tokio::time::{Instant, sleep};
@@ -18,6 +18,7 @@ use types::{
 use super::pages::{Pages, next_link, sign_of_more};
 use super::{ReadResult, incomplete, redacted, too_large, url};
 use crate::connectors::answer;
+use crate::connectors::records::{Fault, refused};
 use crate::connectors::request::{ID, Rendered, Unanswered};
 use crate::connectors::transport::Transport;
 use crate::connectors::url::Origin;
@@ -105,7 +106,10 @@ impl Get {
             Ok(()) => self.read_pages(transport, slots, &mut redactor).await,
             Err(error) => Err(explained(error, &redactor)),
         };
-        result.map_err(|why| redactor.text(&why))
+        result.map_err(|fault| {
+            let (is_passing, why) = (fault.is_passing(), redactor.text(&fault.into_why()));
+            if is_passing { Fault::Later { why } } else { refused(why) }
+        })
     }
 
     async fn read_pages(
@@ -121,7 +125,9 @@ impl Get {
             let page = match record(&answer, &self.options, redactor)? {
                 Some(page) => page,
                 None if earlier.is_empty() => return Ok(None),
-                None => return Err(format!("the next page answered {}", answer.status_line())),
+                None => {
+                    return Err(refused(format!("the next page answered {}", answer.status_line())));
+                }
             };
             if self.options.accepts(Incomplete::FirstPage) {
                 return Ok(Some(page));
@@ -130,12 +136,12 @@ impl Get {
                 let json = earlier.join(page)?;
                 let Some(sign) = sign_of_more(&answer, &json) else { return Ok(Some(json)) };
                 let why = format!("`{sign}` shows that the answer is only one page of a list");
-                return Err(incomplete(Incomplete::FirstPage, &why));
+                return Err(refused(incomplete(Incomplete::FirstPage, &why)));
             };
             if !self.options.follows_links {
                 let why =
                     "the answer has a next page, which is not read without `follow_links: true`";
-                return Err(incomplete(Incomplete::FirstPage, why));
+                return Err(refused(incomplete(Incomplete::FirstPage, why)));
             }
             earlier.push(&page)?;
             request.follow(&link)?;
@@ -149,16 +155,17 @@ impl Get {
         transport: &Transport<'_>,
         slots: &Slots,
         redactor: &mut Redactor,
-    ) -> Result<OutboundAnswer, String> {
+    ) -> Result<OutboundAnswer, Fault> {
         let _slot = slots.take().await;
         let mut is_retry = false;
         loop {
             while let Some(left) = slots.pause_left() {
                 if self.started.elapsed() + left > Duration::from_millis(LOOKUP_WAIT_MS_MAX) {
                     let seconds = left.as_millis().div_ceil(1000);
-                    return Err(format!(
+                    let why = format!(
                         "the target asked for a pause with `Retry-After`; try again in {seconds} s"
-                    ));
+                    );
+                    return Err(Fault::Later { why });
                 }
                 sleep(left).await;
             }
@@ -204,17 +211,21 @@ fn refuse_variables(part: &str, text: &str, known: Option<&str>) -> Result<(), S
     }
 }
 
-fn explained(error: Unanswered, redactor: &Redactor) -> String {
+fn explained(error: Unanswered, redactor: &Redactor) -> Fault {
     match error {
-        Unanswered::Unfit(why) => why,
+        Unanswered::Unfit(why) => refused(why),
         Unanswered::Secret(error) => {
             tracing::warn!(%error, "secret unavailable");
-            error.code().into()
+            Fault::NoSecret { why: error.code().into() }
         }
         Unanswered::Send(error) => {
             // Hosts and addresses are for this node's log alone.
             tracing::info!(error = redactor.text(&error.to_string()), "look-up failed");
-            error.public()
+            let why = error.public();
+            match error {
+                SendError::NotSent(_) => refused(why),
+                SendError::NotConnected { .. } | SendError::Lost(_) => Fault::Down { why },
+            }
         }
     }
 }
@@ -223,26 +234,35 @@ fn record(answer: &OutboundAnswer, options: &LookupOptions, redactor: &Redactor)
     let status = answer.status_line();
     match answer.status {
         200 | 404 | 410 if is_stale(answer) && !options.accepts(Incomplete::Cached) => {
-            return Err(incomplete(Incomplete::Cached, "a cache sent a stale answer"));
+            return Err(refused(incomplete(Incomplete::Cached, "a cache sent a stale answer")));
         }
         200 => {}
         404 | 410 if is_web_page(answer) && !options.accepts(Incomplete::Html404) => {
             let why = format!("the {status} is a web page, so it may come from a proxy");
-            return Err(incomplete(Incomplete::Html404, &why));
+            return Err(refused(incomplete(Incomplete::Html404, &why)));
         }
         404 | 410 => return Ok(None),
         300..=399 => {
-            return Err(format!("the target answered {status}, and redirects are not followed"));
+            let why = format!("the target answered {status}, and redirects are not followed");
+            return Err(refused(why));
         }
-        _ => return Err(format!("the target answered {status}; expected 200, 404 or 410")),
+        code => {
+            let why = format!("the target answered {status}; expected 200, 404 or 410");
+            let is_over_quota = code == 403 && answer.retry_after().is_some();
+            return Err(if is_over_quota {
+                Fault::Later { why }
+            } else {
+                Fault::from_status(code, why)
+            });
+        }
     }
     if answer.truncated {
-        return Err(too_large());
+        return Err(refused(too_large()));
     }
     // The body is not quoted: a part of a secret in it would not be recognised.
     redacted(answer::text(answer)?, redactor).map(Some).map_err(|error| {
         let kind = answer.header("content-type").unwrap_or("no content type");
-        format!("the target's answer is not JSON ({kind}): {error}")
+        refused(format!("the target's answer is not JSON ({kind}): {error}"))
     })
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use gate::rollbacks::{CurrentRows, RecordsToRead, TableFacts};
-use gate::{Asker, Gate, LookupReader, woken};
+use gate::{Asker, Gate, LookupRead, LookupReader, woken};
 use ledger::forms::Effect;
-use types::{Destination, LookupRequest, LookupResult, NamespaceId};
+use types::{Destination, LookupRequest, NamespaceId};
 
 use super::Lookups;
 use crate::material::material;
@@ -60,11 +60,11 @@ impl LookupReader for GateReader {
         destination: &'a Destination,
         request: &'a LookupRequest,
         asker: Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
+    ) -> BoxFuture<'a, LookupRead> {
         Box::pin(async move {
             match self.namespace_name(namespace) {
                 Ok(name) => self.lookups.read(&name, destination, request, asker).await,
-                Err(why) => LookupResult::Failed(why),
+                Err(why) => LookupRead::PassingFault(why),
             }
         })
     }

@@ -5,6 +5,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use gate::LookupRead;
 use parking_lot::Mutex;
 use telemetry::{Counter, Histogram};
 use tokio::time::Instant;
@@ -58,11 +59,13 @@ impl LookupMeters {
 }
 
 impl Measurement {
-    pub(super) fn finish(mut self, result: &LookupResult) {
+    pub(super) fn finish(mut self, result: &LookupRead) {
         let counter = match result {
-            LookupResult::Found(_) => &self.series.found,
-            LookupResult::NotFound => &self.series.not_found,
-            LookupResult::Failed(_) => &self.series.failed,
+            LookupRead::Final(LookupResult::Found(_)) => &self.series.found,
+            LookupRead::Final(LookupResult::NotFound) => &self.series.not_found,
+            LookupRead::Final(LookupResult::Failed(_)) | LookupRead::PassingFault(_) => {
+                &self.series.failed
+            }
         };
         counter.increment(1);
         self.is_finished = true;

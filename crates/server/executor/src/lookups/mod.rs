@@ -18,7 +18,7 @@ mod url;
 
 use std::sync::Arc;
 
-use gate::Asker;
+use gate::{Asker, LookupRead};
 use outbound::Redactor;
 use serde_json::Value;
 use types::limits::LOOKUP_ANSWER_BYTES_MAX;
@@ -26,6 +26,7 @@ use types::{Connector, Destination, Incomplete, LookupRequest, LookupResult, Loo
 
 use self::meters::LookupMeters;
 use crate::connectors::postgres::SessionContext;
+use crate::connectors::records::{Fault, refused};
 use crate::connectors::short;
 use crate::connectors::transport::Transport;
 use crate::context::Context;
@@ -38,7 +39,7 @@ pub use self::url::path;
 const SQL_SESSIONS_MAX: u16 = 8;
 
 /// The JSON text of a record, `None` if there is no such record, or why it could not be read.
-type ReadResult = Result<Option<String>, String>;
+type ReadResult = Result<Option<String>, Fault>;
 
 /// Reads look-ups.
 pub struct Lookups {
@@ -63,7 +64,7 @@ impl Lookups {
         destination: &Destination,
         request: &LookupRequest,
         asker: Asker<'_>,
-    ) -> LookupResult {
+    ) -> LookupRead {
         let measurement = self.meters.start(namespace, &destination.name);
         let read = match &request.source {
             LookupSource::Before(names) => {
@@ -73,11 +74,12 @@ impl Lookups {
         };
         let result = match read {
             Ok(Some(json)) if json.len() > LOOKUP_ANSWER_BYTES_MAX => {
-                LookupResult::Failed(too_large())
+                LookupRead::Final(LookupResult::Failed(too_large()))
             }
-            Ok(Some(json)) => LookupResult::Found(json),
-            Ok(None) => LookupResult::NotFound,
-            Err(why) => LookupResult::Failed(short(why)),
+            Ok(Some(json)) => LookupRead::Final(LookupResult::Found(json)),
+            Ok(None) => LookupRead::Final(LookupResult::NotFound),
+            Err(fault) if fault.is_passing() => LookupRead::PassingFault(short(fault.into_why())),
+            Err(fault) => LookupRead::Final(LookupResult::Failed(short(fault.into_why()))),
         };
         measurement.finish(&result);
         result
@@ -105,10 +107,10 @@ impl Lookups {
                 return postgres::read(&place, request).await;
             }
             Connector::Smtp(_) | Connector::Worker => {
-                return Err(format!(
+                return Err(refused(format!(
                     "a destination of kind {} cannot be read; look-ups need http, rest or postgres",
                     destination.connector.kind()
-                ));
+                )));
             }
         };
         let transport = Transport::for_read(context, namespace, LOOKUP_ANSWER_BYTES_MAX);

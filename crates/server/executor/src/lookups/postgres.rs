@@ -15,7 +15,7 @@ use types::{Incomplete, LookupRequest, LookupSource, PostgresTarget};
 use super::{ReadResult, incomplete, redacted, row_security, statement, too_large};
 use crate::connectors::postgres::session::{Session, SessionContext, TextParameter, Value};
 use crate::connectors::postgres::sql;
-use crate::connectors::records::Fault;
+use crate::connectors::records::{Fault, refused};
 
 /// Makes one read.
 pub(super) async fn read(place: &SessionContext<'_>, request: &LookupRequest) -> ReadResult {
@@ -23,16 +23,16 @@ pub(super) async fn read(place: &SessionContext<'_>, request: &LookupRequest) ->
     // The query is the user's, so it is not sent before the transaction is known to be read-only.
     let opening = query.opening(!request.options.accepts(Incomplete::HiddenRows));
     let begun = Session::begin(place, &opening, |_| async { Ok(()) }).await;
-    let (session, ()) = begun.map_err(Fault::into_why)?;
+    let (session, ()) = begun?;
     let result = match query.run(&session).await {
         Ok(json) => {
             let json = json.map(|json| redacted(&json, &session.redactor)).transpose();
-            json.map_err(|error| format!("the rows cannot be read as JSON: {error}"))
+            json.map_err(|error| refused(format!("the rows cannot be read as JSON: {error}")))
         }
         // More rows may be on their way, and closing the session stops them.
-        Err(Failure::TooLarge) => return Err(too_large()),
+        Err(Failure::TooLarge) => return Err(refused(too_large())),
         Err(Failure::Session(error)) => Err(explained(&session, &error)),
-        Err(Failure::Refused(why)) => Err(session.redactor.text(&why)),
+        Err(Failure::Refused(why)) => Err(refused(session.redactor.text(&why))),
     };
     session.roll_back().await;
     result
@@ -171,10 +171,11 @@ impl<'a> Query<'a> {
     }
 }
 
-fn explained(session: &Session, error: &Error) -> String {
+fn explained(session: &Session, error: &Error) -> Fault {
     let Some(reported) = error.as_db_error() else {
         tracing::info!(%error, "look-up failed");
-        return "the connection to PostgreSQL closed before the answer was complete".into();
+        let why = "the connection to PostgreSQL closed before the answer was complete".into();
+        return Fault::Down { why };
     };
     let (code, message) = (reported.code(), session.reported(reported));
     let is_of_a_write = [
@@ -182,9 +183,13 @@ fn explained(session: &Session, error: &Error) -> String {
         SqlState::FEATURE_NOT_SUPPORTED,
         SqlState::READ_ONLY_SQL_TRANSACTION,
     ];
-    let advice = match is_of_a_write.contains(code) {
-        true => "; a look-up runs one SELECT that changes nothing",
-        false => "",
-    };
-    format!("the query failed in PostgreSQL (code {}): {message}{advice}", code.code())
+    let why = format!("the query failed in PostgreSQL (code {}): {message}", code.code());
+    if is_of_a_write.contains(code) {
+        return refused(format!("{why}; a look-up runs one SELECT that changes nothing"));
+    }
+    // The server may reach the time limit of look-ups a moment before this node does.
+    if *code == SqlState::QUERY_CANCELED || session.fault(error).is_passing() {
+        return Fault::Later { why };
+    }
+    refused(why)
 }

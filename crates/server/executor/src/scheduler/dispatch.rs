@@ -12,7 +12,7 @@ use gate::{EarlyClaim, FreeSlots, GateError, Obstacle, Pending};
 use ledger::query::Step;
 use tokio::time::Instant;
 use types::LogTime;
-use types::limits::RETRY_AFTER_MS_MAX;
+use types::limits::{READ_BACK_OFF_MS_MAX, READ_BACK_OFF_MS_MIN, RETRY_AFTER_MS_MAX};
 
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm};
 use crate::scheduler::lanes::{LaneId, Lanes, Slot};
@@ -30,8 +30,8 @@ const AGAIN_AFTER: [Duration; 5] = [
     Duration::from_secs(120),
 ];
 /// The first back-off of a failed preview, and the pause of its destination's other retries.
-const PREVIEW_BACK_OFF_MIN: Duration = Duration::from_secs(1);
-const PREVIEW_BACK_OFF_MAX: Duration = Duration::from_secs(30);
+const PREVIEW_BACK_OFF_MIN: Duration = Duration::from_millis(READ_BACK_OFF_MS_MIN);
+const PREVIEW_BACK_OFF_MAX: Duration = Duration::from_millis(READ_BACK_OFF_MS_MAX);
 
 /// The waiting and the running intents of one term.
 pub(super) struct Dispatcher {

@@ -96,12 +96,7 @@ impl LeaderTerm {
                 (self.gate.end_reading(namespace, reading, Ok(rows)).await?, AttemptResult::Done)
             }
             Err(Stopped::Void) => return Ok(void),
-            Err(Stopped::Fault(Fault::Refused(refusal)))
-                if !(is_held && refusal.is_unauthorized) =>
-            {
-                (self.end_refused(namespace, reading, refusal).await?, AttemptResult::Done)
-            }
-            Err(Stopped::Fault(fault)) if is_held => {
+            Err(Stopped::Fault(fault)) if is_held && fault.is_passing() => {
                 let result = AttemptResult::Unread(fault.retry_after());
                 let why = connectors::short(fault.into_why());
                 tracing::info!(%intent, why, "its preview cannot be read now");
@@ -112,6 +107,9 @@ impl LeaderTerm {
                     return Ok(result);
                 }
                 (self.gate.postpone_reading(namespace, reading, why).await?, result)
+            }
+            Err(Stopped::Fault(Fault::Refused(refusal))) => {
+                (self.end_refused(namespace, reading, refusal).await?, AttemptResult::Done)
             }
             Err(Stopped::Fault(fault)) => {
                 self.wait_for_target(namespace, intent, serving.as_deref(), fault).await;

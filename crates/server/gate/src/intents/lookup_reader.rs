@@ -44,6 +44,26 @@ pub struct TableFacts {
     pub storage: Vec<String>,
 }
 
+/// The result of one read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum LookupRead {
+    /// An answer, or a failure that a retry would meet again.
+    Final(LookupResult),
+    /// Why it failed for now, as during an outage.
+    PassingFault(String),
+}
+
+impl LookupRead {
+    /// What rules and reviewers see of it.
+    #[must_use]
+    pub fn into_result(self) -> LookupResult {
+        match self {
+            Self::Final(result) => result,
+            Self::PassingFault(why) => LookupResult::Failed(why),
+        }
+    }
+}
+
 /// Performs the reads of look-ups.
 pub trait LookupReader: Send + Sync {
     /// Reads once. The future may be dropped at any time.
@@ -53,7 +73,7 @@ pub trait LookupReader: Send + Sync {
         destination: &'a Destination,
         request: &'a LookupRequest,
         asker: Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult>;
+    ) -> BoxFuture<'a, LookupRead>;
 
     /// Reads the current values of records that a rollback would restore.
     fn read_records<'a>(

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
+use policy::Facts;
 use tokio::sync::OnceCell;
 use tokio::time::{Instant, timeout_at};
 use traces::{Span, SpanKind};
@@ -19,7 +20,7 @@ use types::{Feature, Incomplete, LookupAnswer, LookupRequest, LookupResult, Name
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::engines::InForce;
-use crate::intents::lookup_reader::{Asker, LookupReader};
+use crate::intents::lookup_reader::{Asker, LookupRead, LookupReader};
 
 /// One chain decides a gate's `when`, and another one its rules.
 const ROUNDS_MAX: usize = 2 * LOOKUP_CHAIN_MAX;
@@ -35,6 +36,8 @@ pub struct Lookups<'g> {
     namespace: NamespaceId,
     in_force: InForce,
     answers: Arc<Vec<LookupAnswer>>,
+    /// The requests that have met a passing fault.
+    passing_faults: Vec<LookupRequest>,
     deadline: Instant,
     rounds: usize,
 }
@@ -67,6 +70,7 @@ impl Gate {
             namespace,
             in_force: in_force.clone(),
             answers: Arc::new(answers),
+            passing_faults: Vec::new(),
             deadline: Instant::now() + Duration::from_millis(LOOKUPS_MS_MAX),
             rounds: 0,
         }
@@ -83,11 +87,27 @@ impl Lookups<'_> {
         self.rounds += 1;
         let results = join_all(wanted.iter().map(|request| self.read_traced(asker, request))).await;
         let mut bytes = self.bytes();
-        for (request, result) in wanted.iter().cloned().zip(results) {
-            let result = bounded(result, &mut bytes);
+        for (request, read) in wanted.iter().cloned().zip(results) {
+            if matches!(read, LookupRead::PassingFault(_)) {
+                self.passing_faults.push(request.clone());
+            }
+            let result = bounded(read.into_result(), &mut bytes);
             Arc::make_mut(&mut self.answers).push(LookupAnswer { request, result });
         }
         true
+    }
+
+    /// Notes in some facts which of their failures may pass. Returns whether that changed them.
+    pub(crate) fn mark_passing_faults(&self, facts: &mut Facts) -> Result<bool, GateError> {
+        let Some(evidence) = &mut facts.evidence else { return Ok(false) };
+        if self.passing_faults.is_empty() || !self.gate.has_feature(Feature::LookupWaits)? {
+            return Ok(false);
+        }
+        evidence.passing_faults = (0..)
+            .zip(&evidence.answers)
+            .filter_map(|(at, one)| self.passing_faults.contains(&one.request).then_some(at))
+            .collect();
+        Ok(true)
     }
 
     /// The answers so far.
@@ -106,37 +126,40 @@ impl Lookups<'_> {
         self.answers.iter().map(size).sum()
     }
 
-    async fn read_traced(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupResult {
+    async fn read_traced(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupRead {
         let mut span = Span::child("gate.lookup", SpanKind::Client, traces::current());
         span.set("gate.lookup.name", || request.name.clone());
         span.set(traces::DESTINATION, || request.destination.clone());
         let result = traces::scope(span.context(), self.read_one(asker, request)).await;
         match result {
-            LookupResult::Found(_) => span.set("gate.lookup.found", || true),
-            LookupResult::NotFound => span.set("gate.lookup.found", || false),
-            LookupResult::Failed(_) => span.fail("lookup_failed"),
+            LookupRead::Final(LookupResult::Found(_)) => span.set("gate.lookup.found", || true),
+            LookupRead::Final(LookupResult::NotFound) => span.set("gate.lookup.found", || false),
+            LookupRead::Final(LookupResult::Failed(_)) | LookupRead::PassingFault(_) => {
+                span.fail("lookup_failed")
+            }
         }
         result
     }
 
-    async fn read_one(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupResult {
+    async fn read_one(&self, asker: Asker<'_>, request: &LookupRequest) -> LookupRead {
         let name = &request.destination;
+        let failed = |why| LookupRead::Final(LookupResult::Failed(why));
         let Some(destination) = self.in_force.destination(name) else {
-            return LookupResult::Failed(format!(
+            return failed(format!(
                 "there is no destination `{name}`; add it with `qgate destination put`"
             ));
         };
         let Some(reader) = self.gate.lookup_reader.get() else {
-            return LookupResult::Failed("this node cannot read destinations".into());
+            return failed("this node cannot read destinations".into());
         };
         let reading = timeout_at(self.deadline, async {
             match self.at_level(request).await {
                 Ok(request) => reader.read(self.namespace, destination, &request, asker).await,
-                Err(why) => LookupResult::Failed(why),
+                Err(why) => LookupRead::PassingFault(why),
             }
         });
         reading.await.unwrap_or_else(|_| {
-            LookupResult::Failed(format!("`{name}` did not answer within {LOOKUPS_MS_MAX} ms"))
+            LookupRead::PassingFault(format!("`{name}` did not answer within {LOOKUPS_MS_MAX} ms"))
         })
     }
 

@@ -15,16 +15,18 @@ use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::forms::retries::LookupRetry;
 use ledger::query;
 use tokio::time::{Instant, MissedTickBehavior};
+use types::limits::{READ_BACK_OFF_MS_MAX, READ_BACK_OFF_MS_MIN};
 use types::{IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::retries::RetryReading;
 
-/// How often the list is read. It is also the first pause after a failed probe.
+/// How often the list is read.
 const POLL_EVERY: Duration = Duration::from_secs(1);
-/// The longest pause between two probes of a destination.
-const PAUSE_MAX: Duration = Duration::from_secs(8);
+/// The longest pause between two probes of a destination that a held intent waits for, since its
+/// `retry_for` may be short.
+const HELD_PAUSE_MAX: Duration = Duration::from_secs(8);
 /// Intents whose look-ups are read together from a destination that has recovered.
 const READ_TOGETHER: usize = 8;
 /// Intents that are retried at a time. Later ones wait until these have left the list.
@@ -37,7 +39,7 @@ type LaneId = (NamespaceId, String);
 #[derive(Default)]
 struct Lane {
     pause: Duration,
-    paused_until: Option<Instant>,
+    failed_at: Option<Instant>,
     /// How often each intent has failed as the probe.
     probes: BTreeMap<IntentId, u32>,
     /// Intents whose look-ups failed although the probe's did not. They are only read as probes.
@@ -58,7 +60,8 @@ pub async fn run_lookup_retries(gate: Arc<Gate>) {
         lanes.retain(|id, lane| lane.is_none() || waiting.contains_key(id));
         for (id, intents) in waiting {
             let lane = lanes.entry(id.clone()).or_insert_with(|| Some(Lane::default()));
-            if let Some(lane) = lane.take_if(|lane| lane.paused_until <= Some(Instant::now())) {
+            let has_held = intents.iter().any(|one| !one.is_approved);
+            if let Some(lane) = lane.take_if(|lane| lane.is_due(has_held)) {
                 rounds.push(lane.run(&gate, id, intents));
             }
         }
@@ -93,7 +96,18 @@ async fn waiting(gate: Arc<Gate>) -> BTreeMap<LaneId, Vec<LookupRetry>> {
     read.await.unwrap_or_default()
 }
 
+/// The pause that follows this one, if a read meets a fault again.
+pub(crate) fn next_pause(pause: Duration) -> Duration {
+    let [min, max] = [READ_BACK_OFF_MS_MIN, READ_BACK_OFF_MS_MAX].map(Duration::from_millis);
+    (pause * 2).clamp(min, max)
+}
+
 impl Lane {
+    fn is_due(&self, has_held_intents: bool) -> bool {
+        let pause = if has_held_intents { self.pause.min(HELD_PAUSE_MAX) } else { self.pause };
+        self.failed_at.is_none_or(|at| at + pause <= Instant::now())
+    }
+
     async fn run(mut self, gate: &Gate, id: LaneId, intents: Vec<LookupRetry>) -> (LaneId, Self) {
         let listed: BTreeSet<IntentId> = intents.iter().map(|one| one.intent).collect();
         self.probes.retain(|intent, _| listed.contains(intent));
@@ -139,7 +153,7 @@ impl Lane {
         for intent in candidates {
             match gate.read_for_retry(namespace, intent).await? {
                 RetryReading::Skipped => tokio::task::yield_now().await,
-                RetryReading::Ready(end) if end.facts.is_none() => {
+                RetryReading::Over(end) => {
                     gate.report_retry(namespace, end).await?;
                 }
                 RetryReading::Ready(_) => {
@@ -178,7 +192,7 @@ impl Lane {
                         has_failure = true;
                         self.failing.insert(*intent);
                     }
-                    RetryReading::Ready(reading) => {
+                    RetryReading::Ready(reading) | RetryReading::Over(reading) => {
                         reports.push(gate.report_retry(namespace, reading));
                     }
                 }
@@ -193,7 +207,7 @@ impl Lane {
     }
 
     fn back_off(&mut self) {
-        self.pause = (self.pause * 2).clamp(POLL_EVERY, PAUSE_MAX);
-        self.paused_until = Some(Instant::now() + self.pause);
+        self.pause = next_pause(self.pause);
+        self.failed_at = Some(Instant::now());
     }
 }

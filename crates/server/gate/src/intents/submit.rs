@@ -221,7 +221,8 @@ impl Gate {
             let again = move || candidate.with_answers(&in_force, &answers).encoded();
             (candidate, command) = self.pool().run(bytes, again).await?;
         }
-        if candidate.facts().nominations().next().is_some() {
+        let is_marked = lookups.mark_passing_faults(candidate.proposal_and_facts().1)?;
+        if is_marked || candidate.facts().nominations().next().is_some() {
             let (proposal, facts) = candidate.proposal_and_facts();
             let (history, _) =
                 self.look(|state, _| History::at_submit(state, caller.namespace, proposal))?;

@@ -10,13 +10,14 @@ use futures::StreamExt;
 use futures::stream::FuturesUnordered;
 use ledger::forms::intents::Head;
 use ledger::forms::undo::{AdvanceUndo, UndoAction, UndoRow};
-use ledger::forms::{Command, Reply};
+use ledger::forms::{Command, Refusal, Reply};
 use ledger::query::{self, Read};
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::candidate::Candidate;
+use crate::intents::retry_schedule::next_pause;
 use crate::intents::watch::Until;
 use crate::people::caller::Caller;
 use crate::read::Freshness;
@@ -34,6 +35,8 @@ pub enum Advance {
     Continues,
     /// This intent must change first.
     Waits(IntentId),
+    /// A look-up of the next step has met a passing fault. Try again after a back-off.
+    Unread,
     /// No more steps follow.
     Finished,
 }
@@ -113,9 +116,14 @@ async fn run(gate: &Arc<Gate>, namespace: NamespaceId, undo: IntentId) -> Result
         Plan::read(state, namespace, &head(state, namespace, undo)?)
     });
     let plan = reading.await?.unwrap_or_default();
+    let mut pause = Duration::ZERO;
     while gate.leading_term().is_some() {
         match gate.advance_undo(namespace, undo, &plan).await? {
-            Advance::Continues => {}
+            Advance::Continues => pause = Duration::ZERO,
+            Advance::Unread => {
+                pause = next_pause(pause);
+                gate.wait_for(namespace, undo, Until::Done, pause, Freshness::LOCAL).await?;
+            }
             Advance::Finished => break,
             Advance::Waits(id) => {
                 let wait = gate.wait_for(namespace, id, Until::Done, POLL_EVERY, Freshness::LOCAL);
@@ -164,6 +172,7 @@ impl Gate {
         };
         let command = Command::AdvanceUndo(Box::new(AdvanceUndo { undo: id, number, action }));
         Ok(match self.without_key(namespace, command).await?.reply {
+            Reply::Refused(Refusal::LookupUnavailable(_)) => Advance::Unread,
             Reply::Refused(_) => Advance::Waits(id),
             _ => advance,
         })

@@ -92,6 +92,7 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
         Refusal::WindowHeld { first, .. } => {
             problem(ErrorCode::WindowHeld).with(|body| &mut body.held_by, first.to_string())
         }
+        Refusal::LookupUnavailable(_) => problem(ErrorCode::LookupUnavailable),
         Refusal::NotInDoubt { phase, .. } => problem(ErrorCode::NotInDoubt)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),

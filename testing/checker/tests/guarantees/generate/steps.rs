@@ -94,6 +94,9 @@ impl Steps {
         if main == Resource::Mandate && Feature::PreviewRetries.is_on_at(level) {
             makers.push((2, Self::preview_outage));
         }
+        if Feature::LookupWaits.is_on_at(level) {
+            makers.push((12, Self::lookup_outage));
+        }
         let last_name = 0;
         Self {
             dice,

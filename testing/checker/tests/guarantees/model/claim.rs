@@ -18,6 +18,9 @@ impl Model {
         if intent.is_undo() {
             return Stops.forbids(order.is_some(), "an undo was claimed");
         }
+        if self.must_wait_for_lookup(intent, view) {
+            return self.claim_postponed(order.is_some(), view);
+        }
         if let Some(undo) = intent.step_of
             && intent.phase == Phase::Allowed
             && matches!(view.phase, Phase::Held | Phase::Blocked | Phase::Cancelled)
@@ -44,6 +47,7 @@ impl Model {
                 }
                 intent.phase = Phase::Claimed;
                 intent.is_stalled = false;
+                intent.awaits_lookup = false;
                 intent.timer = Some(now);
             }
             None if intent.phase == Phase::Allowed && view.phase == Phase::Held => {
@@ -64,6 +68,7 @@ impl Model {
             None => {
                 let is_stalled = |one: &Intent| one.phase == Phase::Allowed && one.is_stalled;
                 let may_wait = self.may_start(intent).is_err()
+                    || (self.waits_for_lookup(intent.name) && !view.has_read)
                     || self.has_earlier_in_queue(intent)
                     || self.queue(intent).any(is_stalled)
                     || self.earlier_in_queue(intent).any(Intent::is_held_with_failed_lookup)
@@ -77,7 +82,7 @@ impl Model {
     }
 
     /// Checks what keeps a write from starting, whatever the rules say about it.
-    fn may_start(&self, intent: &Intent) -> Check {
+    pub(super) fn may_start(&self, intent: &Intent) -> Check {
         let request = &intent.request;
         let has_run = intent.phase.is_running() || intent.phase == Phase::Succeeded;
         Once.forbids(has_run, "an intent was claimed twice")?;

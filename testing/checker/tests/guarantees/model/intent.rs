@@ -48,6 +48,11 @@ pub(crate) struct Intent {
     pub(super) ended_at: Option<Moment>,
     /// The executor began with it in its turn, which it may keep while it is allowed.
     pub(super) is_stalled: bool,
+    /// It is approved, and its look-up has met a passing fault. This counts only while it is
+    /// allowed.
+    pub(super) awaits_lookup: bool,
+    /// Whether it has ever waited for that.
+    pub(super) has_awaited_lookup: bool,
     /// Whoever made the write has reported that it may have arrived.
     pub(super) may_have_arrived: bool,
     pub(super) is_joinable: bool,
@@ -126,6 +131,8 @@ impl Intent {
             timer: None,
             ended_at: None,
             is_stalled: false,
+            awaits_lookup: false,
+            has_awaited_lookup: false,
             may_have_arrived: false,
             is_joinable: false,
             is_restricted: false,
@@ -178,7 +185,7 @@ impl Intent {
     }
 
     /// The rare ways to be allowed, and whether it was allowed in each.
-    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 9] {
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 10] {
         let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
         let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
         let is_confirmed =
@@ -189,6 +196,7 @@ impl Intent {
         [
             ("above a budget in an approved run", is_standing && is_in_excess),
             ("after their preview was retried", release.is_some() && self.has_late_rows),
+            ("and ran after waiting for a look-up", self.has_awaited_lookup && self.has_written()),
             ("by a confirmation", is_confirmed),
             ("by approvers from data", has_named),
             ("by a standing approval of approvers from data", is_standing && has_named),
@@ -240,6 +248,7 @@ impl Intent {
     pub(super) fn hold(&mut self) {
         self.phase = Phase::Held;
         self.is_stalled = false;
+        self.awaits_lookup = false;
         self.retried_until = None;
         self.release = None;
         self.votes.clear();

@@ -10,6 +10,7 @@
 mod claim;
 mod intent;
 mod judge;
+mod lookup_wait;
 mod named;
 mod people;
 mod preview;
@@ -110,6 +111,7 @@ impl Model {
             Event::StepSubmitted { undo, request, view } => {
                 self.step_submitted(*undo, *request, view)?;
             }
+            Event::StepPostponed(view) => self.step_postponed(view)?,
             Event::UndoFinished { undo, is_partial } => self.undo_finished(*undo, *is_partial)?,
             Event::Voted { vote, channel, is_accepted, views } => {
                 let cast = CastVote { vote: *vote, at: self.now, channel: Some(*channel) };
@@ -119,6 +121,9 @@ impl Model {
             Event::Previewed { is_retried: true, view, .. } => self.preview_postponed(view)?,
             Event::Previewed { row, may_block, view, .. } => {
                 self.previewed(*row, *may_block, view)?;
+            }
+            Event::Retried { was_interrupted, view } if self.waits_for_lookup(view.name) => {
+                self.retried_after_approval(*was_interrupted, view)?;
             }
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
             Event::StartedOnce(name, key) => self.bind_to(*name, *key),

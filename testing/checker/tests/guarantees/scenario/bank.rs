@@ -251,6 +251,11 @@ impl Default for Bank {
 }
 
 impl Bank {
+    /// The faults of one account pass, and the others last.
+    pub(crate) fn has_passing_faults(account: usize) -> bool {
+        account == 0
+    }
+
     pub(crate) fn look_up(&self, account: usize) -> Lookup {
         match (self.is_down || self.is_cut_off, self.is_closed[account]) {
             (true, _) => Lookup::Failed,

@@ -20,6 +20,8 @@ pub(crate) enum Event {
         request: Request,
         view: View,
     },
+    /// This undo has not submitted its step, because the look-up failed.
+    StepPostponed(View),
     /// `is_partial` says whether its plan shows anything that it leaves out.
     UndoFinished {
         undo: Name,
@@ -119,6 +121,10 @@ pub(crate) struct View {
     pub(crate) lookup: Option<Lookup>,
     /// Whether the bank got a look-up during the step.
     pub(crate) has_read: bool,
+    /// Whether that look-up met a passing fault, at a feature level that waits for its end.
+    pub(crate) has_met_passing_fault: bool,
+    /// Whether the gate says that it is approved, and waits for its look-up.
+    pub(crate) waits_for_lookup: bool,
     pub(crate) standing: Option<Name>,
     /// The write that it rolls back.
     pub(crate) original: Option<Name>,

@@ -39,8 +39,7 @@ impl System {
             let (_, digest) = answered(self.gate.keep_rows(NS, reading, 0, &chunk).await);
             result = Ok(RowsRead { chunks: 1, digest, counts });
         }
-        // The faults of one account pass, and the others last.
-        let may_pass = row.is_none() && request.account == 0;
+        let may_pass = row.is_none() && Bank::has_passing_faults(request.account);
         let ended = answered(match result {
             Err(why) if may_pass => self.gate.postpone_reading(NS, reading, why).await,
             result => self.gate.end_reading(NS, reading, result).await,
@@ -69,7 +68,7 @@ impl System {
         if let Some(other) = other {
             self.events = Box::pin(self.perform(other)).await;
         }
-        if let RetryReading::Ready(reading) = reading {
+        if let RetryReading::Ready(reading) | RetryReading::Over(reading) = reading {
             answered(self.gate.report_retry(NS, reading).await);
         }
         let view = View { has_read: true, ..self.view(name)? };

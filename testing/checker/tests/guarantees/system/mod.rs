@@ -22,7 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures::future::{BoxFuture, ready};
-use gate::{Caller, CommandReply, GateError, LookupReader};
+use gate::{Caller, CommandReply, GateError, LookupRead, LookupReader};
 use ledger::forms::Reply;
 use ledger::forms::audit::Leaf;
 use ledger::forms::intents::Head;
@@ -88,6 +88,7 @@ struct Submitted {
 struct Target {
     bank: Mutex<Bank>,
     was_read: Mutex<bool>,
+    has_met_passing_fault: Mutex<bool>,
 }
 
 impl Submitted {
@@ -105,16 +106,23 @@ impl LookupReader for Target {
         _: &'a Destination,
         request: &'a LookupRequest,
         _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
+    ) -> BoxFuture<'a, LookupRead> {
         *self.was_read.lock() = true;
         let account = request.keys[0].parse().expect("the key is the number of an account");
-        Box::pin(ready(json::lookup(request, self.bank.lock().look_up(account))))
+        Box::pin(ready(match json::lookup(request, self.bank.lock().look_up(account)) {
+            LookupResult::Failed(why) if Bank::has_passing_faults(account) => {
+                *self.has_met_passing_fault.lock() = true;
+                LookupRead::PassingFault(why)
+            }
+            result => LookupRead::Final(result),
+        }))
     }
 }
 
 impl System {
     pub(crate) async fn perform(&mut self, step: &Step) -> Vec<Event> {
         *self.target.was_read.lock() = false;
+        *self.target.has_met_passing_fault.lock() = false;
         match *step {
             Step::Submit(name, request, mode) => self.submit(name, request, mode).await,
             Step::SubmitBatch(ref requests) => self.submit_batch(requests).await,

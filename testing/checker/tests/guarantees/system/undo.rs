@@ -76,6 +76,10 @@ impl System {
         let is_partial = was_skipped || plan.blocked.len() + plan.omitted.len() > 0;
         match answered(self.gate.advance_undo(NS, head.id, &plan).await) {
             Advance::Waits(_) => return None,
+            Advance::Unread => {
+                let view = self.view(undo)?;
+                return self.emit(Event::StepPostponed(view));
+            }
             Advance::Finished => return self.emit(Event::UndoFinished { undo, is_partial }),
             Advance::Continues => {}
         }

@@ -4,7 +4,7 @@ use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Read};
 use serde_json::Value;
-use types::{IntentId, Outcome, RuleSource};
+use types::{Feature, IntentId, Outcome, RuleSource};
 
 use super::{NS, System, json, yaml};
 use crate::scenario::{Name, Phase, View};
@@ -68,6 +68,9 @@ impl System {
             reasons: reasons.collect(),
             lookup: lookups.and_then(|row| json::parse_lookup(&row.answers[0])),
             has_read: *self.target.was_read.lock(),
+            has_met_passing_fault: *self.target.has_met_passing_fault.lock()
+                && self.query(|state| query::has_feature(state, Feature::LookupWaits)),
+            waits_for_lookup: self.query(|state| query::waits_for_lookup(state, &head)),
             standing: standing.map(|(name, _)| *name),
             original: proposal.undoes.map(|id| self.name_of(id)),
             named: self.named_approvers(head.id),

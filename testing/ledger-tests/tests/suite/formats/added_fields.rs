@@ -1,14 +1,20 @@
 //! The bytes of stored fields that the golden logs leave at their defaults.
 
+use ledger::forms::Refusal;
 use ledger::forms::access::{ChangeAccess, Disclosed, Disclosure};
 use ledger::forms::audit::LeafBody;
 use ledger::forms::people::{HiddenBy, PeopleRefusal};
 use ledger::forms::previews::{
     AffectedTable, EndReading, PreviewRetry, PreviewRow, Reading, RowsWanted,
 };
+use ledger::forms::retries::{LookupRetry, UnavailableLookup};
 use ledger::forms::rules::RuleCause;
+use policy::facts::Evidence;
 use types::codec::encode;
-use types::{AgentId, Digest, Incomplete, IntentId, KeyId, LogIndex, LookupOptions, Outcome, hex};
+use types::{
+    AgentId, Digest, Incomplete, IntentId, KeyId, LogIndex, LogTime, LookupOptions, NamespaceId,
+    Outcome, hex,
+};
 
 #[test]
 fn refusals_disclosures_and_previews_of_level_16_have_stable_bytes() {
@@ -73,4 +79,24 @@ fn preview_retries_have_stable_bytes() {
         ..PreviewRow::default()
     };
     assert_eq!(hex(&encode(&row)), "8a0000f6f6f6f6f4f6f48382f5f4616102");
+}
+
+#[test]
+fn waits_for_look_ups_have_stable_bytes() {
+    let held = LookupRetry {
+        namespace: NamespaceId(1),
+        intent: IntentId(2),
+        lookups: vec!["a".into()],
+        destination: "b".into(),
+        until: LogTime(3),
+        may_allow: false,
+        is_approved: false,
+    };
+    assert_eq!(hex(&encode(&held)), "860102816161616203f4");
+    assert_eq!(hex(&encode(&LookupRetry { is_approved: true, ..held })), "870102816161616203f4f5");
+    let refusal = UnavailableLookup { intent: IntentId(2), lookup: "a".into() };
+    assert_eq!(hex(&encode(&Refusal::LookupUnavailable(refusal))), "8218498182026161");
+    assert_eq!(hex(&encode(&Evidence::default())), "8200f4");
+    let evidence = Evidence { passing_faults: vec![1], ..Evidence::default() };
+    assert_eq!(hex(&encode(&evidence)), "8800f4808080f4808101");
 }

@@ -13,6 +13,7 @@ use crate::decide::release::context::Context;
 use crate::decide::release::rebooking::Rebooking;
 use crate::decide::release::review::{Claimant, MEANINGS_CHANGED, Review, VALUES_CHANGED};
 use crate::decide::release::{Verdict, undo};
+use crate::decide::retries::approved;
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
 use crate::forms::{Fault, Reply};
@@ -49,6 +50,9 @@ pub(crate) fn run(
     };
     if let Some(id) = head.step_of() {
         return undo::before_claim(review.context, id, head, facts).map(Verdict::released_unless);
+    }
+    if let Some(waiting) = approved::wait(review.context, head, facts)? {
+        return Ok(Verdict::Instead(waiting));
     }
     let rebooking = Rebooking::if_needed(&review, &policy.set, facts)?;
     let is_unchanged = facts.rules_digest == earlier.rules_digest

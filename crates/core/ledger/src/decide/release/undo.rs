@@ -16,6 +16,7 @@ use crate::decide::intents::judge::by_policy;
 use crate::decide::judgement::{Occasion, judge};
 use crate::decide::release::context::Context;
 use crate::decide::release::review::Claimant;
+use crate::decide::retries::approved;
 use crate::decide::rules::check::Pending;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
@@ -136,7 +137,7 @@ pub(crate) fn refuse_claim(
     Ok(None)
 }
 
-/// Blocks a step that its undo does not cover with these new facts.
+/// Blocks a step that its undo does not cover with these new facts, unless a look-up may recover.
 pub(crate) fn before_claim(
     context: &Context<'_, impl Read>,
     undo: IntentId,
@@ -153,6 +154,9 @@ pub(crate) fn before_claim(
     let undo = state::expect_head(ledger, namespace, undo)?;
     if covers(context, &undo, &content.proposal.destination, &mut judged.reasons)? {
         return Ok(None);
+    }
+    if let Some(waiting) = approved::wait(context, step, &facts)? {
+        return Ok(Some(waiting));
     }
     let reason = judged.reasons.into_iter().next().map(|reason| reason.message);
     Ok(Some(end(step.id, Phase::Blocked, reason, stamp.time)))

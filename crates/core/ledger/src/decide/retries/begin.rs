@@ -71,7 +71,15 @@ impl NewDecision<'_> {
         lookups.dedup();
         let until = until.unwrap_or(decision.at.plus_ms(span_ms));
         let destination = first.destination.clone();
-        let retry = LookupRetry { namespace, intent, lookups, destination, until, may_allow };
+        let retry = LookupRetry {
+            namespace,
+            intent,
+            lookups,
+            destination,
+            until,
+            may_allow,
+            is_approved: false,
+        };
         let is_of_rule =
             |one: &&Reason| one.outcome > Outcome::Allow && one.source != RuleSource::System;
         let position = decision.reasons.iter().take_while(is_of_rule).count();

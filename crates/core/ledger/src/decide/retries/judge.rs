@@ -15,6 +15,7 @@ use crate::decide::people::standing_use::Cover;
 use crate::decide::previews::preview;
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request};
+use crate::decide::retries::approved;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::intents::{Allowed, Head};
@@ -25,7 +26,7 @@ use crate::query::retries::{is_retry_over, lookup_retry};
 use crate::query::rules::policies::policy_in_force;
 use crate::query::{Read, outward, previews, state};
 
-/// Judges a listed intent again, or ends its retries. It does nothing if the intent has changed
+/// Judges a listed intent again, or ends its retries. It does nothing if a held intent has changed
 /// since its look-ups were read.
 ///
 /// # Errors
@@ -39,6 +40,9 @@ pub(crate) fn retry(
     let nothing = Transition::reply(Reply::Done);
     let Some(head) = state::head(ledger, namespace, command.intent)? else { return Ok(nothing) };
     let Some(retry) = lookup_retry(ledger, &head)? else { return Ok(nothing) };
+    if retry.is_approved {
+        return Ok(approved::resume(namespace, &head));
+    }
     if is_retry_over(ledger, &retry, &head, stamp.time)? {
         return Ok(changed(&head, alloc::vec![RetryEvent::GivenUp(head.id).into()]));
     }

@@ -2,9 +2,12 @@
 //!
 //! The ledger lists such intents, so any leader can continue with them. `begin` says which intents
 //! are listed, and `judge` decides one with new answers. Only a policy of
-//! feature level 16 can ask for retries.
+//! feature level 16 can ask for retries. `approved` lists an intent whose look-up fails
+//! after its approval.
 //!
-//! Invariant: an intent is listed only while it is held and no reviewer has acted on it.
+//! Invariant: a held intent is listed only while no reviewer has acted on it, and an approved one
+//! only until its phase changes.
 
+pub(crate) mod approved;
 pub(crate) mod begin;
 pub(crate) mod judge;

@@ -8,14 +8,17 @@ use crate::decide::intents::submit::{self, NewIntent};
 use crate::decide::judgement::{Occasion, Proposed, judge};
 use crate::decide::release::context::Context;
 use crate::decide::release::{self, Request, undo};
+use crate::decide::retries::approved;
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
 use crate::decide::undo::guarded_rollback;
 use crate::forms::intents::{Head, OpenEvent, Submit};
 use crate::forms::previews::PreviewEvent;
+use crate::forms::retries::RetryEvent;
 use crate::forms::undo::{AdvanceUndo, UndoAction, UndoEvent, UndoPart};
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, missing};
 use crate::query::archive::catalog::may_be_archived;
+use crate::query::retries::waits_for_lookup;
 use crate::query::rules::policies::policy_in_force;
 use crate::query::undo::undos::{is_under_way, undo_row, write_key};
 use crate::query::{Read, outward, state};
@@ -55,7 +58,7 @@ pub(crate) fn advance(
     }
     row.succeeded += u64::from(last.is_some_and(|step| step.phase == Phase::Succeeded));
     let context = Context { ledger, namespace, stamp };
-    let done = match &command.action {
+    let mut done = match &command.action {
         UndoAction::Finish => {
             let is_whole = !row.is_partial && row.succeeded == row.steps;
             let phase = if is_whole { Phase::Succeeded } else { Phase::Failed };
@@ -74,6 +77,7 @@ pub(crate) fn advance(
     if done.reply != Reply::Done {
         return Ok(done);
     }
+    done.events.extend(waits_for_lookup(ledger, &undo)?.then(|| RetryEvent::Ended(id).into()));
     row.next += 1;
     row.last = done.accepted().map(|step| step.id);
     Ok(with(done, UndoEvent::Advanced(row)))
@@ -140,6 +144,9 @@ fn submit_step(
     judged.approvals.restrict(undo.approval.rule.restrictions.iter().cloned());
     let request = Request::Step { undo, resource, reasons: &mut judged.reasons };
     let is_released = release::is_released(context, request)?;
+    if !is_released && let Some(waiting) = approved::wait(context, undo, &command.facts)? {
+        return Ok(waiting);
+    }
     judged.outcome = if is_released { Outcome::Allow } else { Outcome::Block };
     let new = NewIntent {
         content: submit::content(&command, judged.decision(step.serving)),

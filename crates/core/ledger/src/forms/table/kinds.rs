@@ -173,7 +173,7 @@ pub enum Table {
     AccountValues = 93,
     /// Answers of look-ups, by intent and audit leaf.
     Lookups = 94,
-    /// Cluster: held intents whose look-ups are retried, by their first audit leaf.
+    /// Cluster: intents whose look-ups are retried, by their first audit leaf.
     LookupRetries = 130,
     /// Undos, by their intent.
     Undos = 150,

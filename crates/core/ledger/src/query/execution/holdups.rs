@@ -13,6 +13,7 @@ use crate::forms::execution::BreakerRow;
 use crate::forms::intents::Head;
 use crate::forms::table::{self, Table};
 use crate::query::read::{Direction, Read};
+use crate::query::retries::waits_for_lookup;
 use crate::query::secrets::waits_for_secret;
 use crate::query::state::{self, go_on, settings_head};
 use crate::query::{freezes, outward};
@@ -20,8 +21,8 @@ use crate::query::{freezes, outward};
 /// The default is that nothing holds an intent back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Holdup {
-    /// The first that applies: a stopped agent, a freeze, the order, an open circuit breaker, an
-    /// unavailable secret.
+    /// The first that applies: a stopped agent, a freeze, the order, an unavailable look-up, an
+    /// open circuit breaker, an unavailable secret.
     pub reason: Option<&'static str>,
     /// The freeze that covers it.
     pub frozen_by: Option<FreezeId>,
@@ -49,6 +50,7 @@ pub fn holdup(
         Some(AgentStatus::Revoked) => Some("submitter_revoked"),
         _ if frozen_by.is_some() => Some("frozen"),
         _ if has_place && before_it(ledger, namespace, head)?.is_some() => Some("not_its_turn"),
+        _ if waits_for_lookup(ledger, head)? => Some("lookup_unavailable"),
         _ if has_place && !is_running => of_destination(ledger, namespace, head, resource)?,
         _ => None,
     };

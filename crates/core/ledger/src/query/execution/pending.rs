@@ -10,6 +10,7 @@ use crate::forms::intents::Head;
 use crate::forms::{Fault, table};
 use crate::query::execution::claims::executor_claims;
 use crate::query::read::Read;
+use crate::query::retries::waits_for_lookup;
 use crate::query::{outward, previews, state};
 
 /// The executor's next step for an intent.
@@ -50,7 +51,8 @@ pub struct PendingPage {
     pub next: Option<PendingCursor>,
 }
 
-/// The step that the executor of this epoch owes an intent, even if something holds it back.
+/// The step that the executor of this epoch owes an intent, even if something holds it back. It
+/// owes none while the intent's look-ups are retried, and is woken when they answer.
 pub fn next_step(
     ledger: &(impl Read + ?Sized),
     epoch: LogIndex,
@@ -61,11 +63,13 @@ pub fn next_step(
         (Phase::Held, _) => previews::preview_row(ledger, namespace, head.id)?.and_then(|row| {
             row.wanted.map(|_| Step::ReadRows).or(row.retry.map(|_| Step::RetryRows))
         }),
+        (Phase::Allowed, _) if waits_for_lookup(ledger, head)? => None,
         (Phase::Allowed, _) => head.runs_by.map(|_| Step::Claim),
         (Phase::InDoubt, _) => {
             ledger.get(&table::runnable(namespace, head.id))?.map(|_| Step::Claim)
         }
         (Phase::Claimed, Some(execution)) => match state::order(ledger, namespace, execution)? {
+            Some(order) if order.waits() && waits_for_lookup(ledger, head)? => None,
             Some(order) if order.waits() => Some(Step::Begin(Box::new(order))),
             Some(order) if order.executor.is_some_and(|claim| claim.epoch == epoch) => {
                 Some(Step::Call(Box::new(order)))

@@ -16,6 +16,7 @@ use crate::query::access::submitter_acts;
 use crate::query::freezes;
 use crate::query::outward::serving;
 use crate::query::read::{Direction, Read};
+use crate::query::retries::waits_for_lookup;
 use crate::query::sameness::windows::window_holder;
 use crate::query::state::{content, go_on, head};
 use crate::query::undo::rollbacks;
@@ -112,7 +113,9 @@ fn may_begin(
         Err(Stop::Refused(_)) => return Ok(false),
         Err(Stop::Fault(fault)) => return Err(fault),
     }
-    Ok(now < head.expires_at && window_holder(ledger, namespace, head, now)?.is_none())
+    Ok(now < head.expires_at
+        && !waits_for_lookup(ledger, head)?
+        && window_holder(ledger, namespace, head, now)?.is_none())
 }
 
 /// Whether a destination matches one of these names and patterns; an empty list matches all.

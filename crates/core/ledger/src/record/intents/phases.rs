@@ -124,6 +124,7 @@ impl<R: Read> Recorder<R> {
         let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let mut row = state::content_row(&self.ledger, namespace, *intent, head.revision)?;
         self.keep_first_answer(stamp.time, namespace, &head)?;
+        self.end_lookup_wait(&head)?;
         // What was booked is known from the decision that is replaced here.
         self.settle(stamp.time, namespace, &mut head, Phase::Held)?;
         row.content.decision = decision.as_ref().clone();
@@ -205,6 +206,7 @@ impl<R: Read> Recorder<R> {
         if leaves_hold {
             self.unlist_retry(namespace, &head)?;
         }
+        self.end_lookup_wait(&head)?;
         self.change_turn(namespace, &head, phase)?;
         if leaves_hold {
             self.want_no_rows(namespace, id)?;

@@ -247,7 +247,7 @@ impl Session {
     }
 
     /// An error outside of COMMIT as a fault: nothing was written.
-    pub(super) fn fault(&self, error: &Error) -> Fault {
+    pub(crate) fn fault(&self, error: &Error) -> Fault {
         let Some(reported) = error.as_db_error() else {
             tracing::info!(%error, "a PostgreSQL session ended");
             return Fault::Down { why: "connection closed before anything was written".into() };

@@ -11,6 +11,10 @@ use types::limits::DIFFERENCES_MAX;
 
 use super::shown;
 
+const UNAUTHORIZED: u16 = 401;
+/// Statuses that a retry may not meet: a timeout, too early, and too many requests.
+const LATER: [u16; 3] = [408, 425, 429];
+
 /// Why there is no success.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Fault {
@@ -123,7 +127,30 @@ pub struct Difference {
     pub field: String,
 }
 
+impl From<String> for Fault {
+    fn from(why: String) -> Self {
+        refused(why)
+    }
+}
+
 impl Fault {
+    /// The fault of a read that was answered with an unexpected HTTP status.
+    pub(crate) fn from_status(status: u16, why: String) -> Self {
+        match status {
+            500.. => Self::Down { why },
+            status if LATER.contains(&status) => Self::Later { why },
+            UNAUTHORIZED => {
+                Self::Refused(Refused { why, is_unauthorized: true, ..Refused::default() })
+            }
+            _ => refused(why),
+        }
+    }
+
+    /// Whether it is a passing fault, after which a preview or a look-up is retried.
+    pub(crate) fn is_passing(&self) -> bool {
+        !matches!(self, Self::Refused(Refused { is_unauthorized: false, .. }))
+    }
+
     pub(crate) fn into_why(self) -> String {
         match self {
             Self::Refused(Refused { why, .. })

@@ -28,11 +28,8 @@ use crate::connectors::transport::Transport;
 use crate::connectors::url::Origin;
 use crate::connectors::{Reader, Rows, answer};
 
-const UNAUTHORIZED: u16 = 401;
 /// The status of a record that does not exist.
 const NOT_FOUND: u16 = 404;
-/// Statuses that a retry may not meet.
-const LATER: [u16; 3] = [408, 425, TOO_MANY];
 /// The target's rate limit is reached.
 pub(super) const TOO_MANY: u16 = 429;
 
@@ -286,14 +283,7 @@ impl<'a> Reading<'a> {
             status => {
                 let line = reported.status_line();
                 let why = format!("the target answered {line} when its records were read");
-                return Err(match status {
-                    500.. => Fault::Down { why },
-                    status if LATER.contains(&status) => Fault::Later { why },
-                    UNAUTHORIZED => {
-                        Fault::Refused(Refused { why, is_unauthorized: true, ..Refused::default() })
-                    }
-                    _ => refused(why),
-                });
+                return Err(Fault::from_status(status, why));
             }
         }
         if reported.truncated {

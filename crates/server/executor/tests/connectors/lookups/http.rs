@@ -14,7 +14,7 @@ use types::LookupSource::{self, Record};
 use types::limits::{LOOKUP_ANSWER_BYTES_MAX, LOOKUP_PAGES_MAX};
 use types::{LookupOptions, LookupRequest};
 
-use super::{asker, assert_fails, destination, request, shown};
+use super::{PASSING, asker, assert_fails, destination, request, shown};
 use crate::http::support::{Bench, CANARY, answer, request_of};
 
 const PLAIN: &str = "kind: http\nurl: BASE/orders\n";
@@ -153,6 +153,25 @@ async fn what_cannot_be_asked_safely_is_not_sent() {
     let shop = Shop { lookups: Lookups::new(context), ..shop };
     assert_fails(&shop.read(PLAIN, Record, &["7"]).await, "does not let it connect");
     shop.assert_no_new_connection();
+}
+
+#[tokio::test]
+async fn outages_are_passing_faults_and_wrong_answers_are_not() {
+    let shop = Shop::new().await;
+    let passing = [401, 408, 425, 429, 500, 503].map(|status| (status, true));
+    for (status, may_pass) in passing.into_iter().chain([200, 302, 400, 403].map(|it| (it, false)))
+    {
+        let answer = answer(status, "no JSON");
+        let (result, _) = tokio::join!(shop.read(PLAIN, Record, &["7"]), shop.accept(&answer));
+        assert_eq!(result.ends_with(PASSING), may_pass, "{result}");
+        shop.pools.clear();
+    }
+    assert_fails(
+        &shop.read(&WITH_TOKEN.replace("token", "missing"), Record, &["7"]).await,
+        PASSING,
+    );
+    let closes = async { drop(shop.accept(b"").await) };
+    assert_fails(&tokio::join!(shop.read(PLAIN, Record, &["7"]), closes).0, PASSING);
 }
 
 #[tokio::test]

@@ -5,11 +5,14 @@ mod postgres;
 
 use std::sync::LazyLock;
 
-use gate::Asker;
+use gate::{Asker, LookupRead};
 use types::codec::{decode, encode};
 use types::{
     Destination, IntentId, LookupOptions, LookupRequest, LookupResult, LookupSource, Proposal,
 };
+
+/// How [`shown`] ends a passing fault.
+const PASSING: &str = "(may pass)";
 
 #[track_caller]
 fn destination(yaml: &str) -> Destination {
@@ -45,11 +48,12 @@ fn proposal() -> Proposal {
 }
 
 /// A result as one line that a table can compare.
-fn shown(result: LookupResult) -> String {
-    match result {
-        LookupResult::Found(json) => json,
-        LookupResult::NotFound => "not found".into(),
-        LookupResult::Failed(why) => format!("failed: {why}"),
+fn shown(read: LookupRead) -> String {
+    match read {
+        LookupRead::Final(LookupResult::Found(json)) => json,
+        LookupRead::Final(LookupResult::NotFound) => "not found".into(),
+        LookupRead::Final(LookupResult::Failed(why)) => format!("failed: {why}"),
+        LookupRead::PassingFault(why) => format!("failed: {why} {PASSING}"),
     }
 }
 

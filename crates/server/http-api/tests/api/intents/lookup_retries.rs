@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
+use gate::LookupRead;
 use serde_json::{Value, json};
 use types::LookupResult;
 
@@ -22,9 +23,20 @@ gates:
       - budgets: [{name: hourly, max: 20, within: 1h}]
 ";
 
+const REVIEWED: &str = "\
+lookups:
+  order: {destination: shop, id: payload.order}
+gates:
+  - {name: refunds, resource: refund, policies: [require_approval_when: lookup.order.total > 50]}
+";
+
 #[derive(Default)]
 struct Shop {
     is_up: AtomicBool,
+    /// Its faults do not pass.
+    is_misconfigured: AtomicBool,
+    /// What has been added to the total of each order.
+    added: AtomicU64,
     reads: AtomicU64,
 }
 
@@ -35,12 +47,15 @@ async fn open(policy: &str) -> (TestApi, Arc<Shop>) {
         .await
         .is(200);
     let read = shop.clone();
-    api.answer_lookups(move |request| {
+    api.read_lookups(move |request| {
         read.reads.fetch_add(1, Ordering::SeqCst);
         if read.is_up.load(Ordering::SeqCst) && request.keys[0] != "broken" {
-            LookupResult::Found(json!({ "total": 100 }).to_string())
+            let total = 100 + read.added.load(Ordering::SeqCst);
+            LookupRead::Final(LookupResult::Found(json!({ "total": total }).to_string()))
+        } else if read.is_misconfigured.load(Ordering::SeqCst) {
+            LookupRead::Final(LookupResult::Failed("status 400".into()))
         } else {
-            LookupResult::Failed("status 503".into())
+            LookupRead::PassingFault("status 503".into())
         }
     });
     (api, shop)
@@ -138,4 +153,92 @@ async fn an_outage_is_no_way_around_a_rate_limit() {
     lead_for_a_minute(&api).await;
     assert_eq!(state(&api, &first).await, "allowed");
     assert_eq!(state(&api, &second).await, "held");
+}
+
+async fn approved_refund(api: &TestApi) -> String {
+    let id = refund(api, "a", 1).await;
+    api.post(&format!("/v1/intents/{id}/approve"), &api.reviewer, json!({})).await.is(200);
+    id
+}
+
+/// The error with which the agent's claim is refused, if it is.
+async fn execute(api: &TestApi, id: &str) -> Value {
+    api.post(&format!("/v1/intents/{id}/execute"), &api.agent, json!({})).await.body["error"].take()
+}
+
+/// The phase, what holds the intent back, and the number of its votes.
+async fn progress(api: &TestApi, id: &str) -> Value {
+    let seen = api.get(&format!("/v1/intents/{id}"), &api.admin).await.is(200).body;
+    json!([seen["phase"], seen["held_back"], seen["votes"].as_array().unwrap().len()])
+}
+
+#[tokio::test(start_paused = true)]
+async fn approved_intents_keep_their_votes_while_one_of_them_probes_the_outage() {
+    let (api, shop) = open(REVIEWED).await;
+    shop.is_up.store(true, Ordering::SeqCst);
+    let mut ids = Vec::new();
+    for _ in 0..20 {
+        ids.push(approved_refund(&api).await);
+    }
+    shop.is_up.store(false, Ordering::SeqCst);
+    for id in &ids {
+        assert_eq!(execute(&api, id).await, "lookup_unavailable");
+    }
+    shop.reads.store(0, Ordering::SeqCst);
+    let applied = api.log.applied();
+    lead_for_a_minute(&api).await;
+    assert!((5..=7).contains(&shop.reads.load(Ordering::SeqCst)), "{:?}", shop.reads);
+    assert_eq!(api.log.applied(), applied, "a failed retry writes nothing");
+    assert_eq!(progress(&api, &ids[0]).await, json!(["allowed", "lookup_unavailable", 1]));
+
+    shop.is_up.store(true, Ordering::SeqCst);
+    assert_eq!(execute(&api, &ids[0]).await, Value::Null, "a caller need not wait for the leader");
+    assert_eq!(progress(&api, &ids[0]).await, json!(["claimed", null, 1]));
+    lead_for_a_minute(&api).await;
+    for id in &ids[1..] {
+        assert_eq!(progress(&api, id).await, json!(["allowed", null, 1]));
+        assert_eq!(execute(&api, id).await, Value::Null);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn another_answer_or_a_lasting_fault_ends_the_wait_and_asks_reviewers_again() {
+    for is_lasting in [false, true] {
+        let (api, shop) = open(REVIEWED).await;
+        shop.is_up.store(true, Ordering::SeqCst);
+        let id = approved_refund(&api).await;
+        shop.is_up.store(false, Ordering::SeqCst);
+        assert_eq!(execute(&api, &id).await, "lookup_unavailable");
+        shop.added.store(1, Ordering::SeqCst);
+        shop.is_up.store(!is_lasting, Ordering::SeqCst);
+        shop.is_misconfigured.store(is_lasting, Ordering::SeqCst);
+        lead_for_a_minute(&api).await;
+        assert_eq!(progress(&api, &id).await, json!(["allowed", null, 1]));
+        assert_eq!(execute(&api, &id).await, "policy_changed");
+        assert_eq!(progress(&api, &id).await, json!(["held", null, 0]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_intent_that_was_approved_during_the_outage_does_not_wait() {
+    let (api, _) = open(REVIEWED).await;
+    let id = approved_refund(&api).await;
+    assert_eq!(execute(&api, &id).await, Value::Null);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_retries_end_with_the_intent() {
+    let (api, shop) = open(REVIEWED).await;
+    shop.is_up.store(true, Ordering::SeqCst);
+    let ids = [approved_refund(&api).await, approved_refund(&api).await];
+    shop.is_up.store(false, Ordering::SeqCst);
+    for id in &ids {
+        assert_eq!(execute(&api, id).await, "lookup_unavailable");
+    }
+    api.post(&format!("/v1/intents/{}/cancel", ids[0]), &api.agent, json!({})).await.is(200);
+    api.log.advance_ms(3_600_000);
+    assert_eq!(execute(&api, &ids[1]).await, "approval_expired");
+    shop.reads.store(0, Ordering::SeqCst);
+    lead_for_a_minute(&api).await;
+    assert_eq!(shop.reads.load(Ordering::SeqCst), 0);
 }

@@ -52,7 +52,7 @@ impl gate::LookupReader for Shop {
         _: &'a Destination,
         request: &'a LookupRequest,
         _: gate::Asker<'a>,
-    ) -> BoxFuture<'a, LookupResult> {
+    ) -> BoxFuture<'a, gate::LookupRead> {
         Box::pin(async move {
             self.reads.fetch_add(1, Ordering::SeqCst);
             let (order, total) = (request.keys[0].as_str(), self.total.load(Ordering::SeqCst));
@@ -60,11 +60,11 @@ impl gate::LookupReader for Shop {
                 tokio::task::yield_now().await;
             }
             let record = json!({ "customer": format!("{PRIVATE} {order}"), "total": total });
-            match order {
+            gate::LookupRead::Final(match order {
                 "unknown" => LookupResult::NotFound,
                 "broken" => LookupResult::Failed(format!("{PRIVATE} is down")),
                 _ => LookupResult::Found(record.to_string()),
-            }
+            })
         })
     }
 }

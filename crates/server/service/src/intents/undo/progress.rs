@@ -42,6 +42,7 @@ pub(super) fn read(
     let waiting_for = match other {
         _ if undo.phase == Phase::Held => Some("approval".into()),
         Some(other) if !done => obstacle(state, namespace, &other, now)?,
+        _ if query::waits_for_lookup(state, undo)? => Some("a look-up that does not answer".into()),
         _ => None,
     };
     let (total, restored) = (tally.total(), tally.count(&UndoState::Restored));

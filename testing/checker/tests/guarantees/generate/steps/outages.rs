@@ -28,6 +28,26 @@ impl Steps {
         Some(Step::Retry(name, other.map(Box::new)))
     }
 
+    /// The look-up of an allowed intent fails at its claim. The bank may change before it is back.
+    pub(super) fn lookup_outage(&mut self, model: &Model) -> Option<Step> {
+        let is_ready = |one: &Intent| one.phase == Phase::Allowed && one.has_lookup();
+        let name = self.intent(model, is_ready)?;
+        if model.waits_for_lookup(name) {
+            return Some(Step::Retry(name, None));
+        }
+        (!model.bank.is_down && self.dice.percent(50)).then_some(())?;
+        let toggle = Step::ChangeBank { account: 0, change: BankChange::FailOrRecover };
+        self.planned.push_back(Step::Claim(name));
+        self.planned.extend(self.dice.percent(30).then_some(Step::Retry(name, None)));
+        if self.dice.percent(80) {
+            let change = self.change_bank(model).filter(|_| self.dice.percent(25));
+            self.planned.extend(change.into_iter().chain([toggle.clone()]));
+            self.planned.extend(self.dice.percent(70).then_some(Step::Retry(name, None)));
+            self.planned.extend(self.dice.percent(70).then_some(Step::Claim(name)));
+        }
+        Some(toggle)
+    }
+
     /// A preview meets a passing fault. People may vote before the bank is back.
     pub(super) fn preview_outage(&mut self, model: &Model) -> Option<Step> {
         (!model.bank.is_down && model.intents.len() < 4).then_some(())?;
