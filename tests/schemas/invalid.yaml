@@ -13,6 +13,7 @@ policy:
   - [expected a list, {block_if_terms: guarantee}]
   - [expected true or false, {require_digest: yes}]
   - [is a duration, {expires_after: soon}]
+  - [cannot come from data, {hold_during: {timezone: UTC, approvers: {from: {by: payload.a, table: {a: b}}, fallback: c}}}]
   - [either `within`, {budgets: [{name: a, max: 1, within: 1h, each: day}]}]
   - [either `sum` or `distinct`, {budgets: [{name: a, max: 1, each: day, sum: count, distinct: count}]}]
   - [either `key` or `keys`, {idempotency_key: {window_seconds: 1, key: a, keys: [b]}}]

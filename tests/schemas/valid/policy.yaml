@@ -130,3 +130,18 @@ gates:
     resource: files.delete
     policies:
       - require_approval_when: {if: payload.amount > 5, message: Ask first., owner_may_confirm: true}
+---
+# Rules with their own approvers.
+gate:
+  default_policy:
+    - {require_approval: always, approvers: 2}
+    - require_approval_when: {if: payload.amount > 5, approvers: {group: sales, count: 2, escalate: {after: 4h, to: leads}}}
+    - require_approval_over: {over: 5, approvers: {all_of: [{group: sales}]}}
+    - require_approval_over: {over: 5, within: 1h, approvers: 2}
+    - auto_approve_under: {under: 5, approvers: 2}
+    - budgets: [{name: yearly, max: 9, each: year, approvers: 2}]
+    - hold_after: {resource: accounts, within: 1d, approvers: 2}
+    - hold_during: {timezone: UTC, approvers: 2}
+    - require_approval_if_template_error: {approvers: 2}
+    - require_approval_if_clears: {approvers: 2}
+    - require_approval_if_changes_over: {percent: 20, approvers: 2}

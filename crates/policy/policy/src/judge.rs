@@ -324,6 +324,9 @@ impl<'a, W: LedgerView> Evaluation<'a, W> {
         };
         let spoke = saying.is_some();
         if let Some(mut saying) = saying {
+            if let Some(needed) = &rule.approvers {
+                self.approvals.require(needed, &Finding::Silent);
+            }
             let own = self.set.message(rule_place.scope, rule);
             let is_unchecked = match &rule.kind {
                 _ if rule_place.facts.is_twin => false,

@@ -16,7 +16,7 @@ use crate::declared::{
 };
 use crate::facts::ScopeRef;
 use crate::resources::ResourceDeclaration;
-use crate::rules::RuleKind;
+use crate::rules::{RequireApprovals, RuleKind};
 use crate::visibility::VisibleTo;
 
 /// All documents of a namespace, compiled.
@@ -227,14 +227,27 @@ pub struct Rule {
     /// What the reviewer and the agent are told when it applies; from feature level 8 on.
     #[n(2)]
     pub message: Option<String>,
+    /// Who must approve an intent that it holds, without `from`; from feature level 18 on.
+    #[n(3)]
+    pub approvers: Option<RequireApprovals>,
 }
 
 impl Rule {
+    /// The approvals that it requires, of every intent or of those that it holds.
+    #[must_use]
+    pub fn approvals(&self) -> Option<&RequireApprovals> {
+        match &self.kind {
+            RuleKind::RequireApprovals(needed) => Some(needed),
+            _ => self.approvers.as_ref(),
+        }
+    }
+
     /// The feature level from which on every node knows it.
     #[must_use]
     pub fn feature_level(&self) -> u32 {
         let of_message = if self.message.is_some() { Feature::Conditions.level() } else { 0 };
-        self.kind.feature_level().max(of_message)
+        let of_approvers = self.approvers.as_ref().map_or(0, |_| Feature::RuleApprovers.level());
+        self.kind.feature_level().max(of_message).max(of_approvers)
     }
 
     /// Whether it is one of the rules that are judged with evidence, which came with conditions.

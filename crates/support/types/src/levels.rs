@@ -180,6 +180,8 @@ features! {
     RollbackApprovers = 18,
     /// The leader announces that nobody can approve a held intent, or that somebody new can.
     Announcements = 18,
+    /// A rule that holds can have its own `approvers`.
+    RuleApprovers = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
     /// An approved write waits while its look-up meets a passing fault, and keeps its votes.

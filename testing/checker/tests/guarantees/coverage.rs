@@ -20,7 +20,7 @@ const FEATURES: &[&str] = &[
     "reviser_may_approve", "require_digest", "expires_after",
     // The rest of a policy.
     "when", "groups", "look-up", "pin", "shadow gate", "order_by", "visible_to", "declaration",
-    "before", "from", "owner_may_confirm",
+    "before", "from", "owner_may_confirm", "approvers",
     // What happens to the intent.
     "wrong type", "batch", "join", "rollback", "preview", "approval", "bulk decision", "delegation",
     "standing approval", "revision", "rejection", "claim", "worker", "doubt", "redaction",
@@ -153,6 +153,8 @@ impl Meetings {
         }
         for gate in model.policy.matching(request.resource) {
             self.add_if(gate.is_shadow, name, "shadow gate");
+            let has_approvers = gate.rules.iter().any(|rule| gate.approvers_of(*rule).is_some());
+            self.add_if(!gate.is_shadow && has_approvers, name, "approvers");
             self.add_if(!gate.is_shadow && gate.is_restricted, name, "visible_to");
             self.add_if(!gate.is_shadow && gate.when.is_some(), name, "when");
         }

@@ -408,6 +408,7 @@ pub(crate) fn policy(when: Option<Condition>, rules: &[Rule]) -> Policy {
         is_renamed: false,
         is_restricted: false,
         rules: rules.into(),
+        own_approvers: None,
     };
     Policy { gates: vec![gate], is_per_record: true, ..Policy::default() }
 }

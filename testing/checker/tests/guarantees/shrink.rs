@@ -36,7 +36,7 @@ fn simpler_histories(history: &History) -> Vec<History> {
     }
     for gate in &history.policy.gates {
         let edits = gate.rules.iter().map(|rule| Edit::Remove(*rule));
-        for edit in edits.chain([Edit::SetWhen(None)]) {
+        for edit in edits.chain([Edit::SetWhen(None), Edit::SetApprovers(None)]) {
             add(&|new| new.policy = new.policy.edited(gate.id, edit));
         }
     }

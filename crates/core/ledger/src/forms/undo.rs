@@ -35,7 +35,8 @@ pub struct UndoRow {
     #[n(6)]
     pub is_partial: bool,
     /// The [ids](crate::decide::UndoScopes) of the gates whose `when` is false for all of its
-    /// intents, and of the rules that `approvers` answers, sorted; from feature level 17 on.
+    /// intents, and of the rules that `approvers` answers, sorted; from feature level 17 on. From
+    /// level 18 on, also of the rules with approvers of their own that hold none of its intents.
     #[cbor(n(7), skip_if = "Vec::is_empty")]
     pub evaluated: Vec<Digest>,
     /// The approvals that rules with `from` require of its intents; from feature level 17 on.

@@ -1,4 +1,4 @@
-//! Reading the `from` of `require_approvals`.
+//! Reading the `approvers` of a rule, and the `from` of `require_approvals`.
 //!
 //! Invariant: the names come from a look-up or from a table in the policy. What an agent sends can
 //! select among them, but is never a name itself.
@@ -6,14 +6,43 @@
 use std::collections::BTreeMap;
 
 use policy::approvers::{NAMES_MAX, NamesAt};
+use policy::rules::{RequireApprovals, RuleKind};
 use yaml_reader::{Node, Report};
 
 use super::declarations::is_name;
 use super::expressions::{check, read_expression};
+use crate::rules::{Site, require_approvals};
 
 const FORMS: &str = "expected a field of a look-up, such as `lookup.centre.owner`, or a table, \
                      such as `{by: payload.centre, table: {CC-1: ann@acme.example}}`; an agent \
                      must not name its own approver, so no other expression is allowed";
+
+/// Reads the `approvers` of a rule.
+pub(super) fn read_approvers(
+    node: &Node,
+    rule: &RuleKind,
+    site: Site,
+    report: &mut Report<'_>,
+) -> Option<RequireApprovals> {
+    let approvers = require_approvals::parse(node, report)?;
+    let why = if rule.blocks() {
+        "nobody can approve what a rule blocks; remove `approvers`, or use a rule that holds"
+    } else if !rule.holds() {
+        "only a rule that holds intents has `approvers`; move them to such a rule"
+    } else if matches!(rule, RuleKind::Condition(rule) if rule.owner_may_confirm) {
+        "write either `approvers` or `owner_may_confirm`"
+    } else if site.named && rule.step().is_some() {
+        "a named policy can skip this rule, and would then not ask its `approvers`; move the rule \
+         to a gate"
+    } else if !approvers.from.is_empty() {
+        "`approvers` cannot come from data; name a `group`, or write `require_approvals` in a gate \
+         with `when`"
+    } else {
+        return Some(approvers);
+    };
+    report.error(node, why);
+    None
+}
 
 /// Returns the expression to evaluate, and how its value leads to names.
 pub(crate) fn read_from(node: &Node, report: &mut Report<'_>) -> Option<(String, NamesAt)> {

@@ -2,6 +2,7 @@
 
 use expression::Number;
 use policy::budgets::{Budget, Measure, Order, Period, Quantity, Window, Zone};
+use policy::rules::APPROVERS;
 use types::limits::{BUDGET_AMOUNT_MAX, BUDGET_WINDOW_MS_MAX};
 use yaml_reader::{Fields, Node, Report};
 
@@ -9,16 +10,17 @@ use super::declarations::read_resource;
 use super::expressions::{MESSAGE, read_expression, read_expressions};
 
 /// The keys of a budget.
-pub(super) const BUDGET: [&str; 11] = [
+pub(super) const BUDGET: [&str; 12] = [
     "name", "sum", "distinct", "max", "per", "within", "each", "timezone", "currency", "over",
-    MESSAGE,
+    MESSAGE, APPROVERS,
 ];
 /// The keys of an order rule.
-pub(super) const ORDER: [&str; 6] = ["resource", "same", "same_as", "within", "outcome", MESSAGE];
+pub(super) const ORDER: [&str; 7] =
+    ["resource", "same", "same_as", "within", "outcome", MESSAGE, APPROVERS];
 /// The keys that make `require_approval_over` a budget.
 pub(super) const WINDOW: [&str; 2] = ["within", "each"];
 
-const SHORT_FORM: [&str; 6] = ["over", "within", "each", "timezone", "per", MESSAGE];
+const SHORT_FORM: [&str; 7] = ["over", "within", "each", "timezone", "per", MESSAGE, APPROVERS];
 
 /// Reads one entry of `budgets`.
 pub(super) fn read_budget(node: &Node, report: &mut Report<'_>) -> Option<Budget> {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use policy::ApprovalRule;
 use policy::declared::OWNER_MAY_CONFIRM;
-use policy::rules::RuleKind;
+use policy::rules::{APPROVERS, RuleKind};
 use policy::set::{PolicySet, Rule, RuleList};
 use policy::visibility::VISIBLE_TO;
 use types::Feature;
@@ -19,17 +19,18 @@ use crate::expressions::RuleExpressions;
 #[must_use]
 pub fn people_needed(set: &PolicySet) -> u32 {
     let rules = set.lists().flat_map(RuleList::all);
-    rules.filter_map(|rule| needed(&rule.kind)).max().unwrap_or(0)
+    rules.filter_map(needed).max().unwrap_or(0)
 }
 
 /// A warning for each rule that asks for more people than may approve.
 #[must_use]
 pub fn beyond_people(set: &PolicySet, people: u32) -> Vec<Problem> {
     told_of(set, |rule| {
-        let count = needed(&rule.kind).filter(|count| *count > people)?;
+        let count = needed(rule).filter(|count| *count > people)?;
+        let key = if rule.approvers.is_some() { APPROVERS } else { rule.kind.key() };
         Some(format!(
-            "`require_approvals: {count}` asks for more people than may approve, {people}: nothing \
-             that it holds is ever allowed"
+            "`{key}: {count}` asks for more people than may approve, {people}: nothing that it \
+             holds is ever allowed"
         ))
     })
 }
@@ -40,13 +41,11 @@ pub fn beyond_groups(
     set: &PolicySet,
     mut objection: impl FnMut(&ApprovalRule) -> Option<String>,
 ) -> Vec<Problem> {
-    let alone = told_of(set, |rule| match &rule.kind {
-        RuleKind::RequireApprovals(rule) if !rule.needs(&[]).is_empty() => {
-            let mut alone = ApprovalRule::default();
-            alone.add(rule.count, &rule.needs(&[]));
-            objection(&alone)
-        }
-        _ => None,
+    let alone = told_of(set, |rule| {
+        let rule = rule.approvals().filter(|rule| !rule.needs(&[]).is_empty())?;
+        let mut alone = ApprovalRule::default();
+        alone.add(rule.count, &rule.needs(&[]));
+        objection(&alone)
     });
     if alone.is_empty() { unmet_together(set, objection) } else { alone }
 }
@@ -57,6 +56,7 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
     let mut problems = told_of(set, |rule| {
         let needed = Some(rule.feature_level()).filter(|needed| *needed > level)?;
         let word = match &rule.kind {
+            _ if rule.approvers.is_some() => APPROVERS,
             _ if rule.kind.feature_level() < needed => "message",
             RuleKind::FieldChecks(_) => "message",
             RuleKind::Budget(budget) if budget.is_short_form => "within",
@@ -109,7 +109,7 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
     let renamed = renamed.map(|gate| {
         ("formerly", Feature::FormerNames.level(), gate.rules.document, gate.rules.line)
     });
-    let others = others.chain(renamed);
+    let others = others.chain(renamed).chain(shadow_approvers(set));
     let others = others.chain(set.gates.iter().chain(&set.shadow_gates).filter_map(|gate| {
         Some((
             VISIBLE_TO,
@@ -137,6 +137,16 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
         problems.push(Problem { file, line, column: 1, message, nearest: None });
     }
     problems
+}
+
+/// Each use of `approvers` in shadow mode, with its level and place.
+fn shadow_approvers(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
+    let lists = set.shadow_gates.iter().map(|gate| &gate.rules);
+    let rules = lists.flat_map(|list| list.all().map(|rule| (list.document, rule)));
+    rules
+        .filter(|(_, rule)| rule.approvers.is_some())
+        .map(|(document, rule)| (APPROVERS, rule.feature_level(), document, rule.line))
+        .collect()
 }
 
 /// Each use of a variable or a syntax that is newer than conditions, with its level and place.
@@ -223,11 +233,8 @@ fn told_of(set: &PolicySet, mut say: impl FnMut(&Rule) -> Option<String>) -> Vec
     found
 }
 
-fn needed(rule: &RuleKind) -> Option<u32> {
-    match rule {
-        RuleKind::RequireApprovals(rule) if rule.needs(&[]).is_empty() => Some(rule.count),
-        _ => None,
-    }
+fn needed(rule: &Rule) -> Option<u32> {
+    rule.approvals().filter(|rule| rule.needs(&[]).is_empty()).map(|rule| rule.count)
 }
 
 #[cfg(test)]

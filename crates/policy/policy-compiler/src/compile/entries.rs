@@ -1,26 +1,34 @@
-//! Reading one entry of a list of rules, with its `message`.
+//! Reading one entry of a list of rules, with its `message` and its `approvers`.
 //!
-//! A message stands inside the rule's mapping or next to the rule. An entry is one rule, apart from
+//! Both stand inside the rule's mapping or next to the rule. An entry is one rule, apart from
 //! `budgets`, which is a rule for each budget.
 
 use policy::budgets::{BUDGETS, HOLD_AFTER, REQUIRE_EARLIER};
 use policy::declared::{BLOCK_WHEN, Condition, OWNER_MAY_CONFIRM, REQUIRE_APPROVAL_WHEN};
-use policy::rules::RuleKind;
+use policy::rules::{APPROVERS, RuleKind};
 use policy::set::Rule;
 use yaml_reader::{Node, Report};
 
+use super::approvers::read_approvers;
 use super::budgets::{WINDOW, read_budget, read_order, read_short_form};
 use super::expressions::{MESSAGE, read_expression, read_message};
 use crate::rules::{Site, parse_rule};
 
 /// The keys of a `require_approval_when` or `block_when` that is written as a mapping.
-pub(super) const CONDITION_RULE: [&str; 3] = ["if", MESSAGE, OWNER_MAY_CONFIRM];
+pub(super) const CONDITION_RULE: [&str; 4] = ["if", MESSAGE, APPROVERS, OWNER_MAY_CONFIRM];
 
-/// Reads the rules under one key. `shared` is the message that stands next to the key.
+/// What stands next to the key of a rule.
+#[derive(Default)]
+pub(super) struct Beside<'n> {
+    pub(super) message: Option<String>,
+    pub(super) approvers: Option<&'n Node>,
+}
+
+/// Reads the rules under one key.
 pub(super) fn read_entry(
     (key, name): (&Node, &str),
     value: &Node,
-    shared: Option<&String>,
+    beside: &Beside<'_>,
     site: Site,
     report: &mut Report<'_>,
 ) -> Vec<Rule> {
@@ -33,9 +41,24 @@ pub(super) fn read_entry(
         _ => vec![(key.line, value)],
     };
     let read = |(line, node)| {
-        let (node, own) = without_message(node, report)?;
+        let (node, message) = take_member(node, MESSAGE);
+        let (node, approvers) = take_member(&node, APPROVERS);
+        let message = match message {
+            Some(own) => Some(read_message(&own, report)?),
+            None => beside.message.clone(),
+        };
         let kind = read_kind(name, &node, site, report)?;
-        Some(Rule { line, kind, message: own.or_else(|| shared.cloned()) })
+        let approvers = match (approvers.as_ref(), beside.approvers) {
+            (Some(own), Some(_)) => {
+                report.error(own, "write `approvers` either inside the rule or next to it");
+                return None;
+            }
+            (Some(one), None) | (None, Some(one)) => {
+                Some(read_approvers(one, &kind, site, report)?)
+            }
+            (None, None) => None,
+        };
+        Some(Rule { line, kind, message, approvers })
     };
     parts.into_iter().filter_map(read).collect()
 }
@@ -87,12 +110,11 @@ fn read_condition_rule(node: &Node, blocks: bool, report: &mut Report<'_>) -> Op
     Some(Condition { source, blocks, owner_may_confirm })
 }
 
-/// A rule's value without the member `message`, and that message.
-fn without_message(node: &Node, report: &mut Report<'_>) -> Option<(Node, Option<String>)> {
+/// A rule's value without one of its members, and the value of that member.
+fn take_member(node: &Node, name: &str) -> (Node, Option<Node>) {
     let members = node.map().unwrap_or_default().iter().cloned();
-    let (message, others): (Vec<_>, Vec<_>) =
-        members.partition(|(key, _)| key.text() == Some(MESSAGE));
-    let Some((_, message)) = message.first() else { return Some((node.clone(), None)) };
+    let (taken, others): (Vec<_>, Vec<_>) = members.partition(|(key, _)| key.text() == Some(name));
+    let Some((_, value)) = taken.into_iter().next() else { return (node.clone(), None) };
     let rest = if others.is_empty() { Node::null_at(node) } else { Node::mapping_at(node, others) };
-    Some((rest, Some(read_message(message, report)?)))
+    (rest, Some(value))
 }

@@ -4,12 +4,14 @@
 //! ignoring it allows nothing more than was asked; otherwise the document is refused.
 
 use policy::declared::WHEN;
+use policy::rules::APPROVERS;
 use policy::set::{Rule, RuleList};
+use types::codec::encode;
 use types::limits::STRING_BYTES_MAX;
 use yaml_reader::{LISTS, Node, Report};
 
 use super::declarations::{EXPRESSIONS, LOOKUPS};
-use super::entries::{read_entry, refuse_equal_budgets};
+use super::entries::{Beside, read_entry, refuse_equal_budgets};
 use super::expressions::{MESSAGE, read_message};
 use crate::rules::environments::{self, Overlay};
 use crate::rules::{RULE_KEYS, Site, options_of};
@@ -123,7 +125,8 @@ pub(super) fn read_list(
 
 /// Bytes of a rule in the compiled form, without its line.
 fn size(rule: &Rule) -> usize {
-    types::codec::encode(&rule.kind).len() + rule.message.as_ref().map_or(0, String::len)
+    let approvers = rule.approvers.as_ref().map_or(0, |approvers| encode(approvers).len());
+    encode(&rule.kind).len() + rule.message.as_ref().map_or(0, String::len) + approvers
 }
 
 /// A named policy is evaluated step by step, whatever the order of its keys.
@@ -156,13 +159,15 @@ impl Draft {
         if let Some(members) = item.map() {
             let mut used = vec![false; members.len()];
             let message = shared_message(members, &mut used, report);
+            let beside =
+                Beside { message, approvers: shared_approvers(members, &mut used, report) };
             for (index, (key, value)) in members.iter().enumerate() {
                 let Some(name) = report.key(key) else {
                     continue;
                 };
                 if RULE_KEYS.contains(&name) {
                     let value = gather(members, index, name, value, &mut used);
-                    self.read_rule((key, name), &value, message.as_ref(), site, report);
+                    self.read_rule((key, name), &value, &beside, site, report);
                 }
             }
             for (index, (key, value)) in members.iter().enumerate() {
@@ -187,14 +192,14 @@ impl Draft {
             return;
         }
         let nothing = Node::null_at(item);
-        self.read_rule((item, name), &nothing, None, site, report);
+        self.read_rule((item, name), &nothing, &Beside::default(), site, report);
     }
 
     fn read_rule(
         &mut self,
         (key, name): (&Node, &str),
         value: &Node,
-        message: Option<&String>,
+        beside: &Beside<'_>,
         site: Site,
         report: &mut Report<'_>,
     ) {
@@ -207,7 +212,7 @@ impl Draft {
                 report.judge_name(item, item.written().unwrap_or_default(), "the resource");
             }
         }
-        self.read.rules.extend(read_entry((key, name), value, message, site, report));
+        self.read.rules.extend(read_entry((key, name), value, beside, site, report));
     }
 
     fn read_other(
@@ -252,15 +257,35 @@ fn shared_message(
 ) -> Option<String> {
     let at = members.iter().position(|(key, _)| key.text() == Some(MESSAGE))?;
     used[at] = true;
-    let is_rule = |(key, _): &&(Node, Node)| key.text().is_some_and(|key| RULE_KEYS.contains(&key));
     let (key, value) = &members[at];
-    if members.iter().filter(is_rule).count() != 1 {
+    if count_rules(members) != 1 {
         let why = "a `message` belongs to one rule: write it inside the rule, or next to it in a \
                    list entry of their own";
         report.error(key, why);
         return None;
     }
     read_message(value, report)
+}
+
+/// The same for `approvers`. Without any rule, it is an unknown key.
+fn shared_approvers<'n>(
+    members: &'n [(Node, Node)],
+    used: &mut [bool],
+    report: &mut Report<'_>,
+) -> Option<&'n Node> {
+    let at = members.iter().position(|(key, _)| key.text() == Some(APPROVERS))?;
+    let ((key, value), rules) = (&members[at], count_rules(members));
+    used[at] = rules > 0;
+    if rules > 1 {
+        let why = "`approvers` belong to one rule: write them inside the rule, or next to it in a \
+                   list entry of their own; for all rules, write `require_approvals`";
+        report.error(key, why);
+    }
+    (rules == 1).then_some(value)
+}
+
+fn count_rules(members: &[(Node, Node)]) -> usize {
+    members.iter().filter(|(key, _)| key.text().is_some_and(|key| RULE_KEYS.contains(&key))).count()
 }
 
 /// The value of a rule together with options that were written next to it: `idempotency_key:` with

@@ -1,7 +1,8 @@
 //! Approval rules as intents meet them: merged with the rules of every gate and entry that matches
 //! whenever theirs does, and without the escalations that would begin after the intent has expired.
 //!
-//! Patterns that only overlap are not merged; a held intent then says `too_few_approvers`.
+//! Patterns that only overlap are not merged, nor are the `approvers` of several rules. A held
+//! intent then says `too_few_approvers`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,9 +49,17 @@ pub(super) fn unmet_together(
         lists.dedup_by(|one, other| core::ptr::eq(*one, *other));
         let overlays = lists.iter().flat_map(|list| &list.environments);
         let environments: BTreeSet<_> = overlays.map(|one| Some(one.name.as_str())).collect();
-        let problem = [None].into_iter().chain(environments).find_map(|environment| {
+        let mut cases = [None].into_iter().chain(environments).flat_map(|environment| {
+            let own =
+                in_force(scope.list, environment).iter().filter_map(|it| it.approvers.as_ref());
+            [None].into_iter().chain(own.map(Some)).map(move |approvers| (environment, approvers))
+        });
+        let problem = cases.find_map(|(environment, approvers)| {
             let rules = lists.iter().flat_map(|list| in_force(list, environment));
-            let (rule, expires_ms) = merged(rules);
+            let (mut rule, expires_ms) = merged(rules);
+            if let Some(approvers) = approvers {
+                rule.add(approvers.count, &approvers.all_of);
+            }
             let mut ask = |rule: &ApprovalRule| {
                 let said = || objection(rule).filter(|_| !rule.all_of.is_empty());
                 told.entry(encode(rule)).or_insert_with(said).clone()
@@ -83,9 +92,8 @@ pub(super) fn unmet_together(
 #[must_use]
 pub fn reviser_notes(set: &PolicySet) -> Vec<Problem> {
     let is_choice = |rule: &Rule| matches!(rule.kind, RuleKind::ReviserMayApprove(_));
-    let needs_several = |rule: &&Rule| {
-        has_groups(rule) || matches!(&rule.kind, RuleKind::RequireApprovals(one) if one.count > 1)
-    };
+    let needs_several =
+        |rule: &&Rule| has_groups(rule) || rule.approvals().is_some_and(|one| one.count > 1);
     let choosing = scopes(set, is_choice);
     let mut places = BTreeSet::new();
     for scope in scopes(set, counts) {
@@ -155,11 +163,11 @@ impl Scope<'_> {
 }
 
 fn counts(rule: &Rule) -> bool {
-    matches!(rule.kind, RuleKind::RequireApprovals(_) | RuleKind::ExpiresAfter(_))
+    rule.approvals().is_some() || matches!(rule.kind, RuleKind::ExpiresAfter(_))
 }
 
 fn has_groups(rule: &Rule) -> bool {
-    matches!(&rule.kind, RuleKind::RequireApprovals(needed) if !needed.needs(&[]).is_empty())
+    rule.approvals().is_some_and(|needed| !needed.needs(&[]).is_empty())
 }
 
 fn in_force<'s>(list: &'s RuleList, environment: Option<&str>) -> &'s [Rule] {

@@ -2,7 +2,7 @@
 
 use policy::budgets::Measure;
 use policy::visibility::VisibleTo;
-use policy::{GateRules, PolicySet, RuleKind, ScopeRef};
+use policy::{GateRules, PolicySet, Rule, RuleKind, ScopeRef};
 use types::glob;
 use types::group::{GROUP_NAME, is_group_name};
 use types::limits::{POLICY_PROBLEMS_MAX, RULE_GROUPS_MAX};
@@ -55,7 +55,7 @@ pub(super) fn check(set: &PolicySet, warnings: &mut Vec<Problem>) -> Result<(), 
             for rule in list.all() {
                 let name = &gate.name;
                 let (found, message) = if overlap.is_some()
-                    && let Some(group) = outside_approver(&rule.kind, groups)
+                    && let Some(group) = outside_approver(rule, groups)
                 {
                     let message = format!(
                         "group `{group}` cannot see the intents of gate `{name}`, so it cannot \
@@ -117,8 +117,8 @@ fn overlap(set: &PolicySet, scope: ScopeRef, gate: &GateRules) -> Option<Overlap
     Some(if is_certain { Overlap::Certain } else { Overlap::Conditional })
 }
 
-fn outside_approver<'r>(rule: &'r RuleKind, admitted: &[String]) -> Option<&'r String> {
-    let RuleKind::RequireApprovals(rule) = rule else { return None };
+fn outside_approver<'r>(rule: &'r Rule, admitted: &[String]) -> Option<&'r String> {
+    let rule = rule.approvals()?;
     let needs = rule.all_of.iter().chain(rule.from.iter().map(|from| &from.fallback));
     let escalations = needs.clone().filter_map(|need| Some(&need.escalation.as_ref()?.to));
     let mut groups = needs.map(|need| &need.group).chain(escalations);

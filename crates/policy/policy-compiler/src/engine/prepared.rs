@@ -102,8 +102,11 @@ impl ListContext<'_> {
         expressions: &[&Expression],
         environment: Option<&str>,
     ) -> Digest {
-        let mut encoded: Vec<Vec<u8>> =
-            rules.iter().map(|rule| codec::encode(&rule.kind)).collect();
+        let encode = |rule: &Rule| match &rule.approvers {
+            None => codec::encode(&rule.kind),
+            Some(approvers) => codec::encode(&(&rule.kind, approvers)),
+        };
+        let mut encoded: Vec<Vec<u8>> = rules.iter().map(encode).collect();
         encoded.sort();
         let name = self.set.name(self.scope).unwrap_or_default();
         let mut parts = vec![self.scope.kind().as_bytes(), name.as_bytes()];

@@ -28,7 +28,7 @@ struct Names<'s> {
 
 pub(super) fn check(session: &mut Session<'_>) {
     let (set, scopes) = (session.set, session.scopes());
-    let can_hold = |scope: &ScopeRef| set.rules_of(*scope).any(|rule| holds(&rule.kind));
+    let can_hold = |scope: &ScopeRef| set.rules_of(*scope).any(|rule| rule.kind.holds());
     let names = Names {
         set,
         guarded: scopes.iter().flat_map(|scope| set.patterns(*scope)).collect(),
@@ -144,17 +144,4 @@ impl<'s> Names<'s> {
 
 fn words(name: &str) -> impl Iterator<Item = &str> {
     name.split(['.', '*']).filter(|word| !word.is_empty())
-}
-
-/// Whether a rule is meant to send intents to reviewers.
-fn holds(kind: &RuleKind) -> bool {
-    !kind.blocks()
-        && !matches!(
-            kind,
-            RuleKind::RequireApprovals(_)
-                | RuleKind::ExpiresAfter(_)
-                | RuleKind::ReviserMayApprove(_)
-                | RuleKind::RequireDigest(_)
-                | RuleKind::IdempotencyKey(_)
-        )
 }

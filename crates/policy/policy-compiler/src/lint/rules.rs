@@ -189,6 +189,8 @@ impl<'s> Checker<'_, 's> {
             };
             let lower =
                 rules.iter().find_map(|other| lower_budget(other, &when_true, condition.blocks));
+            // The budget would not ask the condition's approvers.
+            let lower = lower.filter(|_| rule.approvers.is_none());
             redundant.extend(lower.map(|why| Redundant { place: self.place, why }));
             if when_false.is_impossible() && condition.source != "true" {
                 self.warn("this condition is never false, so it stops every intent");

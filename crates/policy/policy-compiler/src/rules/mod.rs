@@ -22,7 +22,7 @@ mod require_approval_if_changes_over;
 mod require_approval_if_clears;
 mod require_approval_if_template_error;
 mod require_approval_over;
-mod require_approvals;
+pub(crate) mod require_approvals;
 mod require_profile;
 mod threshold;
 

@@ -18,7 +18,7 @@ enum Entry {
     From(ApproversFrom),
 }
 
-pub(super) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireApprovals> {
+pub(crate) fn parse(node: &Node, report: &mut Report<'_>) -> Option<RequireApprovals> {
     let mut rule = RequireApprovals { count: 1, all_of: Vec::new(), from: Vec::new() };
     if !node.is_map() {
         return Some(RequireApprovals { count: people(node, report)?, ..rule });

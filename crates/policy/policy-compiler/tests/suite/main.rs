@@ -4,6 +4,7 @@
 #[path = "../common/mod.rs"]
 mod common;
 
+mod approvers;
 mod bounds;
 mod budget_amounts;
 mod conditions;

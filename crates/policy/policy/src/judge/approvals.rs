@@ -13,7 +13,7 @@ use crate::rules::RequireApprovals;
 #[derive(Default)]
 pub(super) struct Approvals {
     pub(super) rule: ApprovalRule,
-    /// One digest for each `require_approvals`; see [`ApprovalRule::asked`].
+    /// One digest for each `require_approvals` and `approvers`; see [`ApprovalRule::asked`].
     asked: Vec<Digest>,
     has_data: bool,
 }

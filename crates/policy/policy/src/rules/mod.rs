@@ -50,7 +50,7 @@ pub use require_approval_if_changes_over::RequireApprovalIfChangesOver;
 pub use require_approval_if_clears::RequireApprovalIfClears;
 pub use require_approval_if_template_error::RequireApprovalIfTemplateError;
 pub use require_approval_over::RequireApprovalOver;
-pub use require_approvals::{REQUIRE_DIGEST, REVISER_MAY_APPROVE, RequireApprovals};
+pub use require_approvals::{APPROVERS, REQUIRE_DIGEST, REVISER_MAY_APPROVE, RequireApprovals};
 pub use require_profile::RequireProfile;
 pub(crate) use result::RuleResult;
 pub use threshold::Threshold;
@@ -225,6 +225,20 @@ impl RuleKind {
             | Self::ReviserMayApprove(_)
             | Self::RequireDigest(_) => false,
         }
+    }
+
+    /// Whether it is meant to send intents to reviewers.
+    #[must_use]
+    pub fn holds(&self) -> bool {
+        !self.blocks()
+            && !matches!(
+                self,
+                Self::RequireApprovals(_)
+                    | Self::ExpiresAfter(_)
+                    | Self::ReviserMayApprove(_)
+                    | Self::RequireDigest(_)
+                    | Self::IdempotencyKey(_)
+            )
     }
 
     /// It depends on the target's current values.

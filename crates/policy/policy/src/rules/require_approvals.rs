@@ -13,6 +13,8 @@ use minicbor::{Decode, Encode};
 use crate::approvals::GroupNeed;
 use crate::approvers::{ApproversFrom, NamedApprovers, Nomination};
 
+/// The key with which a rule names who must approve the intents that it holds.
+pub const APPROVERS: &str = "approvers";
 /// The key that says whether a person who revised an intent may approve it.
 pub const REVISER_MAY_APPROVE: &str = "reviser_may_approve";
 /// The key that says whether every approval must name the digest.

@@ -1,9 +1,10 @@
-//! Evaluates which gates apply to the intents of an undo, and whom their data names as approvers.
+//! Evaluates which gates and rules apply to the intents of an undo, and whom their data names.
 //!
 //! Each intent is judged by the policy in force, with the look-ups and the preview that are stored
 //! with it. Invariant: a gate that cannot be evaluated that way counts, with its fallback groups.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::convert::Infallible;
 
 use ledger::decide::UndoScopes;
 use ledger::forms::intents::Head;
@@ -12,8 +13,11 @@ use ledger::query::{self, Read};
 use policy::approvers::Nomination;
 use policy::rules::RequireApprovals;
 use policy::visibility::Restriction;
-use policy::{Applies, ApprovalRule, Facts, PolicySet, RuleKind, ScopeRef};
-use types::{Feature, IntentId, NamespaceId};
+use policy::{
+    Applies, ApprovalRule, Context, Facts, LedgerView, OpenWindow, PolicySet, Rule, RuleKind,
+    ScopeRef,
+};
+use types::{Digest, Feature, IntentId, LogTime, NamespaceId, Reason};
 
 use crate::errors::GateError;
 use crate::intents::engines::InForce;
@@ -24,6 +28,9 @@ use crate::people::nominees::{Candidates, Nominator};
 
 /// For each rule of a scope that has `from`, what the intents nominate.
 type Nominated = Vec<Vec<Nomination>>;
+
+/// A ledger without dedup windows and submits, which only rules without `approvers` read.
+struct NoHistory;
 
 /// Fills in [`UndoRow::evaluated`] and [`UndoRow::approvers`] for an undo of these intents.
 pub(super) fn evaluate(
@@ -50,14 +57,16 @@ pub(super) fn evaluate(
     };
     let mut candidates = Candidates::for_undo(namespace);
     let mut applying = BTreeMap::<ScopeRef, Nominated>::new();
+    let (ids, mut holding) = (UndoScopes::new(set), BTreeSet::new());
     for id in intents {
         let Some(head) = query::head(state, namespace, *id)? else { continue };
         let (target, facts) = judge(state, namespace, in_force, &head, &history, &mut candidates)?;
         for scope in target.scopes(set).filter(|scope| may_apply(set, *scope, facts.as_ref())) {
             add_nominations(set, scope, facts.as_ref(), applying.entry(scope).or_default());
+            let rules = holding_rules(set, scope, &head, facts.as_ref());
+            holding.extend(rules.into_iter().map(|rule| ids.id(scope, Some(&rule.kind))));
         }
     }
-    let ids = UndoScopes::new(set);
     let unmatched =
         scopes.iter().filter(|scope| !applying.contains_key(scope) && set.when(**scope).is_some());
     let mut evaluated: BTreeSet<_> = unmatched.map(|scope| ids.id(*scope, None)).collect();
@@ -67,6 +76,8 @@ pub(super) fn evaluate(
             evaluated.insert(ids.id(scope, Some(kind)));
             named.add(1, &rule.needs(&nominations));
         }
+        let own = rules_with_approvers(set, scope).map(|rule| ids.id(scope, Some(&rule.kind)));
+        evaluated.extend(own.filter(|id| !holding.contains(id)));
     }
     (row.evaluated, row.approvers) = (Vec::from_iter(evaluated), named.all_of);
     Ok(())
@@ -79,7 +90,7 @@ fn depends_on_intents(set: &PolicySet, scope: ScopeRef) -> bool {
         RuleKind::RequireApprovals(_)
         | RuleKind::ReviserMayApprove(_)
         | RuleKind::RequireDigest(_) => set.when(scope).is_some(),
-        _ => false,
+        _ => rule.approvers.is_some(),
     })
 }
 
@@ -121,6 +132,38 @@ fn may_apply(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>) -> bool {
     facts.findings.iter().any(|one| one.scope == scope && one.applies != Some(Applies::No))
 }
 
+/// The rules of a scope that have `approvers`, and that hold an intent or may do so. An order rule
+/// always may, because the earlier intents that it found are no longer known.
+fn holding_rules<'s>(
+    set: &'s PolicySet,
+    scope: ScopeRef,
+    head: &Head,
+    facts: Option<&Facts>,
+) -> Vec<&'s Rule> {
+    let mut rules = Vec::from_iter(rules_with_approvers(set, scope));
+    let is_known = |facts: &&Facts| {
+        facts.findings.iter().all(|one| one.scope != scope || one.applies.is_none())
+    };
+    if let Some(facts) = facts.filter(is_known).filter(|_| !rules.is_empty()) {
+        let context = Context { now: head.submitted_at, agent: head.agent };
+        let Ok(judgement) = policy::judge(facts, set, &context, &NoHistory);
+        let source = set.source(scope);
+        rules.retain(|rule| {
+            let is_own = |reason: &Reason| {
+                Some(&reason.source) == source.as_ref()
+                    && reason.rule == rule.kind.key()
+                    && reason.place.line == rule.line
+            };
+            matches!(rule.kind, RuleKind::Order(_)) || judgement.reasons.iter().any(is_own)
+        });
+    }
+    rules
+}
+
+fn rules_with_approvers(set: &PolicySet, scope: ScopeRef) -> impl Iterator<Item = &Rule> {
+    set.rules_of(scope).filter(|rule| rule.approvers.is_some())
+}
+
 /// Adds an intent's nominations, so that the intents count like the records of one. A rule of
 /// another trigger or environment has no finding, and so requires its fallback groups.
 fn add_nominations(set: &PolicySet, scope: ScopeRef, facts: Option<&Facts>, all: &mut Nominated) {
@@ -151,4 +194,16 @@ fn rules_with_from(
         RuleKind::RequireApprovals(needed) if !needed.from.is_empty() => Some((&rule.kind, needed)),
         _ => None,
     })
+}
+
+impl LedgerView for NoHistory {
+    type Error = Infallible;
+
+    fn nth_last_submit(&self, _: u64) -> Result<Option<LogTime>, Infallible> {
+        Ok(None)
+    }
+
+    fn window(&self, _: &Digest) -> Result<Option<OpenWindow>, Infallible> {
+        Ok(None)
+    }
 }

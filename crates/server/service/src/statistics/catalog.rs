@@ -221,11 +221,13 @@ impl<'s> Scope<'s> {
     fn groups(&self) -> BTreeMap<(u32, &'static str), RuleGroup<'s>> {
         let mut groups: BTreeMap<_, RuleGroup<'s>> = BTreeMap::new();
         let mut add = |environment: Option<&'s str>, rules: &[Rule]| {
-            for Rule { line, kind, message } in rules {
+            for Rule { line, kind, message, approvers } in rules {
                 // An environment repeats the rules that it keeps, which stay those of the base.
                 let new = || RuleGroup { environment, ..RuleGroup::default() };
                 let group = groups.entry((*line, kind.key())).or_insert_with(new);
-                group.settings.insert(settings(kind));
+                group
+                    .settings
+                    .insert([settings(kind), approvers.iter().flat_map(encode).collect()].concat());
                 group.messages.insert(message.clone());
                 group.can_stop |= can_stop(kind);
             }

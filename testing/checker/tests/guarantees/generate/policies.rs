@@ -54,7 +54,22 @@ pub(crate) fn policy(dice: &mut Dice, level: u32) -> (Policy, Resource) {
         ];
         policy.gates[chosen].edit(dice.pick(&edits));
     }
+    if Feature::RuleApprovers.is_on_at(level) && dice.percent(25) {
+        for at in 0..policy.gates.len() {
+            policy.gates[at].own_approvers = own_approvers(dice, &policy, &policy.gates[at]);
+        }
+    }
     (policy.for_before(), main)
+}
+
+/// Approvers for one of the rules of a gate, if it has one that holds.
+pub(super) fn own_approvers(dice: &mut Dice, policy: &Policy, gate: &Gate) -> Option<OwnApprovers> {
+    let rule = dice.pick_from(gate.rules.iter().filter(|rule| rule.can_have_approvers()))?;
+    let mut all = vec![Approvers::AnyTwo, Approvers::Finance];
+    if policy.gates.iter().all(|gate| !gate.is_restricted) {
+        all.extend([Approvers::FinanceOrLaterSecurity, Approvers::FinanceAndSecurity]);
+    }
+    Some(OwnApprovers { key: rule.key(), who: dice.pick(&all) })
 }
 
 /// Gives some policies rules with `from` or `owner_may_confirm`.
@@ -134,6 +149,7 @@ fn gate(dice: &mut Dice, id: usize, main: Resource) -> Gate {
         is_renamed: false,
         is_restricted: false,
         rules: Vec::new(),
+        own_approvers: None,
     };
     if is_first && dice.percent(45) {
         let asks = Rule::HoldWhen(condition(dice));

@@ -132,6 +132,9 @@ impl Steps {
         {
             return step;
         }
+        if let Some(step) = self.meet_own_approvers(model) {
+            return step;
+        }
         loop {
             let maker = self.dice.weighted(&self.makers);
             if let Some(step) = maker(self, model) {

@@ -312,20 +312,20 @@ fn needs_booking(intent: &Intent, now: &Verdict) -> bool {
 fn is_booked(intent: &Intent, new: &Charge) -> bool {
     release(intent).verdict.charges.iter().any(|old| {
         let is_lower = new.max.is_some() && (old.max.is_none() || new.max < old.max);
-        (old.total, old.value) == (new.total, new.value)
-            && !is_lower
-            && !is_stricter(new.budget, old.budget)
+        (old.total, old.value) == (new.total, new.value) && !is_lower && !is_stricter(new, old)
     })
 }
 
 /// Whether a booking is sure of its room: its intent does not wait under a looser form of a budget.
 pub(super) fn keeps_place(intent: &Intent, booked: &Charge, now: &Charge) -> bool {
-    intent.phase != Phase::Allowed || !is_stricter(now.budget, booked.budget)
+    intent.phase != Phase::Allowed || !is_stricter(now, booked)
 }
 
-fn is_stricter(new: Budget, old: Budget) -> bool {
+fn is_stricter(new: &Charge, old: &Charge) -> bool {
+    let has_new_approvers = new.approvers.is_some() && new.approvers != old.approvers;
+    let (new, old) = (new.budget, old.budget);
     let may_be_lower = new.max.zip(old.max).map_or(new.max != old.max, |(new, old)| new < old);
-    may_be_lower || (new.blocks && !old.blocks)
+    may_be_lower || (new.blocks && !old.blocks) || has_new_approvers
 }
 
 fn release(intent: &Intent) -> &Release {

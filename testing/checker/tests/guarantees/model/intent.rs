@@ -2,7 +2,7 @@
 
 use super::Moment;
 use super::people::{Approval, CastVote};
-use super::verdict::Verdict;
+use super::verdict::{Objection, Verdict};
 use crate::scenario::*;
 
 #[derive(Clone)]
@@ -75,6 +75,8 @@ pub(crate) struct Intent {
     pub(super) first_policy: Option<Policy>,
     /// The gates of that policy whose approvals the undo does not need.
     pub(super) skipped_gates: Vec<usize>,
+    /// The rules of that policy whose `approvers` it does not need, each with its gate.
+    pub(super) skipped_rules: Vec<(usize, Rule)>,
     /// Whether it awaited approval in the copy that a cluster was restored from.
     pub(super) was_held_at_restore: bool,
     /// Whether the precaution after a restore has held it.
@@ -146,6 +148,7 @@ impl Intent {
             selected: Vec::new(),
             first_policy: None,
             skipped_gates: Vec::new(),
+            skipped_rules: Vec::new(),
             was_held_at_restore: false,
             has_met_precaution: false,
         }
@@ -192,12 +195,14 @@ impl Intent {
             release.is_some_and(|one| one.approvals.iter().any(|it| it.is_confirmation));
         let is_reviewed = release.is_some_and(|one| one.by != Authority::Policy);
         let named = || self.shown.quorum.named().filter(|_| is_reviewed).map(|(who, _)| who);
+        let asks = |one: &Objection| one.approvers.is_some() && one.key() == "budgets";
         let has_named = named().any(|who| *who != Nominees::Fallback);
         [
             ("above a budget in an approved run", is_standing && is_in_excess),
             ("after their preview was retried", release.is_some() && self.has_late_rows),
             ("and ran after waiting for a look-up", self.has_awaited_lookup && self.has_written()),
             ("by a confirmation", is_confirmed),
+            ("by the approvers of a budget", is_reviewed && self.shown.objections.iter().any(asks)),
             ("by approvers from data", has_named),
             ("by a standing approval of approvers from data", is_standing && has_named),
             ("by a fallback group", named().any(|who| *who == Nominees::Fallback)),

@@ -58,11 +58,12 @@ impl Model {
             for &rule in &gate.rules {
                 verdict.rules.push((gate.id, rule));
                 verdict.quorum.add(rule);
+                let unknown = Objection { approvers: gate.approvers_of(rule), ..unknown };
                 if !rule.looks_up().is_empty() {
                     verdict.lookup = Some(lookup);
                 }
                 if let Rule::Budget(budget) = rule
-                    && let Some(charge) = self.charge(gate.id, budget, request, lookup)
+                    && let Some(charge) = self.charge(gate, budget, request, lookup)
                 {
                     let severity = Severity::new(budget.blocks, applies.is_some());
                     let (rule, cause) = (Some(rule), Cause::Broken);
@@ -71,7 +72,7 @@ impl Model {
                     verdict.charges.push(charge);
                     verdict.if_exceeded.push(Objection { rule, cause, severity, ..unknown });
                 }
-                for cause in self.causes(gate.id, rule, intent, lookup) {
+                for cause in self.causes(gate, rule, intent, lookup) {
                     let is_certain = applies.is_some() && cause != Cause::Unknown;
                     let is_exempt = people_decide
                         && cause == Cause::Unknown
@@ -112,7 +113,13 @@ impl Model {
     }
 
     /// Why a rule objects to an intent, if it does.
-    fn causes(&self, gate: usize, rule: Rule, intent: &Intent, lookup: Lookup) -> Vec<Cause> {
+    pub(super) fn causes(
+        &self,
+        gate: &Gate,
+        rule: Rule,
+        intent: &Intent,
+        lookup: Lookup,
+    ) -> Vec<Cause> {
         let request = &intent.request;
         let Fields { amount, note, to } = request.fields;
         let before = intent.row.or(request.undoes());
@@ -276,7 +283,7 @@ impl Model {
 
     fn charge(
         &self,
-        gate: usize,
+        gate: &Gate,
         budget: Budget,
         request: &Request,
         lookup: Lookup,
@@ -299,10 +306,11 @@ impl Model {
         };
         let max = max.or(lookup.account().map(|account| account.balance.value()));
         Some(Charge {
-            total: Total { gate, measure, per, key },
+            total: Total { gate: gate.id, measure, per, key },
             value,
             max: max.map(|max| max as usize),
             budget,
+            approvers: gate.approvers_of(Rule::Budget(budget)),
         })
     }
 }

@@ -114,7 +114,7 @@ impl Model {
         let now = self.now;
         let intent = self.intent(view.name);
         intent.replace_windows(now);
-        if intent.shown.quorum.is_weaker_than(&old.quorum) {
+        if intent.shown.required().is_weaker_than(&old.required()) {
             intent.barred.push(by);
         }
         let intent = &self.intents[&view.name];

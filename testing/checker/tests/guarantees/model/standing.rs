@@ -43,7 +43,7 @@ impl Model {
         let (standing, intent) = (&self.standing[&name], &self.intents[&intent]);
         self.may_cover(standing, intent, &verdict)?;
         let approvals = without_escalation(self.people.count(&standing.votes, intent));
-        let is_short = !verdict.quorum.is_met_by(&approvals);
+        let is_short = !verdict.required().is_met_by(&approvals);
         Quorum.forbids(is_short, "a standing approval lowered the quorum")?;
 
         let amount = self.policy.amounts(&intent.request).flatten().map(Amount::value).sum();
@@ -108,8 +108,8 @@ impl Model {
                 && verdict.has_same_policy(&sample.shown)
                 && (sample.is_restricted || !self.people.may_be_restricted)
                 && (standing.limits.is_for_run || verdict.objections == sample.shown.objections)
-                && verdict.quorum.is_met_by(&approvals)
-                && sample.shown.quorum.is_met_by(&approvals)
+                && verdict.required().is_met_by(&approvals)
+                && sample.shown.required().is_met_by(&approvals)
                 && self.may_cover(standing, intent, verdict).is_ok()
         })
     }

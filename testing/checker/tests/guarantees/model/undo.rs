@@ -36,6 +36,7 @@ impl Model {
         }
         undo.first_policy = Some(self.policy.clone());
         undo.skipped_gates = self.gates_to_skip(&undo);
+        undo.skipped_rules = self.rules_to_skip(&undo);
         undo.shown.quorum = self.quorum_of_undo(&undo, is_restricted);
         undo.expires_at = now.time + UNDO_EXPIRY;
         // The starter may approve wherever a reviser may.

@@ -26,6 +26,9 @@ impl Model {
                 gate.rules.iter().for_each(|rule| quorum.add(*rule));
             }
             for &rule in &gate.rules {
+                if !undo.skipped_rules.contains(&(gate.id, rule)) {
+                    add_own_approvers(&mut quorum, gate, rule);
+                }
                 // The intents count like the records of one intent.
                 let mut entries = vec![Vec::new(); unknown_nominations(rule).len()];
                 for one in self.intents_under(gate, undo) {
@@ -61,6 +64,9 @@ impl Model {
             }
             for &rule in &gate.rules {
                 quorum.add(rule);
+                if unchanged.is_none() || !undo.skipped_rules.contains(&(gate.id, rule)) {
+                    add_own_approvers(&mut quorum, gate, rule);
+                }
                 if !unchanged.is_some_and(|old| old.rules.contains(&rule)) {
                     let needed = seats(rule, &unknown_nominations(rule));
                     needed.into_iter().for_each(|seats| quorum.require(seats));
@@ -76,6 +82,25 @@ impl Model {
         let is_false =
             |gate: &&Gate| gate.when.is_some() && self.intents_under(gate, undo).is_empty();
         gates.filter(is_false).map(|gate| gate.id).collect()
+    }
+
+    /// The rules with `approvers` that are known to hold none of the intents of a new undo.
+    pub(super) fn rules_to_skip(&self, undo: &Intent) -> Vec<(usize, Rule)> {
+        let may_hold = |gate: &Gate, rule, one: &Intent| {
+            matches!(rule, Rule::RequireEarlier(_) | Rule::HoldAfter(_))
+                || !self.can_be_judged(one)
+                || gate.when.is_some_and(|when| self.evaluate(when, one, one.stored()).is_none())
+                || !self.causes(gate, rule, one, one.stored()).is_empty()
+        };
+        let mut skipped = Vec::new();
+        for gate in self.policy.enforced(undo.request.resource) {
+            for &rule in gate.rules.iter().filter(|rule| gate.approvers_of(**rule).is_some()) {
+                if !self.intents_under(gate, undo).iter().any(|one| may_hold(gate, rule, one)) {
+                    skipped.push((gate.id, rule));
+                }
+            }
+        }
+        skipped
     }
 
     fn intents_under(&self, gate: &Gate, undo: &Intent) -> Vec<&Intent> {
@@ -98,6 +123,13 @@ impl Model {
     fn can_be_judged(&self, intent: &Intent) -> bool {
         let objection = self.objection_of_declarations(&intent.request);
         !intent.is_redacted && objection.is_none_or(|one| one.severity != Severity::Block)
+    }
+}
+
+/// Budgets do not apply to an undo, so their approvers are not asked.
+fn add_own_approvers(quorum: &mut Quorum, gate: &Gate, rule: Rule) {
+    if let Some(who) = gate.approvers_of(rule).filter(|_| !matches!(rule, Rule::Budget(_))) {
+        quorum.add(Rule::Approvers(who));
     }
 }
 

@@ -18,6 +18,7 @@ pub(super) struct Verdict {
     /// The rules that apply, each with its gate.
     pub(super) rules: Vec<(usize, Rule)>,
     pub(super) objections: Vec<Objection>,
+    /// What the rules demand whichever of them objects; see [`Self::required`].
     pub(super) quorum: Quorum,
     /// What the rules with `from` have found.
     pub(super) nominations: Vec<Nomination>,
@@ -44,6 +45,8 @@ pub(super) struct Objection {
     pub(super) built_in: &'static str,
     pub(super) cause: Cause,
     pub(super) severity: Severity,
+    /// Those whom its rule asks.
+    pub(super) approvers: Option<Approvers>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -71,6 +74,7 @@ pub(super) struct Charge {
     /// `None` if the limit cannot be read.
     pub(super) max: Option<usize>,
     pub(super) budget: Budget,
+    pub(super) approvers: Option<Approvers>,
 }
 
 /// Identifies a total, which lasts across changes of the policy.
@@ -110,10 +114,18 @@ impl Verdict {
         )
     }
 
+    /// The approvals that it needs, with those of the rules that object.
+    pub(super) fn required(&self) -> Quorum {
+        let mut quorum = self.quorum.clone();
+        let own = self.objections.iter().filter_map(|one| one.approvers);
+        own.for_each(|who| quorum.add(Rule::Approvers(who)));
+        quorum
+    }
+
     /// Whether these votes are enough, as approvals or as a confirmation.
     pub(super) fn is_approved_by(&self, approvals: &[Approval]) -> bool {
         let confirms = |one: &Approval| one.is_confirmation && self.quorum.admits(one);
-        self.quorum.is_met_by(approvals)
+        self.required().is_met_by(approvals)
             || (self.is_confirmable() && approvals.iter().any(confirms))
     }
 
@@ -171,6 +183,7 @@ impl Objection {
         built_in: "no_policy",
         cause: Cause::Unknown,
         severity: Severity::Hold,
+        approvers: None,
     };
 
     pub(super) fn key(&self) -> &'static str {

@@ -49,6 +49,14 @@ pub(crate) struct Gate {
     pub(crate) is_restricted: bool,
     /// At most one rule for each [key](Rule::key), so that a reason identifies its rule.
     pub(crate) rules: Vec<Rule>,
+    pub(crate) own_approvers: Option<OwnApprovers>,
+}
+
+/// The `approvers` of one rule of a gate. They are left out while that rule cannot have any.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct OwnApprovers {
+    pub(crate) key: &'static str,
+    pub(crate) who: Approvers,
 }
 
 /// A part of the looked-up account.
@@ -151,6 +159,7 @@ pub(crate) enum Edit {
     Put(Rule),
     Remove(Rule),
     SetWhen(Option<Condition>),
+    SetApprovers(Option<OwnApprovers>),
     ToggleShadow,
     ToggleRestriction,
     Rename,
@@ -242,6 +251,11 @@ impl Policy {
 }
 
 impl Gate {
+    pub(crate) fn approvers_of(&self, rule: Rule) -> Option<Approvers> {
+        let own = self.own_approvers.filter(|own| own.key == rule.key());
+        own.filter(|_| rule.can_have_approvers()).map(|own| own.who)
+    }
+
     pub(crate) fn edit(&mut self, edit: Edit) {
         match edit {
             Edit::Put(rule) => match self.rules.iter_mut().find(|old| old.key() == rule.key()) {
@@ -250,6 +264,7 @@ impl Gate {
             },
             Edit::Remove(rule) => self.rules.retain(|old| *old != rule),
             Edit::SetWhen(when) => self.when = when,
+            Edit::SetApprovers(own) => self.own_approvers = own,
             Edit::ToggleShadow => self.is_shadow ^= true,
             Edit::ToggleRestriction => self.is_restricted ^= true,
             Edit::ToggleSchema | Edit::ToggleDoubling | Edit::Undeclare(_) => {}
@@ -315,6 +330,19 @@ impl Rule {
             Self::RequireEarlier(order) | Self::HoldAfter(order) => order.blocks,
             _ => false,
         }
+    }
+
+    pub(crate) fn can_have_approvers(self) -> bool {
+        !self.blocks()
+            && !matches!(
+                self,
+                Self::ConfirmWhen(_)
+                    | Self::Dedup
+                    | Self::Approvers(_)
+                    | Self::ExcludeRevisers
+                    | Self::RequireDigest
+                    | Self::ExpiresSoon
+            )
     }
 
     pub(crate) fn looks_up(self) -> Vec<Field> {

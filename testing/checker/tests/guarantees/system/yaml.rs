@@ -81,6 +81,9 @@ impl fmt::Display for Policy {
             writeln!(f, "    policies:")?;
             for rule in &gate.rules {
                 writeln!(f, "      - {}: {}", rule.key(), self.settings(*rule))?;
+                if let Some(who) = gate.approvers_of(*rule) {
+                    writeln!(f, "        approvers: {}", self.settings(Rule::Approvers(who)))?;
+                }
             }
         }
         Ok(())

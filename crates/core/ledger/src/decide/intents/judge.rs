@@ -141,8 +141,8 @@ impl Judged {
         Ok(())
     }
 
-    /// Adds what budgets and order rules say. A duplicate is not checked: the first intent may be
-    /// what has used the budget up.
+    /// Adds what budgets and order rules say, and whom they ask. A duplicate is not checked: the
+    /// first intent may be what has used the budget up.
     pub(crate) fn add_objections(
         &mut self,
         context: &Context<'_, impl Read>,
@@ -150,11 +150,14 @@ impl Judged {
         pending: &Pending,
     ) -> Result<(), Fault> {
         let Context { ledger, namespace, stamp } = *context;
-        let Self { outcome, reasons, grounds: Some(grounds), .. } = self else { return Ok(()) };
+        let Self { outcome, reasons, approvals, grounds: Some(grounds), .. } = self else {
+            return Ok(());
+        };
         let checker =
             Checker { accounts: Accounts { ledger, namespace }, now: stamp.time, pending };
         if *outcome != Outcome::Duplicate {
             check::show(checker.objections(set, grounds)?, grounds, outcome, reasons);
+            grounds.add_approvers(set, &grounds.objections, approvals);
         }
         Ok(())
     }

@@ -184,14 +184,11 @@ impl<R: Read> Comparison<'_, R> {
             return Ok(false);
         };
         let set = self.context.ledger.compiled(self.context.namespace, grounds.policy_version)?;
-        let orders = grounds.stakes.iter().filter_map(|stake| match &stake.rule(&set)?.kind {
-            RuleKind::Order(order) => Some((order, stake)),
-            _ => None,
-        });
-        for (order, stake) in orders {
+        let rules = grounds.stakes.iter().filter_map(|stake| Some((stake.rule(&set)?, stake)));
+        for (rule, stake) in rules.filter(|(rule, _)| matches!(rule.kind, RuleKind::Order(_))) {
             let own = Pending::releasing(self.head, self.earlier.grounds.as_deref());
             for charge in &stake.charges {
-                if let Some((ids, _)) = self.checker(&own).against_order(order, charge)?
+                if let Some((ids, _)) = self.checker(&own).against(rule, stake, charge)?
                     && (stake.blocks(&set) || !self.are_shown(&ids))
                 {
                     return Ok(true);

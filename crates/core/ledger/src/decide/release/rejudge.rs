@@ -64,7 +64,14 @@ pub(crate) fn run(
 
     let occasion = if claimant.is_some() { Occasion::Claim(head) } else { Occasion::Vote(head) };
     let mut judged = judge(review.context, &policy, facts, occasion)?;
+    // The comparison counts the approvers of the budgets and order rules that people were shown.
+    // A new decision has only those of the rules that still object.
+    let of_policy = judged.approvals.clone();
+    if let Some((grounds, shown)) = judged.grounds.as_ref().zip(earlier.grounds.as_ref()) {
+        grounds.add_approvers(&policy.set, &shown.objections, &mut judged.approvals);
+    }
     let changes = changes(&review, &policy.set, &judged, facts, rebooking.as_ref())?;
+    judged.approvals = of_policy;
     let fits = rebooking.as_ref().is_none_or(|rebooking| rebooking.fits);
     if review.has_other_meanings(facts, || review.comparison().has_other_bookings(&judged)) {
         judged.reasons.push(previews::reason("rules_changed", MEANINGS_CHANGED.into()));

@@ -9,9 +9,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use failpoints::Bug;
-use policy::budgets::{AccountGroup, Budget, Charge, Order, Quantity, Span, Window, shown_time};
+use policy::budgets::{AccountGroup, Charge, Order, Quantity, Span, Window, shown_time};
 use policy::judge::{unchecked_reason, with_message};
-use policy::{PolicySet, RuleKind, ScopeRef};
+use policy::{PolicySet, Rule, RuleKind, ScopeRef};
 use types::limits::HITS_MAX;
 use types::{
     Cause, Digest, Feature, Hit, IntentId, LogTime, NamespaceId, Outcome, Reason, RuleSource,
@@ -20,7 +20,7 @@ use types::{
 use crate::decide::rules::room::{Demand, values_without_place};
 use crate::forms::Fault;
 use crate::forms::intents::{Content, Head};
-use crate::forms::rules::{Grounds, Stake};
+use crate::forms::rules::{Grounds, Stake, approvers_id};
 use crate::query::rules::accounts::{Account, Accounts};
 use crate::query::rules::budgets::unused;
 use crate::query::{BudgetState, Read, state};
@@ -104,11 +104,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             let blocks = stake.may_block && stake.blocks(set);
             let mut found = Vec::new();
             for charge in &stake.charges {
-                let objection = match &rule.kind {
-                    RuleKind::Budget(budget) => self.against_budget(budget, stake, charge)?,
-                    RuleKind::Order(order) => self.against_order(order, charge)?,
-                    _ => None,
-                };
+                let objection = self.against(rule, stake, charge)?;
                 let is_new = |id: &Digest| blocks || grounds.objections.binary_search(id).is_err();
                 found.extend(objection.filter(|(ids, _)| ids.iter().any(is_new)));
             }
@@ -121,6 +117,27 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             all.push(objection);
         }
         Ok(all)
+    }
+
+    /// What the rule of a stake has against one of its charges.
+    pub(crate) fn against(
+        &self,
+        rule: &Rule,
+        stake: &Stake,
+        charge: &Charge,
+    ) -> Result<Option<Finding>, Fault> {
+        let (environment, approvers) = (stake.environment, rule.approvers.as_ref());
+        let mut found = match &rule.kind {
+            RuleKind::Budget(budget) => {
+                self.against_budget(Demand { budget, approvers, environment, charge })?
+            }
+            RuleKind::Order(order) => self.against_order(order, charge)?,
+            _ => None,
+        };
+        if let Some((ids, _)) = &mut found {
+            ids.extend(approvers.map(approvers_id));
+        }
+        Ok(found)
     }
 
     /// How a charge fits its account.
@@ -183,12 +200,8 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         Ok(new.fold(Quantity::ZERO, |sum, _| sum.plus(Quantity::ONE)))
     }
 
-    fn against_budget(
-        &self,
-        budget: &Budget,
-        stake: &Stake,
-        charge: &Charge,
-    ) -> Result<Option<Finding>, Fault> {
+    fn against_budget(&self, demand: Demand<'_>) -> Result<Option<Finding>, Fault> {
+        let Demand { budget, charge, .. } = demand;
         let span = budget.window.at(self.now);
         // Most charges fit even with the expired bookings that are still in the total.
         let mut stored = Quantity::ZERO;
@@ -197,8 +210,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         }
         let mut asked = self.asked(span, charge)?;
         if asked == Quantity::ZERO && charge.max.is_some_and(|max| stored > max) {
-            asked =
-                self.asked_beyond_limit(Demand { budget, environment: stake.environment, charge })?;
+            asked = self.asked_beyond_limit(demand)?;
         }
         if fits(charge, stored, asked) {
             return Ok(None);
@@ -223,11 +235,7 @@ impl<R: Read + ?Sized> Checker<'_, R> {
         Ok(Some((alloc::vec![charge.account], message)))
     }
 
-    pub(crate) fn against_order(
-        &self,
-        order: &Order,
-        charge: &Charge,
-    ) -> Result<Option<Finding>, Fault> {
+    fn against_order(&self, order: &Order, charge: &Charge) -> Result<Option<Finding>, Fault> {
         let window = Window::Sliding(order.within_ms);
         let (resource, key) = (order.shown_resources(), for_key(charge, order.hides_key));
         let mut marked = Vec::new();

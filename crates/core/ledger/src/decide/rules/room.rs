@@ -6,7 +6,8 @@ use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;
 
 use policy::budgets::{Budget, Charge, Quantity};
-use policy::{PolicySet, RuleKind};
+use policy::rules::RequireApprovals;
+use policy::{PolicySet, Rule, RuleKind};
 use types::{Digest, IntentId, LogTime, Phase};
 
 use crate::forms::intents::Head;
@@ -22,6 +23,7 @@ const WAITING_READ_MAX: usize = 1_000;
 /// A charge with the budget that it is for.
 pub(crate) struct Demand<'d> {
     pub(crate) budget: &'d Budget,
+    pub(crate) approvers: Option<&'d RequireApprovals>,
     pub(crate) environment: Option<u32>,
     pub(crate) charge: &'d Charge,
 }
@@ -39,12 +41,13 @@ pub(crate) struct Room<'r, R: ?Sized> {
 }
 
 impl Demand<'_> {
-    /// Whether its budget may have less room than that of an earlier demand.
+    /// Whether its budget may have less room than that of an earlier demand, or has new approvers.
     pub(crate) fn is_stricter_than(&self, earlier: &Demand<'_>) -> bool {
         let (new, old) = (self.budget, earlier.budget);
         let is_raised = old.fixed_max.is_some() && new.fixed_max >= old.fixed_max;
         (new.max != old.max && !is_raised)
             || (new.blocks && !old.blocks)
+            || (self.approvers.is_some() && self.approvers != earlier.approvers)
             || (&new.window, &new.measure) != (&old.window, &old.measure)
     }
 
@@ -186,12 +189,10 @@ pub(crate) fn demands<'d>(
 ) -> BTreeMap<Digest, Demand<'d>> {
     let mut all = BTreeMap::new();
     for stake in &grounds.stakes {
-        if let Some(RuleKind::Budget(budget)) = stake.rule(set).map(|rule| &rule.kind) {
+        if let Some(Rule { kind: RuleKind::Budget(budget), approvers, .. }) = stake.rule(set) {
+            let (approvers, environment) = (approvers.as_ref(), stake.environment);
             for charge in &stake.charges {
-                all.insert(
-                    charge.account,
-                    Demand { budget, environment: stake.environment, charge },
-                );
+                all.insert(charge.account, Demand { budget, approvers, environment, charge });
             }
         }
     }

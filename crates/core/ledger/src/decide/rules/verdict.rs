@@ -81,8 +81,10 @@ pub(crate) fn at_last_vote(
     }
     let mut decision = Decision { at: stamp.time, ..content.decision.clone() };
     check::show(objections, &mut grounds, &mut decision.outcome, &mut decision.reasons);
+    let mut rule = head.approval.rule.clone();
+    grounds.add_approvers(&set, &grounds.objections, &mut rule);
     decision.grounds = Some(grounds);
-    let rule = (head.approval.rule.clone(), head.approval.involved.clone());
+    let rule = (rule, head.approval.involved.clone());
     Ok(LastVote::AsksAgain(ask_again(namespace, head, &content, decision, rule)))
 }
 

@@ -1,14 +1,15 @@
 //! The approvals that an undo needs.
 //!
 //! Invariant: a gate of its resources counts unless the node has found that its `when` is false for
-//! all of the undo's intents. Such a finding lapses once the policy changes what it depends on.
+//! all of the undo's intents. So do the `approvers` of a rule, unless it holds none of them. Such a
+//! finding lapses once the policy changes what it depends on.
 
 use alloc::vec::Vec;
 
 use policy::coverage::coverage;
 use policy::declared::Lookup;
 use policy::resources::ResourceDeclaration;
-use policy::{ApprovalRule, PolicySet, RuleKind, ScopeRef};
+use policy::{ApprovalRule, PolicySet, Rule, RuleKind, ScopeRef};
 use types::Digest;
 use types::codec::encode;
 
@@ -34,13 +35,20 @@ impl UndoRow {
         rule.add(1, &self.approvers);
         for target in &self.targets {
             for scope in target.scopes(set).filter(|scope| !is_evaluated(*scope, None)) {
-                for kind in set.rules_of(scope).map(|one| &one.kind) {
+                for Rule { kind, approvers, .. } in set.rules_of(scope) {
                     match kind {
+                        // Budgets do not apply to an undo.
+                        RuleKind::Budget(_) => {}
                         RuleKind::RequireApprovals(_) if is_evaluated(scope, Some(kind)) => {}
                         RuleKind::RequireApprovals(all) => rule.add(all.count, &all.needs(&[])),
                         RuleKind::ReviserMayApprove(may) => rule.excludes_revisers |= !may,
                         RuleKind::RequireDigest(must) => rule.requires_digest |= must,
-                        _ => {}
+                        _ => {
+                            for own in approvers.iter().filter(|_| !is_evaluated(scope, Some(kind)))
+                            {
+                                rule.add(own.count, &own.all_of);
+                            }
+                        }
                     }
                 }
             }

@@ -7,7 +7,8 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use policy::bindings::Binding;
 use policy::budgets::{Charge, Mark};
-use policy::{Facts, Finding, PolicySet, Rule, ScopeRef};
+use policy::rules::RequireApprovals;
+use policy::{ApprovalRule, Facts, Finding, PolicySet, Rule, ScopeRef};
 use types::codec::encode;
 use types::{Digest, LogTime, LookupAnswer, LookupResult, SourceLocation};
 
@@ -33,7 +34,8 @@ pub struct Grounds {
     #[cbor(n(5), skip_if = "Vec::is_empty")]
     pub marks: Vec<Mark>,
     /// The objections of budgets and order rules that the reasons show, sorted. An approval
-    /// overrules these and no others.
+    /// overrules these and no others. They include the [id](approvers_id) of the `approvers` of
+    /// each such rule, and the intent's approval rule then includes those approvers.
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub objections: Vec<Digest>,
     /// Whether a look-up failed, so that reading it again may complete the stakes.
@@ -143,6 +145,16 @@ impl Grounds {
         Some(set.place(set.list(stake.scope)?.document, stake.rule(set)?.line))
     }
 
+    /// Adds to a rule those `approvers` of its stakes that are among the `shown` objections.
+    pub(crate) fn add_approvers(&self, set: &PolicySet, shown: &[Digest], rule: &mut ApprovalRule) {
+        for approvers in self.stakes.iter().filter_map(|stake| stake.rule(set)?.approvers.as_ref())
+        {
+            if shown.binary_search(&approvers_id(approvers)).is_ok() {
+                rule.add(approvers.count, &approvers.all_of);
+            }
+        }
+    }
+
     /// Whether allowing the intent may touch an account.
     pub(crate) fn touches_accounts(&self) -> bool {
         !self.stakes.is_empty() || !self.marks.is_empty()
@@ -171,6 +183,12 @@ impl Stake {
     pub(crate) fn rule<'s>(&self, set: &'s PolicySet) -> Option<&'s Rule> {
         set.list(self.scope)?.in_force(self.environment)?.get(self.rule as usize)
     }
+}
+
+/// The id that the `approvers` of a budget or an order rule add to each of its objections. An
+/// objection is therefore new until those approvers were asked, even if others have approved it.
+pub(crate) fn approvers_id(approvers: &RequireApprovals) -> Digest {
+    Digest::of_parts(&[b"approvers", &encode(approvers)])
 }
 
 /// The digest of look-ups with their answers; `None` if there are none.

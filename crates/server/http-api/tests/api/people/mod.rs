@@ -9,6 +9,7 @@ mod meanings;
 mod named;
 mod office;
 mod queue;
+mod rule_approvers;
 mod runs;
 mod targets;
 

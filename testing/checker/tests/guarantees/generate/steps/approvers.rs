@@ -63,6 +63,33 @@ impl Steps {
         Some(Step::EditPolicy { gate: gate.id, edit: Edit::Put(self.dice.weighted(&rules)) })
     }
 
+    /// Changes the `approvers` of a rule while intents wait, or lets several held intents compete
+    /// for a budget that has some.
+    pub(super) fn meet_own_approvers(&mut self, model: &Model) -> Option<Step> {
+        let gates = &model.policy.gates;
+        let is_due = gates.iter().any(|gate| gate.own_approvers.is_some()) && self.dice.percent(12);
+        let gate = self.dice.pick_from(gates.iter().filter(|_| is_due))?;
+        let own = policies::own_approvers(&mut self.dice, &model.policy, gate);
+        let edit = |edit| Step::EditPolicy { gate: gate.id, edit };
+        if model.intents.values().any(|one| one.phase.is_waiting()) {
+            return Some(edit(Edit::SetApprovers(own.filter(|_| self.dice.percent(80)))));
+        }
+        let budget = Rule::Budget(Budget { blocks: false, ..policies::budget(&mut self.dice) });
+        let own = OwnApprovers { key: budget.key(), ..own? };
+        self.planned.extend([Edit::Put(budget), Edit::SetApprovers(Some(own))].map(edit));
+        let (request, names) = (self.request(model), [(); 2].map(|()| self.name()));
+        for name in names {
+            self.planned.push_back(Step::Submit(name, request, SubmitMode::Plain));
+            let has_preview = request.resource == Resource::Mandate;
+            self.planned.extend(has_preview.then_some(Step::Preview(name)));
+        }
+        for name in names {
+            self.plan_approvals(name);
+        }
+        self.planned.extend(names.map(Step::Claim));
+        self.planned.pop_front()
+    }
+
     /// Few writes get past several approvers by chance, and then get undone as well.
     pub(super) fn write_and_undo(&mut self, model: &Model) -> Option<Step> {
         (self.main != Resource::Debit && model.intents.len() < 3).then_some(())?;
