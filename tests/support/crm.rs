@@ -26,6 +26,8 @@ pub enum Fault {
     Overtaken(String, Value),
     /// It is applied, and the answer never comes.
     Held,
+    /// It is applied, and the answer waits for [`Crm::release`].
+    Delayed,
     /// It is answered as if it were applied, and is not.
     Ignored,
 }
@@ -38,6 +40,7 @@ pub struct State {
     keys: HashSet<String>,
     /// By the number of the write, from 1.
     pub faults: HashMap<usize, Fault>,
+    delays_answer: bool,
     pub writes: usize,
     /// How often each record was written, and under which fences.
     pub written: BTreeMap<String, Vec<u64>>,
@@ -66,6 +69,7 @@ pub struct Crm {
     state: Arc<Mutex<State>>,
     /// Notified when an answer is withheld.
     held: Arc<Notify>,
+    released: Arc<Notify>,
     pub port: u16,
 }
 
@@ -87,7 +91,8 @@ impl Crm {
             .iter()
             .map(|row| (row["id"].as_str().unwrap().to_owned(), row.as_object().unwrap().clone()));
         let state = State { records: records.collect(), ..State::default() };
-        let crm = Self { state: Arc::new(Mutex::new(state)), held: Arc::default(), port };
+        let (held, released) = Default::default();
+        let crm = Self { state: Arc::new(Mutex::new(state)), held, released, port };
         let serving = crm.clone();
         tokio::spawn(async move {
             loop {
@@ -118,9 +123,18 @@ impl Crm {
         self.held.notified().await;
     }
 
+    /// Sends the answer that [`Fault::Delayed`] withholds.
+    pub fn release(&self) {
+        self.released.notify_one();
+    }
+
     async fn serve(self, mut stream: TcpStream) {
         while let Some(asked) = read(&mut stream).await {
             let (answer, is_lost) = self.answered(&asked);
+            if std::mem::take(&mut self.state().delays_answer) {
+                self.held.notify_one();
+                self.released.notified().await;
+            }
             if is_lost {
                 _ = stream.set_zero_linger();
                 return;
@@ -169,6 +183,7 @@ impl Crm {
                 state.write(asked);
                 return (None, false);
             }
+            Some(Fault::Delayed) => state.delays_answer = true,
             None => {}
         }
         let answer = state.write(asked);

@@ -12,6 +12,7 @@ mod databases;
 mod early_claims;
 mod faults;
 mod freezes;
+mod halfway;
 mod interfaces;
 mod lookup_outages;
 mod mail_tokens;

@@ -65,7 +65,7 @@ pub(crate) struct UnfreezeArgs {
     /// Reason for ending the freeze, e.g. "vendor is back"
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
-    /// Only show the intents that will run once it ends
+    /// Only show the intents that will run or resume once it ends
     #[arg(long, conflicts_with = "reason")]
     dry_run: bool,
     /// Let a restored cluster take over although the old cluster has uploaded its backup in the
@@ -146,7 +146,21 @@ fn say_running(freeze: &api::Freeze) {
     }
 }
 
+fn say_resuming(freeze: &api::Freeze) {
+    let resuming: Vec<_> = freeze.running.iter().flatten().filter(|call| call.resumes).collect();
+    if resuming.is_empty() {
+        return;
+    }
+    let least = if freeze.running_more == Some(true) { "at least " } else { "" };
+    let writes = types::words::counted(resuming.len() as u64, "started write");
+    note(&format!("{least}{writes} will resume once it ends, unless a new rule blocks the rest"));
+    for call in resuming {
+        note(&harmless(&format!("         {}", call.intent_id)));
+    }
+}
+
 fn say_waiting(freeze: &api::Freeze) {
+    say_resuming(freeze);
     let count: u64 = freeze.waiting.iter().map(|group| group.intents).sum();
     let least = if freeze.waiting_more { "at least " } else { "" };
     note(&format!(

@@ -233,7 +233,9 @@ pub(crate) fn print_plan(output: Output, plan: &api::UndoPlan) {
     output.say(&harmless(&plan.title));
     print_items(output, &plan.items, plan.total);
     let counts = STATES.map(|(state, text)| (count(plan, &state), text));
-    for (number, text) in counts.into_iter().chain([(plan.open, "not yet run, to be withdrawn")]) {
+    for (number, text) in
+        counts.into_iter().chain([(plan.open, "waiting or paused, to be withdrawn")])
+    {
         if number > 0 {
             output.say(&format!("{number:>7}  {text}"));
         }

@@ -115,6 +115,10 @@ pub struct RunningOrder {
     pub execution_id: String,
     /// The id of the intent.
     pub intent_id: String,
+    /// Whether the gate may continue the write once the freeze ends. It is present if it is true
+    /// and one freeze is read.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub resumes: bool,
 }
 
 /// The active freezes.

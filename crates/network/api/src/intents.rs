@@ -279,6 +279,10 @@ pub struct Intent {
     /// The id of the execution order.
     #[schema(required)]
     pub execution_id: Option<String>,
+    /// Whether the write is paused between two records, so that it can still be cancelled. It is
+    /// present if it is true.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub paused_halfway: bool,
     /// The number of attempts so far.
     pub attempts: u32,
     /// The destination that is configured for the intent's resource. It is null if the caller is an

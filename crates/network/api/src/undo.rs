@@ -63,7 +63,7 @@ pub struct UndoPlan {
     pub writes: u64,
     /// The resources of the selected intents.
     pub resources: Vec<String>,
-    /// The number of held and allowed intents that are withdrawn when the undo starts.
+    /// The number of held, allowed and paused intents that are withdrawn when the undo starts.
     pub open: u64,
     /// The number of people who must approve.
     pub approvals_required: u32,

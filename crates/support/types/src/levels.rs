@@ -182,6 +182,8 @@ features! {
     Announcements = 18,
     /// A rule that holds can have its own `approvers`.
     RuleApprovers = 18,
+    /// A new blocking rule, a cancellation or an undo stops a write that is paused halfway.
+    PausedWrites = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
     /// An approved write waits while its look-up meets a passing fault, and keeps its votes.

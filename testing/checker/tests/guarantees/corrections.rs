@@ -82,6 +82,55 @@ fn a_passing_fault_of_a_look_up_costs_no_vote() {
     }
 }
 
+#[test]
+fn a_paused_write_is_stopped_by_a_new_block_or_a_cancellation() {
+    let block = Edit::Put(Rule::BlockWhen(Condition::AmountOver(50)));
+    let cases = [
+        (
+            Step::EditPolicy { gate: 0, edit: block },
+            "a paused write resumed although a new rule blocks it",
+        ),
+        (Step::End(1, Ending::Withdraw { agent: 0 }), "an intent is in the wrong phase"),
+    ];
+    for (objection, fault) in cases {
+        let mut steps = paused_write();
+        steps.extend([Operate(Upgrade), objection, Step::Unfreeze, Claim(1)]);
+        let level = Feature::PausedWrites.level() - 1;
+        let history = History { level, policy: mandate_policy(), steps };
+        assert_eq!(phases_if_corrected(&history, fault), [Phase::Failed]);
+    }
+}
+
+#[test]
+fn a_write_that_was_paused_before_a_restore_stays_in_doubt() {
+    let mut steps = paused_write();
+    steps.extend([
+        Step::Unfreeze,
+        Operate(Restore),
+        Operate(TakeOver),
+        Step::End(1, Ending::Withdraw { agent: 0 }),
+        Step::EditPolicy { gate: 0, edit: Edit::Put(Rule::BlockWhen(Condition::AmountOver(50))) },
+        Claim(1),
+    ]);
+    let history = History { level: Feature::PausedWrites.level(), policy: mandate_policy(), steps };
+    assert_eq!(Campaign::at_level(history.level).check(&history), Ok(vec![Phase::InDoubt]));
+}
+
+fn mandate_policy() -> Policy {
+    let mut policy = policy(None, &[Rule::Dedup]);
+    policy.gates[0].resource = None;
+    policy
+}
+
+fn paused_write() -> Vec<Step> {
+    vec![
+        submit(1, Resource::Mandate, Fields::PLAIN),
+        Claim(1),
+        Step::Freeze(FreezeScope::Everything),
+        Step::Report(1, Attempt::Paused),
+    ]
+}
+
 /// The phases after a history that has this fault if its upgrade is left out.
 fn phases_if_corrected(history: &History, fault: &str) -> Vec<Phase> {
     let (mut campaign, mut old) = (Campaign::at_level(history.level), history.clone());

@@ -170,8 +170,8 @@ pub(crate) struct RejectArgs {
     request_changes: bool,
 }
 
-/// Cancel an intent that is held, or allowed but not yet started. An agent can cancel its own
-/// intents.
+/// Cancel an intent that is held, allowed but not yet started, or paused halfway. An agent can
+/// cancel its own intents.
 #[derive(Debug, Args)]
 #[command(after_help = "Example: qgate intent cancel int_2c2846cac3071a90 --reason 'not needed'")]
 pub(crate) struct CancelArgs {
@@ -222,8 +222,15 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
         }
         IntentCommand::Cancel(args) => {
             let decision = Decision { reason: args.reason, ..Decision::default() };
-            let answer = global.client()?.cancel(&args.intent.id, &decision).await?;
-            global.output().answer(&answer.typed()?, DECIDED);
+            let (id, output) = (&args.intent.id, global.output());
+            let answer = global.client()?.cancel(id, &decision).await?.typed()?;
+            output.answer(&answer, DECIDED);
+            if !output.is_json() && answer.data.phase == types::Phase::Failed.name() {
+                qgate_terminal::output::note(&format!(
+                    "it was paused halfway, and sends no more records; to restore the written \
+                     ones, run `qgate intent rollback {id}`"
+                ));
+            }
             Ok(Exit::Done)
         }
         IntentCommand::Execute(args) => {

@@ -28,6 +28,10 @@ const ONE: &[Column<api::Intent>] = &[
     ("held back", |row| cell(&row.held_back)),
     ("paused because", |row| cell(&row.pause_reason)),
     ("frozen by", |row| cell(&row.frozen_by)),
+    ("paused halfway", |row| {
+        let id = &row.summary.id;
+        row.paused_halfway.then(|| format!("to stop the rest, run `qgate intent cancel {id}`"))
+    }),
     ("why", |row| why(&row.summary.phase, &row.audit_trail)),
     ("equal to", |row| equal(&row.equal_intents)),
     ("rejected before", |row| row.rejected_before.as_ref().map(rejected_before)),

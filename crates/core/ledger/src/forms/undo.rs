@@ -73,7 +73,7 @@ pub struct StartUndo {
     /// The writes whose values the plan contains.
     #[n(3)]
     pub writes: Vec<IntentId>,
-    /// The intents to withdraw.
+    /// The intents to withdraw, or to stop if they are paused halfway.
     #[n(4)]
     pub open: Vec<IntentId>,
     /// False if the caller saw another plan, so that the command can only replay an earlier reply.

@@ -48,6 +48,7 @@ pub use self::execution::claims::executor_claims;
 pub use self::execution::holdups::{
     Holdup, before_it, breaker, has_freezes, holdup, paused_destinations,
 };
+pub use self::execution::paused::{may_resume, paused_order};
 pub use self::execution::pending::{PendingCursor, PendingPage, Step, next_step, pending_page};
 pub use self::execution::workers::{ClaimFilter, Offer, offer};
 pub use self::freezes::{

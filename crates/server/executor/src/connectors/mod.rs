@@ -231,7 +231,7 @@ pub enum Outcome {
         /// Its `Retry-After`; zero if it has none.
         retry_after: Duration,
     },
-    /// A list was stopped between two requests by what passes: a quota, or a missing secret. The
+    /// A list was stopped between two requests by what passes, such as a quota or a freeze. The
     /// account has every request that was sent, so the next claim writes the rest.
     Interrupted {
         /// What stopped it.

@@ -50,6 +50,11 @@ pub trait CallGuard: Send + Sync {
     fn continues(&self) -> bool {
         self.still()
     }
+
+    /// Whether a freeze has covered it since it started, even one that has ended.
+    fn was_frozen(&self) -> bool {
+        false
+    }
 }
 
 impl<F: Fn() -> bool + Send + Sync> CallGuard for F {
@@ -92,7 +97,7 @@ impl<'a> Steps<'a> {
     /// of a list would never be done.
     pub(super) async fn wait_for_the_lead(&self) {
         for _ in 0..LEAD_LOOKS_MAX {
-            if self.still() {
+            if self.still() || self.was_frozen() {
                 return;
             }
             sleep(LEAD_LOOK).await;
@@ -112,5 +117,9 @@ impl CallGuard for Steps<'_> {
         let starts = self.wanted.starts();
         self.has_started.store(starts, Ordering::Relaxed);
         starts
+    }
+
+    fn was_frozen(&self) -> bool {
+        self.wanted.was_frozen()
     }
 }

@@ -126,7 +126,10 @@ impl Get {
                 Some(page) => page,
                 None if earlier.is_empty() => return Ok(None),
                 None => {
-                    return Err(refused(format!("the next page answered {}", answer.status_line())));
+                    return Err(refused(format!(
+                        "the next page answered {}",
+                        answer.status_line()
+                    )));
                 }
             };
             if self.options.accepts(Incomplete::FirstPage) {

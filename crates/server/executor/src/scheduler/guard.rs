@@ -50,4 +50,8 @@ impl CallGuard for OfOrder<'_> {
             && self.leader_term.is_free(self.namespace, self.order)
             && self.has_lease()
     }
+
+    fn was_frozen(&self) -> bool {
+        self.leader_term.in_flight.was_frozen(self.order.id)
+    }
 }

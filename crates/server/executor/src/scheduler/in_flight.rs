@@ -18,6 +18,8 @@ struct Inner {
     /// May be written from now on, or were.
     started: HashSet<ExecutionId>,
     taken_back: HashSet<ExecutionId>,
+    /// Had started when a freeze covered them.
+    frozen: HashSet<ExecutionId>,
 }
 
 impl InFlight {
@@ -36,13 +38,20 @@ impl InFlight {
         self.0.lock().taken_back.contains(&execution)
     }
 
+    /// A freeze has covered it after its start.
+    pub(crate) fn was_frozen(&self, execution: ExecutionId) -> bool {
+        self.0.lock().frozen.contains(&execution)
+    }
+
     /// Cancels what has not started, and leaves in each list what has. Returns what was cancelled.
     pub(crate) fn take_back(&self, freezes: &mut [Settled]) -> Vec<ExecutionId> {
         let (mut inner, mut taken_back) = (self.0.lock(), BTreeSet::new());
         for freeze in freezes {
             freeze.running.retain(|call| {
                 let started = inner.started.contains(&call.execution);
-                if !started {
+                if started {
+                    inner.frozen.insert(call.execution);
+                } else {
                     inner.taken_back.insert(call.execution);
                     taken_back.insert(call.execution);
                 }
@@ -57,6 +66,7 @@ impl InFlight {
         let mut inner = self.0.lock();
         inner.started.remove(&execution);
         inner.taken_back.remove(&execution);
+        inner.frozen.remove(&execution);
     }
 }
 
@@ -85,6 +95,7 @@ mod tests {
         assert!(
             in_flight.is_taken_back(ExecutionId(3)) && !in_flight.is_taken_back(ExecutionId(1))
         );
+        assert!(in_flight.was_frozen(ExecutionId(1)) && !in_flight.was_frozen(ExecutionId(4)));
         assert!(in_flight.start(ExecutionId(4)), "no freeze covers it");
         in_flight.end(ExecutionId(2));
         assert!(in_flight.start(ExecutionId(2)), "an unknown id");

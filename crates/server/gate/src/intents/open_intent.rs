@@ -6,7 +6,7 @@ use ledger::forms::intents::Head;
 use ledger::query::{self, Read};
 use payload_views::Declared;
 use policy::{Facts, PolicySet, Shape};
-use types::{IntentId, LogTime, LookupAnswer, NamespaceId};
+use types::{IntentId, LogTime, LookupAnswer, LookupResult, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -21,7 +21,7 @@ pub(crate) enum Answers {
     /// Those that the intent was judged with. Only what they lack is read, unless a blocking rule
     /// could not be evaluated with them.
     Stored,
-    /// All are read now.
+    /// All are read now. A write in doubt keeps those that its first claim got.
     Fresh,
     /// All are read now, for a judgement that may release a held intent.
     Retried,
@@ -61,12 +61,19 @@ impl OpenIntent {
         let are_kept = answers == Answers::Stored && !content.decision.retries_lookups();
         let known = match content.decision.lookups().filter(|_| are_kept) {
             Some(digest) => query::lookups(state, namespace, head.id, Some(digest))?,
+            // A write that has started must not be judged by its own effects.
+            None if head.phase == Phase::InDoubt => {
+                query::lookups(state, namespace, head.id, None)?
+            }
             None => None,
         };
         let judged_by = judging_policies(state, namespace, &content)?;
         let mut material = Material::read_open(state, (namespace, now), head, content)?;
         material.is_retried = answers == Answers::Retried;
-        let known = known.map(|row| row.answers).unwrap_or_default();
+        let mut known = known.map(|row| row.answers).unwrap_or_default();
+        if head.phase == Phase::InDoubt {
+            known.retain(|answer| !matches!(answer.result, LookupResult::Failed(_)));
+        }
         Ok(Self { material, payload, reading: reading.transpose()?, known, judged_by })
     }
 

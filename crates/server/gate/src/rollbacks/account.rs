@@ -62,7 +62,8 @@ impl Report {
         let Some(id) = head.execution else { return Ok(Self::default()) };
         let Some(order) = query::order(state, namespace, id)? else { return Ok(Self::default()) };
         Ok(Self {
-            is_final: order.report.is_some(),
+            is_final: order.report.is_some()
+                || query::paused_order(state, namespace, head)?.is_some(),
             has_succeeded: head.phase == Phase::Succeeded,
             result: order.report.map_or(order.account, |report| report.result),
         })
@@ -76,7 +77,12 @@ impl Account {
         let result: Value = result.unwrap_or_default();
         let report = WriteReport::from_result(&result);
         let (is_read, report) = (report.is_some(), report.unwrap_or_default());
-        let written = report.written.filter(|_| stored.is_final);
+        let mut written = report.written.filter(|_| stored.is_final);
+        if let Some(written) = &mut written {
+            // The write was stopped before it could read back what the target had acknowledged.
+            written.extend(report.unverified);
+            written.sort_unstable();
+        }
         let left = FieldsByRecord::new(&report.left);
         let is_recovered = report.written_before == Some(true) && !report.compared;
         Self {

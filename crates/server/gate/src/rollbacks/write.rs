@@ -74,7 +74,9 @@ impl Write {
         head: &Head,
         role: Role,
     ) -> Result<Result<Self, Unrestorable>, GateError> {
-        if !head.has_written() {
+        let is_paused =
+            role == Role::Selected && query::paused_order(state, namespace, head)?.is_some();
+        if !head.has_written() && !is_paused {
             return Ok(Err(Unrestorable::NothingWritten));
         }
         let intent = head.id;

@@ -75,7 +75,12 @@ impl Draft {
             let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
             let (resource, policy) = (proposal.destination, proposal.policy);
             let serving = query::serving(state, namespace, &resource)?;
-            let is_open = matches!(head.phase, Phase::Held | Phase::Allowed);
+            let has_room = draft.plan.withdraws.len() < WITHDRAWN_MAX;
+            // The undo stops a paused write, and restores what that has written.
+            let is_paused =
+                proposal.undoes.is_none() && query::paused_order(state, namespace, head)?.is_some();
+            let is_open = is_paused || matches!(head.phase, Phase::Held | Phase::Allowed);
+            let has_written = head.has_written() || (is_paused && has_room);
             let mut omission = match head.phase {
                 _ if proposal.undoes.is_some() && is_open => None,
                 // Undoing a rollback would bring the damage back.
@@ -83,7 +88,7 @@ impl Draft {
                 Phase::Allowed | Phase::Expired if head.was_allowed && serving.is_none() => {
                     Some((Cause::InDoubt, UNCLAIMED))
                 }
-                _ if is_open || head.has_written() => None,
+                _ if is_open || has_written => None,
                 _ if query::is_under_way(state, namespace, head)? => {
                     Some((Cause::Running, RUNNING))
                 }
@@ -99,12 +104,13 @@ impl Draft {
                     draft.omit(head.id, "", Cause::Deferred, HIDDEN);
                     continue;
                 }
-                Sight::Admitted if head.has_written() => draft.restricted.push(head.id),
+                Sight::Admitted if has_written => draft.restricted.push(head.id),
                 Sight::Admitted | Sight::Open => {}
             }
-            if head.has_written() {
+            if has_written {
                 omission = draft.add_write(state, namespace, head, &resource)?;
-            } else if is_open && draft.plan.withdraws.len() < WITHDRAWN_MAX {
+            }
+            if is_open && has_room {
                 draft.plan.withdraws.push(head.id.to_string());
             } else if is_open {
                 omission = Some((Cause::Deferred, NO_ROOM));

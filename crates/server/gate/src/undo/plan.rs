@@ -30,7 +30,7 @@ pub struct Plan {
     pub blocked: Vec<(Step, String)>,
     /// The intents that may have written something, and that it does not restore.
     pub omitted: Vec<Omitted>,
-    /// The intents that it withdraws.
+    /// The intents that it withdraws, or stops if they are paused halfway.
     pub withdraws: Vec<String>,
     /// The number of intents that matched.
     pub selected: u64,

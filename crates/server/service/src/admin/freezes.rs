@@ -175,11 +175,12 @@ async fn one(call: Authed) -> Answered<api::Freeze> {
         let runs_the_cluster = namespace == NamespaceId::DEFAULT && reader.role.may_operate();
         let only = (!runs_the_cluster).then_some(namespace);
         let (waiting, waiting_more) = waiting(state, namespace, id, progress.time)?;
-        Ok(api::Freeze {
-            waiting,
-            waiting_more,
-            ..with_running(&row, &running(state, &row, only)?)
-        })
+        let found = running(state, &row, only)?;
+        let mut body = api::Freeze { waiting, waiting_more, ..with_running(&row, &found) };
+        for (shown, call) in body.running.iter_mut().flatten().zip(&found.0) {
+            shown.resumes = query::may_resume(state, call.execution, progress.time)?;
+        }
+        Ok(body)
     })
     .await
 }
@@ -240,6 +241,7 @@ fn with_running(row: &FreezeRow, (running, more): &(Vec<Running>, bool)) -> api:
     let call = |call: &Running| api::RunningOrder {
         execution_id: call.execution.to_string(),
         intent_id: call.intent.to_string(),
+        resumes: false,
     };
     api::Freeze {
         running: Some(running.iter().map(call).collect()),

@@ -49,7 +49,7 @@ pub(crate) fn operations() -> Vec<Operation> {
         post("cancelApproval", "/v1/intents/{id}/cancel-approval", DECIDE, cancel)
             .summary("Cancel the approval request of a held intent"),
         post("cancelIntent", "/v1/intents/{id}/cancel", WITHDRAW, withdraw)
-            .summary("Cancel an intent that has not started"),
+            .summary("Cancel an intent that has not started, or is paused halfway"),
     ]
 }
 

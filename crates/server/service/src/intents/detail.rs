@@ -79,6 +79,8 @@ pub(crate) struct Rows {
     pub(crate) carried_out_by: Option<api::CarriedOutBy>,
     /// Whether it is open, and that destination carries it out without a request.
     pub(crate) runs_on_approval: bool,
+    /// Whether its write is paused between two records.
+    pub(crate) is_paused_halfway: bool,
     /// Whether the caller is its agent or may read all. A worker does not get the context.
     pub(crate) shows_context: bool,
     /// Its look-ups and budgets, for callers that may read all.
@@ -133,6 +135,7 @@ impl Rows {
             pause_reason: self.pause_reason.clone(),
             frozen_by: self.holdup.frozen_by.map(|id| id.to_string()),
             execution_id: head.execution.map(|id| id.to_string()),
+            paused_halfway: self.is_paused_halfway,
             attempts: head.attempts,
             carried_out_by: carried_out_by.clone(),
             runs_on_approval: self.runs_on_approval,

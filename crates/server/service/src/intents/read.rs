@@ -174,6 +174,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let is_sample = head.phase == Phase::Held
             && call.app.gate.has_current_rules(state, namespace, &content)?;
         Ok(Box::new(Rows {
+            is_paused_halfway: query::paused_order(state, namespace, &head)?.is_some(),
             shows_context: reads_all || reader.id == head.agent,
             grounds: grounds.transpose()?,
             approval,

@@ -2,6 +2,7 @@
 
 mod approvers;
 mod outages;
+mod pauses;
 mod standing;
 
 use std::collections::VecDeque;
@@ -96,6 +97,9 @@ impl Steps {
         }
         if Feature::LookupWaits.is_on_at(level) {
             makers.push((12, Self::lookup_outage));
+        }
+        if main == Resource::Mandate && Feature::PausedWrites.is_on_at(level) {
+            makers.extend([(6, Self::pause as Maker), (20, Self::after_pause)]);
         }
         let last_name = 0;
         Self {

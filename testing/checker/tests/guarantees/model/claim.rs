@@ -21,6 +21,9 @@ impl Model {
         if self.must_wait_for_lookup(intent, view) {
             return self.claim_postponed(order.is_some(), view);
         }
+        if intent.is_paused() {
+            return self.resumed(order.is_some(), view);
+        }
         if let Some(undo) = intent.step_of
             && intent.phase == Phase::Allowed
             && matches!(view.phase, Phase::Held | Phase::Blocked | Phase::Cancelled)
@@ -42,6 +45,7 @@ impl Model {
                 let verdict = self.judge_at_claim(intent, view.has_read);
                 let is_booked_again = intent.step_of.is_none() && needs_booking(intent, &verdict);
                 let intent = self.intent(view.name);
+                intent.first_lookup = verdict.lookup.filter(|lookup| *lookup != Lookup::Failed);
                 if let Some(release) = intent.release.as_mut().filter(|_| is_booked_again) {
                     release.verdict = verdict;
                 }
@@ -83,11 +87,21 @@ impl Model {
 
     /// Checks what keeps a write from starting, whatever the rules say about it.
     pub(super) fn may_start(&self, intent: &Intent) -> Check {
-        let request = &intent.request;
         let has_run = intent.phase.is_running() || intent.phase == Phase::Succeeded;
         Once.forbids(has_run, "an intent was claimed twice")?;
         Stops.forbids(intent.phase != Phase::Allowed, "an intent ran that is not allowed")?;
         self.may_start_restore(intent)?;
+        self.check_not_held_back(intent)?;
+        let must_wait = self.queue(intent).any(|other| other.phase.is_running())
+            || (self.has_earlier_in_queue(intent) && !intent.is_stalled);
+        Order.forbids(must_wait, "a write ran before its turn")?;
+        let is_repeat = self.others(intent).any(|other| self.occupies_window(other, intent));
+        Duplicates.forbids(is_repeat, "a write ran in the dedup window of another")
+    }
+
+    /// Checks what keeps any attempt from starting.
+    pub(super) fn check_not_held_back(&self, intent: &Intent) -> Check {
+        let request = &intent.request;
         let is_frozen = self.freeze.is_some_and(|scope| match scope {
             FreezeScope::Everything => true,
             FreezeScope::Agent(agent) => agent == request.agent,
@@ -96,12 +110,7 @@ impl Model {
         Stops.forbids(is_frozen, "a frozen intent ran")?;
         Stops.forbids(self.recovery.is_frozen, "a write ran before the cluster took over")?;
         let is_suspended = self.people.is_agent_suspended[request.agent];
-        Stops.forbids(is_suspended, "the intent of a suspended agent ran")?;
-        let must_wait = self.queue(intent).any(|other| other.phase.is_running())
-            || (self.has_earlier_in_queue(intent) && !intent.is_stalled);
-        Order.forbids(must_wait, "a write ran before its turn")?;
-        let is_repeat = self.others(intent).any(|other| self.occupies_window(other, intent));
-        Duplicates.forbids(is_repeat, "a write ran in the dedup window of another")
+        Stops.forbids(is_suspended, "the intent of a suspended agent ran")
     }
 
     /// Checks that the release still covers what the rules say, with a look-up that is new enough.
@@ -265,7 +274,7 @@ impl Model {
     pub(super) fn reported(&mut self, name: Name, attempt: Attempt) {
         let now = self.now;
         let intent = self.intent(name);
-        intent.may_have_arrived |= matches!(attempt, Attempt::Unknown);
+        intent.may_have_arrived |= matches!(attempt, Attempt::Unknown | Attempt::Paused);
         // An expired intent gets no new preview, so its drift only says that nothing was sent.
         let is_unsent = matches!(attempt, Attempt::NotStarted)
             || (matches!(attempt, Attempt::Drifted) && now.time >= intent.expires_at);
@@ -276,6 +285,8 @@ impl Model {
             Attempt::FailedWithoutEffect => intent.end_without_effect(Phase::Failed, now),
             _ if intent.phase == Phase::InDoubt && !waits_again => {}
             Attempt::Unknown => intent.phase = Phase::InDoubt,
+            Attempt::Paused => (intent.phase, intent.has_paused) = (Phase::InDoubt, true),
+            _ if intent.has_resumed => (intent.phase, intent.has_paused) = (Phase::InDoubt, true),
             Attempt::Drifted if now.time < intent.expires_at => {
                 intent.hold();
                 intent.awaits_preview = true;

@@ -55,6 +55,12 @@ pub(crate) struct Intent {
     pub(super) has_awaited_lookup: bool,
     /// Whoever made the write has reported that it may have arrived.
     pub(super) may_have_arrived: bool,
+    /// The look-up with which its first attempt was granted, unless that had failed.
+    pub(super) first_lookup: Option<Lookup>,
+    /// Whether its last attempt ended between two requests.
+    pub(super) has_paused: bool,
+    pub(super) has_resumed: bool,
+    pub(super) was_stopped_halfway: bool,
     pub(super) is_joinable: bool,
     /// Whether a gate with `visible_to` has applied to it. No edit or revision undoes that.
     pub(super) is_restricted: bool,
@@ -79,6 +85,8 @@ pub(crate) struct Intent {
     pub(super) skipped_rules: Vec<(usize, Rule)>,
     /// Whether it awaited approval in the copy that a cluster was restored from.
     pub(super) was_held_at_restore: bool,
+    /// Whether it was allowed or had started in such a copy.
+    pub(super) was_released_at_restore: bool,
     /// Whether the precaution after a restore has held it.
     pub(crate) has_met_precaution: bool,
 }
@@ -136,6 +144,10 @@ impl Intent {
             awaits_lookup: false,
             has_awaited_lookup: false,
             may_have_arrived: false,
+            first_lookup: None,
+            has_paused: false,
+            has_resumed: false,
+            was_stopped_halfway: false,
             is_joinable: false,
             is_restricted: false,
             stays_hidden: false,
@@ -150,6 +162,7 @@ impl Intent {
             skipped_gates: Vec::new(),
             skipped_rules: Vec::new(),
             was_held_at_restore: false,
+            was_released_at_restore: false,
             has_met_precaution: false,
         }
     }
@@ -188,7 +201,7 @@ impl Intent {
     }
 
     /// The rare ways to be allowed, and whether it was allowed in each.
-    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 10] {
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 13] {
         let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
         let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
         let is_confirmed =
@@ -209,6 +222,8 @@ impl Intent {
             ("as an undo that skips a gate", is_reviewed && !self.skipped_gates.is_empty()),
             ("by new votes after a restore", is_reviewed && self.was_held_at_restore),
             ("after the precaution held it", is_reviewed && self.has_met_precaution),
+            ("and resumed after a pause", self.has_resumed),
+            ("and stopped halfway", self.was_stopped_halfway),
         ]
     }
 

@@ -12,6 +12,7 @@ mod intent;
 mod judge;
 mod lookup_wait;
 mod named;
+mod paused;
 mod people;
 mod preview;
 mod quorum;

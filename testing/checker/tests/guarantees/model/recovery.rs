@@ -39,6 +39,7 @@ impl Model {
         self.recovery = Recovery { is_frozen: true, precaution_since: Some(self.now.time) };
         for view in views {
             let intent = self.intent(view.name);
+            intent.was_released_at_restore |= intent.phase != Phase::Held;
             match intent.phase {
                 Phase::Allowed | Phase::Claimed => {
                     let is_certain = view.phase != Phase::InDoubt;

@@ -131,13 +131,14 @@ impl Model {
                     && !self.is_hidden_from(by, intent)
             }
             Ending::Withdraw { agent } => {
-                intent.phase.is_waiting()
+                (intent.phase.is_waiting() || intent.can_be_stopped())
                     && agent == intent.request.agent
                     && !self.people.is_agent_suspended[agent]
             }
         };
         match ending {
             _ if !is_entitled => {}
+            _ if intent.is_paused() => self.intent(name).stop_halfway(now),
             Ending::Reject(_) => self.intent(name).end_without_effect(Phase::Rejected, now),
             _ => self.intent(name).end_unclaimed(Phase::Cancelled, now),
         }

@@ -32,6 +32,8 @@ impl Model {
             is_restricted |= is_copied && one.is_restricted;
             if one.phase.is_waiting() {
                 one.end_unclaimed(Phase::Cancelled, now);
+            } else if one.can_be_stopped() && !one.request.is_rollback() {
+                one.stop_halfway(now);
             }
         }
         undo.first_policy = Some(self.policy.clone());

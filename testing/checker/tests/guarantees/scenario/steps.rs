@@ -176,6 +176,8 @@ pub(crate) enum Attempt {
     FailedHalfway,
     Unknown,
     NotStarted,
+    /// The executor has stopped between two requests for a mandate, and knows what it has written.
+    Paused,
     /// The executor found that the mandate differs from its preview.
     Drifted,
 }

@@ -2,8 +2,10 @@
 
 use gate::{ClaimRequest, Claimed, ReportRequest, RetryReading};
 use ledger::forms::Reply;
-use ledger::forms::execution::{AttemptEnd, KeptStates, ReportAttempt, Resolve};
+use ledger::forms::execution::{AttemptEnd, Interruption, KeptStates, ReportAttempt, Resolve};
+use ledger::forms::intents::Head;
 use ledger::forms::previews::{DiffCounts, PreviewRow, RowsRead, TargetRow, TargetRows};
+use ledger::query;
 use types::{Effect, Feature, IntentId, Operation};
 
 use super::views::phase;
@@ -132,24 +134,19 @@ impl System {
         self.emit(Event::Claimed { order, view })
     }
 
-    pub(super) async fn report(&mut self, name: Name, mut attempt: Attempt) -> Option<()> {
-        let execution = self.head(name).filter(|head| phase(head).is_running())?.execution?;
-        let Submitted { id, request, orphaned, .. } = self.intents[&name];
+    pub(super) async fn report(&mut self, name: Name, attempt: Attempt) -> Option<()> {
+        let head = self.head(name).filter(|head| phase(head).is_running())?;
+        let execution = head.execution?;
+        let Submitted { request, orphaned, .. } = self.intents[&name];
         (orphaned != Some(execution)).then_some(())?;
-        let writes = |attempt| matches!(attempt, Attempt::Succeeded | Attempt::FailedHalfway);
-        if request.resource == Resource::Mandate
-            && request.agent != STARTER_AS_AGENT
-            && writes(attempt)
-            && self.previewed_row(id) != Some(self.current_row(&request)?)
-        {
-            attempt = Attempt::Drifted;
-        }
+        let attempt = self.possible_attempt(&head, &request, attempt)?;
         let end = match attempt {
             Attempt::Succeeded => AttemptEnd::Succeeded,
             Attempt::FailedWithoutEffect => AttemptEnd::Failed(Effect::None),
             Attempt::FailedHalfway => AttemptEnd::Failed(Effect::Partial),
             Attempt::Unknown => AttemptEnd::InDoubt,
             Attempt::NotStarted => AttemptEnd::NotStarted,
+            Attempt::Paused => AttemptEnd::Interrupted,
             Attempt::Drifted => AttemptEnd::Drifted,
         };
         if request.resource == Resource::Payout {
@@ -177,7 +174,11 @@ impl System {
             }
         } else {
             // The executor describes every attempt whose outcome it does not know.
-            let account = matches!(end, AttemptEnd::InDoubt).then(|| "{}".into());
+            let account = match attempt {
+                Attempt::Unknown => Some("{}".into()),
+                Attempt::Paused => Some(r#"{"answer":{"records":1,"written":[[1,1]]}}"#.into()),
+                _ => None,
+            };
             answered(
                 self.gate
                     .report_attempt(
@@ -194,6 +195,29 @@ impl System {
         // A drift begins a new round, which the model learns from the report.
         self.view(name);
         self.emit(Event::Reported(name, attempt))
+    }
+
+    /// What the executor would report instead; `None` if it would report nothing.
+    fn possible_attempt(&self, head: &Head, request: &Request, tried: Attempt) -> Option<Attempt> {
+        if request.resource != Resource::Mandate {
+            return Some(tried).filter(|tried| *tried != Attempt::Paused);
+        }
+        let execution = head.execution?;
+        let order = self.query(|state| query::order(state, NS, execution))?;
+        if order.interruption == Some(Interruption::Ended) {
+            return None;
+        }
+        if order.attempt > 1 {
+            // An earlier attempt has had an effect.
+            return Some(match tried {
+                Attempt::FailedWithoutEffect => Attempt::FailedHalfway,
+                tried => tried,
+            });
+        }
+        let has_drifted = request.agent != STARTER_AS_AGENT
+            && writes(tried)
+            && self.previewed_row(head.id) != Some(self.current_row(request)?);
+        Some(if has_drifted { Attempt::Drifted } else { tried })
     }
 
     pub(super) async fn resolve(&mut self, name: Name, succeeded: bool) -> Option<()> {
@@ -213,4 +237,8 @@ impl System {
         self.epoch = answered(self.gate.take_over().await);
         self.emit(Event::ExecutorReplaced)
     }
+}
+
+fn writes(attempt: Attempt) -> bool {
+    matches!(attempt, Attempt::Succeeded | Attempt::FailedHalfway | Attempt::Paused)
 }

@@ -135,20 +135,22 @@ pub(crate) fn claim(
     if rollbacks::restored_by(ledger, namespace, &content.proposal)?.is_some() {
         return Ok(not_run(&head));
     }
-    let mut judged = Vec::new();
-    if again {
+    let intent = Stored { head: &head, facts: command.facts.as_ref() };
+    let request = if again {
         let may = repeats(ledger, namespace, &head, &destination)?;
         if !may || is_forgotten(ledger, namespace, &head, &destination, stamp.time)? {
             return Ok(not_run(&head));
         }
+        Request::Resume { intent, destination: &destination }
     } else {
-        let intent = Stored { head: &head, facts: command.facts.as_ref() };
-        let request = Request::Claim { intent, by: Claimant::Executor };
-        judged = match release::decide(&context, request)? {
-            Verdict::Released(judged) => judged,
-            Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
-            Verdict::Instead(instead) => return Ok(instead),
-        };
+        Request::Claim { intent, by: Claimant::Executor }
+    };
+    let judged = match release::decide(&context, request)? {
+        Verdict::Released(judged) => judged,
+        Verdict::Withheld => return Err(Refusal::PolicyBlocks { id: head.id }.into()),
+        Verdict::Instead(instead) => return Ok(instead),
+    };
+    if !again {
         if windows::window_holder(ledger, namespace, &head, stamp.time)?.is_some() {
             return Ok(not_run(&head));
         }
@@ -161,14 +163,7 @@ pub(crate) fn claim(
     }
     let mut order = order(stamp, &head, command.execution, command.epoch, &destination);
     if let Some(last) = head.execution.filter(|_| again) {
-        // This attempt continues from what the last one reported.
-        let last = state::order(ledger, namespace, last)?;
-        if destination.key_lives_ms().is_some() {
-            order.first_at = last.as_ref().map(|last| last.first_at.unwrap_or(last.issued_at));
-        }
-        let was_interrupted = last.as_ref().is_some_and(OrderRow::was_interrupted);
-        order.interruption = was_interrupted.then_some(Interruption::Resumed);
-        order.account = last.and_then(|last| last.account);
+        continue_from(&mut order, state::order(ledger, namespace, last)?, &destination);
     }
     let issued = Event::Order(OrderEvent::OrderIssued {
         order: Box::new(order.clone()),
@@ -179,6 +174,16 @@ pub(crate) fn claim(
         events: judged.into_iter().chain([issued]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
+}
+
+/// Lets an attempt continue from what the last one reported.
+fn continue_from(order: &mut OrderRow, last: Option<OrderRow>, destination: &Serving) {
+    let Some(last) = last else { return };
+    if destination.key_lives_ms().is_some() {
+        order.first_at = Some(last.first_at.unwrap_or(last.issued_at));
+    }
+    order.interruption = last.was_interrupted().then_some(Interruption::Resumed);
+    order.account = last.account;
 }
 
 /// Begins a requested order. It was judged when it was requested, and is judged again if policies
@@ -464,7 +469,7 @@ fn late(
 }
 
 /// The executor does not run the intent any more.
-fn not_run(head: &Head) -> Transition {
+pub(crate) fn not_run(head: &Head) -> Transition {
     Transition {
         reply: Reply::Refused(Refusal::NotAllowed { id: head.id, phase: head.phase }),
         events: alloc::vec![Event::Outward(OutwardEvent::LeftToPeople { intent: head.id })],

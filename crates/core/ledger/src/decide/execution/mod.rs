@@ -4,6 +4,7 @@ pub(crate) mod breaker;
 pub(crate) mod claim;
 pub(crate) mod doubt;
 pub(crate) mod orders;
+pub(crate) mod paused;
 mod start;
 pub(crate) mod submit_claim;
 pub(crate) mod workers;

@@ -2,13 +2,14 @@
 //! approvals it needs, or by withdrawal, also by its own agent.
 //!
 //! Invariant: an intent with a claim or an order cannot be withdrawn; whichever comes first in the
-//! log wins.
+//! log wins. Only the rest of a write that is paused halfway can be.
 
 use alloc::string::String;
 
 use types::{IntentId, NamespaceId, Phase, Role, Stamp};
 
 use crate::decide::access::credential::{principal, principal_who};
+use crate::decide::execution::paused;
 use crate::decide::intents::approve::{Voter, check_digest};
 use crate::decide::intents::expired::too_late;
 use crate::decide::intents::guard;
@@ -17,7 +18,7 @@ use crate::forms::intents::{Cancel, Decided, Ended, Head, Reject, Rejection, Rep
 use crate::forms::{Effect, Envelope, Event, Refusal, Reply, Stop};
 use crate::query::archive::catalog::may_be_archived;
 use crate::query::people::viewer::head_for;
-use crate::query::{Read, state};
+use crate::query::{Read, paused_order, state};
 
 /// The reason of a rejection without one.
 const REJECTED: &str = "Rejected by reviewer";
@@ -27,6 +28,9 @@ const CANCELLED: &str = "Approval request cancelled";
 
 /// The reason where an allowed intent is withdrawn without one.
 const WITHDRAWN: &str = "Withdrawn before it ran";
+
+/// The reason where a paused write is stopped without one.
+const STOPPED: &str = "Cancelled while it was paused halfway";
 
 /// Rejects a held intent.
 ///
@@ -69,7 +73,7 @@ pub(crate) fn reject_as(
 }
 
 /// Cancels the approval request while an intent is held; or the intent itself, also while it is
-/// allowed and not handed out, which its own agent may do too.
+/// allowed and not handed out or is paused halfway, which its own agent may do too.
 ///
 /// # Errors
 /// Refused for others than reviewers and admins, and once the request is decided, or the intent is
@@ -96,6 +100,14 @@ pub(crate) fn cancel(
         return Err(Refusal::Role { role: person.role, needed }.into());
     }
     let head = head_for(ledger, envelope.namespace, &person, id, stamp.time)?;
+    let voter = Voter { person, credential: key.id, factor: None };
+    if withdraws && let Some(order) = paused_order(ledger, envelope.namespace, &head)? {
+        guard::check(ledger, stamp.time, command.guard.as_ref())?;
+        let reason = command.reason.clone().unwrap_or_else(|| STOPPED.into());
+        let mut done = paused::stop(order, decided_by(&voter, stamp, reason));
+        guard::use_up(command.guard.as_ref(), &mut done.events);
+        return Ok(done);
+    }
     let otherwise = match head.phase {
         Phase::Held => CANCELLED,
         Phase::Allowed if withdraws => WITHDRAWN,
@@ -109,8 +121,12 @@ pub(crate) fn cancel(
         otherwise,
         rejection: None,
     };
-    let voter = Voter { person, credential: key.id, factor: None };
     end.of(ledger, stamp, &head, &voter, || Ok(()))
+}
+
+fn decided_by(voter: &Voter, stamp: Stamp, reason: String) -> Decided {
+    let (by, name) = (Some(voter.person.id), voter.shown_name());
+    Decided { at: stamp.time, by, name, reason: Some(reason), rejection: None }
 }
 
 /// Whoever sends a command, if that is a person who may decide.
@@ -147,13 +163,7 @@ impl End<'_> {
         }
         may()?;
         let kept = said.cloned().unwrap_or_else(|| otherwise.into());
-        let decided = Decided {
-            at: stamp.time,
-            by: Some(voter.person.id),
-            name: voter.shown_name(),
-            reason: Some(kept),
-            rejection,
-        };
+        let decided = Decided { rejection, ..decided_by(voter, stamp, kept) };
         let mut events = alloc::vec![Event::Ended(Ended { intent: id, phase, decided })];
         guard::use_up(guard, &mut events);
         Ok(Transition {

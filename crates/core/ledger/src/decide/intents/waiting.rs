@@ -166,6 +166,8 @@ fn once_allowed(context: &Context<'_, impl Read>, head: &Head) -> Result<Waiting
                 WaitingFor::Freeze
             } else if is_behind_another(context, head)? {
                 WaitingFor::Turn
+            } else if retries::waits_for_lookup(ledger, head)? {
+                WaitingFor::Read(OwnRead::FailedLookup)
             } else if head.phase == Phase::Allowed
                 && windows::window_holder(ledger, namespace, head, stamp.time)?.is_some()
             {

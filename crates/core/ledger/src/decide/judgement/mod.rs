@@ -58,7 +58,7 @@ pub(crate) enum Occasion<'o> {
     Retry { held: HeldIntent<'o>, may_allow: bool },
     /// Somebody votes on it, and its decision may be out of date.
     Vote(&'o Head),
-    /// It is claimed for its first attempt, and its decision may be out of date.
+    /// It is claimed, and its decision may be out of date.
     Claim(&'o Head),
     /// The plan of this person's undo asks what would happen to a step.
     Forecast(AgentId),

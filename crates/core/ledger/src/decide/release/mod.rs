@@ -1,8 +1,7 @@
 //! The one place that decides whether a write may run.
 //!
-//! Every way to the phase `allowed`, and the first claim of every intent, calls [`decide`]. Callers
-//! check who may ask and whether now is the time (roles, turns, `execution::start`), and record the
-//! verdict. A retry after a doubt repeats a write that was released, and is not decided again.
+//! Every way to the phase `allowed`, and every claim, calls [`decide`]. Callers check who may ask
+//! and whether now is the time (roles, turns, `execution::start`), and record the verdict.
 //!
 //! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
 //! released only by votes that meet the intent's own rule, or that of its undo.
@@ -12,13 +11,14 @@ pub(crate) mod context;
 mod frozen;
 mod rebooking;
 mod rejudge;
+mod resume;
 pub(crate) mod review;
 pub(crate) mod undo;
 
 use alloc::vec::Vec;
 
 use policy::ApprovalRule;
-use types::{Feature, Outcome, Reason};
+use types::{Destination, Feature, Outcome, Reason};
 
 use crate::decide::cluster::derived_keys;
 use crate::decide::release::context::{Context, Stored};
@@ -44,6 +44,8 @@ pub(crate) enum Request<'r> {
     Step { undo: &'r Head, resource: &'r str, reasons: &'r mut Vec<Reason> },
     /// It was allowed, and is claimed for its first attempt.
     Claim { intent: Stored<'r>, by: Claimant },
+    /// It is in doubt, and is claimed for another attempt at this destination.
+    Resume { intent: Stored<'r>, destination: &'r Destination },
 }
 
 /// The answer to a [`Request`].
@@ -88,6 +90,7 @@ pub(crate) fn decide(
             Verdict::released_if(undo::covers(context, undo, resource, reasons)?)
         }
         Request::Claim { intent, by } => before_claim(context, intent, by)?,
+        Request::Resume { intent, destination } => resume::decide(context, intent, destination)?,
     })
 }
 

@@ -29,6 +29,8 @@ use crate::query::{Read, outward, previews, state};
 /// The rule of the reasons that the gate gives for undos and their steps.
 pub(crate) const RULE: &str = "undo";
 
+pub(super) const STOPPED: &str = "The undo was stopped";
+
 const STRICTER: &str = "The policy now demands other approvers than the undo had; repeat the undo";
 
 const MOVED: &str = "The destination has changed since the undo was planned; repeat the undo";
@@ -85,11 +87,7 @@ pub(crate) fn covers(
         targets.iter().any(|one| one.resource == resource && one.destination == destination);
     let objection = match reasons.iter().find(|reason| may_block(reason)) {
         Some(reason) if reason.outcome == Outcome::Block => return Ok(false),
-        Some(unchecked) => {
-            // The rule's own reason comes first, and says why it could not be checked.
-            let cause = reasons.iter().find(|reason| reason.place == unchecked.place);
-            Some(cause.unwrap_or(unchecked).message.clone())
-        }
+        Some(_) => blocking_message(reasons),
         None if !is_planned => Some(MOVED.into()),
         None => stricter_rule(context, undo)?.map(|_| STRICTER.into()),
     };
@@ -164,7 +162,7 @@ pub(crate) fn before_claim(
 
 /// Ends a step that had not started when its undo was stopped.
 pub(crate) fn withdraw(step: IntentId, now: LogTime) -> Transition {
-    end(step, Phase::Cancelled, Some("The undo was stopped".into()), now)
+    end(step, Phase::Cancelled, Some(STOPPED.into()), now)
 }
 
 fn end(intent: IntentId, phase: Phase, reason: Option<String>, now: LogTime) -> Transition {
@@ -184,6 +182,14 @@ fn stricter_rule(
     let row = undo_row(context.ledger, context.namespace, undo.id)?;
     let rule = row.strictest_rule(&policy.set, undo.approval.rule.clone());
     Ok(Some(rule).filter(|rule| *rule != undo.approval.rule))
+}
+
+/// The message of the first rule that blocks, or that may do so and could not be checked.
+pub(super) fn blocking_message(reasons: &[Reason]) -> Option<String> {
+    let blocking = reasons.iter().find(|reason| may_block(reason))?;
+    // The rule's own reason comes first, and says why it could not be checked.
+    let cause = reasons.iter().find(|reason| reason.place == blocking.place);
+    Some(cause.unwrap_or(blocking).message.clone())
 }
 
 fn may_block(reason: &Reason) -> bool {

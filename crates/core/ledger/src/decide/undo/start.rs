@@ -1,26 +1,30 @@
-//! Starts an undo: holds its plan for people, and withdraws the open intents of its selection.
+//! Starts an undo: holds its plan for people, withdraws the waiting intents of its selection, and
+//! stops those that are paused halfway.
 
 use alloc::collections::BTreeSet;
 use alloc::format;
+use alloc::vec::Vec;
 
 use policy::ApprovalRule;
 use types::{NamespaceId, Outcome, Phase, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
+use crate::decide::execution::paused;
 use crate::decide::intents::judge::Judged;
 use crate::decide::intents::submit::{self, NewIntent};
 use crate::decide::release::context::Context;
 use crate::decide::release::undo::RULE;
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
-use crate::forms::intents::{Decided, Ended, OpenEvent};
+use crate::forms::audit::LeafBody;
+use crate::forms::intents::{Decided, Ended, Head, OpenEvent};
 use crate::forms::people::PeopleRefusal;
 use crate::forms::undo::{StartUndo, UndoEvent, UndoPart};
 use crate::forms::{Effect, Envelope, Event, Fault, Stop};
 use crate::query::people::viewer::head_for;
 use crate::query::rules::policies::policy_in_force;
 use crate::query::undo::undos::reserving_undo;
-use crate::query::{Read, Sight, Viewer, previews, state};
+use crate::query::{Read, Sight, Viewer, paused_order, previews, state, trail_of};
 
 /// Starts an undo.
 ///
@@ -67,9 +71,6 @@ pub(crate) fn start(
     done.events.push(Event::Open(OpenEvent::Undo(undo, started)));
     for intent in open {
         let head = head_for(ledger, namespace, &starter, intent, stamp.time)?;
-        if !matches!(head.phase, Phase::Held | Phase::Allowed) {
-            return Err(PeopleRefusal::PlanChanged.into());
-        }
         let decided = Decided {
             at: stamp.time,
             by: Some(starter.id),
@@ -77,10 +78,35 @@ pub(crate) fn start(
             reason: Some(format!("Withdrawn by the undo {undo}")),
             rejection: None,
         };
-        done.events.push(Event::Ended(Ended { intent, phase: Phase::Cancelled, decided }));
+        done.events.extend(withdraw(&context, &head, decided, command.leaves_seen)?);
         done.effects.push(Effect::PhaseChanged(intent));
     }
     Ok(done)
+}
+
+/// Ends an open intent, unless it has written something that the plan does not know of.
+fn withdraw(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    decided: Decided,
+    leaves_seen: u64,
+) -> Result<Vec<Event>, Stop> {
+    let Context { ledger, namespace, .. } = *context;
+    if matches!(head.phase, Phase::Held | Phase::Allowed) {
+        let ended = Ended { intent: head.id, phase: Phase::Cancelled, decided };
+        return Ok(alloc::vec![Event::Ended(ended)]);
+    }
+    let Some(order) = paused_order(ledger, namespace, head)? else {
+        return Err(PeopleRefusal::PlanChanged.into());
+    };
+    let trail = trail_of(ledger, namespace, head, None, usize::MAX)?;
+    let has_run_since = trail.entries.iter().any(|(leaf, _)| {
+        leaf.sequence >= leaves_seen && matches!(leaf.body, LeafBody::OrderIssued { .. })
+    });
+    if has_run_since {
+        return Err(PeopleRefusal::PlanChanged.into());
+    }
+    Ok(paused::stop(order, decided).events)
 }
 
 /// Whether another undo, a rollback or the archive has taken a write since it was read.

@@ -36,7 +36,7 @@ pub enum OrderEvent {
         /// The order.
         order: Box<OrderRow>,
     },
-    /// The executor reports what it knows of an attempt that is in doubt already.
+    /// An attempt that is in doubt already gets its account, or that account becomes final.
     AccountGiven {
         /// With the account.
         order: Box<OrderRow>,
@@ -93,7 +93,7 @@ pub struct GivenBack {
     pub why: Option<String>,
 }
 
-/// A person resolved an intent in doubt.
+/// A person resolved an intent in doubt, or a write that was paused halfway was stopped.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Resolved {
     /// Which.

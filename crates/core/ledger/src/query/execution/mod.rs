@@ -2,5 +2,6 @@
 
 pub(crate) mod claims;
 pub(crate) mod holdups;
+pub(crate) mod paused;
 pub(crate) mod pending;
 pub(crate) mod workers;

@@ -86,6 +86,10 @@ impl Writing<'_> {
         own.extend(version.map(|version| ("If-Match".into(), version.into())));
         let mut redactor = Redactor::new();
         self.steps.wait_for_the_lead().await;
+        if target.may_repeat() && self.steps.was_frozen() {
+            // Even if the freeze has ended, only a new claim finds out whether the rest is wanted.
+            return Err(Stopped::Cancelled("a freeze stopped the remaining records".into()));
+        }
         match rendered.send(&own, way, &mut redactor).await {
             Ok(answer) => {
                 let is_retried = answer.status == TOO_MANY;

@@ -316,8 +316,9 @@ impl Tally {
         {
             return Outcome::Succeeded { status: 0, answer };
         }
+        let is_paused = terms.may_repeat && matches!(stopped, Some(Stopped::Cancelled(_)));
         let is_interrupted =
-            stopped.as_ref().is_some_and(Stopped::passes) && unverified == in_doubt;
+            (is_paused || stopped.as_ref().is_some_and(Stopped::passes)) && unverified == in_doubt;
         let retry_after = match &stopped {
             Some(Stopped::OverQuota(_, retry_after)) => Some(*retry_after),
             _ => None,

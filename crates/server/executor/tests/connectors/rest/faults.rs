@@ -163,7 +163,7 @@ async fn a_freeze_stops_it_between_two_records() {
     let outcome = scene.call_if(1, &all, &looked, &Until(AtomicUsize::new(3))).await;
     let (word, why, parts) = told(outcome);
     let account = json!({ "written": [[1, 2]], "not_written": [[3, 3]] });
-    assert_eq!((word.as_str(), parts), ("doubt", account), "{why}");
+    assert_eq!((word.as_str(), parts), ("interrupted", account), "{why}");
     assert_eq!(told(scene.call(2, &all, &looked).await).0, "succeeded");
     assert_eq!(scene.phones(), ["new-1", "new-2", "new-3"]);
 }

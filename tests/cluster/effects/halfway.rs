@@ -1,0 +1,198 @@
+//! A freeze pauses a write of five records after the second. What people do then decides whether
+//! the other three are sent.
+
+use client::{Decision, Request};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::effects::interfaces::destination;
+use crate::support::crm::{Crm, Fault};
+use crate::support::node::{LOOPBACK, Node, eventually, refusal};
+
+const RULES: &str = "budgets: [{name: hourly, max: 9, within: 1h}], \
+                     idempotency_key: {fields: [records], window: 1h}";
+const BLOCK: &str = "block_when: record.set.score == 0";
+const IDS: [&str; 5] = ["a", "b", "c", "d", "e"];
+
+struct Scene {
+    node: Node,
+    crm: Crm,
+    intent: String,
+    freeze: String,
+    _home: TempDir,
+}
+
+impl Scene {
+    /// The freeze comes while the second record is in flight, with this fault.
+    async fn frozen(rule: &str, fault: Fault) -> Self {
+        let home = TempDir::new().unwrap();
+        let node = Node::start(home.path(), LOOPBACK).await;
+        let crm = Crm::start(&IDS.map(|id| json!({ "id": id, "score": 70 }))).await;
+        crm.state().faults.insert(2, fault);
+        node.admin.send(destination(&crm)).await.unwrap();
+        apply(&node, rule).await;
+        let intent = node.submit("crm.contacts", payload()).await;
+        crm.holds_an_answer().await;
+        let freeze = json!({ "scope": "resource", "match": "crm.*", "reason": "wrong scores" });
+        let freeze = node.admin.put(&["v1", "freezes"], &freeze).await.unwrap().body;
+        Self { node, crm, intent, freeze: freeze["id"].as_str().unwrap().into(), _home: home }
+    }
+
+    async fn paused(rule: &str) -> Self {
+        let scene = Self::frozen(rule, Fault::Delayed).await;
+        scene.crm.release();
+        assert_eq!(scene.node.in_phase(&scene.intent, "in_doubt").await["paused_halfway"], true);
+        scene
+    }
+
+    /// Runs a command as the reviewer, and returns all that it prints.
+    #[track_caller]
+    fn qgate(&self, line: &str) -> String {
+        let output = self.node.qgate(&self.node.keys[0], &Vec::from_iter(line.split(' ')));
+        assert!(output.status.success(), "{line}: {output:?}");
+        String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    }
+
+    fn unfreeze(&self) {
+        self.qgate(&format!("unfreeze {}", self.freeze));
+    }
+
+    fn forecast(&self) -> String {
+        self.qgate(&format!("unfreeze {} --dry-run", self.freeze))
+    }
+
+    fn scores(&self) -> Value {
+        self.crm.rows().iter().map(|row| row["score"].clone()).collect()
+    }
+
+    /// Checks what a stopped write keeps.
+    async fn has_stopped(&self, reason: &str) {
+        let intent = self.node.in_phase(&self.intent, "failed").await;
+        assert_eq!(intent["effect"], "partial");
+        let shown = self.qgate(&format!("intent show {}", self.intent));
+        assert!(shown.contains(reason), "{shown}");
+        let answer = &self.node.order(&self.intent, 1).await["result"]["answer"];
+        assert_eq!(
+            [&answer["written"], &answer["not_written"]],
+            [&json!([[1, 2]]), &json!([[3, 5]])]
+        );
+        assert_eq!(self.scores(), json!([0, 0, 70, 70, 70]));
+
+        let budgets = self.node.admin.send(Request::get(&["v1", "budgets"])).await.unwrap().body;
+        assert_eq!(budgets["budgets"][0]["used"].to_string().trim_matches('"'), "1", "{budgets}");
+        apply(&self.node, "").await;
+        let again = json!({ "resource": "crm.contacts", "payload": payload() });
+        let again = self.node.agent.submit(&again, None).await.unwrap();
+        assert_eq!(again.verdict, client::Verdict::Duplicate);
+    }
+
+    /// Waits until the two records are restored, and checks that no others were written.
+    async fn is_restored(mut self, third: u32) {
+        let expected = json!([70, 70, third, 70, 70]);
+        eventually("it is restored", || async { (self.scores() == expected).then_some(()) }).await;
+        self.node.stop();
+        assert_eq!(self.crm.state().writes, 4);
+    }
+}
+
+fn payload() -> Value {
+    json!({ "records": IDS.map(|id| json!({ "id": id, "set": { "score": 0 } })) })
+}
+
+async fn apply(node: &Node, rule: &str) {
+    let gates = format!("gates: [{{name: crm, resource: crm.*, policies: [{RULES}, {rule}]}}]");
+    node.admin.put(&["v1", "policies"], &json!({ "policies": { "gates": gates } })).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_block_stops_a_paused_write_also_after_a_restart() {
+    let mut scene = Scene::paused("").await;
+    let forecast = scene.forecast();
+    assert!(forecast.starts_with("1 started write will resume"), "{forecast}");
+    assert!(forecast.contains(&scene.intent), "{forecast}");
+    scene.node.kill_9();
+    scene.node.start_again().await;
+    apply(&scene.node, BLOCK).await;
+    scene.unfreeze();
+    scene.has_stopped("A new rule blocks the remaining records").await;
+
+    // Somebody else's zero is not the write's.
+    scene.crm.change("c", "score", json!(0));
+    scene.qgate("undo --resource crm.* --yes");
+    scene.is_restored(0).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_freeze_that_ends_during_one_request_still_pauses_the_write() {
+    let scene = Scene::frozen("", Fault::Delayed).await;
+    assert!(scene.forecast().contains(&scene.intent));
+    apply(&scene.node, BLOCK).await;
+    scene.unfreeze();
+    scene.crm.release();
+    scene.has_stopped("A new rule blocks the remaining records").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cancelled_write_sends_no_more_records_and_can_be_rolled_back() {
+    let scene = Scene::paused("").await;
+    let cancel = format!("intent cancel {}", scene.intent);
+    let shown = scene.qgate(&format!("intent show {}", scene.intent));
+    assert!(shown.contains(&cancel), "{shown}");
+    let rollback = format!("intent rollback {}", scene.intent);
+    let said = scene.qgate(&format!("{cancel} --reason mistaken"));
+    assert!(said.contains(&rollback), "{said}");
+    assert!(!scene.forecast().contains(&scene.intent));
+    scene.unfreeze();
+    scene.has_stopped("mistaken").await;
+    scene.qgate(&rollback);
+    scene.is_restored(70).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn one_undo_stops_a_paused_write_and_restores_its_records() {
+    let scene = Scene::paused("").await;
+    let plan = scene.qgate("undo --resource crm.* --dry-run --output json");
+    let plan: Value = serde_json::from_str(&plan).unwrap();
+    assert_eq!((&plan["counts"], &plan["open"]), (&json!({ "pending": 2 }), &json!(1)));
+    let start = ["undo", "--resource", "crm.*", "--yes", "--no-approve", "--output", "json"];
+    let undo: Value =
+        serde_json::from_slice(&scene.node.qgate(&scene.node.keys[0], &start).stdout).unwrap();
+    scene.unfreeze();
+    scene.has_stopped("Withdrawn by the undo").await;
+    let undo = undo["intent_id"].as_str().unwrap();
+    scene.node.admin.approve(undo, &Decision::default()).await.unwrap();
+    scene.node.in_phase(undo, "succeeded").await;
+    scene.is_restored(70).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_paused_write_resumes_despite_a_new_hold_and_its_own_effects() {
+    let own_effect = "block_when: before.score == 0";
+    let mut scene = Scene::paused(own_effect).await;
+    apply(&scene.node, &format!("{own_effect}, require_approval: always")).await;
+    scene.unfreeze();
+    scene.node.in_phase(&scene.intent, "succeeded").await;
+    scene.node.stop();
+    assert_eq!(scene.scores(), json!([0, 0, 0, 0, 0]));
+    assert_eq!(scene.crm.state().writes, 5);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_new_block_leaves_a_write_with_a_lost_answer_to_people() {
+    let mut scene = Scene::frozen("", Fault::Held).await;
+    scene.node.kill_9();
+    scene.node.start_again().await;
+    let intent = scene.node.in_phase(&scene.intent, "in_doubt").await;
+    assert_eq!(intent["paused_halfway"], Value::Null);
+    assert!(scene.forecast().contains(&scene.intent));
+    let cancelled = scene.node.reviewer.cancel(&scene.intent, &Decision::default()).await;
+    assert_eq!(refusal(cancelled).status, 409);
+    apply(&scene.node, BLOCK).await;
+    scene.unfreeze();
+    eventually("the gate stops retrying", || async {
+        scene.node.trail(&scene.intent, "left_to_people").await.pop()
+    })
+    .await;
+    scene.node.stop();
+    assert_eq!(scene.scores(), json!([0, 0, 70, 70, 70]));
+}
