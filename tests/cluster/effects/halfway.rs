@@ -87,7 +87,7 @@ impl Scene {
     }
 
     /// Waits until the two records are restored, and checks that no others were written.
-    async fn is_restored(mut self, third: u32) {
+    async fn assert_restored(mut self, third: u32) {
         let expected = json!([70, 70, third, 70, 70]);
         eventually("it is restored", || async { (self.scores() == expected).then_some(()) }).await;
         self.node.stop();
@@ -119,7 +119,7 @@ async fn a_new_block_stops_a_paused_write_also_after_a_restart() {
     // Somebody else's zero is not the write's.
     scene.crm.change("c", "score", json!(0));
     scene.qgate("undo --resource crm.* --yes");
-    scene.is_restored(0).await;
+    scene.assert_restored(0).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -145,7 +145,7 @@ async fn a_cancelled_write_sends_no_more_records_and_can_be_rolled_back() {
     scene.unfreeze();
     scene.has_stopped("mistaken").await;
     scene.qgate(&rollback);
-    scene.is_restored(70).await;
+    scene.assert_restored(70).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -162,7 +162,7 @@ async fn one_undo_stops_a_paused_write_and_restores_its_records() {
     let undo = undo["intent_id"].as_str().unwrap();
     scene.node.admin.approve(undo, &Decision::default()).await.unwrap();
     scene.node.in_phase(undo, "succeeded").await;
-    scene.is_restored(70).await;
+    scene.assert_restored(70).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

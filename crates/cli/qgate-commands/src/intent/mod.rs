@@ -225,8 +225,8 @@ pub(crate) async fn run(global: &Global, command: IntentCommand) -> Outcome {
             let (id, output) = (&args.intent.id, global.output());
             let answer = global.client()?.cancel(id, &decision).await?.typed()?;
             output.answer(&answer, DECIDED);
-            if !output.is_json() && answer.data.phase == types::Phase::Failed.name() {
-                qgate_terminal::output::note(&format!(
+            if !output.is_json() && answer.data.phase == api::Phase::Failed {
+                note(&format!(
                     "it was paused halfway, and sends no more records; to restore the written \
                      ones, run `qgate intent rollback {id}`"
                 ));

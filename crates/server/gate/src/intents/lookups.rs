@@ -135,7 +135,7 @@ impl Lookups<'_> {
             LookupRead::Final(LookupResult::Found(_)) => span.set("gate.lookup.found", || true),
             LookupRead::Final(LookupResult::NotFound) => span.set("gate.lookup.found", || false),
             LookupRead::Final(LookupResult::Failed(_)) | LookupRead::PassingFault(_) => {
-                span.fail("lookup_failed")
+                span.fail("lookup_failed");
             }
         }
         result

@@ -84,6 +84,7 @@ fn the_row_and_the_command_keep_their_bytes() {
         destination: "s".into(),
         until: LogTime(3),
         may_allow: true,
+        is_approved: false,
     };
     assert_eq!(codec::encode(&row), b"\x86\x01\x02\x81\x61o\x61s\x03\xf5");
     let retry = RetryLookups { intent: IntentId(2), based_on: LogIndex(4), facts: None };

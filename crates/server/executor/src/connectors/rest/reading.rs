@@ -19,9 +19,7 @@ use types::{IntentId, destination};
 use super::current::{Purpose, RecordFields, resent_names};
 use super::versions::check_strong;
 use super::{FIELDS, IDS, RECORDS, RestContext};
-use crate::connectors::records::{
-    Current, Fault, Fields, Record, Refused, refused, shown, shows_a_secret,
-};
+use crate::connectors::records::{Current, Fault, Fields, Record, refused, shown, shows_a_secret};
 use crate::connectors::request::{Rendered, Unanswered};
 use crate::connectors::retry::{CallGuard, PAUSE_MAX, RetryPolicy, pause, pause_after};
 use crate::connectors::transport::Transport;

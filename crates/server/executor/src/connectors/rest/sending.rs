@@ -15,6 +15,7 @@ use super::tally::Stopped;
 use crate::connectors::answer::{self, denial};
 use crate::connectors::records::Fields;
 use crate::connectors::request::{Rendered, Unanswered, own_headers, shown};
+use crate::connectors::retry::CallGuard as _;
 use crate::connectors::retry::{PAUSE_MAX, pause_after};
 use crate::connectors::transport::{Transport, remembers_key};
 use crate::connectors::{Order, short};

@@ -59,7 +59,7 @@ impl Scene {
 
     async fn act(&self, id: &str, verb: &str, key: &str) -> u16 {
         let answer = self.api.post(&format!("/v1/intents/{id}/{verb}"), key, json!({})).await;
-        answer.status.into()
+        answer.status
     }
 
     async fn waiting_for(&self, id: &str, key: &str) -> Value {
