@@ -270,6 +270,8 @@ impl Lifecycle {
             LeafBody::PolicyChanged { approval_digest, outcome, .. } => {
                 self.is_released = false;
                 self.judged(Some(*approval_digest), Some(*outcome));
+                // The digest stays the same if only `before` or `write_time` has changed.
+                self.forget_approvals();
                 // After a change of policy people decide.
                 self.is_free = false;
             }

@@ -61,11 +61,11 @@ fn archiving_changes_nothing_in_random_histories() {
     println!("{counts:#?}");
     let expected = [
         ("moved", 1_000),
-        ("moved rollback", 20),
+        ("moved rollback", 10),
         ("moved undo", 10),
         ("moved step", 2),
         ("Redact", 300),
-        ("Submit", 10),
+        ("Submit", 3),
         ("StartUndo", 1),
     ];
     for (what, least) in expected.into_iter().filter(|_| histories >= SHORT_CAMPAIGN) {

@@ -101,12 +101,12 @@ fn approvals(name: Name) -> Vec<Step> {
 fn give_up(play: &mut impl Play, stuck: &Position) -> Check {
     if stuck.phase == Phase::Held {
         Violation::unless_live(!stuck.is_announced, "nobody was told that nobody can approve")?;
-        approvals(stuck.name).iter().try_for_each(|step| play.step(step))?;
-        let open = play.positions();
-        let Some(now) = open.iter().find(|one| one.name == stuck.name) else { return Ok(()) };
-        Violation::unless_live(now.phase != Phase::Held, "people approved what nobody could")?;
-        if now.round != stuck.round {
-            return Ok(());
+        for approval in approvals(stuck.name) {
+            play.step(&approval)?;
+            let open = play.positions();
+            let now = open.iter().find(|one| one.name == stuck.name);
+            let Some(now) = now.filter(|now| now.round == stuck.round) else { return Ok(()) };
+            Violation::unless_live(now.phase != Phase::Held, "people approved what nobody could")?;
         }
     }
     let agent = stuck.request.agent;

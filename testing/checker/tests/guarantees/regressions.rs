@@ -212,7 +212,7 @@ fn a_step_repeats_its_lookups_even_if_it_is_claimed_at_once() {
     let rule = Rule::BlockWhen(Condition::BalanceOver(500));
     for (change, expected) in [
         (BankChange::Timestamp, Phase::Claimed),
-        (BankChange::FailOrRecover, Phase::Blocked),
+        (BankChange::FailOrRecover, Phase::Allowed),
         (BankChange::Balance(Amount::Number(1_000)), Phase::Blocked),
     ] {
         let mut steps = paid_out(1);
@@ -279,7 +279,7 @@ fn an_approval_is_bound_to_the_approvers_that_a_lookup_names() {
     let at_bank = |change| ChangeBank { account: 0, change };
     for (change, expected) in [
         (at_bank(BankChange::Manager(Names::One(Reviewer::Bob))), Phase::Held),
-        (at_bank(BankChange::FailOrRecover), Phase::Held),
+        (at_bank(BankChange::FailOrRecover), Phase::Allowed),
         (at_bank(BankChange::Payee), Phase::Claimed),
         (Step::ChangePeople(PeopleChange::Suspend(Reviewer::Cat)), Phase::Claimed),
     ] {
@@ -294,9 +294,10 @@ fn a_standing_approval_of_the_fallback_group_does_not_cover_a_failed_lookup() {
     let rules = [Rule::HoldAlways, Rule::Approvers(Approvers::From(Source::Lookup, Demand::One))];
     let limits = Limits { intents: 9, amount: None, total: None, records: None, is_for_run: false };
     let payout = |name| submit(name, Resource::Payout, Fields::PLAIN);
-    for (change, expected) in
-        [(BankChange::Payee, Phase::Claimed), (BankChange::FailOrRecover, Phase::Held)]
-    {
+    for (change, expected) in [
+        (BankChange::Payee, [Phase::Claimed; 2]),
+        (BankChange::FailOrRecover, [Phase::Allowed, Phase::Held]),
+    ] {
         let steps = [
             ChangeBank { account: 0, change: BankChange::Manager(Names::Empty) },
             payout(1),
@@ -308,7 +309,7 @@ fn a_standing_approval_of_the_fallback_group_does_not_cover_a_failed_lookup() {
             payout(4),
             Claim(4),
         ];
-        assert_eq!(phases(&rules, &steps)[1..], [expected; 2], "{change:?}");
+        assert_eq!(phases(&rules, &steps)[1..], expected, "{change:?}");
     }
 }
 

@@ -153,7 +153,7 @@ impl View<'_> {
         let was_said = last.is_none()
             && head.approval.votes.is_empty()
             && impasse.is_some_and(|impasse| impasse != Impasse::LimitReached)
-            && self.gate.log.cache_version().changed < head.changed_index;
+            && self.gate.log.cache_version().changed <= head.changed_index;
         Ok(is_due.then_some(Announcement { intent: head.id, digest, impasse, notifies: !was_said }))
     }
 

@@ -4,10 +4,12 @@ use cluster_log::Progress;
 use ledger::decide::{self, NodeFindings};
 use ledger::forms::intents::{Content, Head, WaitingFor};
 use ledger::query::Read;
+use policy::{Facts, RuleKind, RuleList};
 use types::NamespaceId;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::open_intent::{Answers, OpenIntent, Restored, standing_chunks};
 
 struct Findings<'v> {
     gate: &'v Gate,
@@ -39,6 +41,22 @@ impl NodeFindings for Findings<'_> {
 
     fn has_current_rules(&self, content: &Content) -> Result<bool, GateError> {
         self.gate.has_current_rules(self.state, self.namespace, content)
+    }
+
+    fn facts_for_limits(&self, head: &Head) -> Result<Option<Facts>, GateError> {
+        let Self { gate, state, progress, namespace } = *self;
+        let in_force = gate.engines.in_view(state, namespace)?;
+        let mut kinds = in_force.engine.set().lists().flat_map(RuleList::all).map(|one| &one.kind);
+        if !kinds
+            .any(|kind| matches!(kind, RuleKind::Budget(_) | RuleKind::Order(_)) && kind.blocks())
+        {
+            return Ok(None);
+        }
+        let chunks = standing_chunks(state, namespace, head)?;
+        let stored =
+            OpenIntent::read(state, (namespace, progress.time), head, chunks, Answers::Stored)?;
+        let Restored { material, known, .. } = stored.restore(&in_force);
+        Ok(Some(material.facts(&in_force, &known)).filter(|facts| facts.wanted().is_empty()))
     }
 
     fn has_enough_approvers(&self, head: &Head, content: &Content) -> Result<bool, GateError> {

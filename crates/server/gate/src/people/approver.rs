@@ -229,15 +229,7 @@ impl<'l> Approver<'l> {
             return Ok(false);
         }
         let content = query::content(self.state, self.namespace, head.id, head.revision)?;
-        Ok(head.is_confirmable(&content.decision)
-            && !self.is_excluded(head, None, self.key_holders(head))?)
-    }
-
-    /// Who may have a copy of the key: its maker, and whose key has made it since the request.
-    fn key_holders(&self, head: &Head) -> [Option<AgentId>; 2] {
-        self.key.as_ref().map_or([None; 2], |key| {
-            [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
-        })
+        Ok(head.is_confirmable(&content.decision) && !self.is_excluded(head, None)?)
     }
 
     /// Whether the person or the delegator requested an intent or had it requested, or the key is
@@ -249,30 +241,22 @@ impl<'l> Approver<'l> {
         for_whom: Option<&str>,
         delegator: Option<AgentId>,
     ) -> Result<bool, GateError> {
-        let holders = self.key_holders(head);
+        let holders = key_holders(self.key.as_ref(), head);
         let question = (Asker::of(head, for_whom), [delegator, holders[0], holders[1]]);
         let asked = *self.is_asker.entry(question).or_insert_with_key(|(asker, others)| {
             others.iter().flatten().chain([&self.id]).any(|one| asker.is(&self.persons, *one))
         });
-        Ok((asked && !head.submitter_may_approve())
-            || self.is_excluded(head, delegator, holders)?)
+        Ok((asked && !head.submitter_may_approve()) || self.is_excluded(head, delegator)?)
     }
 
-    /// Whether an excluded person is the voter or the delegator, or may hold the key. An admin has
-    /// made most keys, so for anybody but a reviser only keys made since the request count.
-    fn is_excluded(
-        &mut self,
-        head: &Head,
-        delegator: Option<AgentId>,
-        holders: [Option<AgentId>; 2],
-    ) -> Result<bool, GateError> {
-        let is_new_key = self.key.as_ref().is_some_and(|key| head.submitted_at <= key.created_at);
+    /// Whether an excluded person is the voter or the delegator, or may hold the key.
+    fn is_excluded(&mut self, head: &Head, delegator: Option<AgentId>) -> Result<bool, GateError> {
         let voters = [Some(self.id), delegator];
         for voter in voters.into_iter().flatten() {
             let Some(voter) = self.roster.person(voter)? else { continue };
             for (excluded, why) in self.exclusions.for_voter(head, voter)? {
-                let holders = holders.iter().filter(|_| is_new_key || why == Exclusion::Revised);
-                let mut behind = voters.iter().chain(holders).flatten();
+                let holders = excluded_holders(self.key.as_ref(), head, why);
+                let mut behind = voters.iter().chain(&holders).flatten();
                 if behind.any(|one| self.persons.are_same(*one, excluded)) {
                     return Ok(true);
                 }
@@ -289,6 +273,24 @@ impl<'l> Approver<'l> {
         same.truncate(SAME_MAX);
         same
     }
+}
+
+/// Who may have a copy of a key: its maker, and whose key has made it since the request.
+pub(super) fn key_holders(key: Option<&KeyRow>, head: &Head) -> [Option<AgentId>; 2] {
+    key.map_or([None; 2], |key| {
+        [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
+    })
+}
+
+/// The holders of a key whose exclusion also excludes the key. An admin has made most keys, so for
+/// anybody but a reviser only keys made since the request count.
+pub(super) fn excluded_holders(
+    key: Option<&KeyRow>,
+    head: &Head,
+    why: Exclusion,
+) -> [Option<AgentId>; 2] {
+    let counts = |key: &&KeyRow| why == Exclusion::Revised || head.submitted_at <= key.created_at;
+    key_holders(key.filter(counts), head)
 }
 
 impl Gate {

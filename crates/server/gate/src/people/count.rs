@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use cluster_log::Progress;
-use ledger::forms::access::AgentRow;
+use ledger::decide::Exclusions;
+use ledger::forms::access::{AgentRow, KeyRow};
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Ballot, Read, Roster, Viewer};
 use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
@@ -14,6 +15,7 @@ use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::people::approver::{excluded_holders, key_holders};
 use crate::people::persons::{Asker, Persons, owns};
 
 /// Maximum number of principals to count; in a larger namespace there are no warnings.
@@ -43,11 +45,27 @@ impl Gate {
             let viewer = Viewer::new(state, namespace, &person, LogTime(0))?;
             let sight =
                 viewer.sight_with(head, &proposal.destination, proposal.trigger.as_deref())?;
-            Ok(sight.has_content()
-                && (head.submitter_may_approve()
-                    || confirmable.as_ref().is_some_and(|agent| owns(&person, agent))
-                    || !asker.is(persons, id))
-                && !head.approval.excluded().any(|(excluded, _)| persons.are_same(id, excluded)))
+            let may_ask = head.submitter_may_approve()
+                || confirmable.as_ref().is_some_and(|agent| owns(&person, agent));
+            let excluded = Exclusions::new(state, namespace).for_voter(head, &person)?;
+            let may_use = |key: Option<&KeyRow>| {
+                let with_voter = |holders: [_; 2]| holders.into_iter().flatten().chain([id]);
+                let is_excluded = |&(excluded, why)| {
+                    with_voter(excluded_holders(key, head, why))
+                        .any(|one| persons.are_same(one, excluded))
+                };
+                (may_ask || !with_voter(key_holders(key, head)).any(|one| asker.is(persons, one)))
+                    && !excluded.iter().any(is_excluded)
+            };
+            if !sight.has_content() || !may_use(None) {
+                return Ok(false);
+            }
+            // Whoever signs in at the identity provider gets a key that nobody else has seen.
+            let mut has_key = person.identity.is_some();
+            for key in &person.keys {
+                has_key = has_key || may_use(query::key(state, *key)?.as_ref());
+            }
+            Ok(has_key)
         };
         let rule = head.approval.rule.within(head.expires_at.since_ms(head.submitted_at));
         Ok(best_case(&mut Roster::new(state, namespace), persons, &rule, may)?.taken())

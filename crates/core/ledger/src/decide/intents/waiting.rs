@@ -5,6 +5,7 @@
 use alloc::string::String;
 use alloc::vec::Vec;
 
+use policy::Facts;
 use types::{AgentStatus, LogTime, NamespaceId, Outcome, Phase};
 
 use crate::decide::release::context::Context;
@@ -30,6 +31,13 @@ pub trait NodeFindings {
     /// # Errors
     /// If the state cannot be read.
     fn has_current_rules(&self, content: &Content) -> Result<bool, Self::Error>;
+
+    /// The facts of an intent under the policy in force, with its stored look-ups. `None` if that
+    /// policy has no budget or order rule that blocks, or needs other look-ups.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    fn facts_for_limits(&self, head: &Head) -> Result<Option<Facts>, Self::Error>;
 
     /// Whether enough people may approve the intent before it expires.
     ///
@@ -71,9 +79,16 @@ fn while_held<N: NodeFindings>(
         return Ok(WaitingFor::Read(read));
     }
     let content = state::shared_content(ledger, namespace, head)?;
-    if let Some(impasse) = objection(context, head, &content)?
-        && node.has_current_rules(&content)?
-    {
+    let impasse = if head.is_undo() {
+        None
+    } else if node.has_current_rules(&content)? {
+        objection(context, head, &content)?
+    } else {
+        // The next vote replaces the decision, unless a limit refuses that vote.
+        let facts = node.facts_for_limits(head)?;
+        facts.map(|facts| limit(context, head, Some(&facts))).transpose()?.flatten()
+    };
+    if let Some(impasse) = impasse {
         return Ok(WaitingFor::Nobody(impasse));
     }
     Ok(match node.has_enough_approvers(head, &content)? {
@@ -113,10 +128,19 @@ fn objection(
         let may_recover = grounds.is_some_and(|grounds| grounds.has_failed_lookup);
         return Ok((!may_recover).then_some(Impasse::Unchecked));
     }
-    if head.is_undo() || grounds.is_none_or(|grounds| !grounds.touches_accounts()) {
+    if grounds.is_none_or(|grounds| !grounds.touches_accounts()) {
         return Ok(None);
     }
-    match verdict::at_last_vote(context, head, None, &mut Pending::default()) {
+    limit(context, head, None)
+}
+
+/// Why a budget or an order rule would refuse the last vote.
+fn limit(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    facts: Option<&Facts>,
+) -> Result<Option<Impasse>, Fault> {
+    match verdict::at_last_vote(context, head, facts, &mut Pending::default()) {
         Ok(_) => Ok(None),
         Err(Stop::Refused(Refusal::RuleBlocks(RuleRefusal {
             cause: RuleCause::Objects, ..

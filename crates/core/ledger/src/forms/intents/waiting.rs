@@ -186,7 +186,8 @@ impl Impasse {
         match self {
             Self::TooFewApprovers => {
                 "Nobody can approve it, because too few people may give the approvals that it \
-                 needs. Add reviewers or members of its groups, or reject it."
+                 needs. Add existing reviewers to its groups, register more if it needs no group, \
+                 or reject it."
             }
             Self::Blocked => {
                 "Nobody can approve it, because a rule now blocks it. Revise it, reject it, or \
@@ -194,7 +195,7 @@ impl Impasse {
             }
             Self::Unchecked => {
                 "Nobody can approve it, because a blocking rule cannot be checked. Revise it, \
-                 reject it, or repair the rule."
+                 reject it, or repair the rule. Trying to approve it repeats its look-ups."
             }
             Self::LimitReached => {
                 "Nobody can approve it, because a budget or an order rule blocks it now. Reject \

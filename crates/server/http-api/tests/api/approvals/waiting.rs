@@ -22,7 +22,7 @@ const POLICY: &str = "gates:
   policies:
   - require_approval: always
   - block_when: payload.amount < 0
-  - budgets: [{name: daily, sum: payload.amount, max: 100, within: 24h, over: block}]
+  - budgets: [{name: daily, sum: payload.amount, max: 100, within: 10m, over: block}]
 ";
 
 /// Ann is the only member of `finance`, and one channel hears of every hold.
@@ -110,7 +110,8 @@ async fn an_intent_names_each_thing_that_it_waits_for_until_it_ends() {
     scene.act(&id, "approve", &ann.1).await;
     assert_eq!(scene.state(&id).await, "caller");
 
-    let agent = api.get("/v1/me", &api.agent).await.is(200).text("agent_id").to_owned();
+    let intent = api.get(&format!("/v1/intents/{id}"), &api.admin).await.is(200);
+    let agent = intent.text("agent_id");
     for (verb, expected) in [("suspend", "suspended_agent"), ("resume", "caller")] {
         api.post(&format!("/v1/agents/{agent}/{verb}"), &api.admin, json!({})).await.is(200);
         assert_eq!(scene.state(&id).await, expected);
@@ -132,6 +133,8 @@ async fn an_intent_names_each_thing_that_it_waits_for_until_it_ends() {
 async fn channels_learn_once_that_nobody_can_approve_and_that_somebody_can_again() {
     let scene = Scene::open().await;
     let Scene { api, ann } = &scene;
+    let bob = api.register("bob", "reviewer").await;
+    api.log.advance_ms(1_000);
     let id = scene.submit("purchase", json!({})).await;
     assert_eq!(scene.notified().await, (1, "people"));
     assert_eq!((scene.queued("people").await.len(), scene.queued("nobody").await.len()), (1, 0));
@@ -143,8 +146,11 @@ async fn channels_learn_once_that_nobody_can_approve_and_that_somebody_can_again
     assert_eq!(scene.queued("read,nobody").await, [id.as_str()]);
     assert_eq!(api.gate.sweep().await.unwrap().counts["nobody"], 1);
 
-    let bob = api.register("bob", "reviewer").await;
+    // The admin could have kept this key, and so cannot use it to join the group.
+    let cleo = api.register("cleo", "reviewer").await;
+    scene.finance(&[&cleo.0]).await;
     assert_eq!(scene.queued("people").await, [""; 0]);
+    assert_eq!(scene.act(&id, "approve", &cleo.1).await, 403);
     scene.finance(&[&bob.0]).await;
     assert_eq!(scene.queued("people").await, [id.as_str()]);
     assert_eq!(scene.notified().await, (3, "people"));
@@ -199,7 +205,11 @@ async fn a_full_budget_leaves_an_intent_to_nobody_until_it_fits() {
     assert_eq!(scene.state(&second).await, "nobody limit_reached");
     assert_eq!(scene.queued("nobody").await, [second.as_str()]);
     assert_eq!(scene.notified().await, (3, "nobody"));
-    assert_eq!(scene.act(&first, "cancel", &scene.api.agent).await, 200);
+    let edited = json!({ "policies": { "gates": POLICY.replace("amount < 0", "amount < 1") } });
+    scene.api.put("/v1/policies", &scene.api.admin, edited).await.is(200);
+    assert_eq!(scene.state(&second).await, "nobody limit_reached");
+    scene.api.log.advance_ms(11 * 60_000);
+    scene.api.tick().await;
     assert_eq!(scene.state(&second).await, "people");
     assert_eq!(scene.act(&second, "approve", &scene.ann.1).await, 200);
 }

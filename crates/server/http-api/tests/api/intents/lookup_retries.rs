@@ -237,7 +237,7 @@ async fn the_retries_end_with_the_intent() {
     }
     api.post(&format!("/v1/intents/{}/cancel", ids[0]), &api.agent, json!({})).await.is(200);
     api.log.advance_ms(3_600_000);
-    assert_eq!(execute(&api, &ids[1]).await, "approval_expired");
+    assert_eq!(execute(&api, &ids[1]).await, "Intent expired");
     shop.reads.store(0, Ordering::SeqCst);
     lead_for_a_minute(&api).await;
     assert_eq!(shop.reads.load(Ordering::SeqCst), 0);

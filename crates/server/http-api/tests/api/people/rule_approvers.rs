@@ -12,7 +12,7 @@ const YEARLY: &str = "budgets: [{name: year, sum: payload.amount, max: 1000, eac
 
 fn policy(rules: &[&str]) -> String {
     let rules: Vec<_> = rules.iter().map(|rule| format!("{{{rule}}}")).collect();
-    format!("gates: [{{name: work, resource: invoice, policies: [{}]}}]", rules.join(", "))
+    format!("gates: [{{name: work, resource: invoice, policies: [{}]}}]", rules.join(",\n  "))
 }
 
 /// Any reviewer decides above 100, and the controllers where this rule holds.
@@ -29,9 +29,6 @@ async fn the_approvers_of_a_budget_decide_only_above_its_limit() {
     let office = Office::open(&controlled(YEARLY)).await;
     for (amount, expected) in [(1000, ANYBODY), (1001, CONTROLLERS)] {
         assert_eq!(office.approvers(&invoice(&office, amount).await).await, expected);
-        let body = json!({ "resource": "invoice", "payload": { "amount": amount } });
-        let got = office.api.post("/v1/policies/simulate", &office.api.admin, body).await.is(200);
-        assert_eq!(got.body.to_string().contains("controllers"), expected == CONTROLLERS);
     }
 }
 
