@@ -106,8 +106,10 @@ const BODIES = {
         4: "standing_approval_revoked",
         5: ([number, use]) =>
             ["standing_approval_applied", { standing_approval_id: standing(number), use }],
-        6: ([, to, resources, until]) =>
-            ["delegation_created", { to: agent(to), resources, until: time(until) }],
+        6: ([, to, resources, until, , start, from]) => ["delegation_created", {
+            to: agent(to), resources, until: time(until),
+            ...(start && { starts_at: time(start) }), ...(from && { from: agent(from) }),
+        }],
         7: "delegation_revoked",
         8: ([, from]) => ["delegation_used", { on_behalf_of: agent(from) }],
         9: "slack_button_used",

@@ -168,8 +168,9 @@ export const TOPICS = {
             && t` in the name of ${list(ids, name)}`} (use ${count(m.use)}).`,
         standing_approval_revoked: (m, { who }) => t`${who} revoked ${standing(m)}.`,
         delegation_created: (m, { who, name }) => t`${who} delegated
-            approvals${m.resources.length > 0 && t` for ${list(m.resources)}`} to
-            ${name(m.to)}${until(m.until)}.`,
+            ${m.from ? t`the approvals of ${name(m.from)}` : "approvals"}${m.resources.length > 0
+            && t` for ${list(m.resources)}`} to
+            ${name(m.to)}${m.starts_at && ` from ${localTime(m.starts_at)}`}${until(m.until)}.`,
         delegation_used: (m, { who, it, name }) => t`${who} decided on ${it} on behalf of
             ${name(m.on_behalf_of)}.`,
         delegation_revoked: (m, { who }) => t`${who} revoked the delegation

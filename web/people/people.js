@@ -5,6 +5,7 @@ import { askPerson } from "../dialog.js";
 import { button, el, fill, head, table } from "../dom.js";
 import { tell, tellProblem } from "../messages.js";
 import { localTime, when } from "../words.js";
+import { isOpen } from "./arranged.js";
 import { drawPeople } from "./directory.js";
 import { live, stateMark } from "./live.js";
 import { untilField, untilValue } from "./until.js";
@@ -30,19 +31,22 @@ const codes = (list) => el("span", { class: "wraps" },
     list.map((text, at) => [at > 0 && ", ", el("code", null, text)]));
 
 function drawDelegations(rows, me, act) {
-    const mayEnd = ({ state, from_id: from }) => state === "active" && (from === me.id || me.role === "admin");
+    const mayEnd = (row) => isOpen(row) && (row.from_id === me.id || me.role === "admin");
     const cells = (row) => ({ cells: [
-        el("strong", { class: "clamp" }, row.from_name), clamped(row.to_name), codes(row.resources),
-        [stateMark(row.state), " ", mayEnd(row) && button("Revoke …", () => act(() => revoke(row)),
-            { id: row.id, class: "link", "data-decides": true })],
+        [el("strong", { class: "clamp" }, row.from_name),
+            row.arranged_by && el("span", { class: "clamp fine" }, `Arranged by ${row.arranged_by.name}`)],
+        clamped(row.to_name), codes(row.resources),
+        [stateMark(row.state), " ", row.state === "pending" && `until ${localTime(row.starts_at)} `,
+            mayEnd(row) && button("Revoke …", () => act(() => revoke(row)),
+                { id: row.id, class: "link", "data-decides": true })],
         row.state === "revoked" ? null : when(row.until), row.reason && clamped(row.reason),
     ] });
-    const activeFirst = rows.toSorted((one, other) => (other.state === "active") - (one.state === "active"));
+    const openFirst = rows.toSorted((one, other) => isOpen(other) - isOpen(one));
     return [
         el("h2", null, "Delegations"),
         el("p", { class: "quiet" }, "A delegate can approve on someone’s behalf, within that person’s permissions."),
         rows.length === 0 ? el("p", { class: "none" }, "There are no delegations.")
-            : table("Delegations", ["From", "To", "Resources", "State", "Ends", "Reason"], activeFirst.map(cells)),
+            : table("Delegations", ["From", "To", "Resources", "State", "Ends", "Reason"], openFirst.map(cells)),
     ];
 }
 

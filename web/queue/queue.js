@@ -3,6 +3,7 @@
 import { address, intentAddress } from "../address.js";
 import { every } from "../api.js";
 import { el, fill, head, refill } from "../dom.js";
+import { arrangedNotices } from "../people/arranged.js";
 import { count, counted } from "../words.js";
 import { amountsInShort } from "./amounts.js";
 import { Apart } from "./apart.js";
@@ -41,12 +42,13 @@ export async function queue({ root, query, me, signal }) {
         }),
     ];
     const read = () => Promise.all(lists.map((list) => list.read()));
-    const [fields] = await Promise.all([
-        me.reads ? filterFields(query, me, signal) : [resourceField(query), orderField(query)], read(),
+    const [fields, arranged] = await Promise.all([
+        me.reads ? filterFields(query, me, signal) : [resourceField(query), orderField(query)],
+        arrangedNotices(me, signal), read(),
     ]);
     if (signal.aborted) return;
     beginRound(filters);
-    fill(root, head("Queue", fields), lists.map((list) => list.node));
+    fill(root, head("Queue", fields), arranged, lists.map((list) => list.node));
     every(LOOK_EVERY_MS, signal, read);
 }
 

@@ -6,6 +6,7 @@
 
 mod archive;
 mod archive_files;
+mod delegations;
 mod disclosed;
 mod export;
 mod fault;

@@ -11,6 +11,7 @@ use ledger::forms::people::{LeafApprovers, LeafPeople};
 use ledger::forms::undo::LeafUndo;
 use types::{AgentId, Digest, ExecutionId, IntentId, LogIndex, LogTime, Outcome, Phase};
 
+use crate::delegations::Delegations;
 use crate::fault::Fault;
 use crate::standing::StandingApprovals;
 
@@ -29,6 +30,7 @@ pub(crate) struct Lifecycles {
     /// The newest leaf of a submit or a revision: the next leaf may continue it.
     submitted: Option<u64>,
     standing: StandingApprovals,
+    delegations: Delegations,
     /// The intents that a standing approval allowed with too few votes, below feature level 16.
     short_of_votes: Vec<IntentId>,
     begun: u64,
@@ -40,6 +42,8 @@ pub(crate) struct Lifecycles {
 struct Lifecycle {
     /// The submitter.
     agent: Option<AgentId>,
+    /// The submitter and the revisers.
+    authors: Vec<AgentId>,
     /// The number of required approvals, once a leaf has stated it.
     needed: Option<u32>,
     /// That number at the submit.
@@ -90,6 +94,9 @@ impl Lifecycles {
             let taken = self.standing.take(people, leaf.actor, leaf.time);
             taken.map_err(|what| Fault::Meaning(leaf.sequence, what))?;
         }
+        let life = leaf.intent.and_then(|id| self.open.get(&id));
+        let taken = self.delegations.take(leaf, life.map_or(&[], |life| &life.authors));
+        taken.map_err(|what| Fault::Meaning(leaf.sequence, what))?;
         let Some(id) = leaf.intent else { return Ok(()) };
         let wrong = |what: &str| Fault::Meaning(leaf.sequence, format!("{id}: {what}"));
         let before = self.last.insert(id, leaf.sequence);
@@ -136,6 +143,7 @@ impl Lifecycles {
             let is_free = *phase == Phase::Allowed;
             let life = Lifecycle {
                 agent: leaf.actor,
+                authors: Vec::from_iter(leaf.actor),
                 needed: Some((*approvals_needed).max(1)),
                 first_needed: *approvals_needed,
                 digest: None,
@@ -284,7 +292,7 @@ impl Lifecycle {
                 return if has_run { Ok(false) } else { Err("finished, but not an allowed undo") };
             }
             LeafBody::OrderIssued { .. } if self.is_undo => return Err("an undo was claimed"),
-            LeafBody::Revised(revised) => self.revised(revised)?,
+            LeafBody::Revised(revised) => self.revised(leaf.actor, revised)?,
             LeafBody::OrderIssued { execution, fence, .. } => {
                 if !self.is_released {
                     return Err("claimed, but not allowed");
@@ -379,10 +387,11 @@ impl Lifecycle {
     }
 
     /// A person has replaced the payload: it needs all approvals again.
-    fn revised(&mut self, revised: &LeafRevision) -> Result<(), &'static str> {
+    fn revised(&mut self, by: Option<AgentId>, revised: &LeafRevision) -> Result<(), &'static str> {
         if self.is_released {
             return Err("revised after it was allowed");
         }
+        self.authors.extend(by);
         self.forget_approvals();
         self.named.clear();
         self.digest = Some(revised.approval_digest);

@@ -58,6 +58,10 @@ pub(crate) enum PeopleMetadata<'a> {
         to: String,
         resources: &'a [String],
         until: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        starts_at: Option<String>,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        from: Option<String>,
     },
     DelegationRevoked {
         delegation_id: String,
@@ -169,12 +173,14 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
                 use_number: *used,
                 records: *records,
             },
-            LeafPeople::DelegationCreated { id, to, resources, until, .. } => {
+            LeafPeople::DelegationCreated { id, to, resources, until, starts_at, from, .. } => {
                 Self::DelegationCreated {
                     delegation_id: id.to_string(),
                     to: to.to_string(),
                     resources,
                     until: iso(*until),
+                    starts_at: starts_at.map(iso),
+                    from: from.map(|id| id.to_string()),
                 }
             }
             LeafPeople::DelegationRevoked(id, _) => {

@@ -287,13 +287,21 @@ pub struct StandingApprovalList {
     pub standing_approvals: Vec<StandingApproval>,
 }
 
-/// A request to let another reviewer approve on the caller's behalf.
+/// A request to let another reviewer approve on somebody's behalf.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct DelegationRequest {
+    /// The id of the reviewer in whose place the delegate approves. The default is the caller, and
+    /// only an admin can name somebody else.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub from: Option<String>,
     /// The id of the delegate.
     pub to: String,
     /// The names or patterns of the resources that the delegation covers.
     pub resources: Vec<String>,
+    /// When the delegation begins. The default is at once.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = DateTime)]
+    pub starts_at: Option<String>,
     /// When the delegation ends.
     #[schema(format = DateTime)]
     pub until: String,
@@ -307,7 +315,7 @@ pub struct DelegationRequest {
 pub struct Delegation {
     /// The id of the delegation.
     pub id: String,
-    /// One of `active`, `expired` or `revoked`.
+    /// One of `pending` (before its start), `active`, `expired` or `revoked`.
     #[schema(value_type = String)]
     pub state: GrantState,
     /// The id of the reviewer who delegated.
@@ -322,6 +330,14 @@ pub struct Delegation {
     pub to_name: Option<String>,
     /// The names or patterns of the resources that the delegation covers.
     pub resources: Vec<String>,
+    /// The admin who arranged the delegation, if the delegator did not create it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub arranged_by: Option<PersonRef>,
+    /// When the delegation begins, if that is later than its creation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    pub starts_at: Option<String>,
     /// When the delegation ends.
     #[schema(format = DateTime)]
     pub until: String,

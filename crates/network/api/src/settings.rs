@@ -235,7 +235,7 @@ pub struct DeliveryList {
 pub struct Delivery {
     /// The id of the delivery.
     pub id: String,
-    /// The id of the intent.
+    /// The id of the intent. It is empty for the event `delegated`.
     pub intent_id: String,
     /// The name of the event.
     pub event: String,

@@ -88,7 +88,7 @@ pub use people::amounts::{AmountColumn, KindAmounts, Outlier};
 pub use people::approver::{Approver, Part};
 pub use people::caller::{Acting, Caller, CommandReply};
 pub use people::directory::{Directory, Membership};
-pub use people::grants::{GrantRequest, StandingTerms};
+pub use people::grants::{DelegationTerms, GrantRequest, StandingTerms};
 pub use people::links::{IssuedLink, LINK_PREFIX, OpenedLink};
 pub use people::nominees::{Candidates, Nominator};
 pub use people::nonces::Nonce;

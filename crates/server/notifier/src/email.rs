@@ -1,7 +1,7 @@
 //! Mails of a channel: one in plain text for each recipient, with a link that only shows.
 //!
-//! Invariant: the recipients are the document's, or people whom all intents of the mail ask by
-//! name. Text of agents is only in the subject, on one line, and in the body.
+//! Invariant: the recipients are the document's, a delegator, or people whom all intents of the
+//! mail ask by name. Text of agents is only in the subject, on one line, and in the body.
 
 use std::time::Duration;
 

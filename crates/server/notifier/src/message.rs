@@ -5,9 +5,11 @@
 
 use std::cmp::Reverse;
 
+use audit_json::times::iso;
 use gate::{Dispatch, NotifiedIntent, NotifiedNeed, TargetChanges};
 use ledger::forms::intents::WaitingFor;
 use ledger::forms::outward::{DeliveryRow, DeliveryStatus, Receiver};
+use ledger::forms::people::DelegationRow;
 use ledger::forms::previews::DiffCounts;
 use serde_json::{Value, json};
 use types::words::counted;
@@ -63,6 +65,9 @@ impl Message {
         page: Option<&str>,
         style: Style,
     ) -> Self {
+        if let Some(delegation) = &dispatch.row.delegation {
+            return Self::for_delegator(dispatch, delegation, page, style);
+        }
         let (id, notice) = (dispatch.row.intent, dispatch.row.notice);
         let (next, command) = match notice {
             _ if notice.asks_for_approval() => ("Review and decide", "intent show"),
@@ -91,6 +96,29 @@ impl Message {
             next,
             link: page.map(|page| format!("{page}/")),
             command: "qgate intent list".into(),
+        }
+    }
+
+    fn for_delegator(
+        dispatch: &Dispatch,
+        delegation: &DelegationRow,
+        page: Option<&str>,
+        style: Style,
+    ) -> Self {
+        let from = dispatch.intent.asked.first().map_or("", |(_, name)| name);
+        let [from, to, admin] =
+            [from, &dispatch.agent, &dispatch.row.actor].map(|name| style.name(name));
+        Self {
+            title: format!("{}: {from}", happened(Notice::Delegated)),
+            values: None,
+            lines: vec![
+                format!("The admin {admin} has arranged that {to} may approve in your place"),
+                format!("Resources: {}", style.words(&dispatch.destination, REASON_CHARS_MAX)),
+                format!("From {} until {}", iso(delegation.start()), iso(delegation.until)),
+            ],
+            next: "If you do not want that, revoke the delegation",
+            link: page.map(|page| format!("{page}/#/people")),
+            command: format!("qgate delegation revoke {}", delegation.id),
         }
     }
 }
@@ -137,6 +165,7 @@ fn happened(notice: Notice) -> &'static str {
         Notice::Executed => "Executed",
         Notice::Failed => "Failed",
         Notice::InDoubt => "In doubt: it is unknown whether it was done",
+        Notice::Delegated => "Approvals delegated",
     }
 }
 
@@ -290,6 +319,7 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
             error: None,
             posted: None,
             updates: None,
+            delegation: None,
         },
         namespace: NamespaceId::DEFAULT,
         namespace_name: "default".into(),
@@ -348,6 +378,34 @@ mod tests {
         assert_eq!(lines[3..], expected);
         held.intent.changes = TargetChanges::Unreadable;
         assert!(warning(&held.intent).unwrap().contains("could not be read"));
+    }
+
+    #[test]
+    fn a_delegator_learns_who_stands_in_and_how_to_end_that() {
+        let mut told = sample(Notice::Delegated, false);
+        (told.agent, told.intent.asked) = ("<bob>".into(), vec![(AgentId(1), "ann".into())]);
+        told.row.delegation = Some(Box::new(DelegationRow {
+            id: types::DelegationId(5),
+            from: AgentId(1),
+            changes: 0,
+            to: AgentId(2),
+            resources: Vec::new(),
+            until: LogTime(2_000),
+            created_at: LogTime(0),
+            revoked_at: None,
+            reason: None,
+            starts_at: Some(LogTime(1_000)),
+            arranged_by: Some(AgentId(3)),
+        }));
+        let message = Message::of(&told, &[], None, Style::Slack);
+        assert_eq!(message.title, "Approvals delegated: ann");
+        let expected = [
+            "The admin rita has arranged that &lt;bob&gt; may approve in your place",
+            "Resources: crm.contacts",
+            "From 1970-01-01T00:00:01.000Z until 1970-01-01T00:00:02.000Z",
+        ];
+        assert_eq!(message.lines, expected);
+        assert_eq!(message.command, "qgate delegation revoke deleg_0000000000000005");
     }
 
     #[test]

@@ -49,6 +49,7 @@ impl Pace {
 /// Whether two events of one channel have the same heading and the same recipients.
 pub(crate) fn may_share_message(one: &Dispatch, other: &Dispatch) -> bool {
     one.row.notice == other.row.notice
+        && one.row.notice != Notice::Delegated
         && one.intent.is_confirmed == other.intent.is_confirmed
         && one.intent.has_no_approver() == other.intent.has_no_approver()
         && one.addresses == other.addresses

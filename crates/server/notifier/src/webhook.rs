@@ -71,7 +71,8 @@ fn event(notice: Notice) -> &'static str {
 /// The phase at the time of the event; the intent itself may have moved on since.
 fn phase_then(notice: Notice) -> Phase {
     match notice {
-        Notice::Held | Notice::Escalated | Notice::Expiring => Phase::Held,
+        // No webhook is told of a delegation.
+        Notice::Held | Notice::Escalated | Notice::Expiring | Notice::Delegated => Phase::Held,
         Notice::Approved => Phase::Allowed,
         Notice::Rejected => Phase::Rejected,
         Notice::Cancelled => Phase::Cancelled,

@@ -66,6 +66,13 @@ impl Channel {
         matches!(settings, Some(ChannelSettings::Email(email)) if email.mails_approvers)
     }
 
+    /// Whether it can address this person: by mail, or by a mention in Slack.
+    #[must_use]
+    pub fn reaches(&self, person: AgentId) -> bool {
+        let knows = |app: &SlackApp| app.users.iter().any(|(_, principal)| *principal == person);
+        self.mails_approvers() || self.slack_app().is_some_and(knows)
+    }
+
     /// Its settings, if it is a Slack app.
     #[must_use]
     pub fn slack_app(&self) -> Option<&SlackApp> {
@@ -249,10 +256,14 @@ pub enum Notice {
     /// Held, and more people may approve it from now on; from feature level 7 on.
     #[n(9)]
     Escalated,
+    /// An admin has arranged a delegation; from feature level 18 on. It is about no intent, and
+    /// goes to the delegator whatever events a channel lists.
+    #[n(10)]
+    Delegated,
 }
 
 impl Notice {
-    /// Every notice, in the order of the documentation.
+    /// Every notice about an intent, in the order of the documentation.
     pub const ALL: [Self; 10] = [
         Self::Held,
         Self::Approved,
@@ -286,6 +297,7 @@ impl Notice {
             Self::Executed => "executed",
             Self::Failed => "failed",
             Self::InDoubt => "in_doubt",
+            Self::Delegated => "delegated",
         }
     }
 }

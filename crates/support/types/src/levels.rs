@@ -180,6 +180,8 @@ features! {
     RollbackApprovers = 18,
     /// The leader announces that nobody can approve a held intent, or that somebody new can.
     Announcements = 18,
+    /// A delegation can have a start, and an admin can arrange one for somebody else, who is told.
+    ArrangedDelegations = 18,
     /// A rule that holds can have its own `approvers`.
     RuleApprovers = 18,
     /// A new blocking rule, a cancellation or an undo stops a write that is paused halfway.

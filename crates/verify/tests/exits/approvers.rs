@@ -56,3 +56,32 @@ fn a_confirmation_does_not_count_towards_required_approvals() {
         expect(&export, &keys(), 4, "confirmed, but it needs a reviewer's approval");
     }
 }
+
+#[test]
+fn an_arranged_delegation_has_a_start_and_does_not_serve_its_admin() {
+    let export = |admin, starts_at, is_revised: bool| {
+        let created = LeafPeople::DelegationCreated {
+            id: types::DelegationId(1),
+            to: AgentId(3),
+            resources: Vec::new(),
+            until: LogTime(u64::MAX),
+            reason: None,
+            starts_at,
+            from: Some(AgentId(4)),
+        };
+        let body = LeafBody::People(created.into());
+        let mut before = vec![Step { intent: None, actor: Some(AgentId(admin)), body }];
+        before.extend(is_revised.then(revised));
+        before.push(delegated(Some(AgentId(3)), Some(AgentId(4))));
+        export(before)
+    };
+    for (export, status, said) in [
+        (export(9, Some(LogTime(0)), true), 0, "ok"),
+        (export(9, Some(LogTime(1 << 60)), false), 4, "used before its start"),
+        (export(3, None, false), 4, "arranged by its own delegate"),
+        (export(1, None, false), 4, "what its admin submitted or revised"),
+        (export(2, None, true), 4, "what its admin submitted or revised"),
+    ] {
+        expect(&export, &keys(), status, said);
+    }
+}

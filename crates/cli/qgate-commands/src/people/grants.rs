@@ -38,7 +38,9 @@ const DELEGATION: &[Column<api::Delegation>] = &[
     ("from", |row| cell(&row.from_name)),
     ("from id", |row| cell(&row.from_id)),
     ("to", |row| cell(&row.to_name)),
+    ("arranged by", |row| cell(&row.arranged_by.as_ref()?.name)),
     ("resources", |row| cell(&row.resources)),
+    ("starts", |row| cell(&row.starts_at)),
     ("until", |row| cell(&row.until)),
 ];
 
@@ -123,6 +125,13 @@ pub(crate) enum DelegationCommand {
         /// Resource that the delegation covers, by name or pattern (repeatable), e.g. 'crm.*'
         #[arg(long = "resource", value_name = "NAME", required = true)]
         resources: Vec<String>,
+        /// For admins: the absent reviewer in whose place the delegate approves, by name or id,
+        /// e.g. ann. They are told, and can revoke the delegation
+        #[arg(long, value_name = "AGENT")]
+        from: Option<String>,
+        /// Begin at this time, and end at --until, e.g. 2027-01-04T08:00:00+01:00
+        #[arg(long, value_name = "TIME", conflicts_with = "seconds")]
+        starts_at: Option<String>,
         #[command(flatten)]
         end: EndArgs,
         #[command(flatten)]
@@ -257,11 +266,10 @@ pub(crate) async fn delegation(global: &Global, command: DelegationCommand) -> O
             global.output().rows(&answer.body, &delegations, DELEGATION);
             return Ok(Exit::Done);
         }
-        DelegationCommand::Create { mut to, resources, end, why } => {
-            names::resolve(&global.client()?, [&mut to]).await?;
-
-            let body =
-                api::DelegationRequest { to, resources, until: end.until(), reason: why.reason };
+        DelegationCommand::Create { mut to, resources, mut from, starts_at, end, why } => {
+            names::resolve(&global.client()?, from.iter_mut().chain([&mut to])).await?;
+            let (until, reason) = (end.until(), why.reason);
+            let body = api::DelegationRequest { from, to, resources, starts_at, until, reason };
             Request::post(&["v1", ROUTE], &body.released_form())
         }
         DelegationCommand::Revoke { id, why } => revocation(ROUTE, &id, &why),

@@ -10,6 +10,7 @@ use types::{
 };
 
 use crate::forms::execution::rows::ExecutorRow;
+use crate::forms::people::rows::DelegationRow;
 
 /// See [`crate::forms::Command::ApplyDestinations`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -196,7 +197,7 @@ pub struct DeliveryRow {
     /// To whom.
     #[n(1)]
     pub to: Receiver,
-    /// About which intent.
+    /// About which intent; zero if it is about a delegation.
     #[n(2)]
     pub intent: IntentId,
     /// The event.
@@ -229,6 +230,9 @@ pub struct DeliveryRow {
     /// The earlier message that it rewrites without buttons; it is no new message then.
     #[n(12)]
     pub updates: Option<Box<PostedMessage>>,
+    /// For [`Notice::Delegated`], the delegation as it was created, without its reason.
+    #[n(13)]
+    pub delegation: Option<Box<DelegationRow>>,
 }
 
 /// A message in Slack whose buttons decide an intent.

@@ -53,7 +53,12 @@ impl<R: Read> Recorder<R> {
 
     /// Writes what people do to groups, standing approvals and delegations.
     #[deny(clippy::wildcard_enum_match_arm)]
-    fn grant_rows(&mut self, namespace: NamespaceId, event: &GrantEvent) -> Result<Entry, Fault> {
+    fn grant_rows(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        event: &GrantEvent,
+    ) -> Result<Entry, Fault> {
         let (leaf, by) = match event {
             GrantEvent::GroupChanged(ChangeGroup::Set(row), by) => {
                 self.put_group(namespace, row, by.id)?;
@@ -90,18 +95,7 @@ impl<R: Read> Recorder<R> {
                 (LeafPeople::StandingRevoked(row.id, committed(by)), by)
             }
             GrantEvent::DelegationCreated(row, by) => {
-                self.ledger.put_encoded(row.key(namespace), row);
-                let DelegationRow { id, to, resources, until, .. } = row.clone();
-                (
-                    LeafPeople::DelegationCreated {
-                        id,
-                        to,
-                        resources,
-                        until,
-                        reason: committed(by),
-                    },
-                    by,
-                )
+                (self.delegation_created(stamp, namespace, row, by)?, by)
             }
             GrantEvent::DelegationRevoked(row, by) => {
                 self.ledger.put_encoded(row.key(namespace), row);
@@ -109,6 +103,26 @@ impl<R: Read> Recorder<R> {
             }
         };
         Ok((leaf, Some(by.clone()), None))
+    }
+
+    fn delegation_created(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        row: &DelegationRow,
+        by: &Actor,
+    ) -> Result<LeafPeople, Fault> {
+        self.ledger.put_encoded(row.key(namespace), row);
+        let DelegationRow { id, to, resources, until, starts_at, .. } = row.clone();
+        if let Some(start) = starts_at {
+            self.schedule.add(start, namespace, DueKind::DelegationStart, &id.0.to_be_bytes());
+        }
+        let from = row.arranged_by.map(|_| row.from);
+        if from.is_some() {
+            self.tell_delegator(stamp, namespace, row, &by.name)?;
+        }
+        let reason = committed(by);
+        Ok(LeafPeople::DelegationCreated { id, to, resources, until, reason, starts_at, from })
     }
 
     /// Writes the rows of an event, and returns its leaf if it has one.
@@ -120,7 +134,7 @@ impl<R: Read> Recorder<R> {
         event: &PeopleEvent,
     ) -> Result<Option<Entry>, Fault> {
         Ok(Some(match event {
-            PeopleEvent::Grant(event) => self.grant_rows(namespace, event)?,
+            PeopleEvent::Grant(event) => self.grant_rows(stamp, namespace, event)?,
             PeopleEvent::StandingApplied(row, intent, records, required) => {
                 self.ledger.put_encoded(row.key(namespace), row);
                 self.change_head(namespace, *intent, |head| head.standing = Some(row.id))?;

@@ -1,16 +1,20 @@
-//! The people whom an intent asks by name: approvers from data, and the owner who may confirm.
+//! The people whom an intent asks by name: approvers from data, their delegates, and the owner who
+//! may confirm.
 //!
 //! Invariant: they are active reviewers or admins who can see the intent.
 
 use std::collections::BTreeSet;
 
+use cluster_log::Progress;
 use ledger::forms::access::AgentRow;
 use ledger::forms::intents::{Decision, Head};
+use ledger::forms::people::DelegationRow;
 use ledger::query::{self, Read, Viewer};
 use policy::GroupNeed;
-use types::{AgentId, LogTime, NamespaceId};
+use types::{AgentId, LogTime, NamespaceId, Notice};
 
 use crate::errors::GateError;
+use crate::handle::Gate;
 use crate::people::persons::{Persons, owns};
 
 /// The accounts of those people.
@@ -21,8 +25,36 @@ pub(super) struct Asked {
     pub(super) is_owner: bool,
 }
 
+impl Gate {
+    /// Whom a notice addresses. One that asks for a decision leaves out those who have approved,
+    /// and their delegates.
+    pub(super) fn asked(
+        &self,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+        head: &Head,
+        decision: &Decision,
+        notice: Notice,
+    ) -> Result<Asked, GateError> {
+        let mut asked = Asked::read(state, namespace, head, decision)?;
+        if notice.asks_for_approval() {
+            asked.keep_undecided(head);
+        }
+        if !asked.accounts.is_empty() {
+            let all = query::delegations(state, namespace, None)?;
+            let stand_ins = self.stand_ins(state, progress, namespace, head, &all)?;
+            asked.add_delegates(state, namespace, &stand_ins)?;
+            if notice.asks_for_approval() {
+                asked.keep_undecided(head);
+            }
+        }
+        Ok(asked)
+    }
+}
+
 impl Asked {
-    pub(super) fn read(
+    fn read(
         state: &dyn Read,
         namespace: NamespaceId,
         head: &Head,
@@ -43,8 +75,23 @@ impl Asked {
         Ok(Self { accounts, is_owner })
     }
 
+    /// Adds the delegates of those who are asked.
+    fn add_delegates(
+        &mut self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        stand_ins: &[&DelegationRow],
+    ) -> Result<(), GateError> {
+        let named: BTreeSet<_> = self.accounts.iter().map(|row| row.id).collect();
+        let wanted = stand_ins.iter().filter(|row| named.contains(&row.from));
+        for id in wanted.map(|row| row.to).collect::<BTreeSet<_>>().difference(&named) {
+            self.accounts.extend(query::agent(state, namespace, *id)?);
+        }
+        Ok(())
+    }
+
     /// Leaves out those who have approved the intent, or are excluded from doing so.
-    pub(super) fn keep_undecided(&mut self, head: &Head) {
+    fn keep_undecided(&mut self, head: &Head) {
         let voters = head.approval.votes.iter().flat_map(|vote| [vote.agent, vote.counts_as()]);
         let done: Vec<AgentId> = voters.chain(head.approval.excluded().map(|(id, _)| id)).collect();
         let persons = Persons::of(&self.accounts);

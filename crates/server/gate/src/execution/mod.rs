@@ -4,6 +4,7 @@ pub(crate) mod asked;
 pub(crate) mod claim_queues;
 pub(crate) mod collector;
 pub(crate) mod command_batch;
+pub(crate) mod delegator;
 pub(crate) mod early_claims;
 pub(crate) mod execute;
 pub(crate) mod judged_fields;

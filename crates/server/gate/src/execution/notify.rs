@@ -19,6 +19,7 @@ use types::{
 
 use crate::errors::GateError;
 use crate::execution::asked::Asked;
+use crate::execution::delegator::for_delegator;
 use crate::handle::Gate;
 use crate::intents::describe::{describe, judging_policies};
 use crate::people::caller::{Caller, CommandReply};
@@ -263,6 +264,9 @@ impl Gate {
         let now = self.now();
         let (found, _) = self.look(|state, progress| {
             let Some(row) = query::delivery(state, namespace, delivery)? else { return Ok(None) };
+            if let Some(delegation) = &row.delegation {
+                return for_delegator(state, namespace, &row, delegation).map(Some);
+            }
             let Some(head) = query::head(state, namespace, row.intent)? else { return Ok(None) };
             let content = query::content(state, namespace, head.id, head.revision)?;
             let agent = query::agent(state, namespace, head.agent)?;
@@ -277,10 +281,10 @@ impl Gate {
                 matches!(&to, Some(Target::Channel(channel)) if channel.mails_approvers());
             let mut asked = Asked::default();
             if mails_approvers || row.notice.asks_for_approval() {
-                asked = Asked::read(state, namespace, &head, &content.decision)?;
+                let decision = &content.decision;
+                asked = self.asked(state, progress, namespace, &head, decision, row.notice)?;
             }
             if row.notice.asks_for_approval() {
-                asked.keep_undecided(&head);
                 intent.asked =
                     asked.accounts.iter().map(|one| (one.id, one.name.clone())).collect();
                 intent.owner_may_confirm = asked.is_owner && !asked.accounts.is_empty();
@@ -473,7 +477,7 @@ fn notified_intent(
     })
 }
 
-fn channel(
+pub(super) fn channel(
     state: &dyn Read,
     namespace: NamespaceId,
     name: &str,

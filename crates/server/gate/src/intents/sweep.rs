@@ -34,8 +34,6 @@ pub struct Swept {
     pub counts: BTreeMap<&'static str, u64>,
     /// The time that its reads took.
     busy: Duration,
-    /// Whether a delegation has yet to begin, which no log entry will show.
-    awaits_delegation: bool,
 }
 
 #[derive(Default)]
@@ -44,7 +42,6 @@ struct Page {
     announcements: Vec<Announcement>,
     next: Option<IntentId>,
     busy: Duration,
-    awaits_delegation: bool,
 }
 
 /// One view of a namespace.
@@ -78,7 +75,7 @@ pub async fn run_sweeps(gate: Arc<Gate>) {
             gauge.set(telemetry::number(swept.counts.get(kind).copied().unwrap_or(0)));
         }
         tokio::time::sleep(PAUSE_MIN.max(swept.busy * PAUSE_FACTOR)).await;
-        if !swept.awaits_delegation && progress.changed().await.is_err() {
+        if progress.changed().await.is_err() {
             return;
         }
     }
@@ -102,7 +99,6 @@ impl Gate {
                 let page = self.read_aside((namespace, None), read).await?;
                 page.kinds.iter().for_each(|kind| *swept.counts.entry(kind).or_default() += 1);
                 swept.busy += page.busy;
-                swept.awaits_delegation |= page.awaits_delegation;
                 if !page.announcements.is_empty() {
                     self.without_key(namespace, Command::Announce(page.announcements)).await?;
                 }
@@ -157,30 +153,26 @@ impl View<'_> {
         Ok(is_due.then_some(Announcement { intent: head.id, digest, impasse, notifies: !was_said }))
     }
 
-    /// Whether somebody whose approval is asked by name has delegated since people were last told.
+    /// Whether somebody whose approval is asked by name has a delegate since people were last told.
     fn has_new_delegate(&self, head: &Head) -> Result<bool, GateError> {
-        let needs = &head.approval.rule.all_of;
-        if self.delegations.is_empty() || needs.iter().all(|need| need.people().is_empty()) {
+        let Self { gate, state, progress, namespace, .. } = *self;
+        let stand_ins = gate.stand_ins(state, progress, namespace, head, &self.delegations)?;
+        if stand_ins.is_empty() {
             return Ok(false);
         }
-        let now = self.gate.now().max(self.progress.time);
-        let content = query::content(self.state, self.namespace, head.id, head.revision)?;
-        let told_at = content
-            .decision
-            .at
-            .max(head.announced.as_ref().map_or_else(Default::default, |last| last.at));
-        let mut roster = Roster::new(self.state, self.namespace);
-        let seats = roster.tally(Ballot::of(head), now)?.seats;
-        let open = needs.iter().enumerate().filter(|(at, _)| seats.free_in(*at) > 0);
+        let decided_at = query::content(state, namespace, head.id, head.revision)?.decision.at;
+        let told_at = head.announced.as_ref().map_or(decided_at, |last| last.at.max(decided_at));
+        let tally = Roster::new(state, namespace).tally(Ballot::of(head), progress.time)?;
+        let has_voted =
+            |id| tally.counted.iter().any(|vote| [vote.agent, vote.counts_as()].contains(&id));
+        let needs = head.approval.rule.all_of.iter().enumerate();
+        let open = needs.filter(|(at, _)| tally.seats.free_in(*at) > 0);
         let awaited: Vec<_> = open.flat_map(|(_, need)| need.people()).collect();
-        for row in &self.delegations {
-            if row.created_at > told_at
+        Ok(stand_ins.iter().any(|row| {
+            row.start() > told_at
                 && awaited.contains(&&row.from)
-                && roster.delegator(row, &content.proposal.destination, now)?.is_some()
-            {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+                && !has_voted(row.from)
+                && !has_voted(row.to)
+        }))
     }
 }

@@ -12,11 +12,12 @@ use ledger::forms::intents::{Approve, Exclusion, Head, Identities, Vote};
 use ledger::forms::people::{DelegationRow, StandingRow};
 use ledger::query::{self, Ballot, Read, Roster, Tally, Viewer};
 use types::limits::READ_WAIT_MS_MAX;
-use types::{AgentId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
+use types::{AgentId, DelegationId, Feature, IntentId, KeyId, LogTime, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::caller::Acting;
+use crate::people::delegates::has_involved_arranger;
 use crate::people::persons::{Asker, Persons, owns};
 use crate::read::Freshness;
 
@@ -51,10 +52,11 @@ pub struct Part {
 }
 
 /// How a person stands to one intent; see [`Identities`].
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Relation {
     pub(crate) asked: bool,
     pub(crate) may_confirm: bool,
+    pub(crate) arranged: Vec<DelegationId>,
 }
 
 impl<'l> Approver<'l> {
@@ -97,7 +99,7 @@ impl<'l> Approver<'l> {
         let ballot = Ballot::of(head);
         let tally = self.roster.tally(ballot, now)?;
         let has_approved = self.has_voted(&tally.counted, self.id);
-        let Relation { asked, may_confirm } = self.relation(head, for_whom, delegator)?;
+        let Relation { asked, may_confirm, .. } = self.relation(head, for_whom, delegator)?;
         let may_approve = !has_approved
             && self.persons.decides(self.id)
             && !delegator.is_some_and(|from| self.has_voted(&tally.counted, from))
@@ -161,7 +163,7 @@ impl<'l> Approver<'l> {
         for row in delegations {
             let from = self.roster.delegator(row, resource, now)?;
             let Some(name) = from.map(|from| from.name.clone()) else { continue };
-            if self.part(about, Some(row.from), now)?.may_approve {
+            if !self.is_barred(row, about) && self.part(about, Some(row.from), now)?.may_approve {
                 delegators.insert(row.from, name);
             }
         }
@@ -178,7 +180,7 @@ impl<'l> Approver<'l> {
         delegator: Option<AgentId>,
         now: LogTime,
     ) -> Result<Option<Refusal>, GateError> {
-        let Relation { asked, may_confirm } = self.relation(head, for_whom, delegator)?;
+        let Relation { asked, may_confirm, arranged } = self.relation(head, for_whom, delegator)?;
         let (Some(person), Some(key)) = (self.roster.person(self.id)?.cloned(), &self.key) else {
             return Ok(Some(Refusal::InvalidKey));
         };
@@ -189,7 +191,7 @@ impl<'l> Approver<'l> {
             reason: None,
             guard: None,
             on_behalf_of: delegator.map(|id| id.to_string()),
-            who: Some(Identities { same: self.same(delegator), asked, may_confirm }),
+            who: Some(Identities { same: self.same(delegator), asked, may_confirm, arranged }),
             channel: None,
         };
         Ok(decide::approval_objection(&self.state, self.namespace, now, person, key.id, &approve)?)
@@ -210,7 +212,20 @@ impl<'l> Approver<'l> {
     ) -> Result<Relation, GateError> {
         let asked = self.asked(head, for_whom, delegator)?;
         let may_confirm = asked && delegator.is_none() && self.may_confirm(head)?;
-        Ok(Relation { asked, may_confirm })
+        let mut arranged = Vec::new();
+        if let Some(delegator) = delegator {
+            let mut given = query::delegations(self.state, self.namespace, Some(self.id))?;
+            given.retain(|row| row.from == delegator && row.arranged_by.is_some());
+            let usable = given.iter().filter(|row| !self.is_barred(row, (head, for_whom)));
+            arranged.extend(usable.map(|row| row.id));
+        }
+        Ok(Relation { asked, may_confirm, arranged })
+    }
+
+    /// Whether the admin who has arranged a delegation has a hand in the intent or in the key.
+    fn is_barred(&self, row: &DelegationRow, (head, for_whom): (&Head, Option<&str>)) -> bool {
+        let makers = self.key.iter().flat_map(KeyRow::makers);
+        has_involved_arranger(&self.persons, row, head, &Asker::of(head, for_whom), makers)
     }
 
     /// Whether the person owns the agent of an intent that awaits a confirmation, and uses no key
@@ -223,7 +238,7 @@ impl<'l> Approver<'l> {
         let is_owner = self.roster.person(self.id)?.zip(agent.as_ref());
         let is_owner = is_owner.is_some_and(|(person, agent)| owns(person, agent));
         let agent_holds_key = self.key.as_ref().is_some_and(|key| {
-            key.id == head.credential || [key.made_by, key.through].contains(&Some(head.agent))
+            key.id == head.credential || key.makers().any(|maker| maker == head.agent)
         });
         if !is_owner || agent_holds_key {
             return Ok(false);
@@ -346,8 +361,9 @@ impl Acting {
     /// [`GateError::Fault`].
     pub fn who(self, state: &dyn Read, intent: Option<IntentId>) -> Result<Identities, GateError> {
         let (same, relations) = self.identities(state, intent.as_slice())?;
-        let Relation { asked, may_confirm } = relations.first().copied().unwrap_or_default();
-        Ok(Identities { same, asked, may_confirm })
+        let Relation { asked, may_confirm, arranged } =
+            relations.into_iter().next().unwrap_or_default();
+        Ok(Identities { same, asked, may_confirm, arranged })
     }
 
     /// The other principals of the person, and how the person stands to each intent.

@@ -93,12 +93,13 @@ impl Gate {
     ) -> Result<(Vec<AgentId>, Vec<Selected>), GateError> {
         let ids: Vec<IntentId> = intents.iter().map(|(id, _)| *id).collect();
         let (same, all) = self.before_deciding(|state| acting.identities(state, &ids)).await?;
-        let selected = |(&(intent, digest), Relation { asked, may_confirm })| Selected {
+        let selected = |(&(intent, digest), Relation { asked, may_confirm, arranged })| Selected {
             intent,
             digest,
             asked,
             facts: None,
             may_confirm,
+            arranged,
         };
         Ok((same, intents.iter().zip(all).map(selected).collect()))
     }

@@ -1,8 +1,8 @@
 //! Groups, standing approvals and delegations: requests become commands.
 
 use ledger::forms::people::{
-    ChangeDelegation, ChangeGroup, ChangeStanding, NewDelegation, NewStanding, SaltedReason,
-    StandingBounds, StandingLimits,
+    Arrangement, ChangeDelegation, ChangeGroup, ChangeStanding, NewDelegation, NewStanding,
+    SaltedReason, StandingBounds, StandingLimits,
 };
 use ledger::forms::{Command, Reply, RequestKey};
 use ledger::query;
@@ -14,6 +14,7 @@ use crate::ids::salt;
 use crate::intents::attempts::{Attempts, TRIES_MAX};
 use crate::intents::open_intent::Answers;
 use crate::people::caller::{Caller, CommandReply};
+use crate::people::delegates::controls_delegate;
 
 /// What every request about a standing approval or a delegation may have.
 #[derive(Debug, Clone, Default)]
@@ -35,6 +36,21 @@ pub struct StandingTerms {
     pub bounds: Option<StandingBounds>,
     /// Whether it is bound to the run of its sample.
     pub is_for_run: bool,
+}
+
+/// What a new delegation covers.
+#[derive(Debug, Clone)]
+pub struct DelegationTerms {
+    /// The delegator; the caller if there is none.
+    pub from: Option<AgentId>,
+    /// The delegate.
+    pub to: AgentId,
+    /// Patterns of resources.
+    pub resources: Vec<String>,
+    /// When it begins, if not at once.
+    pub starts_at: Option<LogTime>,
+    /// When it ends.
+    pub until: LogTime,
 }
 
 impl GrantRequest {
@@ -173,19 +189,33 @@ impl Gate {
         self.command(caller, request.request_key, Command::ChangeStanding(change.into())).await
     }
 
-    /// Lets another reviewer approve in the caller's place, for some resources and some time.
+    /// Lets another reviewer approve in the caller's place, or in that of somebody whom an admin
+    /// names.
     ///
     /// # Errors
     /// See [`Gate::change_group`].
     pub async fn delegate(
         &self,
         caller: &Caller,
-        (to, resources, until): (AgentId, Vec<String>, LogTime),
+        DelegationTerms { from, to, resources, starts_at, until }: DelegationTerms,
         request: GrantRequest,
     ) -> Result<CommandReply, GateError> {
+        if starts_at.is_some() {
+            self.need_feature(Feature::ArrangedDelegations, "`starts_at`").await?;
+        }
+        let mut arrangement = None;
+        if let Some(from) = from.filter(|from| *from != caller.agent.id) {
+            self.need_feature(Feature::ArrangedDelegations, "`from`").await?;
+            let (namespace, admin) = caller.who();
+            let found = self.before_deciding(|state| {
+                controls_delegate(state, namespace, admin, to, self.now())
+            });
+            arrangement = Some(Arrangement { from, admin_controls_delegate: found.await? });
+        }
         for _ in 0..TRIES_MAX {
             let (id, resources) = (DelegationId(self.ids.next()), resources.clone());
-            let new = NewDelegation { id, to, resources, until, reason: request.salted() };
+            let (reason, arrangement) = (request.salted(), arrangement.clone());
+            let new = NewDelegation { id, to, resources, until, reason, starts_at, arrangement };
             let answer =
                 self.change_delegation(caller, ChangeDelegation::Create(new), &request).await?;
             if answer.reply != Reply::IdTaken {

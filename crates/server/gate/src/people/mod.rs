@@ -9,6 +9,7 @@ pub(crate) mod caller;
 pub(crate) mod callers;
 pub(crate) mod count;
 pub(crate) mod decisions;
+pub(crate) mod delegates;
 pub(crate) mod directory;
 pub(crate) mod grants;
 pub(crate) mod links;

@@ -88,7 +88,8 @@ fn mentions(app: &SlackApp, dispatch: &Dispatch, others: &[Dispatch]) -> Option<
     let asked: BTreeSet<_> = asked.map(|(id, _)| id).collect();
     let users = app.users.iter().filter(|(_, principal)| asked.contains(principal));
     let users: Vec<String> = users.map(|(user, _)| format!("<@{user}>")).collect();
-    let mut text = format!("Waiting for {}", users[..users.len().min(MENTIONS_MAX)].join(" "));
+    let lead = if dispatch.row.delegation.is_some() { "For" } else { "Waiting for" };
+    let mut text = format!("{lead} {}", users[..users.len().min(MENTIONS_MAX)].join(" "));
     if users.len() > MENTIONS_MAX {
         text = format!("{text} and {} more", users.len() - MENTIONS_MAX);
     }

@@ -49,7 +49,7 @@ fn view(row: &DeliveryRow) -> api::Delivery {
     };
     api::Delivery {
         id: row.id.to_string(),
-        intent_id: row.intent.to_string(),
+        intent_id: if row.delegation.is_some() { String::new() } else { row.intent.to_string() },
         event: row.notice.name().into(),
         updates_message: row.updates.is_some(),
         status: row.status.name().into(),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use api::{DelegationRequest, OptionalReason, field};
-use gate::{CommandReply, Freshness};
+use gate::{CommandReply, DelegationTerms, Freshness};
 use http::StatusCode;
 use ledger::forms::Reply;
 use ledger::forms::people::DelegationRow;
@@ -11,7 +11,9 @@ use ledger::query::{self, Read, Roster};
 use types::LogTime;
 
 use crate::operation::{Operation, READ, get, post};
-use crate::people::grants::{GRANT, LIST, id_in_path, name_of, read_id, read_request, read_until};
+use crate::people::grants::{
+    GRANT, LIST, id_in_path, name_of, person_view, read_id, read_request, read_time, read_until,
+};
 use crate::request::body::Json;
 use crate::request::call::Authed;
 use crate::response::answer::{Answer, Answered};
@@ -25,7 +27,7 @@ pub(crate) fn operations() -> Vec<Operation> {
             .summary("List delegations")
             .query(READ),
         post("createDelegation", "/v1/delegations", GRANT, create)
-            .summary("Let another reviewer approve on your behalf")
+            .summary("Let another reviewer approve on your behalf, or on somebody else's")
             .statuses(&[201]),
         post("revokeDelegation", "/v1/delegations/{id}/revoke", GRANT, revoke)
             .summary("Revoke a delegation"),
@@ -47,14 +49,18 @@ async fn list(call: Authed) -> Answered<api::DelegationList> {
 
 async fn create(call: Authed, Json(body, _): Json<DelegationRequest>) -> Answered<api::Delegation> {
     let (request, mut fields) = read_request(&call, body, field!(DelegationRequest, reason))?;
-    let to = read_id(&mut fields, field!(DelegationRequest, to), "the id of a reviewer (`agt_…`)")?;
-    let scope = (
-        to,
-        fields.names(field!(DelegationRequest, resources))?,
-        read_until(&mut fields, field!(DelegationRequest, until))?,
-    );
+    let reviewer = "the id of a reviewer (`agt_…`)";
+    let from = field!(DelegationRequest, from);
+    let invalid = |_| Problem::invalid(from, format!("expected {reviewer}"));
+    let terms = DelegationTerms {
+        to: read_id(&mut fields, field!(DelegationRequest, to), reviewer)?,
+        resources: fields.names(field!(DelegationRequest, resources))?,
+        until: read_until(&mut fields, field!(DelegationRequest, until))?,
+        from: fields.string(from)?.map(|text| text.parse().map_err(invalid)).transpose()?,
+        starts_at: read_time(&mut fields, field!(DelegationRequest, starts_at))?,
+    };
     fields.nothing_else(&[])?;
-    let answer = call.app.gate.delegate(&call.caller, scope, request).await?;
+    let answer = call.app.gate.delegate(&call.caller, terms, request).await?;
     answered(&call, &answer, StatusCode::CREATED).await
 }
 
@@ -86,6 +92,7 @@ fn view(
     let state = match roster.is_in_force(row)? {
         false => api::GrantState::Revoked,
         true if now >= row.until => api::GrantState::Expired,
+        true if row.starts_at.is_some_and(|start| now < start) => api::GrantState::Pending,
         true => api::GrantState::Active,
     };
     Ok(api::Delegation {
@@ -96,6 +103,8 @@ fn view(
         to_id: row.to.to_string(),
         to_name: name_of(roster, row.to)?,
         resources: row.resources.clone(),
+        arranged_by: row.arranged_by.map(|admin| person_view(roster, admin)).transpose()?,
+        starts_at: row.starts_at.map(iso),
         until: iso(row.until),
         created_at: iso(row.created_at),
         revoked_at: row.revoked_at.map(iso),

@@ -5,7 +5,6 @@ use std::str::FromStr;
 use api::Field;
 use gate::GrantRequest;
 use ledger::query::{Read, Roster};
-use serde_json::Value;
 use types::{AgentId, LogTime, Role};
 
 use crate::access::permission::Permission;
@@ -20,6 +19,8 @@ pub(super) const LIST: Permission =
     Permission::role(Role::may_read_all, "this list needs role reviewer, auditor or admin");
 pub(super) const GRANT: Permission =
     Permission::role(Role::may_decide, "this needs role reviewer or admin");
+
+const EXPECTED_TIME: &str = "expected a time with its zone, such as 2026-11-27T18:00:00Z";
 
 /// The reason, the `Idempotency-Key`, and the other fields.
 pub(super) fn read_request(
@@ -50,11 +51,18 @@ pub(super) fn id_in_path<T: FromStr>(call: &Authed) -> Result<T, Problem> {
 
 /// `until`; there is nothing without an end. A date alone may mean its start or its end.
 pub(crate) fn read_until(fields: &mut Fields, field: Field<String>) -> Result<LogTime, Problem> {
-    let is_date = |value: &Value| value.as_str().is_some_and(|text| !text.contains(':'));
-    let until = fields.value(field).filter(|value| !is_date(value));
-    let ms = until.and_then(|value| u64::try_from(read_ms(&value)?).ok());
-    let message = "expected a time with its zone, such as 2026-11-27T18:00:00Z";
-    ms.map(LogTime).ok_or_else(|| Problem::invalid(field, message))
+    read_time(fields, field)?.ok_or_else(|| Problem::invalid(field, EXPECTED_TIME))
+}
+
+/// A time with its zone, if the field is there.
+pub(super) fn read_time<T>(
+    fields: &mut Fields,
+    field: Field<T>,
+) -> Result<Option<LogTime>, Problem> {
+    let Some(value) = fields.value(field) else { return Ok(None) };
+    let is_date = value.as_str().is_some_and(|text| !text.contains(':'));
+    let ms = read_ms(&value).filter(|_| !is_date).and_then(|ms| u64::try_from(ms).ok());
+    ms.map(|ms| Some(LogTime(ms))).ok_or_else(|| Problem::invalid(field, EXPECTED_TIME))
 }
 
 /// A principal's present name.

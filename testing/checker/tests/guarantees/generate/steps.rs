@@ -101,6 +101,9 @@ impl Steps {
         if main == Resource::Mandate && Feature::PausedWrites.is_on_at(level) {
             makers.extend([(6, Self::pause as Maker), (20, Self::after_pause)]);
         }
+        if Feature::ArrangedDelegations.is_on_at(level) && dice.percent(20) {
+            makers.push((8, Self::arrange_delegation));
+        }
         let last_name = 0;
         Self {
             dice,

@@ -23,6 +23,8 @@ pub(crate) struct Delegation {
     pub(crate) from: Reviewer,
     pub(crate) to: Reviewer,
     at: Moment,
+    delay: Seconds,
+    arranged_by: Option<Reviewer>,
 }
 
 #[derive(Clone, Copy)]
@@ -80,7 +82,17 @@ impl People {
             PeopleChange::SetMembers(Group::Finance, ref all) => self.finance.clone_from(all),
             PeopleChange::SetMembers(Group::Security, ref all) => self.security.clone_from(all),
             PeopleChange::Delegate { from, to } => {
-                self.delegations.push(Delegation { from, to, at: now });
+                self.delegations.push(Delegation {
+                    from,
+                    to,
+                    at: now,
+                    delay: 0,
+                    arranged_by: None,
+                });
+            }
+            PeopleChange::Arrange { by, from, to, delay } => {
+                let arranged_by = Some(person(by));
+                self.delegations.push(Delegation { from, to, at: now, delay, arranged_by });
             }
             PeopleChange::RevokeDelegations => self.delegations.clear(),
             PeopleChange::SetAgent { agent, is_suspended } => {
@@ -113,12 +125,17 @@ impl People {
 
         let has_left = self.absent.contains(&vote.by)
             || self.departures.iter().any(|(who, left_at)| *who == vote.by && at < *left_at);
+        let starter = (intent.request.agent == STARTER_AS_AGENT).then_some(STARTER);
+        let involved = intent.revisers.iter().copied().chain(intent.requester()).chain(starter);
+        let involved: Vec<_> = involved.chain([vote.by]).map(person).collect();
         let is_authorised = vote.on_behalf_of.is_none()
             || self.delegations.iter().any(|given| {
                 (given.from, given.to) == (principal, vote.by)
                     // It covers only the bank's resources.
                     && !intent.is_undo()
                     && given.at < at
+                    && given.arranged_by.is_none_or(|admin| !involved.contains(&admin))
+                    && given.at.time + given.delay <= at.time
                     && at.time < given.at.time + WINDOW
             });
         let is_requester = is_among(intent.requester().as_slice());

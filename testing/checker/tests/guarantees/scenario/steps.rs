@@ -204,6 +204,13 @@ pub(crate) enum PeopleChange {
         from: Reviewer,
         to: Reviewer,
     },
+    /// An admin's account of the person `by` arranges a delegation that starts after a delay.
+    Arrange {
+        by: Reviewer,
+        from: Reviewer,
+        to: Reviewer,
+        delay: Seconds,
+    },
     RevokeDelegations,
     SetAgent {
         agent: usize,

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::{FreezeRequest, GateError, GrantRequest, NewPolicies};
+use gate::{DelegationTerms, FreezeRequest, GateError, GrantRequest, NewPolicies};
 use ledger::forms::people::{ChangeGroup, GroupRow};
 use ledger::forms::rules::SourceFile;
 use ledger::forms::{Command, Reply};
 use ledger::query;
-use types::{AgentStatus, NamespaceId, Role};
+use types::{AgentStatus, Feature, NamespaceId, Role};
 
+use super::setup::register;
 use super::{NS, System, accepted, answered};
 use crate::scenario::*;
 
@@ -51,9 +52,24 @@ impl System {
                 accepted(gate.change_group(admin, ChangeGroup::Set(row)).await)?;
             }
             PeopleChange::Delegate { from, to } => {
-                let terms = (id(to), vec!["bank.*".into()], self.time_in(WINDOW));
+                let terms = self.delegation_to(to);
                 let answer = gate.delegate(self.reviewer(from), terms, GrantRequest::default());
                 let Reply::Delegation(row) = accepted(answer.await)? else { return None };
+                self.delegations.push(row.id);
+            }
+            PeopleChange::Arrange { by, from, to, delay } => {
+                self.query(|state| query::has_feature(state, Feature::ArrangedDelegations))
+                    .then_some(())?;
+                let (from, starts_at) = (Some(id(from)), Some(self.time_in(delay)));
+                let terms = DelegationTerms { from, starts_at, ..self.delegation_to(to) };
+                // The account is revoked at once, so that it never counts as an approver.
+                let owner = format!("{by:?}");
+                let arranger = register(gate, admin, "arranger", Role::Admin, Some(&owner)).await;
+                let answer = gate.delegate(&arranger, terms, GrantRequest::default()).await;
+                answered(
+                    gate.set_status(admin, arranger.agent.id, AgentStatus::Revoked, None).await,
+                );
+                let Reply::Delegation(row) = accepted(answer)? else { return None };
                 self.delegations.push(row.id);
             }
             PeopleChange::RevokeDelegations => {
@@ -69,6 +85,11 @@ impl System {
             }
         }
         self.emit(Event::PeopleChanged(change.clone()))
+    }
+
+    fn delegation_to(&self, to: Reviewer) -> DelegationTerms {
+        let (to, resources) = (self.reviewer(to).agent.id, vec!["bank.*".into()]);
+        DelegationTerms { from: None, to, resources, starts_at: None, until: self.time_in(WINDOW) }
     }
 
     pub(super) async fn rotate_key(&mut self, agent: usize) -> Option<()> {

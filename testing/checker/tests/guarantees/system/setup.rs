@@ -6,7 +6,7 @@ use std::sync::Arc;
 use cluster_keys::seal::DataKey;
 use cluster_log::Log as _;
 use gate::keys::ApiKey;
-use gate::{DocumentChecks, Gate, NewPrincipal, Settings};
+use gate::{Caller, DocumentChecks, Gate, NewPrincipal, Settings};
 use ledger::query;
 use types::{Feature, LogIndex, LogTime, Role};
 
@@ -101,20 +101,7 @@ pub(super) fn start_gate(state: State, data_key: DataKey) -> (Arc<Gate>, Arc<Mem
 async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {
     let admin = answered(gate.authenticate(admin_key.reveal()));
     let register = async |name: &str, role: Role, owner: Option<&str>| {
-        let principal = NewPrincipal {
-            name: name.into(),
-            owner: owner.map(String::from),
-            framework: None,
-            risk_tier: "standard".into(),
-            role,
-            allowed_policies: Vec::new(),
-            allowed_destinations: Vec::new(),
-            verifies_users: false,
-            metadata: None,
-            request_key: None,
-        };
-        let key = answered(gate.register(Some(&admin), &principal).await).key;
-        answered(gate.authenticate(key.reveal()))
+        register(gate, &admin, name, role, owner).await
     };
     let worker = register("worker", Role::Worker, None).await;
     let mut agents = vec![
@@ -128,4 +115,27 @@ async fn register_everybody(gate: &Gate, admin_key: &ApiKey) -> Principals {
     }
     agents.push(reviewers[STARTER as usize].clone());
     Principals { admin, worker, agents, reviewers }
+}
+
+pub(super) async fn register(
+    gate: &Gate,
+    admin: &Caller,
+    name: &str,
+    role: Role,
+    owner: Option<&str>,
+) -> Caller {
+    let principal = NewPrincipal {
+        name: name.into(),
+        owner: owner.map(String::from),
+        framework: None,
+        risk_tier: "standard".into(),
+        role,
+        allowed_policies: Vec::new(),
+        allowed_destinations: Vec::new(),
+        verifies_users: false,
+        metadata: None,
+        request_key: None,
+    };
+    let key = answered(gate.register(Some(admin), &principal).await).key;
+    answered(gate.authenticate(key.reveal()))
 }

@@ -331,6 +331,8 @@ fn of_people() -> Vec<LeafBody> {
             resources,
             until: TIME,
             reason: SOME,
+            starts_at: Some(TIME),
+            from: Some(AGENT),
         },
         LeafPeople::DelegationRevoked(delegation, SOME),
         LeafPeople::DelegationUsed(delegation, AGENT),

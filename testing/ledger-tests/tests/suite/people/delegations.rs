@@ -1,5 +1,8 @@
 //! Delegations: in scope and in time, and never a second vote.
 
+use ledger::forms::intents::Identities;
+use ledger::forms::people::Arrangement;
+
 use super::*;
 
 fn scene() -> (Scene, IntentId) {
@@ -76,4 +79,46 @@ fn a_delegation_does_not_return_when_its_delegator_is_resumed() {
     }
     let intent = scene.held();
     assert_eq!(scene.send(1, scene.approval(intent, Some(0))), "refused: NoDelegation");
+}
+
+#[test]
+fn the_ledger_checks_an_arrangement_whatever_the_node_has_found() {
+    let level = Feature::ArrangedDelegations.level();
+    #[rustfmt::skip]
+    let cases = [
+        // level, the admin's owner, the agent's owner, the node has cleared it, the result
+        (level,     "eve", "olga", true,  "vote 1 of 2"),
+        (level,     "eve", "olga", false, "refused: Excluded"),
+        (level,     "eve", "eve",  true,  "refused: Excluded"),
+        (level,     "r2",  "olga", true,  "refused: Invalid"),
+        (level - 1, "eve", "olga", true,  "refused: Invalid"),
+    ];
+    for (row, (level, owner, requester, is_cleared, expected)) in cases.into_iter().enumerate() {
+        let (mut scene, _) = scene();
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        let admin = scene.node.register("second admin", Role::Admin, Some(owner));
+        scene.agent = scene.node.register("owned", Role::Agent, Some(requester));
+        let new = NewDelegation {
+            id: DelegationId(5),
+            to: id(scene.people[2]),
+            resources: vec!["*".into()],
+            until: scene.node.now.plus_ms(HOUR_MS),
+            reason: None,
+            starts_at: None,
+            arrangement: Some(Arrangement {
+                from: id(scene.people[0]),
+                admin_controls_delegate: false,
+            }),
+        };
+        let create = Command::ChangeDelegation(ChangeDelegation::Create(new).into());
+        let mut result = said(&scene.node.send(Some(admin), create));
+        if result == "done" {
+            let intent = scene.held();
+            let Command::Approve(mut vote) = scene.approval(intent, Some(0)) else { panic!() };
+            let arranged = Vec::from_iter(is_cleared.then_some(DelegationId(5)));
+            vote.who = Some(Identities { arranged, ..Identities::default() });
+            result = scene.send(2, Command::Approve(vote));
+        }
+        assert_eq!(result, expected, "{row}");
+    }
 }

@@ -136,6 +136,7 @@ impl Scene {
             digest: self.node.head(intent).approval.digest,
             asked: false,
             may_confirm: false,
+            arranged: Vec::new(),
             facts: None,
         }
     }
@@ -169,7 +170,8 @@ impl Scene {
     fn delegate(&mut self, from: usize, to: usize, resource: &str) -> DelegationId {
         let (to, until) = (id(self.people[to]), self.node.now.plus_ms(HOUR_MS));
         let id = DelegationId(self.node.draw());
-        let new = NewDelegation { id, to, resources: vec![resource.into()], until, reason: None };
+        let (resources, starts_at, arrangement) = (vec![resource.into()], None, None);
+        let new = NewDelegation { id, to, resources, until, reason: None, starts_at, arrangement };
         let said = self.send(from, Command::ChangeDelegation(ChangeDelegation::Create(new).into()));
         assert_eq!(said, "done");
         id

@@ -132,7 +132,7 @@ fn intents_of_one_decision_count_against_each_other() {
     let (first, second) = (scene.pay(60), scene.pay(60));
     let selected = |intent| {
         let digest = scene.node.head(intent).approval.digest;
-        Selected { intent, digest, asked: false, facts: None, may_confirm: false }
+        Selected { intent, digest, asked: false, facts: None, may_confirm: false, arranged: vec![] }
     };
     let intents = vec![selected(first), selected(second)];
     let many = DecideMany {
@@ -161,7 +161,8 @@ fn a_standing_approval_never_covers_an_exceeded_budget() {
         let facts =
             Some(policy::Facts { shape: Some(shape), ..scene.node.facts_of(intent) }.into());
         let digest = scene.node.head(intent).approval.digest;
-        let like = Selected { intent, digest, asked: false, facts, may_confirm: false };
+        let like =
+            Selected { intent, digest, asked: false, facts, may_confirm: false, arranged: vec![] };
         let limits =
             StandingLimits { intents: 9, records: None, until: scene.node.now.plus_ms(HOUR_MS) };
         let new = NewStanding {

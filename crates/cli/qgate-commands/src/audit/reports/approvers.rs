@@ -53,6 +53,8 @@ struct Change {
     to: String,
     resources: Vec<String>,
     until: Option<String>,
+    starts_at: Option<String>,
+    from: Option<String>,
 }
 
 struct Person {
@@ -73,6 +75,7 @@ struct Delegation {
     from: String,
     to: String,
     resources: Vec<String>,
+    starts_at: Timestamp,
     until: Timestamp,
 }
 
@@ -115,13 +118,13 @@ pub(super) async fn run(
     let replay = Pages::new(client, search).for_each(|entry| {
         let at = time(&entry.created_at)?;
         if at > since {
-            spans.add(directory.rights(), since, at);
+            directory.add_rights(&mut spans, since, at);
             since = at;
         }
         directory.apply(entry, at, &args.group)
     });
     replay.await?;
-    spans.add(directory.rights(), since, end);
+    directory.add_rights(&mut spans, since, end);
     if !directory.has_seen_group {
         let group = harmless(&args.group);
         return Err(Failure::refused(format!("no group `{group}` was created by {}", args.on))
@@ -167,11 +170,13 @@ impl Directory {
             }
             "group_removed" if change.group == group => self.group = None,
             "delegation_created" => {
-                let Change { delegation_id, to, resources, until, .. } = change;
+                let Change { delegation_id, to, resources, until, starts_at, from, .. } = change;
+                let starts_at = starts_at.map_or(Ok(Timestamp::MIN), |text| time(&text))?;
+                let from = from.unwrap_or(actor);
                 let until = time(&until.unwrap_or_default())?;
                 self.delegations.retain(|_, delegation| delegation.until > at);
                 self.delegations
-                    .insert(delegation_id, Delegation { from: actor, to, resources, until });
+                    .insert(delegation_id, Delegation { from, to, resources, starts_at, until });
             }
             "delegation_revoked" => _ = self.delegations.remove(&change.delegation_id),
             _ => {}
@@ -192,7 +197,17 @@ impl Directory {
         self.people.get(id).is_none_or(decides)
     }
 
-    fn rights(&self) -> Rights {
+    /// Adds the time between two entries, which the start of a delegation divides.
+    fn add_rights(&self, spans: &mut Spans, mut since: Timestamp, until: Timestamp) {
+        while since < until {
+            let starts = self.delegations.values().map(|delegation| delegation.starts_at);
+            let next = starts.filter(|start| since < *start).fold(until, Timestamp::min);
+            spans.add(self.rights(since), since, next);
+            since = next;
+        }
+    }
+
+    fn rights(&self, now: Timestamp) -> Rights {
         let mut rights = Rights::new();
         let Some(group) = &self.group else { return rights };
         rights.extend(group.members.iter().map(|id| ((id.clone(), Basis::Member), Timestamp::MAX)));
@@ -207,7 +222,8 @@ impl Directory {
         }
         rights.retain(|(id, _), _| self.may_decide(id));
         let mut delegated = Rights::new();
-        for Delegation { from, to, resources, until } in self.delegations.values() {
+        let begun = self.delegations.values().filter(|delegation| delegation.starts_at <= now);
+        for Delegation { from, to, resources, until, .. } in begun {
             let own =
                 rights.iter().filter(|((id, _), _)| id == from).map(|(_, until)| *until).max();
             let Some(own) = own.filter(|_| self.may_decide(to)) else { continue };
@@ -230,5 +246,23 @@ impl Spans {
                 _ => spans.push((from, until.min(ends))),
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_delegate_is_listed_from_the_start_of_the_delegation() {
+        let at = |second| Timestamp::from_second(second).unwrap();
+        let group = Change { members: vec!["ann".into()], ..Change::default() };
+        let (from, to, resources) = ("ann".into(), "bob".into(), Vec::new());
+        let delegation = Delegation { from, to, resources, starts_at: at(3), until: at(7) };
+        let delegations = [("deleg".into(), delegation)].into();
+        let directory = Directory { group: Some(group), delegations, ..Directory::default() };
+        let mut spans = Spans::default();
+        directory.add_rights(&mut spans, at(0), at(10));
+        assert_eq!(Vec::from_iter(spans.0.into_values()), [[(at(0), at(10))], [(at(3), at(7))]]);
     }
 }

@@ -25,14 +25,14 @@ use crate::decide::release::context::{Context, Stored};
 use crate::decide::release::{self, Request, Verdict};
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
-use crate::forms::access::AgentRow;
+use crate::forms::access::{AgentRow, KeyRow};
 use crate::forms::intents::{
-    Allowed, ApprovalVoided, Approve, Approved, Decided, Delegated, Factor, Head, Identities,
-    LINK_NAME, Vote, VoteChannel, VoteOrigin,
+    Allowed, ApprovalVoided, Approve, Approved, Decided, Delegated, Exclusion, Factor, Head,
+    Identities, LINK_NAME, Vote, VoteChannel, VoteOrigin,
 };
 use crate::forms::people::{Actor, PeopleEvent, PeopleRefusal};
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
-use crate::query::access::submitter_acts;
+use crate::query::access::{live_key, submitter_acts};
 use crate::query::people::grants;
 use crate::query::people::viewer::head_for;
 use crate::query::state::agent;
@@ -172,7 +172,7 @@ pub(crate) fn cast(
         acts => acts?,
     }
     let capacity = match &command.on_behalf_of {
-        Some(principal) => delegation(context, &head, voter, principal)?,
+        Some(principal) => delegation(context, &head, voter, principal, command.who.as_ref())?,
         None if confirms => Capacity::Owner,
         None => Capacity::Reviewer,
     };
@@ -194,18 +194,49 @@ fn delegation(
     head: &Head,
     voter: &Voter,
     principal: &str,
+    who: Option<&Identities>,
 ) -> Result<Capacity, Stop> {
     let Context { ledger, namespace, stamp } = *context;
     let resource = state::content(ledger, namespace, head.id, head.revision)?.proposal.destination;
     let (from, mut roster) = (principal.parse::<AgentId>().ok(), Roster::new(ledger, namespace));
     let given = grants::delegations(ledger, namespace, Some(voter.person.id))?;
+    let mut refusal = Stop::from(Refusal::NoDelegation { principal: principal.into() });
     for row in given.iter().filter(|row| Some(row.from) == from) {
         let Some(delegator) = roster.delegator(row, &resource, stamp.time)? else { continue };
         head_for(ledger, namespace, delegator, head.id, stamp.time)?;
         check_independent(ledger, namespace, head, delegator, voter.credential, false)?;
+        if let Some(admin) = row.arranged_by {
+            let key = live_key(ledger, voter.credential, stamp.time)?;
+            let involved = head.approval.revisers().iter().copied().chain([head.agent, row.to]);
+            let involved = involved.chain(key.iter().flat_map(KeyRow::makers));
+            if !who.is_some_and(|who| who.arranged.contains(&row.id))
+                || is_among(ledger, namespace, admin, involved)?
+            {
+                refusal = PeopleRefusal::Excluded(head.id, Exclusion::Arranged).into();
+                continue;
+            }
+        }
         return Ok(Capacity::Delegate(row.id, Box::new(delegator.clone())));
     }
-    Err(Refusal::NoDelegation { principal: principal.into() }.into())
+    Err(refusal)
+}
+
+/// Whether a principal is the same person as one of these.
+pub(crate) fn is_among(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    person: AgentId,
+    others: impl IntoIterator<Item = AgentId>,
+) -> Result<bool, Fault> {
+    let person = agent(ledger, namespace, person)?;
+    for other in others {
+        if let Some((person, other)) = person.as_ref().zip(agent(ledger, namespace, other)?)
+            && same_person(PersonIdentity::of(person), PersonIdentity::of(&other))
+        {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// Votes that do not count any more: since then the voter was suspended or revoked, got another

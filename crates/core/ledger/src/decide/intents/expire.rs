@@ -199,6 +199,7 @@ fn end_of(
             done.events.extend(escalation::due(ledger, namespace, IntentId(number()), at, now)?);
             None
         }
+        DueKind::DelegationStart => None,
         DueKind::Rejection => {
             done.events.extend(rejections::forget(ledger, namespace, IntentId(number()))?);
             None

@@ -1,26 +1,34 @@
 //! Creating and revoking delegations.
 //!
 //! Invariant: a delegate's vote counts only for what the delegator's own would, and takes the place
-//! of both; so nothing is passed on further, and no quorum is lowered.
+//! of both; so nothing is passed on further, and no quorum is lowered. An admin who arranges a
+//! delegation gains no vote by it.
 
 use alloc::boxed::Box;
 use alloc::format;
 use alloc::string::String;
 
 use types::limits::{DELEGATED_PATTERN_BYTES_MAX, DELEGATED_PATTERNS_MAX};
-use types::{LogTime, NamespaceId, Role, Stamp};
+use types::{Feature, LogTime, NamespaceId, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
+use crate::decide::intents::approve::is_among;
 use crate::decide::people::grants::{Grant, check_end, make_room};
 use crate::decide::transition::Transition;
-use crate::forms::access::AgentRow;
+use crate::forms::access::{AgentRow, KeyRow};
 use crate::forms::people::{
-    Actor, ChangeDelegation, DelegationRow, GrantEvent, NewDelegation, PeopleEvent, PeopleRefusal,
+    Actor, Arrangement, ChangeDelegation, DelegationRow, GrantEvent, NewDelegation, PeopleEvent,
+    PeopleRefusal,
 };
 use crate::forms::{Envelope, Event, Refusal, Reply, Stop};
 use crate::query::Read;
+use crate::query::access::live_key;
 use crate::query::people::grants::delegations;
-use crate::query::state::agent;
+use crate::query::state::{agent, has_feature};
+
+const NEEDS_UPGRADE: &str = "this field needs feature level 18; finish the upgrade first";
+const OWN_DELEGATE: &str = "the delegate is you, or has an API key that you made; choose somebody \
+                            else, or ask another admin";
 
 /// Changes one delegation. Its delegator, its delegate and admins may revoke it.
 ///
@@ -63,11 +71,18 @@ fn create(
     ledger: &impl Read,
     now: LogTime,
     namespace: NamespaceId,
-    from: &AgentRow,
+    sender: &AgentRow,
     new: &NewDelegation,
     stored: &[DelegationRow],
 ) -> Result<Transition, Stop> {
     check_end(now, new.until)?;
+    if !has_feature(ledger, Feature::ArrangedDelegations)? {
+        PeopleRefusal::unless(new.arrangement.is_none(), "from", NEEDS_UPGRADE)?;
+        PeopleRefusal::unless(new.starts_at.is_none(), "starts_at", NEEDS_UPGRADE)?;
+    }
+    let starts_at = new.starts_at.filter(|start| now < *start);
+    let is_ordered = starts_at.is_none_or(|start| start < new.until);
+    PeopleRefusal::unless(is_ordered, "starts_at", "expected a time before `until`")?;
     let fits = |pattern: &String| (1..=DELEGATED_PATTERN_BYTES_MAX).contains(&pattern.len());
     let count = (1..=DELEGATED_PATTERNS_MAX).contains(&new.resources.len());
     let expected = format!(
@@ -76,6 +91,10 @@ fn create(
     );
     PeopleRefusal::unless(count && new.resources.iter().all(fits), "resources", &expected)?;
     let to = agent(ledger, namespace, new.to)?.ok_or(Refusal::UnknownAgent { id: new.to })?;
+    let from = match &new.arrangement {
+        Some(arrangement) => absent_person(ledger, now, namespace, sender, arrangement, &to)?,
+        None => sender.clone(),
+    };
     let decides = to.id != from.id && to.may_decide();
     PeopleRefusal::unless(decides, "to", "expected another reviewer or admin who is active")?;
     let grant = |row: &DelegationRow| {
@@ -93,12 +112,39 @@ fn create(
         created_at: now,
         revoked_at: None,
         reason: new.reason.as_ref().map(|reason| reason.text.clone()),
+        starts_at,
+        arranged_by: new.arrangement.as_ref().map(|_| sender.id),
     };
     let created = PeopleEvent::Grant(GrantEvent::DelegationCreated(
         row.clone(),
-        Actor::of(from, new.reason.as_ref()),
+        Actor::of(sender, new.reason.as_ref()),
     ));
     Ok(changed(row, [room, created]))
+}
+
+/// The delegator of a delegation that the sender arranges.
+fn absent_person(
+    ledger: &impl Read,
+    now: LogTime,
+    namespace: NamespaceId,
+    sender: &AgentRow,
+    arrangement: &Arrangement,
+    to: &AgentRow,
+) -> Result<AgentRow, Stop> {
+    if !sender.role.may_administer() {
+        return Err(Refusal::Role { role: sender.role, needed: "admin".into() }.into());
+    }
+    let id = arrangement.from;
+    let from = agent(ledger, namespace, id)?.ok_or(Refusal::UnknownAgent { id })?;
+    PeopleRefusal::unless(from.may_decide(), "from", "expected a reviewer or admin who is active")?;
+    let mut holders = alloc::vec![to.id];
+    for key in &to.keys {
+        holders.extend(live_key(ledger, *key, now)?.iter().flat_map(KeyRow::makers));
+    }
+    let is_own =
+        arrangement.admin_controls_delegate || is_among(ledger, namespace, sender.id, holders)?;
+    PeopleRefusal::unless(!is_own, "to", OWN_DELEGATE)?;
+    Ok(from)
 }
 
 fn changed(row: DelegationRow, events: impl IntoIterator<Item = PeopleEvent>) -> Transition {

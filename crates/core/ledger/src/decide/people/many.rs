@@ -211,6 +211,7 @@ impl Verdict<'_> {
                 same: self.same.to_vec(),
                 asked: selected.asked,
                 may_confirm: selected.may_confirm,
+                arranged: selected.arranged.clone(),
             }),
         };
         cast(&Context { ledger, namespace, stamp }, &self.voter, &approve, pending)

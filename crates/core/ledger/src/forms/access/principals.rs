@@ -263,3 +263,10 @@ pub struct KeyRow {
     #[n(9)]
     pub kept_until: Option<LogTime>,
 }
+
+impl KeyRow {
+    /// Who has created it, or a key that it was created with, and so may have a copy.
+    pub fn makers(&self) -> impl Iterator<Item = AgentId> + use<> {
+        [self.made_by, self.through].into_iter().flatten()
+    }
+}

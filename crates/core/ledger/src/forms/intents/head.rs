@@ -248,6 +248,12 @@ pub struct ApprovalState {
 }
 
 impl ApprovalState {
+    /// The authors of the intent's revisions.
+    #[must_use]
+    pub fn revisers(&self) -> &[AgentId] {
+        self.involved.as_ref().map_or(&[], |involved| &involved.revisers)
+    }
+
     /// The people whose approval does not count because of what they changed.
     pub fn excluded(&self) -> impl Iterator<Item = (AgentId, Exclusion)> {
         self.involved.iter().flat_map(|involved| {

@@ -26,6 +26,10 @@ pub struct Identities {
     /// that the agent may hold; from feature level 17 on.
     #[cbor(n(2), skip_if = "types::codec::is_false")]
     pub may_confirm: bool,
+    /// The arranged delegations that the person may use, because their admin has no hand in the
+    /// intent or in the key; from feature level 18 on.
+    #[cbor(n(3), skip_if = "Vec::is_empty")]
+    pub arranged: Vec<DelegationId>,
 }
 
 /// How a decision was made, where it was not made with the person's own key.
@@ -208,6 +212,13 @@ pub enum Exclusion {
     #[n(2)]
     #[error("added yourself to a group that this intent needs while it was held")]
     JoinedGroup,
+    /// They use a delegation from an admin who is not independent of the intent or of them.
+    #[n(3)]
+    #[error(
+        "have this delegation from an admin who requested or revised the intent, or may hold your \
+         API key"
+    )]
+    Arranged,
 }
 
 /// The people who have changed a held intent or its approval rule.

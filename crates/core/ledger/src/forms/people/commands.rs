@@ -55,6 +55,9 @@ pub struct Selected {
     /// See [`Identities::may_confirm`].
     #[cbor(n(4), skip_if = "types::codec::is_false")]
     pub may_confirm: bool,
+    /// See [`Identities::arranged`].
+    #[cbor(n(5), skip_if = "Vec::is_empty")]
+    pub arranged: Vec<DelegationId>,
 }
 
 /// See [`crate::forms::Command::DecideInSlack`].
@@ -142,7 +145,7 @@ pub struct NewStanding {
 /// See [`crate::forms::Command::ChangeDelegation`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub enum ChangeDelegation {
-    /// The sender lets another reviewer approve in their place.
+    /// A reviewer may approve in the place of the sender, or of somebody whom an admin names.
     #[n(0)]
     Create(#[n(0)] NewDelegation),
     /// Ends it.
@@ -168,6 +171,24 @@ pub struct NewDelegation {
     /// Why.
     #[n(4)]
     pub reason: Option<SaltedReason>,
+    /// When it begins, if not at once; from feature level 18 on.
+    #[n(5)]
+    pub starts_at: Option<LogTime>,
+    /// Present if the sender is an admin who acts for the delegator; from feature level 18 on.
+    #[n(6)]
+    pub arrangement: Option<Arrangement>,
+}
+
+/// What an admin's request for somebody else's delegation has besides its terms.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Arrangement {
+    /// The delegator.
+    #[n(0)]
+    pub from: AgentId,
+    /// The node, which also compares spellings of names, has found that the admin is the delegate
+    /// or has made one of the delegate's API keys.
+    #[n(1)]
+    pub admin_controls_delegate: bool,
 }
 
 /// See [`crate::forms::Command::SignIn`]; the node has verified the provider's token.

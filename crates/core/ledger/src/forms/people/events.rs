@@ -120,7 +120,7 @@ pub enum LeafPeople {
     /// feature level 16 on the approvals that the intent's own rule requires.
     #[n(5)]
     StandingApplied(#[n(0)] StandingId, #[n(1)] u64, #[n(2)] u64, #[n(3)] Option<u32>),
-    /// The leaf's actor has delegated.
+    /// The leaf's actor has delegated, or has arranged a delegation for somebody else.
     #[n(6)]
     DelegationCreated {
         /// Which.
@@ -138,6 +138,12 @@ pub enum LeafPeople {
         /// Commitment to the reason.
         #[n(4)]
         reason: Option<Digest>,
+        /// When it begins, if not at once.
+        #[n(5)]
+        starts_at: Option<LogTime>,
+        /// The delegator, if that is not the actor.
+        #[n(6)]
+        from: Option<AgentId>,
     },
     /// It was revoked; a commitment to the reason.
     #[n(7)]

@@ -254,6 +254,12 @@ pub struct DelegationRow {
     /// Why it was created.
     #[n(8)]
     pub reason: Option<String>,
+    /// When it begins, if that is after its creation; from feature level 18 on.
+    #[n(9)]
+    pub starts_at: Option<LogTime>,
+    /// The admin who created it, if the delegator did not; from feature level 18 on.
+    #[n(10)]
+    pub arranged_by: Option<AgentId>,
 }
 
 impl StandingBounds {
@@ -292,6 +298,12 @@ impl StandingRow {
 }
 
 impl DelegationRow {
+    /// From when on the delegate may use it.
+    #[must_use]
+    pub fn start(&self) -> LogTime {
+        self.starts_at.unwrap_or(self.created_at)
+    }
+
     pub(crate) fn key(&self, namespace: NamespaceId) -> Vec<u8> {
         grant_key(namespace, Table::Delegations, self.to, self.id.0)
     }

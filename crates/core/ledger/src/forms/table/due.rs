@@ -67,6 +67,8 @@ pub enum DueKind {
     Changed = 72,
     /// A check for early claims that are still open; the subject is one zero.
     EarlyClaims = 73,
+    /// A delegation begins; subject: its id. The tick brings reads on an idle cluster to that time.
+    DelegationStart = 74,
 }
 
 /// A row that a tick deletes without reading it.
@@ -105,6 +107,7 @@ impl DueKind {
             Self::KeyRemoval,
             Self::Changed,
             Self::EarlyClaims,
+            Self::DelegationStart,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -123,6 +126,7 @@ impl DueKind {
             | Self::NamespaceEnd
             | Self::NamespaceRows
             | Self::Escalation
+            | Self::DelegationStart
             | Self::Rejection
             | Self::Expiring => 8,
             Self::Reply | Self::Words => 16,

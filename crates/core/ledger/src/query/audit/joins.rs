@@ -125,6 +125,9 @@ fn mentioned(body: &LeafBody) -> Vec<AgentId> {
     match (body, people(body)) {
         (_, Some(LeafPeople::GroupSet(row))) => row.members.clone(),
         (_, Some(LeafPeople::ApproversNamed(named))) => named.approvers.people.clone(),
+        (_, Some(LeafPeople::DelegationCreated { to, from, .. })) => {
+            [*to].into_iter().chain(*from).collect()
+        }
         (
             LeafBody::AgentRegistered { agent, .. }
             | LeafBody::AgentStatusChanged { agent, .. }
@@ -135,13 +138,7 @@ fn mentioned(body: &LeafBody) -> Vec<AgentId> {
             | LeafBody::Bootstrapped { admin: agent, .. },
             _,
         )
-        | (
-            _,
-            Some(
-                LeafPeople::DelegationCreated { to: agent, .. }
-                | LeafPeople::DelegationUsed(_, agent),
-            ),
-        ) => alloc::vec![*agent],
+        | (_, Some(LeafPeople::DelegationUsed(_, agent))) => alloc::vec![*agent],
         (LeafBody::QuotaSet(row), _) => match row.subject {
             QuotaSubject::Agent(agent) => alloc::vec![agent],
             QuotaSubject::Namespace | QuotaSubject::Owner(_) => Vec::new(),

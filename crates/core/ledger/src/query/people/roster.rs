@@ -132,7 +132,8 @@ impl<'l, R: Read + ?Sized> Roster<'l, R> {
         now: LogTime,
     ) -> Result<Option<&AgentRow>, Fault> {
         let covers = row.resources.iter().any(|pattern| glob::matches(pattern, resource));
-        if !covers || now >= row.until || !self.is_in_force(row)? {
+        let is_current = row.starts_at.is_none_or(|start| start <= now) && now < row.until;
+        if !covers || !is_current || !self.is_in_force(row)? {
             return Ok(None);
         }
         self.person(row.from)

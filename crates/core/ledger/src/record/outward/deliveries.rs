@@ -10,6 +10,7 @@ use types::{DeliveryId, Feature, IntentId, LogTime, NamespaceId, Notice, Phase, 
 
 use crate::forms::intents::{Content, Decided, Head};
 use crate::forms::outward::{DeliveryRow, DeliveryStatus, PostedMessage, Receiver};
+use crate::forms::people::DelegationRow;
 use crate::forms::table::due::DueKind;
 use crate::forms::table::outward::posted_messages;
 use crate::forms::{Effect, Fault, table};
@@ -39,6 +40,7 @@ struct Announcement<'t> {
     intent: IntentId,
     notice: Notice,
     told: &'t Attribution<'t>,
+    delegation: Option<&'t DelegationRow>,
 }
 
 impl<'t> Attribution<'t> {
@@ -102,8 +104,39 @@ impl<R: Read> Recorder<R> {
         let at = decided_at.filter(|_| !notice.asks_for_approval()).unwrap_or(stamp.time);
         let channels = listening_at(&self.ledger, namespace, head, notice, at)?;
         receivers.extend(channels.into_iter().map(Receiver::Channel));
+        let announcement = Announcement { intent, notice, told, delegation: None };
         for to in receivers {
-            self.add_delivery(stamp, namespace, &Announcement { intent, notice, told }, to, None);
+            self.add_delivery(stamp, namespace, &announcement, to, None);
+        }
+        Ok(())
+    }
+
+    /// Notifies the delegator of what an admin has arranged, through the first channel of each kind
+    /// that can address them.
+    pub(crate) fn tell_delegator(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        row: &DelegationRow,
+        admin: &str,
+    ) -> Result<(), Fault> {
+        let Some(set) = state::settings_head(&self.ledger, namespace)?.channels else {
+            return Ok(());
+        };
+        let announcement = Announcement {
+            intent: IntentId(0),
+            notice: Notice::Delegated,
+            told: &Attribution { actor: admin, reason: None },
+            delegation: Some(&DelegationRow { reason: None, ..row.clone() }),
+        };
+        let channels = self.ledger.channels(namespace, set.version)?;
+        let mut kinds = Vec::new();
+        for channel in channels.iter().filter(|channel| channel.reaches(row.from)) {
+            if !kinds.contains(&channel.kind) {
+                kinds.push(channel.kind);
+                let to = Receiver::Channel(channel.name.clone());
+                self.add_delivery(stamp, namespace, &announcement, to, None);
+            }
         }
         Ok(())
     }
@@ -179,7 +212,7 @@ impl<R: Read> Recorder<R> {
             self.add_delivery(
                 stamp,
                 namespace,
-                &Announcement { intent, notice, told },
+                &Announcement { intent, notice, told, delegation: None },
                 to,
                 updates,
             );
@@ -190,7 +223,7 @@ impl<R: Read> Recorder<R> {
         &mut self,
         stamp: Stamp,
         namespace: NamespaceId,
-        &Announcement { intent, notice, told }: &Announcement<'_>,
+        &Announcement { intent, notice, told, delegation }: &Announcement<'_>,
         to: Receiver,
         updates: Option<Box<PostedMessage>>,
     ) {
@@ -208,6 +241,7 @@ impl<R: Read> Recorder<R> {
             error: None,
             posted: None,
             updates,
+            delegation: delegation.cloned().map(Box::new),
         };
         if let Receiver::Channel(name) = &row.to {
             self.ledger.put(table::channel_delivery(namespace, name, row.id), []);

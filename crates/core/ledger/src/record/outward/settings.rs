@@ -94,8 +94,6 @@ impl<R: Read> Recorder<R> {
         was_due: LogTime,
         row: &DeliveryRow,
     ) -> Result<(), Fault> {
-        let head = state::expect_head(&self.ledger, namespace, row.intent)?;
-        let content = self.content(namespace, &head)?;
         self.ledger.delete(table::pending_delivery(was_due, namespace, row.id));
         self.put_delivery(namespace, row);
         if row.status != DeliveryStatus::Pending {
@@ -103,6 +101,12 @@ impl<R: Read> Recorder<R> {
             let subject = row.id.0.to_be_bytes();
             self.schedule.add(kept_until, namespace, DueKind::DeliveryEnd, &subject);
         }
+        if row.delegation.is_some() {
+            // The leaf of a delivery belongs to the trail of an intent.
+            return Ok(());
+        }
+        let head = state::expect_head(&self.ledger, namespace, row.intent)?;
+        let content = self.content(namespace, &head)?;
         let channel = match &row.to {
             Receiver::Channel(name) => Some(name.clone()),
             Receiver::Webhook(_) => None,

@@ -4,6 +4,7 @@
 mod amounts;
 mod bounds;
 mod confirmations;
+mod delegates;
 mod grants;
 mod meanings;
 mod named;

@@ -46,6 +46,23 @@ impl Steps {
         })
     }
 
+    /// An admin arranges a delegation and may revise an intent. Then the delegate votes on it.
+    pub(super) fn arrange_delegation(&mut self, model: &Model) -> Option<Step> {
+        let name = self.intent(model, |one| one.phase == Phase::Held)?;
+        let (from, to) = (self.reviewer(), self.reviewer());
+        let (by, delay) = (self.dice.pick(&Reviewer::ALL), self.dice.pick(&[0, 0, 10]));
+        if self.dice.percent(25) {
+            let fields = self.fields(model);
+            self.planned.push_back(Step::Revise(name, by, fields));
+        }
+        if self.dice.percent(50) {
+            self.planned.push_back(Step::Wait(delay));
+        }
+        let vote = Vote { on_behalf_of: Some(from), ..Vote::from(to) };
+        self.planned.push_back(Step::Approve(name, vote, Channel::Key));
+        Some(Step::ChangePeople(PeopleChange::Arrange { by, from, to, delay }))
+    }
+
     /// Adds or removes `from` or `owner_may_confirm`, or a rule that ends a confirmation.
     pub(super) fn edit_approvers(&mut self, model: &Model) -> Option<Step> {
         self.intent(model, |one| one.phase.is_waiting())?;
