@@ -264,7 +264,7 @@ pub struct Intent {
     /// What has to happen next. It is absent once the intent has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    pub waiting_for: Option<crate::WaitingFor>,
+    pub waiting_for: Option<crate::waiting::WaitingFor>,
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,
@@ -355,7 +355,7 @@ pub struct IntentStatus {
     /// What has to happen next. It is absent once the intent has ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    pub waiting_for: Option<crate::WaitingFor>,
+    pub waiting_for: Option<crate::waiting::WaitingFor>,
     /// Why the intent cannot run yet even if it is approved, such as `frozen`.
     #[schema(required)]
     pub held_back: Option<String>,

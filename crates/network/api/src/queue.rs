@@ -167,7 +167,7 @@ pub struct QueueIntent {
     /// What has to happen next.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    pub waiting_for: Option<crate::WaitingFor>,
+    pub waiting_for: Option<crate::waiting::WaitingFor>,
     /// The name of the agent.
     #[schema(required)]
     pub agent_name: Option<String>,

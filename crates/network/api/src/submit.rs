@@ -319,7 +319,7 @@ pub struct ReviewNotes {
     /// What has to happen next. It is absent if the intent has changed since it was held.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
-    pub waiting_for: Option<crate::WaitingFor>,
+    pub waiting_for: Option<crate::waiting::WaitingFor>,
 }
 
 /// A problem with a request that the gate accepted.

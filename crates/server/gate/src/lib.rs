@@ -71,7 +71,7 @@ pub use intents::lookup_reader::{Asker, LookupRead, LookupReader};
 pub use intents::lookups::Lookups;
 pub use intents::previews::{Read, count_changes};
 pub use intents::retries::RetryReading;
-pub use intents::retry_schedule::run_lookup_retries;
+pub use intents::retry_schedule::{READ_BACK_OFF_MAX, READ_BACK_OFF_MIN, run_lookup_retries};
 pub use intents::revise::ReviseRequest;
 pub use intents::sameness::review_sameness;
 pub use intents::stored::History;

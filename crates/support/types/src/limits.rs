@@ -399,10 +399,6 @@ pub const BREAKER_MS_MIN: u64 = 10_000;
 pub const BREAKER_MS_MAX: u64 = 300_000;
 /// The longest `Retry-After` of a target that keeps its breaker open, in milliseconds: a day.
 pub const RETRY_AFTER_MS_MAX: u64 = 86_400_000;
-/// The first back-off of a preview or a look-up that meets a passing fault, in milliseconds.
-pub const READ_BACK_OFF_MS_MIN: u64 = 1_000;
-/// The longest such back-off, in milliseconds.
-pub const READ_BACK_OFF_MS_MAX: u64 = 30_000;
 /// How often a refused connection is retried under one claim.
 pub const CONNECT_TRIES_MAX: u32 = 5;
 /// How long refused connections are retried under one claim, in milliseconds.

@@ -110,8 +110,7 @@ pub(crate) struct FilterArgs {
     /// Show only intents that you can approve now, including as a delegate
     #[arg(long)]
     mine: bool,
-    /// Show only intents that wait for `people`, for a `read` of the gate or for `nobody`, e.g.
-    /// nobody
+    /// Show only intents that wait for `people`, a `read` of the gate or `nobody`, e.g. nobody
     #[arg(long, value_name = "KIND")]
     waiting_for: Option<String>,
 }

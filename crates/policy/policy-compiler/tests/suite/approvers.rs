@@ -27,7 +27,8 @@ fn approvers_are_asked_only_if_their_rule_holds() {
         ("budgets: [{name: b, sum: payload.n, max: 9, each: day, LEGAL}]", r#"{"m": 1}"#, true),
     ];
     for (rule, payload, is_asked) in cases {
-        let engine = gate(&format!("{{require_approval: always}}, {{{}}}", rule.replace("LEGAL", LEGAL)));
+        let held = rule.replace("LEGAL", LEGAL);
+        let engine = gate(&format!("{{require_approval: always}}, {{{held}}}"));
         let needs = Ask::under(&engine).json(payload).judged(&engine).approvals.all_of;
         let groups: Vec<_> = needs.iter().map(|need| need.group.as_str()).collect();
         assert_eq!(groups, Vec::from_iter(is_asked.then_some("legal")), "{rule} on {payload}");

@@ -8,11 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use gate::{EarlyClaim, FreeSlots, GateError, Obstacle, Pending};
+use gate::{
+    EarlyClaim, FreeSlots, GateError, Obstacle, Pending, READ_BACK_OFF_MAX, READ_BACK_OFF_MIN,
+};
 use ledger::query::Step;
 use tokio::time::Instant;
 use types::LogTime;
-use types::limits::{READ_BACK_OFF_MS_MAX, READ_BACK_OFF_MS_MIN, RETRY_AFTER_MS_MAX};
+use types::limits::RETRY_AFTER_MS_MAX;
 
 use crate::scheduler::attempt::{AttemptResult, LeaderTerm};
 use crate::scheduler::lanes::{LaneId, Lanes, Slot};
@@ -29,9 +31,6 @@ const AGAIN_AFTER: [Duration; 5] = [
     Duration::from_secs(30),
     Duration::from_secs(120),
 ];
-/// The first back-off of a failed preview, and the pause of its destination's other retries.
-const PREVIEW_BACK_OFF_MIN: Duration = Duration::from_millis(READ_BACK_OFF_MS_MIN);
-const PREVIEW_BACK_OFF_MAX: Duration = Duration::from_millis(READ_BACK_OFF_MS_MAX);
 
 /// The waiting and the running intents of one term.
 pub(super) struct Dispatcher {
@@ -126,13 +125,13 @@ impl Dispatcher {
     /// The intent backs off, and its destination pauses, so that the load on a failing target does
     /// not grow with the number of intents.
     fn retry_preview(&mut self, job: Job, slot: &Slot, retry_after: Duration) {
-        let (now, first) = (Instant::now(), PREVIEW_BACK_OFF_MIN);
+        let (now, first) = (Instant::now(), READ_BACK_OFF_MIN);
         let pause = retry_after.clamp(first, Duration::from_millis(RETRY_AFTER_MS_MAX));
         let lane = self.lanes.of(slot);
         lane.retry_at = lane.retry_at.max(Some(now + pause));
         let failures = self.unread.get(&job).map_or(0, |unread| unread.failures);
         self.unread.insert(job, Unread { failures: failures.saturating_add(1), failed_at: now });
-        let back_off = backoff::exponential(first, failures).min(PREVIEW_BACK_OFF_MAX);
+        let back_off = backoff::exponential(first, failures).min(READ_BACK_OFF_MAX);
         self.queues.put(job, Wait::Until(now + back_off), Rank::Failed(now));
         // A reviewer may have decided during the read.
         self.queues.mark_changed(job);

@@ -15,13 +15,16 @@ use futures::stream::{FuturesUnordered, StreamExt as _};
 use ledger::forms::retries::LookupRetry;
 use ledger::query;
 use tokio::time::{Instant, MissedTickBehavior};
-use types::limits::{READ_BACK_OFF_MS_MAX, READ_BACK_OFF_MS_MIN};
 use types::{IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::retries::RetryReading;
 
+/// The first back-off of a preview or a look-up that meets a passing fault.
+pub const READ_BACK_OFF_MIN: Duration = Duration::from_secs(1);
+/// The longest such back-off.
+pub const READ_BACK_OFF_MAX: Duration = Duration::from_secs(30);
 /// How often the list is read.
 const POLL_EVERY: Duration = Duration::from_secs(1);
 /// The longest pause between two probes of a destination that a held intent waits for, since its
@@ -98,8 +101,7 @@ async fn waiting(gate: Arc<Gate>) -> BTreeMap<LaneId, Vec<LookupRetry>> {
 
 /// The pause that follows this one, if a read meets a fault again.
 pub(crate) fn next_pause(pause: Duration) -> Duration {
-    let [min, max] = [READ_BACK_OFF_MS_MIN, READ_BACK_OFF_MS_MAX].map(Duration::from_millis);
-    (pause * 2).clamp(min, max)
+    (pause * 2).clamp(READ_BACK_OFF_MIN, READ_BACK_OFF_MAX)
 }
 
 impl Lane {

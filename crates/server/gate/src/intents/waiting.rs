@@ -2,6 +2,7 @@
 
 use cluster_log::Progress;
 use ledger::decide::{self, NodeFindings};
+use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head, WaitingFor};
 use ledger::query::Read;
 use policy::{Facts, RuleKind, RuleList};
@@ -10,6 +11,7 @@ use types::NamespaceId;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::open_intent::{Answers, OpenIntent, Restored, standing_chunks};
+use crate::people::queue::Held;
 
 struct Findings<'v> {
     gate: &'v Gate,
@@ -33,6 +35,34 @@ impl Gate {
     ) -> Result<Option<WaitingFor>, GateError> {
         let findings = Findings { gate: self, state, progress, namespace };
         decide::waiting_for(&state, namespace, head, progress.time, &findings)
+    }
+}
+
+impl Held {
+    /// What it waits for in the view that the queue was made for.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn waiting_for(
+        &self,
+        gate: &Gate,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+    ) -> Result<WaitingFor, GateError> {
+        // Other intents change what a budget or an order rule says, so that answer lasts one entry.
+        let changed = if self.summary.has_accounts {
+            progress.index
+        } else {
+            gate.log.cache_version().changed
+        };
+        let mut known = self.waited_for.lock();
+        if let Some((_, waiting)) = known.as_ref().filter(|(read_at, _)| *read_at >= changed) {
+            return Ok(waiting.clone());
+        }
+        let waiting = gate.waiting_for(state, progress, namespace, &self.head)?;
+        let waiting = waiting.ok_or_else(|| Fault("a held intent has ended".into()))?;
+        Ok(known.insert((progress.index, waiting)).1.clone())
     }
 }
 

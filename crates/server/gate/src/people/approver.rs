@@ -8,7 +8,7 @@ use cluster_log::ProposeError;
 use ledger::decide::{self, Exclusions};
 use ledger::forms::Refusal;
 use ledger::forms::access::KeyRow;
-use ledger::forms::intents::{Approve, Exclusion, Head, Identities, Vote};
+use ledger::forms::intents::{Approve, Head, Identities, Vote};
 use ledger::forms::people::{DelegationRow, StandingRow};
 use ledger::query::{self, Ballot, Read, Roster, Tally, Viewer};
 use types::limits::READ_WAIT_MS_MAX;
@@ -18,6 +18,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::caller::Acting;
 use crate::people::delegates::has_involved_arranger;
+use crate::people::key_holders::{excluded_holders, key_holders};
 use crate::people::persons::{Asker, Persons, owns};
 use crate::read::Freshness;
 
@@ -288,24 +289,6 @@ impl<'l> Approver<'l> {
         same.truncate(SAME_MAX);
         same
     }
-}
-
-/// Who may have a copy of a key: its maker, and whose key has made it since the request.
-pub(super) fn key_holders(key: Option<&KeyRow>, head: &Head) -> [Option<AgentId>; 2] {
-    key.map_or([None; 2], |key| {
-        [key.made_by, key.through.filter(|_| head.submitted_at <= key.created_at)]
-    })
-}
-
-/// The holders of a key whose exclusion also excludes the key. An admin has made most keys, so for
-/// anybody but a reviser only keys made since the request count.
-pub(super) fn excluded_holders(
-    key: Option<&KeyRow>,
-    head: &Head,
-    why: Exclusion,
-) -> [Option<AgentId>; 2] {
-    let counts = |key: &&KeyRow| why == Exclusion::Revised || head.submitted_at <= key.created_at;
-    key_holders(key.filter(counts), head)
 }
 
 impl Gate {

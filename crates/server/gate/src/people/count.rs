@@ -15,7 +15,7 @@ use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::approver::{excluded_holders, key_holders};
+use crate::people::key_holders::{excluded_holders, key_holders};
 use crate::people::persons::{Asker, Persons, owns};
 
 /// Maximum number of principals to count; in a larger namespace there are no warnings.

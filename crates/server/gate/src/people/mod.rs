@@ -12,6 +12,7 @@ pub(crate) mod decisions;
 pub(crate) mod delegates;
 pub(crate) mod directory;
 pub(crate) mod grants;
+mod key_holders;
 pub(crate) mod links;
 pub(crate) mod nominees;
 pub(crate) mod nonces;

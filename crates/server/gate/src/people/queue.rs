@@ -7,7 +7,6 @@
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, OnceLock};
 
-use cluster_log::Progress;
 use ledger::forms::Fault;
 use ledger::forms::audit::Term;
 use ledger::forms::intents::{Head, WaitingFor};
@@ -19,7 +18,6 @@ use types::limits::QUEUE_INTENTS_MAX;
 use types::{Digest, IntentId, LogIndex, NamespaceId, Phase};
 
 use crate::errors::GateError;
-use crate::handle::Gate;
 use crate::people::amounts::KindAmounts;
 use crate::people::summary::Summary;
 
@@ -63,36 +61,10 @@ pub struct Held {
     /// The newest rejected intent with an equal request.
     pub rejected_before: Option<IntentId>,
     /// What it waited for at a log index, since which it has not changed.
-    waited_for: Arc<Mutex<Option<(LogIndex, WaitingFor)>>>,
+    pub(crate) waited_for: Arc<Mutex<Option<(LogIndex, WaitingFor)>>>,
 }
 
 impl Held {
-    /// What it waits for in the view that the queue was made for.
-    ///
-    /// # Errors
-    /// [`GateError::Fault`].
-    pub fn waiting_for(
-        &self,
-        gate: &Gate,
-        state: &dyn Read,
-        progress: Progress,
-        namespace: NamespaceId,
-    ) -> Result<WaitingFor, GateError> {
-        // Other intents change what a budget or an order rule says, so that answer lasts one entry.
-        let changed = if self.summary.has_accounts {
-            progress.index
-        } else {
-            gate.log.cache_version().changed
-        };
-        let mut known = self.waited_for.lock();
-        if let Some((_, waiting)) = known.as_ref().filter(|(read_at, _)| *read_at >= changed) {
-            return Ok(waiting.clone());
-        }
-        let waiting = gate.waiting_for(state, progress, namespace, &self.head)?;
-        let waiting = waiting.ok_or_else(|| Fault("a held intent has ended".into()))?;
-        Ok(known.insert((progress.index, waiting)).1.clone())
-    }
-
     /// Its title and key fields. `state` is the view that the queue was made for.
     ///
     /// # Errors

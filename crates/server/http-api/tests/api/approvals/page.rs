@@ -49,7 +49,9 @@ fn referred(path: &str, text: &str) -> Vec<String> {
         ("..", name) => Some(format!("{}/{name}", folder.rsplit_once('/')?.0)),
         _ => None,
     };
-    text.split('"').filter_map(resolve).collect()
+    // Only the type checker follows an `@import`.
+    let lines = text.lines().filter(|line| !line.starts_with("/** @import"));
+    lines.flat_map(|line| line.split('"')).filter_map(resolve).collect()
 }
 
 #[tokio::test]
