@@ -47,6 +47,8 @@ pub struct State {
     pub reads: usize,
     /// It answers every read with this status.
     pub read_status: Option<u16>,
+    /// It answers 401 to a request with another `Authorization`.
+    pub token: Option<&'static str>,
     /// Method and path of every request.
     pub heads: Vec<String>,
     /// It stores texts in lower case, as many CRMs do with mail addresses.
@@ -155,6 +157,10 @@ impl Crm {
     fn answered(&self, asked: &CrmRequest) -> (Option<CrmResponse>, bool) {
         let mut state = self.state();
         state.heads.push(format!("{} {}", asked.method, asked.path));
+        let shown = asked.headers.get("authorization").map(String::as_str);
+        if state.token.is_some_and(|token| shown != Some(token)) {
+            return (Some((401, String::new(), json!({}))), false);
+        }
         if asked.method == "GET" || asked.path == "/read" {
             state.reads += 1;
             return (Some(state.read(asked)), false);

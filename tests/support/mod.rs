@@ -12,6 +12,7 @@ pub mod delay;
 pub mod ground;
 pub mod history;
 pub mod http;
+pub mod link;
 pub mod load;
 pub mod node;
 pub mod operator;

@@ -50,7 +50,7 @@ async fn an_approved_batch_is_sent_once() {
 }
 
 /// Accepts every mail, and reports its recipient.
-async fn serve(listener: TcpListener, taken: mpsc::UnboundedSender<String>) {
+pub(crate) async fn serve(listener: TcpListener, taken: mpsc::UnboundedSender<String>) {
     loop {
         let (stream, _) = listener.accept().await.unwrap();
         let (read, mut write) = stream.into_split();

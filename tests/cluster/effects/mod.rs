@@ -9,6 +9,7 @@ mod canary;
 mod channels;
 mod commands;
 mod databases;
+mod dependencies;
 mod early_claims;
 mod faults;
 mod freezes;

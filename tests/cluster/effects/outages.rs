@@ -1,5 +1,4 @@
-//! A target is down, rejects the gate's login or lacks its secret for longer than one attempt
-//! lasts. Intents say why they wait, and run when it is back.
+//! Previews that meet an outage are retried at a bounded pace, and also by the next leader.
 
 use std::fs;
 use std::path::Path;
@@ -140,48 +139,6 @@ async fn an_allowed_statement_runs_after_an_outage_and_a_change_of_leader() {
     assert_eq!(paid(&server).await, 3);
     let left: Vec<u64> = scene.cluster.ids().into_iter().filter(|node| *node != leader).collect();
     scene.cluster.stop(&left);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn approved_writes_wait_while_the_database_rejects_the_login() {
-    let mut scene = Scene::new(1);
-    let server = scene.database().await;
-    let mut held = Vec::new();
-    for order in 1..=8 {
-        let id = scene.submit("reviewed.orders", pay(order)).await;
-        held.push((diff(&scene.reviewer, &id, 1).await, id));
-    }
-    scene.store_secret("second-password");
-    let unread = scene.submit("reviewed.orders", pay(9)).await;
-    for (seen, id) in &held {
-        approve(&scene.reviewer, id, seen).await;
-    }
-    let cause = "PostgreSQL rejected the login (code 28P01)";
-    let waiting = scene.told(&held[0].1, "pause_reason", cause).await;
-    assert_eq!(waiting["held_back"], "destination_paused");
-    scene.told(&unread, "reasons", cause).await;
-    scene.reviewer.approve(&unread, &client::Decision::default()).await.unwrap();
-
-    let change = "ALTER ROLE gate PASSWORD 'second-password'";
-    server.admin("postgres").await.batch_execute(change).await.unwrap();
-    for id in held.iter().map(|(_, id)| id).chain([&unread]) {
-        succeeded(&scene.reviewer, id).await;
-    }
-    assert_eq!(paid(&server).await, 9);
-    scene.cluster.stop(&[1]);
-}
-
-#[tokio::test(flavor = "multi_thread")]
-async fn a_rejected_login_opens_the_breaker_before_the_rows_of_an_allowed_write_are_read() {
-    let mut scene = Scene::new(1);
-    let server = scene.database().await;
-    scene.store_secret("second-password");
-    let id = scene.submit("allowed.orders", pay(1)).await;
-    scene.told(&id, "pause_reason", "the password is wrong").await;
-    scene.store_secret("first-password");
-    succeeded(&scene.reviewer, &id).await;
-    assert_eq!(paid(&server).await, 1);
-    scene.cluster.stop(&[1]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -156,6 +156,12 @@ impl MailError {
         matches!(step, MailStep::Recipient | MailStep::Content) && answer.code != CLOSING
     }
 
+    /// The server rejects the credentials, as it may while they are rotated.
+    #[must_use]
+    pub fn is_login_rejected(&self) -> bool {
+        matches!(self, Self::Refused { step: MailStep::Login, .. })
+    }
+
     /// A retry in another session may succeed. Nothing was accepted in this one.
     #[must_use]
     pub fn may_pass(&self) -> bool {

@@ -11,7 +11,7 @@ use lettre::message::SinglePart;
 use lettre::message::header::{HeaderName, HeaderValue};
 use outbound::{Mail, MailError, MailLogin, MailServer, Redactor, check_line, mailbox};
 use types::EmailChannel;
-use types::limits::MAIL_TIMEOUT_MS_DEFAULT;
+use types::limits::{DELIVERY_ATTEMPTS_MAX, MAIL_TIMEOUT_MS_DEFAULT};
 
 use crate::context::Context;
 use crate::message::{Message, Style};
@@ -68,7 +68,9 @@ pub(crate) async fn send(
     // It is tried again as long as one of them may still get it.
     let Some(failure) = failures.into_iter().min_by_key(|one| one.is_final) else { return Ok(()) };
     let why = format!("{} ({failed} of {count} mails)", failure.why);
-    Err(Undelivered { why, ..failure })
+    // One full mailbox must not send the others a copy for as long as the intent waits.
+    let is_spent = failed < count && dispatch.row.attempts + 1 >= DELIVERY_ATTEMPTS_MAX;
+    Err(Undelivered { why, is_final: failure.is_final || is_spent, ..failure })
 }
 
 /// The addresses to send to, and a failure for each approver who has none.
@@ -86,12 +88,13 @@ fn recipients<'a>(
     (to, failures)
 }
 
-/// 4xx is for now and 5xx for good (RFC 5321, 4.2.1).
+/// 4xx is for now and 5xx for good (RFC 5321, 4.2.1), but a password may be in rotation.
 fn refused(error: &MailError) -> Undelivered {
     if let MailError::Secret(error) = error {
         return error.clone().into();
     }
-    let is_final = matches!(error, MailError::Refused { answer, .. } if !answer.is_for_now());
+    let is_final = matches!(error, MailError::Refused { answer, .. } if !answer.is_for_now())
+        && !error.is_login_rejected();
     // A server may repeat the login in its text, so that is not even logged.
     let detail = matches!(error, MailError::NotConnected(_)).then(|| error.to_string());
     Undelivered { detail, is_final, ..Undelivered::because(error.public()) }
@@ -148,6 +151,7 @@ fn words(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> (Strin
 
 #[cfg(test)]
 mod tests {
+    use outbound::{MailAnswer, MailStep};
     use types::{Notice, SmtpTls};
 
     use super::*;
@@ -157,6 +161,14 @@ mod tests {
         let (host, from) = ("smtp.example".into(), "Gate <gate@example.com>".into());
         let (tls, to) = (SmtpTls::Off, vec![to.into()]);
         EmailChannel { host, port: 25, tls, login: None, from, to, mails_approvers: false }
+    }
+
+    #[test]
+    fn a_rejected_login_is_retried() {
+        for (step, is_final) in [(MailStep::Login, false), (MailStep::Sender, true)] {
+            let answer = MailAnswer { code: 535, text: String::new() };
+            assert_eq!(refused(&MailError::Refused { step, answer }).is_final, is_final);
+        }
     }
 
     #[test]

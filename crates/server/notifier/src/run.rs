@@ -305,7 +305,9 @@ async fn deliver(
     if wait.is_some() && is_fresh && matches!(dispatch.row.to, Receiver::Channel(_)) {
         return wait;
     }
-    let is_last = attempt >= DELIVERY_ATTEMPTS_MAX || outcome == Some(DeliveryOutcome::Final);
+    // The alert is due after the usual attempts, even if the ledger asks for more.
+    let is_last = attempt == DELIVERY_ATTEMPTS_MAX
+        || (attempt < DELIVERY_ATTEMPTS_MAX && outcome == Some(DeliveryOutcome::Final));
     meters.attempted(&dispatch.row.to, is_last, error.is_none(), began.elapsed());
     if let Some(Undelivered { why, detail, wants_secret, .. }) = &error {
         let (delivery, intent) = (dispatch.row.id, dispatch.row.intent);

@@ -4,6 +4,7 @@ use gate::ids::unix_ms;
 use gate::{Dispatch, Target};
 use ledger::forms::outward::PostedMessage;
 use outbound::{OutboundRequest, Secrets};
+use types::limits::DELIVERY_ATTEMPTS_MAX;
 use types::{Channel, ChannelKind, ChannelSettings};
 
 use crate::context::{Context, json_request};
@@ -44,7 +45,10 @@ pub(crate) async fn attempted(
     attempt: u32,
 ) -> Result<Option<PostedMessage>, Undelivered> {
     let channel = match &dispatch.to {
-        None => return Err(Undelivered::because("there is no such channel any more")),
+        None => {
+            let gone = Undelivered::because("there is no such channel any more");
+            return Err(Undelivered { is_final: attempt >= DELIVERY_ATTEMPTS_MAX, ..gone });
+        }
         Some(Target::SealedWebhook) => {
             let why = "the webhook's secret cannot be opened; register it again";
             return Err(Undelivered::because(why));

@@ -385,7 +385,8 @@ table! {
     LOOKUP_RETRY_INTENTS: Gauge in Count, "gate_lookup_retry_intents" [];
     /// Counts the attempts to deliver a notification.
     DELIVERY_ATTEMPTS: Counter in Count, "gate_delivery_attempts_total" ["receiver", "outcome"];
-    /// Counts the notifications that were abandoned because their last delivery attempt failed.
+    /// Counts the notifications that were refused for good or have failed five times. Requests for
+    /// a decision are still retried after that.
     DELIVERIES_GIVEN_UP: Counter in Count, "gate_deliveries_given_up_total" ["receiver"];
     /// Measures the duration of each attempt to deliver a notification.
     DELIVERY_SECONDS: Histogram in Seconds by SPANS, "gate_delivery_seconds" ["receiver"];

@@ -186,6 +186,10 @@ features! {
     RuleApprovers = 18,
     /// A new blocking rule, a cancellation or an undo stops a write that is paused halfway.
     PausedWrites = 18,
+    /// A channel's request for a decision is retried for as long as the intent waits for it.
+    LastingNotices = 18,
+    /// A retry after a doubt does not count as an attempt if it has sent nothing.
+    UnsentRetries = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
     /// An approved write waits while its look-up meets a passing fault, and keeps its votes.

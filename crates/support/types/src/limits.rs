@@ -429,7 +429,7 @@ pub const TOKEN_PAUSE_MS_MAX: u64 = 60_000;
 pub const EXECUTOR_ATTEMPTS_MAX: u32 = 5;
 /// Claims that one command marks as in doubt when another executor takes over.
 pub const TAKE_OVER_ROWS_MAX: usize = 1_000;
-/// Attempts to deliver one notification; after the last it failed.
+/// Attempts to deliver one notification, unless its intent still waits for those whom it asks.
 pub const DELIVERY_ATTEMPTS_MAX: u32 = 5;
 /// Time-out of one attempt to deliver a notification, in milliseconds.
 pub const DELIVERY_TIMEOUT_MS: u64 = 8_000;

@@ -85,6 +85,7 @@ impl LeaderTerm {
         let rows = spans::within(span.context(), rows);
         let rows = rows.await.inspect_err(|_| span.fail("preview_failed"));
         let is_held = work.head.phase == Phase::Held;
+        let waits = serving.as_ref().is_some_and(|found| found.waits_if_unreachable);
         // It may be large, and policy is about to read its payload again.
         drop((span, work));
         let void = match retry {
@@ -108,7 +109,7 @@ impl LeaderTerm {
                 }
                 (self.gate.postpone_reading(namespace, reading, why).await?, result)
             }
-            Err(Stopped::Fault(Fault::Refused(refusal))) => {
+            Err(Stopped::Fault(Fault::Refused(refusal))) if !(refusal.is_unauthorized && waits) => {
                 (self.end_refused(namespace, reading, refusal).await?, AttemptResult::Done)
             }
             Err(Stopped::Fault(fault)) => {
@@ -145,7 +146,7 @@ impl LeaderTerm {
         serving: Option<&Destination>,
         fault: Fault,
     ) {
-        let is_down = matches!(fault, Fault::Down { .. });
+        let is_down = fault.is_unreachable();
         let why = fault.into_why();
         tracing::info!(%intent, why, "its rows cannot be read now; retrying later");
         let waits = |found: &&Destination| {
@@ -173,7 +174,9 @@ impl LeaderTerm {
             let read = timeout(within, self.rows(work, connector, slots, reading)).await;
             let slow = || Fault::Later { why: "the target timed out".into() };
             let read = read.unwrap_or_else(|_| Err(slow().into()));
-            let may_pass = matches!(&read, Err(Stopped::Fault(fault)) if fault.may_pass());
+            // Reviewers learn of rejected credentials at once, but a write outlasts their rotation.
+            let may_pass = matches!(&read, Err(Stopped::Fault(fault))
+                if fault.may_pass() || (fault.is_unreachable() && work.head.phase != Phase::Held));
             if !may_pass || tries >= tries_max || !self.is_current() {
                 return read;
             }

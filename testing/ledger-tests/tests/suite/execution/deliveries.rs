@@ -270,6 +270,38 @@ fn an_attempt_that_failed_is_made_again_after_a_while_until_the_last() {
 }
 
 #[test]
+fn a_request_for_a_decision_is_retried_until_it_is_decided() {
+    let level = Feature::LastingNotices.level();
+    for (level, is_lasting) in [(level - 1, false), (level, true)] {
+        let notices = [Notice::Held, Notice::Rejected];
+        let mut scene = Scene::with_channels(vec![channel("all", &notices, &[])]);
+        scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(level));
+        scene.node.apply_policies(&[("gates.yaml", GATES)]);
+        let request = json!({"resource": "crm", "payload": {"records": [{"id": 1}, {"id": 2}]}});
+        let intent = accepted(&scene.node.submit(scene.agent, &request));
+        let fail_twenty_times = |scene: &mut Scene| {
+            for _ in 0..20 {
+                for row in scene.pending() {
+                    scene.report(&row, Some("connection refused"));
+                }
+            }
+        };
+        fail_twenty_times(&mut scene);
+        let due: Vec<_> = scene.pending().iter().map(|row| row.at).collect();
+        assert_eq!(due, Vec::from_iter(is_lasting.then(|| scene.node.now.plus_ms(600_000))));
+        let kinds = scene.node.kinds(intent);
+        let recorded = kinds.iter().filter(|kind| kind.starts_with("webhook_")).count();
+        assert_eq!(recorded, DELIVERY_ATTEMPTS_MAX as usize, "{kinds:?}");
+
+        scene.node.reject(scene.person, intent);
+        fail_twenty_times(&mut scene);
+        assert_eq!(scene.pending(), []);
+        let kinds = scene.node.kinds(intent);
+        assert_eq!(kinds.iter().filter(|kind| **kind == "webhook_failed").count(), 2);
+    }
+}
+
+#[test]
 fn what_was_delivered_stays_for_a_while_and_is_swept() {
     let mut scene = Scene::with_channels(vec![channel("all", &[Notice::Held], &[])]);
     let intents = [scene.submit("crm", 2), scene.submit("crm", 3)];

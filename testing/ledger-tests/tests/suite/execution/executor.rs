@@ -328,6 +328,32 @@ fn a_call_is_made_again_only_so_often_and_only_as_the_same_document_says() {
 }
 
 #[test]
+fn retries_that_send_nothing_use_up_no_attempts() {
+    let level = Feature::UnsentRetries.level();
+    for (level, expected) in [(level - 1, EXECUTOR_ATTEMPTS_MAX - 1), (level, 20)] {
+        let mut scene = Scene::of(true);
+        scene.node.send(Some(support::ADMIN), Command::RaiseFeatureLevel(level));
+        scene.node.apply_policies(&[("gates.yaml", support::phone::GATES)]);
+        scene.node.apply_channels(vec![support::channel("all", &[Notice::InDoubt], &[])]);
+        let intent = scene.allowed(1);
+        let order = scene.claim(intent).unwrap();
+        scene.node.report_attempt(order.id, AttemptEnd::InDoubt);
+        let mut retries = 0;
+        while retries < 20
+            && let Ok(order) = scene.claim(intent)
+        {
+            assert!(order.attempt > 1, "it still follows a doubt");
+            scene.node.report_attempt(order.id, AttemptEnd::NotStarted);
+            retries += 1;
+        }
+        assert_eq!((retries, scene.phase(intent)), (expected, "in_doubt"));
+        assert_eq!(scene.runnable().is_empty(), retries < 20);
+        let notices = query::pending_deliveries(&scene.node.state, LogTime(0), 100).unwrap();
+        assert_eq!(notices.len() == 1, retries == 20, "people are told once");
+    }
+}
+
+#[test]
 fn an_interrupted_list_resumes_at_any_target_until_an_attempt_is_in_doubt() {
     for is_reported in [true, false] {
         let mut scene = Scene::of(false);

@@ -8,7 +8,7 @@ use alloc::vec::Vec;
 
 use failpoints::Bug;
 use types::limits::{CONNECTOR_TIMEOUT_MS_MAX, EXECUTOR_ATTEMPTS_MAX};
-use types::{Destination, LogTime, NamespaceId, Stamp};
+use types::{Destination, Feature, LogTime, NamespaceId, Stamp};
 
 use crate::decide::execution::claim::given_back;
 use crate::forms::execution::{DoubtBegan, Interruption, OrderRow};
@@ -34,6 +34,19 @@ pub(crate) fn not_started(
 ) -> Result<Vec<Event>, Fault> {
     if order.interruption == Some(Interruption::Resumed) {
         return Ok(alloc::vec![interrupted(namespace, order, Unknown { why, account: None })]);
+    }
+    if order.follows_a_doubt() && state::has_feature(ledger, Feature::UnsentRetries)? {
+        // The next claim checks that the write may still be repeated.
+        let event = Event::DoubtBegan(DoubtBegan {
+            intent: order.intent,
+            execution: order.id,
+            why,
+            account: None,
+            repeats: true,
+            is_interrupted: false,
+            is_unsent: true,
+        });
+        return Ok(alloc::vec![elsewhere(namespace, event)]);
     }
     if order.follows_a_doubt() {
         return Ok(alloc::vec![doubt(ledger, namespace, order, Unknown { why, account: None })?]);
@@ -68,6 +81,7 @@ pub(crate) fn doubt(
         account,
         repeats,
         is_interrupted: false,
+        is_unsent: false,
     });
     Ok(elsewhere(namespace, event))
 }
@@ -87,6 +101,7 @@ pub(crate) fn interrupted(
         account,
         repeats: true,
         is_interrupted: true,
+        is_unsent: false,
     });
     elsewhere(namespace, event)
 }

@@ -1,25 +1,26 @@
 //! Notifications: who is notified of events of intents, and the outcome of each delivery.
 //!
 //! A notification is a row that stays until a receiver accepted it or its attempts are used up, so
-//! a restart loses none. Delivery is at least once: the id is the same on every attempt. Invariant:
-//! whether a receiver answers changes nothing about an intent.
+//! a restart loses none. One that asks people to act stays as long as its intent waits for that.
+//! Delivery is at least once: the id is the same on every attempt.
+//! Invariant: whether a receiver answers changes nothing about an intent.
 
 use alloc::boxed::Box;
 use alloc::vec::Vec;
 
 use types::codec::decode;
 use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS};
-use types::{DeliveryId, LogTime, NamespaceId, Stamp};
+use types::{DeliveryId, Feature, LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::decide::access::credential::principal;
 use crate::decide::transition::Transition;
 use crate::forms::outward::{
-    DeliveryOutcome, DeliveryRow, DeliveryStatus, OutwardEvent, RegisterWebhook, ReportDelivery,
-    WebhookRow,
+    DeliveryOutcome, DeliveryRow, DeliveryStatus, OutwardEvent, Receiver, RegisterWebhook,
+    ReportDelivery, WebhookRow,
 };
 use crate::forms::{Envelope, Event, Fault, Refusal, Reply, Stop, table};
 use crate::query::people::viewer::head_for;
-use crate::query::{Read, outward};
+use crate::query::{Read, outward, state};
 
 /// Delay before each attempt, in milliseconds.
 const WAITS_MS: [u64; DELIVERY_ATTEMPTS_MAX as usize] = [0, 5_000, 30_000, 120_000, 600_000];
@@ -80,7 +81,10 @@ pub(crate) fn report_delivery(
     let mut row = before.clone();
     row.attempts = command.attempt;
     row.error.clone_from(&command.error);
-    let wait = WAITS_MS.get(usize::try_from(command.attempt).unwrap_or(usize::MAX));
+    let wait = match WAITS_MS.get(usize::try_from(command.attempt).unwrap_or(usize::MAX)) {
+        None if is_still_needed(ledger, envelope.namespace, &row)? => WAITS_MS.last(),
+        wait => wait,
+    };
     let wait = wait.filter(|_| command.outcome != Some(DeliveryOutcome::Final));
     if let (None, Some(DeliveryOutcome::Posted(message))) = (&command.error, &command.outcome) {
         row.posted = Some(message.clone());
@@ -93,6 +97,23 @@ pub(crate) fn report_delivery(
     let event =
         Event::Outward(OutwardEvent::DeliveryReported { was_due: before.at, row: Box::new(row) });
     Ok(Transition { reply: Reply::Done, events: alloc::vec![event], effects: alloc::vec![] })
+}
+
+/// Whether a channel's notification asks people for something that its intent still waits for.
+fn is_still_needed(
+    ledger: &impl Read,
+    namespace: NamespaceId,
+    row: &DeliveryRow,
+) -> Result<bool, Fault> {
+    let is_new_message = matches!(row.to, Receiver::Channel(_)) && row.updates.is_none();
+    if !is_new_message || !state::has_feature(ledger, Feature::LastingNotices)? {
+        return Ok(false);
+    }
+    Ok(match state::expect_head(ledger, namespace, row.intent)?.phase {
+        Phase::Held => row.notice.asks_for_approval(),
+        Phase::InDoubt => row.notice == Notice::InDoubt,
+        _ => false,
+    })
 }
 
 /// The keys of a notification that has expired.

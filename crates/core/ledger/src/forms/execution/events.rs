@@ -80,6 +80,8 @@ pub struct DoubtBegan {
     pub repeats: bool,
     /// It stopped between two requests of a list.
     pub is_interrupted: bool,
+    /// It is a retry that sent nothing, and so does not count as an attempt.
+    pub is_unsent: bool,
 }
 
 /// The executor made no call, and the intent is allowed as before.

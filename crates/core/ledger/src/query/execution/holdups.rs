@@ -16,6 +16,7 @@ use crate::query::read::{Direction, Read};
 use crate::query::retries::waits_for_lookup;
 use crate::query::secrets::waits_for_secret;
 use crate::query::state::{self, go_on, settings_head};
+use crate::query::undo::undos::is_under_way;
 use crate::query::{freezes, outward};
 
 /// The default is that nothing holds an intent back.
@@ -51,7 +52,9 @@ pub fn holdup(
         _ if frozen_by.is_some() => Some("frozen"),
         _ if has_place && before_it(ledger, namespace, head)?.is_some() => Some("not_its_turn"),
         _ if waits_for_lookup(ledger, head)? => Some("lookup_unavailable"),
-        _ if has_place && !is_running => of_destination(ledger, namespace, head, resource)?,
+        _ if !is_running && is_under_way(ledger, namespace, head)? => {
+            of_destination(ledger, namespace, head, resource)?
+        }
         _ => None,
     };
     Ok(Holdup { reason, frozen_by })
@@ -83,7 +86,7 @@ fn of_destination(
     resource: &str,
 ) -> Result<Option<&'static str>, Fault> {
     let Some(serving) = outward::serving(ledger, namespace, resource)? else { return Ok(None) };
-    if head.phase == Phase::Allowed && breaker(ledger, namespace, &serving)?.is_some() {
+    if head.phase != Phase::Claimed && breaker(ledger, namespace, &serving)?.is_some() {
         return Ok(Some("destination_paused"));
     }
     Ok(waits_for_secret(ledger, namespace, &serving.name, head)?.then_some("secret_unavailable"))

@@ -224,11 +224,13 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &DoubtBegan,
     ) -> Result<(), Fault> {
-        let DoubtBegan { intent, execution, why, account, repeats, is_interrupted } = event;
-        let head = state::expect_head(&self.ledger, namespace, *intent)?;
+        let DoubtBegan { intent, execution, why, account, repeats, is_interrupted, is_unsent } =
+            event;
+        let mut head = state::expect_head(&self.ledger, namespace, *intent)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         let told = Attribution { actor: "system", reason: why.as_ref() };
-        let mut is_news = true;
+        let mut is_news = !is_unsent;
+        head.attempts = head.attempts.saturating_sub(u32::from(*is_unsent));
         if *is_interrupted
             && let Some(mut order) = state::order(&self.ledger, namespace, *execution)?
         {

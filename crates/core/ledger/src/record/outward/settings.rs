@@ -4,7 +4,7 @@
 use alloc::boxed::Box;
 
 use types::codec::{decode, encode};
-use types::limits::DELIVERY_KEPT_MS;
+use types::limits::{DELIVERY_ATTEMPTS_MAX, DELIVERY_KEPT_MS};
 use types::{LogTime, NamespaceId, Notice, Phase, Stamp};
 
 use crate::forms::audit::{LeafBody, LeafBreaker, LeafDetail};
@@ -100,6 +100,9 @@ impl<R: Read> Recorder<R> {
             let kept_until = row.at.plus_ms(DELIVERY_KEPT_MS);
             let subject = row.id.0.to_be_bytes();
             self.schedule.add(kept_until, namespace, DueKind::DeliveryEnd, &subject);
+        } else if row.attempts > DELIVERY_ATTEMPTS_MAX {
+            // An outage must not fill the audit log.
+            return Ok(());
         }
         if row.delegation.is_some() {
             // The leaf of a delivery belongs to the trail of an intent.

@@ -11,7 +11,7 @@ use types::limits::DIFFERENCES_MAX;
 
 use super::shown;
 
-const UNAUTHORIZED: u16 = 401;
+pub(crate) const UNAUTHORIZED: u16 = 401;
 /// Statuses that a retry may not meet: a timeout, too early, and too many requests.
 const LATER: [u16; 3] = [408, 425, 429];
 
@@ -64,7 +64,7 @@ pub struct Refused {
     pub differences: Differences,
     /// The intent's statement is at fault, and not the destination or the moment.
     pub is_invalid: bool,
-    /// An HTTP target has rejected the gate's credentials. That fails a write, but not a preview.
+    /// An HTTP target has rejected the gate's credentials, as it may while they are rotated.
     pub is_unauthorized: bool,
 }
 
@@ -149,6 +149,11 @@ impl Fault {
     /// Whether it is a passing fault, after which a preview or a look-up is retried.
     pub(crate) fn is_passing(&self) -> bool {
         !matches!(self, Self::Refused(Refused { is_unauthorized: false, .. }))
+    }
+
+    /// Whether the destination's `if_unreachable` says what becomes of a write.
+    pub(crate) fn is_unreachable(&self) -> bool {
+        matches!(self, Self::Down { .. } | Self::Refused(Refused { is_unauthorized: true, .. }))
     }
 
     pub(crate) fn into_why(self) -> String {

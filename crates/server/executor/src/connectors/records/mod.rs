@@ -21,7 +21,7 @@ use types::whole::whole;
 use types::{Digest, Operation};
 
 pub use self::fault::{Difference, Differences, Fault, Refused};
-pub(crate) use self::fault::{invalid, refused, shows_a_secret};
+pub(crate) use self::fault::{UNAUTHORIZED, invalid, refused, shows_a_secret};
 use crate::expected::Expected;
 
 mod fault;

@@ -14,14 +14,16 @@ use types::limits::REST_TRIES_MAX;
 use types::{Effect, RestTarget};
 
 use super::RestContext;
-use super::reading::{FetchedRecord, Reading};
+use super::reading::{FetchedRecord, Reading, TOO_MANY};
 use super::remaining::RemainingWrite;
 use super::sending::WriteResponse;
 use super::settle::verify;
 use super::tally::{State, Stopped, Tally, Terms};
 use super::versions::if_match;
 use crate::connectors::measurement::{Measurement, too_many_reactions};
-use crate::connectors::records::{Differences, Fault, Record, expect, place, records};
+use crate::connectors::records::{
+    Differences, Fault, Record, UNAUTHORIZED, expect, place, records,
+};
 use crate::connectors::request::Rendered;
 use crate::connectors::retry::{CallGuard, RetryPolicy, Steps};
 use crate::connectors::{Order, Outcome, Reader, failed, short};
@@ -29,7 +31,7 @@ use crate::context::Context;
 use crate::expected::Expected;
 
 /// Refusals that concern the caller, and so all records.
-pub(super) const OF_ALL: [u16; 3] = [401, 403, 405];
+pub(super) const OF_ALL: [u16; 2] = [403, 405];
 
 /// Writes the records of an intent if that is still wanted right before the first is written, and
 /// as long as it stays wanted. An attempt after the first continues where that stopped.
@@ -69,10 +71,10 @@ pub(super) async fn execute(
             return Outcome::Unavailable { why: short(why), retry_after: Duration::ZERO };
         }
         Err(Fault::Refused(refused)) => return nothing_done(refused.why),
-        Err(Fault::Down { why }) => {
+        Err(Fault::Down { why } | Fault::Later { why }) => {
             return Outcome::Unreachable { why: short(why), answer: before };
         }
-        Err(Fault::Later { why } | Fault::Doubt { why }) => return nothing_done(why),
+        Err(Fault::Doubt { why }) => return nothing_done(why),
     };
     let leaves = *expected == Expected::OwnWords;
     let is_first = attempt == 1;
@@ -300,7 +302,7 @@ impl Writing<'_> {
                     chunk.seen = self.look(chunk.records).await?;
                 }
                 // After a 412 it must stay conditional, which a new start would forget.
-                WriteResponse::Busy { pause, is_conflict: false }
+                WriteResponse::Busy { pause, status: TOO_MANY }
                     if pace == Pace::Overlapping && refused_version.is_none() =>
                 {
                     return Ok(Some((chunk, Instant::now() + pause)));
@@ -326,10 +328,10 @@ impl Writing<'_> {
         last: &WriteResponse,
         tally: &mut Tally,
     ) -> Result<(), Stopped> {
-        if let WriteResponse::Busy { is_conflict: false, .. } = last {
-            let why = format!(
-                "the target answered 429 Too Many Requests to a write {REST_TRIES_MAX} times"
-            );
+        if let WriteResponse::Busy { status: status @ (TOO_MANY | UNAUTHORIZED), .. } = *last {
+            let name = if status == TOO_MANY { "Too Many Requests" } else { "Unauthorized" };
+            let why =
+                format!("the target answered {status} {name} to a write {REST_TRIES_MAX} times");
             return Err(Stopped::ForNow(why));
         }
         for (at, _) in self.open(chunk, tally) {

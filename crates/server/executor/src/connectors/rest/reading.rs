@@ -281,7 +281,12 @@ impl<'a> Reading<'a> {
             status => {
                 let line = reported.status_line();
                 let why = format!("the target answered {line} when its records were read");
-                return Err(Fault::from_status(status, why));
+                return Err(match Fault::from_status(status, why) {
+                    fault if self.purpose == Purpose::Write && fault.is_unreachable() => {
+                        Fault::Down { why: fault.into_why() }
+                    }
+                    fault => fault,
+                });
             }
         }
         if reported.truncated {

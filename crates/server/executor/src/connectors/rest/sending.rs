@@ -13,7 +13,7 @@ use super::remaining::RemainingWrite;
 use super::results::refused;
 use super::tally::Stopped;
 use crate::connectors::answer::{self, denial};
-use crate::connectors::records::Fields;
+use crate::connectors::records::{Fields, UNAUTHORIZED};
 use crate::connectors::request::{Rendered, Unanswered, own_headers, shown};
 use crate::connectors::retry::CallGuard as _;
 use crate::connectors::retry::{PAUSE_MAX, pause_after};
@@ -32,8 +32,8 @@ pub(super) enum WriteResponse {
     Taken { shown: Option<Value>, refused: Vec<(usize, Value)> },
     /// The record was changed by others meanwhile.
     Changed,
-    /// It has no capacity now, or still processes it for another request.
-    Busy { pause: Duration, is_conflict: bool },
+    /// It has no capacity now, rejects the credentials, or still processes it for another request.
+    Busy { pause: Duration, status: u16 },
     /// It refuses it.
     Refused { status: u16, answer: Value },
     /// The outcome is unknown.
@@ -157,9 +157,9 @@ impl Writing<'_> {
                         .text(&format!("the target answered {}, but {why}", answer.status_line())),
                 )),
             },
-            status if status == TOO_MANY || (status == CONFLICT && honours_key) => {
+            status @ (TOO_MANY | UNAUTHORIZED | CONFLICT) if status != CONFLICT || honours_key => {
                 let pause = pause_after(answer, self.retries.first_pause, tries);
-                WriteResponse::Busy { pause, is_conflict: status == CONFLICT }
+                WriteResponse::Busy { pause, status }
             }
             status @ 400..=499 => {
                 WriteResponse::Refused { status, answer: shown(answer, redactor) }

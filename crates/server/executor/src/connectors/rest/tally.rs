@@ -344,6 +344,10 @@ impl Tally {
         if is_interrupted {
             return Outcome::Interrupted { why, answer, retry_after };
         }
+        // The ledger keeps an earlier doubt, whatever this attempt reports.
+        if is_unreachable && terms.may_repeat && !terms.is_first {
+            return Outcome::Unreachable { why, answer: Some(answer) };
+        }
         // The next claim writes the rest: it reads first how far this one came. What an earlier one
         // left in doubt stays so until every record was reached.
         let continues = terms.may_repeat && has_more;

@@ -20,7 +20,7 @@ pub(super) struct Tally {
     why: Option<String>,
     /// Why a mail could not be started: it was cancelled, or a secret is unavailable.
     not_ready: Option<&'static str>,
-    /// No session could be opened.
+    /// The first mail has met an outage or a rejected login.
     is_down: bool,
     pub(super) redactor: Redactor,
 }
@@ -56,7 +56,6 @@ impl Tally {
             MailError::Lost(_) => self.in_doubt = Some(position),
             MailError::Cancelled => self.not_ready = Some("cancelled before it was sent"),
             MailError::Secret(error) => self.not_ready = Some(error.code()),
-            MailError::NotConnected(_) | MailError::Broken(_) => self.is_down = true,
             MailError::Refused { step, answer } => {
                 if matches!(step, MailStep::Recipient | MailStep::Content) {
                     self.refused.push(position);
@@ -68,6 +67,8 @@ impl Tally {
             _ => {}
         }
         let ends = !error.is_of_one_mail();
+        let is_outage = error.may_pass() || error.is_login_rejected();
+        self.is_down = position == 1 && ends && is_outage;
         if ends || self.why.is_none() {
             self.why = Some(self.redactor.text(&error.public()));
         }
@@ -110,7 +111,7 @@ impl Tally {
         if in_doubt.is_some() {
             return Outcome::Doubt { why, answer: Some(answer) };
         }
-        if is_down && accepted.is_empty() && refused.is_empty() {
+        if is_down {
             return Outcome::Unreachable { why, answer: Some(answer) };
         }
         let effect = if accepted.is_empty() { Effect::None } else { Effect::Partial };

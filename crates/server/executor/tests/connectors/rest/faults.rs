@@ -18,6 +18,7 @@ async fn each_record_is_accounted_for() {
     #[rustfmt::skip]
     let cases = [
         (Fault::AnswerLost,   "succeeded",      all.clone()),
+        (Fault::Refused(401), "succeeded",      all.clone()),
         (Fault::Refused(429), "succeeded",      all),
         (Fault::Refused(422), "failed partial", but_one),
         (Fault::Refused(403), "failed partial", not_let_in),
@@ -53,6 +54,17 @@ async fn the_next_claim_continues_where_one_stopped() {
         assert_eq!(written, ["c2", "c3"], "nothing that was done is done again");
         assert_eq!(scene.phones(), ["new-1", "new-2", "new-3", "new-4"]);
     }
+}
+
+#[tokio::test]
+async fn a_retry_whose_writes_are_all_unauthorized_has_sent_nothing() {
+    let (all, scene) = (new_phones(2), Scene::of(2).await.with_versions());
+    let looked = scene.looked(&all);
+    (2..20).for_each(|write| scene.fails(write, Fault::Refused(401)));
+    assert_eq!(told(scene.call(1, &all, &looked).await).0, "doubt");
+    let (word, why, _) = told(scene.call(2, &all, &looked).await);
+    assert!(word == "unreachable" && why.contains("401 Unauthorized"), "{word}: {why}");
+    assert_eq!(scene.phones(), ["new-1", "555-2"]);
 }
 
 /// A written record counts as written whatever others change later, also after a failed claim.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use executor::connectors::Connector as _;
+use executor::connectors::{Connector as _, Outcome};
 use outbound::{AddressRule, Client, Roots};
 use rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::TlsAcceptor;
@@ -75,6 +75,22 @@ async fn a_server_that_repeats_a_password_is_not_repeated() {
         let shown = format!("{why} {answer}");
         assert!(shown.contains("[secret]") && !shown.contains("canary"), "{shown}");
         assert!(!shown.contains("Y2FuYXJ5"), "{shown}");
+    }
+}
+
+#[tokio::test]
+async fn a_closing_server_and_a_rejected_login_count_as_unreachable() {
+    use SmtpFault::{Leaves, Says};
+    let cases: [(bool, Script); 5] = [
+        (true, |_, line| at(line, "", Leaves("421 restarting"))),
+        (true, |_, line| at(line, "RCPT", Leaves("421 restarting"))),
+        (true, |_, line| at(line, "AUTH", Says("535 wrong password"))),
+        (false, |_, line| at(line, "MAIL", Says("550 not yours"))),
+        (false, |_, line| at(line, "RCPT", Says("450 mailbox busy"))),
+    ];
+    for (is_unreachable, script) in cases {
+        let outcome = secure(SmtpTls::StartTls).await.script(script).run().await;
+        assert_eq!(matches!(outcome, Outcome::Unreachable { .. }), is_unreachable, "{outcome:?}");
     }
 }
 
