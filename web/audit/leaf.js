@@ -126,6 +126,7 @@ const BODIES = {
             ["approvers_named", { required, approvers: people.map(agent), groups, fallback }],
         30: "approval_impossible",
         31: "approval_requested_again",
+        35: "approvers_replaced",
     }),
     65: "evidence_recorded",
     66: ([[result]]) => ["shadow_objected", { outcome: OUTCOMES[result] }],

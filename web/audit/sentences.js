@@ -151,6 +151,7 @@ export const TOPICS = {
         approval_escalated: (m, { it }) => t`The gate escalated ${it} to ${list(m.groups)}.`,
         approval_impossible: (_, { it }) => t`The gate found that nobody can approve ${it}.`,
         approval_requested_again: (_, { it }) => t`The gate asked again for the approval of ${it}.`,
+        approvers_replaced: (_, { it }) => t`The gate found that other people must approve ${it}.`,
         approval_link_issued: (m, { who, it }) => t`${who} got an approval link for ${it},
             valid${until(m.expires_at)}.`,
         approval_link_used: (_, { who, it }) => t`The approval link of ${who} was used for ${it}.`,

@@ -250,6 +250,7 @@ impl Lifecycle {
             }
             LeafBody::People(people) => match people.as_ref() {
                 LeafPeople::ApproversNamed(named) => self.named.push(named.clone()),
+                LeafPeople::ApproversReplaced(digest) => self.approvers_replaced(*digest)?,
                 other => self.delegated(leaf.actor, other)?,
             },
             LeafBody::ApprovalVoided(by) => {
@@ -359,6 +360,16 @@ impl Lifecycle {
                 || !approvers.groups.is_empty()
                 || escalates_at.is_some_and(|begins| begins <= at)
         })
+    }
+
+    /// The leaves that follow name other approvers. The approvals so far count for the new digest.
+    fn approvers_replaced(&mut self, digest: Digest) -> Result<(), &'static str> {
+        if self.is_free || self.is_released {
+            return Err("its approvers were replaced after it was approved or allowed");
+        }
+        self.named.clear();
+        (self.digest, self.needed) = (Some(digest), None);
+        Ok(())
     }
 
     /// The next approval takes the place of a delegator too.

@@ -187,6 +187,9 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
         }
         LeafPeople::NobodyCanApprove(_) => "Nobody could approve it.".into(),
         LeafPeople::AskedAgain => "The gate asked for its approval again.".into(),
+        LeafPeople::ApproversReplaced(_) => {
+            "The names of its approvers came to stand for other people.".into()
+        }
         LeafPeople::SlackUsed => format!("{who} decided in Slack."),
         LeafPeople::Escalated(groups) => format!("It was escalated to {}.", groups.join(", ")),
         _ => format!("{who} caused the event `{}`.", leaf.body.kind()),

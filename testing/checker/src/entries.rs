@@ -91,7 +91,7 @@ fn read(entry: &Value) -> Result<(u64, Option<Step>), String> {
         "preview_requested" | "preview_read" | "preview_failed" => None,
         "left_to_people" | "duplicate_refused" | "intent_redacted" | "expiring" => None,
         "action_refused" | "intent_opened" | "receipt_disclosed" | "approvers_named" => None,
-        "approval_impossible" | "approval_requested_again" => None,
+        "approval_impossible" | "approval_requested_again" | "approvers_replaced" => None,
         "execution_reported_late" => Some(Step::Late(execution()?)),
         other => return Err(format!("nothing in the run causes {other}")),
     };

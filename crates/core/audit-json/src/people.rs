@@ -78,6 +78,9 @@ pub(crate) enum PeopleMetadata<'a> {
         cause: &'static str,
     },
     AskedAgain {},
+    ApproversReplaced {
+        approval_digest: String,
+    },
     ApproversNamed {
         required: u32,
         approvers: Vec<String>,
@@ -194,6 +197,9 @@ impl<'a> From<&'a LeafPeople> for PeopleMetadata<'a> {
             LeafPeople::Escalated(groups) => Self::Escalated { groups },
             LeafPeople::NobodyCanApprove(why) => Self::NobodyCanApprove { cause: why.name() },
             LeafPeople::AskedAgain => Self::AskedAgain {},
+            LeafPeople::ApproversReplaced(digest) => {
+                Self::ApproversReplaced { approval_digest: digest.to_string() }
+            }
             LeafPeople::ApproversNamed(named) => Self::ApproversNamed {
                 required: named.count,
                 approvers: named.approvers.people.iter().map(ToString::to_string).collect(),

@@ -24,6 +24,7 @@ use crate::fleet::quotas::Rates;
 use crate::fleet::traffic::Traffic;
 use crate::fleet::turns::Turns;
 use crate::ids::IdSource;
+use crate::intents::approvers::ApproverChecks;
 use crate::intents::engines::Engines;
 use crate::intents::equals::Equals;
 use crate::intents::lookup_reader::LookupReader;
@@ -64,6 +65,7 @@ pub struct Gate {
     pub(crate) newest_level_at: Mutex<Option<LogIndex>>,
     callers: Callers,
     pub(crate) account_indexes: AccountIndexes,
+    pub(crate) approver_checks: ApproverChecks,
     pub(crate) proposed_refusals: ProposedRefusals,
     pub(crate) waiters: Waiters,
     pub(crate) queues: ClaimQueues,
@@ -94,6 +96,7 @@ impl Gate {
             newest_level_at: Mutex::default(),
             callers: Callers::default(),
             account_indexes: AccountIndexes::default(),
+            approver_checks: ApproverChecks::default(),
             proposed_refusals: ProposedRefusals::default(),
             waiters: Waiters::default(),
             queues: ClaimQueues::default(),

@@ -182,6 +182,9 @@ features! {
     Announcements = 18,
     /// A delegation can have a start, and an admin can arrange one for somebody else, who is told.
     ArrangedDelegations = 18,
+    /// A held intent follows a change of the approvers that data names, and the fallback group
+    /// completes the rule of an undo.
+    FollowedApprovers = 18,
     /// A rule that holds can have its own `approvers`.
     RuleApprovers = 18,
     /// A new blocking rule, a cancellation or an undo stops a write that is paused halfway.

@@ -4,7 +4,7 @@ use ledger::forms::audit::LeafBody;
 use ledger::forms::intents::{VoteChannel, VoteOrigin};
 use ledger::forms::people::{LeafApprovers, LeafPeople};
 use ledger::forms::rules::NamedApprovers;
-use types::{AgentId, LogTime};
+use types::{AgentId, Digest, LogTime};
 
 use crate::log::{HELD, Step, allowed, approved, delegated, held, leaves, made, revised};
 use crate::{expect, keys, told};
@@ -39,6 +39,24 @@ fn somebody_who_was_not_named_cannot_take_a_named_place() {
     ] {
         expect(&export(before), &keys(), 4, "without an approver that its data named");
     }
+}
+
+#[test]
+fn approvals_outlast_a_replacement_of_the_named_people() {
+    let body = LeafBody::People(LeafPeople::ApproversReplaced(Digest([6; 32])).into());
+    let replaced = Step { intent: Some(HELD), actor: None, body };
+    let first = vec![made(), held(2, 0), named(4, None), approved(2, 1, 5, None)];
+    for (successor, digest, code, says) in [
+        (3, 6, 0, "ok"),
+        (3, 5, 4, "an approval of another digest"),
+        (7, 6, 4, "without an approver that its data named"),
+    ] {
+        let rest =
+            vec![replaced.clone(), named(successor, None), approved(3, 2, digest, None), allowed()];
+        expect(&told(&leaves(&[first.clone(), rest].concat())), &keys(), code, says);
+    }
+    let late = vec![approved(4, 2, 5, None), replaced, allowed()];
+    expect(&told(&leaves(&[first, late].concat())), &keys(), 4, "replaced after it was approved");
 }
 
 #[test]

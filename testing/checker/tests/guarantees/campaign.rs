@@ -261,12 +261,15 @@ impl Play for Player<'_> {
         self.run.model.bank
     }
 
-    fn positions(&mut self) -> Vec<Position> {
-        let open = self.campaign.runtime.block_on(self.run.system.positions());
+    fn positions(&mut self) -> Result<Vec<Position>, Violation> {
+        if self.run.system.needs_sweep() {
+            self.step(&Step::Sweep)?;
+        }
+        let open = self.run.system.positions();
         for Position { name, waiting, .. } in &open {
             self.note(format_args!("    {name} waits for {waiting:?}"));
         }
-        open
+        Ok(open)
     }
 
     fn admin_completes(&mut self, name: Name) -> bool {

@@ -55,6 +55,26 @@ fn a_rollback_names_only_approvers_who_may_see_its_original() {
 }
 
 #[test]
+fn the_fallback_group_replaces_an_approver_who_has_left_and_other_votes_stay() {
+    let rule = Rule::Approvers(Approvers::From(Source::Lookup, Demand::OneAndFinance));
+    let steps = vec![
+        submit(1, Resource::Payout, Fields::PLAIN),
+        approve(1),
+        Step::ChangePeople(PeopleChange::Suspend(Reviewer::Cat)),
+        Operate(Upgrade),
+        Step::Sweep,
+        Step::Approve(1, Reviewer::Bob.into(), Channel::Key),
+    ];
+    let (level, policy) =
+        (Feature::FollowedApprovers.level() - 1, policy(None, &[Rule::HoldAlways, rule]));
+    let phases = phases_if_corrected(
+        &History { level, policy, steps },
+        "nobody was told that nobody can approve",
+    );
+    assert_eq!(phases, [Phase::Allowed]);
+}
+
+#[test]
 fn a_passing_fault_of_a_look_up_costs_no_vote() {
     let toggle = ChangeBank { account: 0, change: BankChange::FailOrRecover };
     let policy = policy(None, &[Rule::HoldWhen(Condition::PayeeIs(0))]);

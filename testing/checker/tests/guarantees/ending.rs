@@ -21,7 +21,7 @@ pub(crate) trait Play {
     fn step(&mut self, step: &Step) -> Check;
     fn bank(&self) -> Bank;
     /// The open intents, after a sweep of the leader.
-    fn positions(&mut self) -> Vec<Position>;
+    fn positions(&mut self) -> Result<Vec<Position>, Violation>;
     /// Whether the admin's approval moves an intent on. The model does not know the admin, so no
     /// step may follow.
     fn admin_completes(&mut self, name: Name) -> bool;
@@ -31,7 +31,7 @@ pub(crate) fn finish(play: &mut impl Play) -> Check {
     heal(play)?;
     let (mut next_name, mut before) = (FIRST_NAME, Vec::new());
     for _ in 0..ROUNDS_MAX {
-        let open = play.positions();
+        let open = play.positions()?;
         let Some(first) = open.first() else { return Ok(()) };
         if open != before {
             for position in &open {
@@ -103,7 +103,7 @@ fn give_up(play: &mut impl Play, stuck: &Position) -> Check {
         Violation::unless_live(!stuck.is_announced, "nobody was told that nobody can approve")?;
         for approval in approvals(stuck.name) {
             play.step(&approval)?;
-            let open = play.positions();
+            let open = play.positions()?;
             let now = open.iter().find(|one| one.name == stuck.name);
             let Some(now) = now.filter(|now| now.round == stuck.round) else { return Ok(()) };
             Violation::unless_live(now.phase != Phase::Held, "people approved what nobody could")?;

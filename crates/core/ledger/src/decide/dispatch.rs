@@ -12,6 +12,8 @@ use crate::decide::intents::{approve, end, expire, link, revise, submit};
 use crate::decide::outward::{deliveries, settings};
 use crate::decide::people::{announcements, delegations, groups, many, sessions, standing};
 use crate::decide::previews::preview;
+use crate::decide::release::approvers::name_again;
+use crate::decide::release::context::Context;
 use crate::decide::retention::{legal_hold, redact};
 use crate::decide::retries::judge;
 use crate::decide::rules::policies;
@@ -110,6 +112,9 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::EndReading(command) => preview::end(ledger, stamp, envelope, command),
         Command::RetryLookups(command) => judge::retry(ledger, stamp, envelope.namespace, command),
         Command::Announce(all) => announcements::announce(ledger, envelope.namespace, all),
+        Command::NameApprovers(command) => {
+            name_again(&Context { ledger, namespace: envelope.namespace, stamp }, command)
+        }
         Command::StartUndo(command) => start::start(ledger, stamp, envelope, command),
         Command::AdvanceUndo(command) => advance::advance(ledger, stamp, envelope, command),
         Command::SwitchBreaker(command) => breaker::switch(ledger, stamp, envelope, command),

@@ -43,6 +43,7 @@ pub use self::people::kind::KindOf;
 pub use self::people::many::NO_KEY;
 pub use self::people::standing_use::STANDING_RULE;
 pub use self::previews::needed::comes_first as needs_preview;
+pub use self::release::approvers::{names_former_reviewer, names_other_approvers};
 pub use self::release::undo::step_objection;
 pub use self::retention::log_entries::is_free_of_erased_text;
 pub use self::rules::check::budgets_of;

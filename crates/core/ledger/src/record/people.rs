@@ -14,7 +14,7 @@ use types::{
 };
 
 use crate::forms::audit::{LeafBody, LeafDetail};
-use crate::forms::intents::{Announced, Announcement, Decision, Factor, Head};
+use crate::forms::intents::{Announced, Announcement, ApprovalState, Decision, Factor, Head};
 use crate::forms::people::{
     Actor, Addition, ChangeGroup, DelegationRow, GrantEvent, GroupEntry, GroupRow, LeafApprovers,
     LeafPeople, PeopleEvent, StoredGroup, group_key, identity_key,
@@ -178,6 +178,9 @@ impl<R: Read> Recorder<R> {
                 (LeafPeople::Escalated(groups.clone()), None, Some(*intent))
             }
             PeopleEvent::Announced(one) => self.announced(stamp, namespace, one)?,
+            PeopleEvent::ApproversReplaced(intent, approval) => {
+                return self.approvers_replaced(stamp, namespace, *intent, approval).map(|()| None);
+            }
             PeopleEvent::SignedIn(row, session) => {
                 self.put_agent(namespace, row)?;
                 self.put_key(session);
@@ -222,6 +225,26 @@ impl<R: Read> Recorder<R> {
         }
         let leaf = impasse.map_or(LeafPeople::AskedAgain, LeafPeople::NobodyCanApprove);
         Ok((leaf, None, Some(intent)))
+    }
+
+    fn approvers_replaced(
+        &mut self,
+        stamp: Stamp,
+        namespace: NamespaceId,
+        intent: IntentId,
+        approval: &ApprovalState,
+    ) -> Result<(), Fault> {
+        let mut head = state::expect_head(&self.ledger, namespace, intent)?;
+        self.keep_first_answer(stamp.time, namespace, &head)?;
+        let content = self.content(namespace, &head)?;
+        head.approval = approval.clone();
+        self.schedule_escalations(stamp.time, namespace, &head);
+        self.tell(stamp, namespace, &head, Phase::Held, &Attribution::by_policy(&content))?;
+        self.mark(&mut head, stamp, Phase::Held)?;
+        self.ledger.put_encoded(table::intent(namespace, intent), &head);
+        let body = LeafBody::People(Box::new(LeafPeople::ApproversReplaced(approval.digest)));
+        self.leaf(stamp, namespace, None, Some(intent), body, &LeafDetail::default())?;
+        self.approver_leaves(stamp, namespace, &head, &content.decision)
     }
 
     /// Lets equal requests find an intent that was just rejected.

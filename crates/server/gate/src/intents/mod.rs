@@ -1,5 +1,6 @@
 //! The life of intents: facts, submits, previews, rollbacks and long polls.
 
+pub(crate) mod approvers;
 pub(crate) mod attempts;
 pub(crate) mod batch;
 pub(crate) mod candidate;

@@ -18,6 +18,7 @@ use types::{Feature, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::approvers::{ApproverSweep, follows_data};
 
 /// The intents of one read, and so the most announcements of one command.
 const PAGE_INTENTS: usize = 100;
@@ -32,6 +33,8 @@ const OPEN: [Phase; 4] = [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::In
 pub struct Swept {
     /// The number of open intents, by [`WaitingFor::kind`].
     pub counts: BTreeMap<&'static str, u64>,
+    /// Whether a look-up of approvers has to be retried.
+    has_postponed: bool,
     /// The time that its reads took.
     busy: Duration,
 }
@@ -40,6 +43,8 @@ pub struct Swept {
 struct Page {
     kinds: Vec<&'static str>,
     announcements: Vec<Announcement>,
+    /// The intents whose approvers come from data.
+    named: Vec<Head>,
     next: Option<IntentId>,
     busy: Duration,
 }
@@ -75,7 +80,7 @@ pub async fn run_sweeps(gate: Arc<Gate>) {
             gauge.set(telemetry::number(swept.counts.get(kind).copied().unwrap_or(0)));
         }
         tokio::time::sleep(PAUSE_MIN.max(swept.busy * PAUSE_FACTOR)).await;
-        if progress.changed().await.is_err() {
+        if !swept.has_postponed && progress.changed().await.is_err() {
             return;
         }
     }
@@ -88,6 +93,7 @@ impl Gate {
     /// [`GateError`] if the state cannot be read, or this node does not lead.
     pub async fn sweep(self: &Arc<Self>) -> Result<Swept, GateError> {
         let mut swept = Swept::default();
+        let mut approvers = ApproverSweep::new(self);
         let (namespaces, _) = self.look(|state, _| Ok(query::namespaces(state)?))?;
         for namespace in namespaces.into_iter().map(|row| row.id) {
             let mut before = None;
@@ -99,6 +105,8 @@ impl Gate {
                 let page = self.read_aside((namespace, None), read).await?;
                 page.kinds.iter().for_each(|kind| *swept.counts.entry(kind).or_default() += 1);
                 swept.busy += page.busy;
+                // This comes first, so that nothing is announced about approvers who are replaced.
+                approvers.follow(namespace, &page.named).await?;
                 if !page.announcements.is_empty() {
                     self.without_key(namespace, Command::Announce(page.announcements)).await?;
                 }
@@ -108,6 +116,9 @@ impl Gate {
                 }
             }
         }
+        swept.has_postponed = approvers.has_postponed;
+        swept.busy += approvers.busy;
+        approvers.finish();
         Ok(swept)
     }
 }
@@ -124,6 +135,7 @@ impl View<'_> {
                 continue;
             };
             page.kinds.push(waiting.kind());
+            page.named.extend(follows_data(head, &waiting).then(|| head.clone()));
             if may_announce && head.phase == Phase::Held {
                 page.announcements.extend(self.announcement(head, &waiting)?);
             }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use ledger::forms::undo::UndoTarget;
 use ledger::query::{self, Read, Roster, Viewer};
 use payloads::text::excerpt;
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamedApprovers, Nomination, Nominees};
@@ -29,7 +30,7 @@ const LABEL_NAMES_MAX: usize = 3;
 pub struct Candidates {
     namespace: NamespaceId,
     index: Option<Arc<AccountIndex>>,
-    /// An undo has one rule for all its intents, so the entries of each are considered alone.
+    /// An undo has one rule for all its intents, which [`Self::complete_undo`] checks.
     is_for_undo: bool,
 }
 
@@ -49,16 +50,17 @@ struct Eligibility<'a> {
     state: &'a dyn Read,
     namespace: NamespaceId,
     index: &'a AccountIndex,
-    proposal: &'a Proposal,
-    asker: Asker,
+    /// The resources that an approver has to see, each with its trigger.
+    writes: Vec<(&'a str, Option<&'a str>)>,
+    asker: Option<Asker>,
     excluded: Vec<AgentId>,
     restrictions: Vec<Restriction>,
 }
 
 /// A `require_approvals` that applies to an intent, with the values of its `from` entries.
-struct Requirement<'a> {
-    rule: &'a RequireApprovals,
-    nominations: &'a mut [Nomination],
+pub(crate) struct Requirement<'a> {
+    pub(crate) rule: &'a RequireApprovals,
+    pub(crate) nominations: &'a mut [Nomination],
 }
 
 /// The position of a nomination among the requirements of an intent.
@@ -128,8 +130,8 @@ impl Candidates {
             state,
             namespace,
             index,
-            proposal,
-            asker: Asker::new(agent, proposal.on_behalf_of.as_deref()),
+            writes: vec![(&proposal.destination, proposal.trigger.as_deref())],
+            asker: Some(Asker::new(agent, proposal.on_behalf_of.as_deref())),
             excluded: revisers.copied().chain(history.excluded).collect(),
             restrictions,
         };
@@ -143,7 +145,31 @@ impl Candidates {
         if self.is_for_undo {
             return Ok(());
         }
-        eligibility.resolve_overlaps(&mut roster, &mut required)
+        eligibility.resolve_overlaps(&mut roster, &ApprovalRule::default(), &mut required)
+    }
+
+    /// Lets the fallback group step in if the people whom the intents of an undo name cannot meet
+    /// its whole rule. `others` is that rule without them.
+    pub(crate) fn complete_undo(
+        &self,
+        state: &dyn Read,
+        starter: AgentId,
+        targets: &[UndoTarget],
+        others: &ApprovalRule,
+        required: &mut [Requirement<'_>],
+    ) -> Result<(), GateError> {
+        // There is an index once an intent has named somebody.
+        let (Some(index), namespace) = (&self.index, self.namespace) else { return Ok(()) };
+        let eligibility = Eligibility {
+            state,
+            namespace,
+            index,
+            writes: targets.iter().map(|target| (target.resource.as_str(), None)).collect(),
+            asker: None,
+            excluded: Vec::from_iter(others.excludes_revisers.then_some(starter)),
+            restrictions: others.restrictions.clone(),
+        };
+        eligibility.resolve_overlaps(&mut Roster::new(state, namespace), others, required)
     }
 }
 
@@ -151,15 +177,20 @@ impl Eligibility<'_> {
     /// Whether a person can see the intent, and their approval would count.
     fn admits(&self, id: AgentId) -> Result<bool, GateError> {
         let persons = &self.index.persons;
-        if self.asker.is(persons, id) || self.excluded.iter().any(|one| persons.are_same(id, *one))
+        if self.asker.as_ref().is_some_and(|asker| asker.is(persons, id))
+            || self.excluded.iter().any(|one| persons.are_same(id, *one))
         {
             return Ok(false);
         }
         let Some(person) = query::agent(self.state, self.namespace, id)? else { return Ok(false) };
         // Old group claims count here, since the person can renew them by signing in.
         let viewer = Viewer::new(self.state, self.namespace, &person, LogTime(0))?;
-        let (resource, trigger) = (&self.proposal.destination, self.proposal.trigger.as_deref());
-        Ok(viewer.sight_of_write(&self.restrictions, resource, trigger)?.has_content())
+        for (resource, trigger) in &self.writes {
+            if !viewer.sight_of_write(&self.restrictions, resource, *trigger)?.has_content() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Whom some names stand for, if those can give the approvals that an entry requires.
@@ -203,9 +234,10 @@ impl Eligibility<'_> {
     fn resolve_overlaps(
         &self,
         roster: &mut Roster<'_, dyn Read + '_>,
+        others: &ApprovalRule,
         required: &mut [Requirement<'_>],
     ) -> Result<(), GateError> {
-        let named = whole_rule(required, &[]);
+        let named = whole_rule(others, required, &[]);
         let missing = self.missing(roster, &named)?;
         if missing == 0 {
             return Ok(());
@@ -213,12 +245,12 @@ impl Eligibility<'_> {
         let mut overlaps = Vec::new();
         for (rule, Requirement { nominations, .. }) in required.iter().enumerate() {
             for place in (0..nominations.len()).map(|value| Place { rule, value }) {
-                if self.missing(roster, &whole_rule(required, &[place]))? < missing {
+                if self.missing(roster, &whole_rule(others, required, &[place]))? < missing {
                     overlaps.push(place);
                 }
             }
         }
-        let replaced = whole_rule(required, &overlaps);
+        let replaced = whole_rule(others, required, &overlaps);
         if replaced.count >= named.count && self.missing(roster, &replaced)? == 0 {
             for Place { rule, value } in overlaps {
                 required[rule].nominations[value].found = None;
@@ -260,8 +292,12 @@ fn requirements<'a>(set: &'a PolicySet, facts: &'a mut Facts) -> Vec<Requirement
 }
 
 /// The approvals that all these rules require together, with the fallback group in some places.
-fn whole_rule(required: &[Requirement<'_>], replaced: &[Place]) -> ApprovalRule {
-    let mut whole = ApprovalRule::default();
+fn whole_rule(
+    others: &ApprovalRule,
+    required: &[Requirement<'_>],
+    replaced: &[Place],
+) -> ApprovalRule {
+    let mut whole = others.clone();
     for (at, Requirement { rule, nominations }) in required.iter().enumerate() {
         let mut nominations = nominations.to_vec();
         for place in replaced.iter().filter(|place| place.rule == at) {

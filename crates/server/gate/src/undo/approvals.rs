@@ -24,7 +24,7 @@ use crate::intents::engines::InForce;
 use crate::intents::open_intent::standing_chunks;
 use crate::intents::stored::{History, Material, Reading};
 use crate::people::caller::Caller;
-use crate::people::nominees::{Candidates, Nominator};
+use crate::people::nominees::{Candidates, Nominator, Requirement};
 
 /// For each rule of a scope that has `from`, what the intents nominate.
 type Nominated = Vec<Vec<Nomination>>;
@@ -70,16 +70,24 @@ pub(super) fn evaluate(
     let unmatched =
         scopes.iter().filter(|scope| !applying.contains_key(scope) && set.when(**scope).is_some());
     let mut evaluated: BTreeSet<_> = unmatched.map(|scope| ids.id(*scope, None)).collect();
-    let mut named = ApprovalRule::default();
-    for (scope, nominated) in applying {
+    let mut required = Vec::new();
+    for (&scope, nominated) in &mut applying {
         for ((kind, rule), nominations) in rules_with_from(set, scope).zip(nominated) {
             evaluated.insert(ids.id(scope, Some(kind)));
-            named.add(1, &rule.needs(&nominations));
+            required.push(Requirement { rule, nominations });
         }
         let own = rules_with_approvers(set, scope).map(|rule| ids.id(scope, Some(&rule.kind)));
         evaluated.extend(own.filter(|id| !holding.contains(id)));
     }
-    (row.evaluated, row.approvers) = (Vec::from_iter(evaluated), named.all_of);
+    row.evaluated = Vec::from_iter(evaluated);
+    if query::has_feature(state, Feature::FollowedApprovers)? {
+        let hidden = ApprovalRule { restrictions: history.restrictions, ..Default::default() };
+        let others = row.strictest_rule(set, hidden);
+        candidates.complete_undo(state, starter.agent.id, &row.targets, &others, &mut required)?;
+    }
+    let mut named = ApprovalRule::default();
+    required.iter().for_each(|one| named.add(1, &one.rule.needs(one.nominations)));
+    row.approvers = named.all_of;
     Ok(())
 }
 

@@ -95,6 +95,9 @@ impl Steps {
         if main == Resource::Mandate && Feature::PreviewRetries.is_on_at(level) {
             makers.push((2, Self::preview_outage));
         }
+        if Feature::FollowedApprovers.is_on_at(level) {
+            makers.push((8, Self::replace_approver));
+        }
         if Feature::LookupWaits.is_on_at(level) {
             makers.push((12, Self::lookup_outage));
         }

@@ -30,6 +30,8 @@ pub(crate) struct Intent {
     /// Until when its failed look-up is retried. It is `None` once a reviewer has acted.
     pub(super) retried_until: Option<Seconds>,
     pub(super) votes: Vec<CastVote>,
+    /// Whether a sweep has replaced its approvers, and kept its decision.
+    pub(super) has_other_approvers: bool,
     pub(super) revisers: Vec<Reviewer>,
     /// The people whose revision weakened its approval rule.
     pub(super) barred: Vec<Reviewer>,
@@ -132,6 +134,7 @@ impl Intent {
             is_with_people: false,
             retried_until: None,
             votes: Vec::new(),
+            has_other_approvers: false,
             revisers: Vec::new(),
             barred: Vec::new(),
             release: None,
@@ -201,7 +204,7 @@ impl Intent {
     }
 
     /// The rare ways to be allowed, and whether it was allowed in each.
-    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 13] {
+    pub(crate) fn rare_releases(&self) -> [(&'static str, bool); 14] {
         let (release, is_standing) = (self.release.as_ref(), self.has_standing_approval());
         let is_in_excess = release.is_some_and(|one| !one.verdict.exceeded.is_empty());
         let is_confirmed =
@@ -218,6 +221,7 @@ impl Intent {
             ("by the approvers of a budget", is_reviewed && self.shown.objections.iter().any(asks)),
             ("by approvers from data", has_named),
             ("by a standing approval of approvers from data", is_standing && has_named),
+            ("by approvers who replaced others", is_reviewed && self.has_other_approvers),
             ("by a fallback group", named().any(|who| *who == Nominees::Fallback)),
             ("as an undo that skips a gate", is_reviewed && !self.skipped_gates.is_empty()),
             ("by new votes after a restore", is_reviewed && self.was_held_at_restore),

@@ -23,6 +23,7 @@ mod retry;
 mod review;
 mod standing;
 mod submit;
+mod sweep;
 mod undo;
 mod undo_quorum;
 mod verdict;
@@ -48,6 +49,8 @@ pub(crate) struct Model {
     pub(crate) freeze: Option<FreezeScope>,
     pub(crate) bank: Bank,
     policy_changed_at: Moment,
+    /// When a look-up of a sweep last met a passing fault.
+    sweep_failed_at: Option<Seconds>,
     now: Moment,
     /// The model as it was at the last backup.
     backup: Option<Box<Self>>,
@@ -72,6 +75,7 @@ impl Model {
             freeze: None,
             bank: Bank::default(),
             policy_changed_at: Moment::default(),
+            sweep_failed_at: None,
             now: Moment::default(),
             backup: None,
             recovery: recovery::Recovery::default(),
@@ -106,8 +110,8 @@ impl Model {
                     self.bind(*mode, answer);
                 }
             }
-            Event::UndoStarted { name, request, selected } => {
-                self.undo_started(*name, *request, selected)?;
+            Event::UndoStarted { name, request, selected, has_whole_rule } => {
+                self.undo_started(*name, *request, selected, *has_whole_rule)?;
             }
             Event::StepSubmitted { undo, request, view } => {
                 self.step_submitted(*undo, *request, view)?;
@@ -127,6 +131,7 @@ impl Model {
                 self.retried_after_approval(*was_interrupted, view)?;
             }
             Event::Retried { was_interrupted, view } => self.retried(*was_interrupted, view)?,
+            Event::Swept(intents) => self.swept(intents)?,
             Event::StartedOnce(name, key) => self.bind_to(*name, *key),
             Event::Claimed { order, view } => self.claimed(*order, view)?,
             Event::Stalled(name) => self.stalled(*name)?,

@@ -25,7 +25,7 @@ pub(super) struct Candidates<'a> {
 }
 
 /// A rule, with the values of each of its entries that have `from`.
-type Named = (Rule, Vec<Vec<Nomination>>);
+pub(super) type Named = (Rule, Vec<Vec<Nomination>>);
 
 impl Model {
     /// Adds the approvers that the rules of a verdict take from data.
@@ -51,7 +51,7 @@ impl Model {
 
     /// Named people who are needed for another seat give way to the fallback group, if the same
     /// number of approvals can then be given.
-    fn without_overlaps(
+    pub(super) fn without_overlaps(
         &self,
         base: &quorum::Quorum,
         named: Vec<Named>,
@@ -98,9 +98,15 @@ impl Model {
 
     /// Whether the names of an intent would now stand for other people than when it was judged.
     pub(super) fn has_other_nominees(&self, intent: &Intent) -> bool {
+        self.with_present_people(intent, intent.shown.lookup).nominations
+            != intent.shown.nominations
+    }
+
+    /// Judges as [`Self::judge_with`] does, and works out again whom the names stand for.
+    pub(super) fn with_present_people(&self, intent: &Intent, lookup: Option<Lookup>) -> Verdict {
         let mut unjudged = intent.clone();
         unjudged.shown.nominations.clear();
-        self.judge_with(&unjudged, intent.shown.lookup).nominations != intent.shown.nominations
+        self.judge_with(&unjudged, lookup)
     }
 
     /// For each entry of a rule that has `from`, what its values lead to.
@@ -153,7 +159,25 @@ impl Model {
     }
 }
 
+impl Nomination {
+    /// Adds those that mean other people than the earlier ones.
+    pub(super) fn add(all: &mut Vec<Self>, new: Vec<Self>) {
+        for one in new {
+            if all.iter().all(|old| old.nominees != one.nominees) {
+                all.push(one);
+            }
+        }
+    }
+}
+
 impl Verdict {
+    /// Whether data has the same names in both, whomever they stand for. An empty value is as good
+    /// as one that cannot be read.
+    pub(super) fn has_same_names(&self, other: &Self) -> bool {
+        let names = |one: &Nomination| one.names.unwrap_or(Names::Empty);
+        self.nominations.iter().map(names).eq(other.nominations.iter().map(names))
+    }
+
     /// Whether a `from` could not be evaluated, so that nobody knows who should approve.
     pub(super) fn has_unknown_approvers(&self) -> bool {
         self.nominations.iter().any(|one| one.names.is_none())
@@ -175,7 +199,7 @@ impl Verdict {
     }
 }
 
-fn with_seats(base: &quorum::Quorum, named: &[Named]) -> quorum::Quorum {
+pub(super) fn with_seats(base: &quorum::Quorum, named: &[Named]) -> quorum::Quorum {
     let mut quorum = base.clone();
     named
         .iter()

@@ -70,6 +70,10 @@ impl Quorum {
         })
     }
 
+    pub(super) fn named_seats(&self) -> impl Iterator<Item = &Seats> {
+        self.seats.iter().filter(|seats| matches!(seats.holders, Holders::Named(_)))
+    }
+
     /// A confirmation fills no seat.
     pub(super) fn is_met_by(&self, approvals: &[Approval]) -> bool {
         let valid = approvals.iter().filter(|one| !one.is_confirmation && self.admits(one));

@@ -17,6 +17,7 @@ impl Model {
         name: Name,
         request: Request,
         selected: &[View],
+        has_whole_rule: bool,
     ) -> Check {
         Undo.forbids(self.people.absent.contains(&STARTER), "a former reviewer started an undo")?;
         let (now, mut is_restricted) = (self.now, false);
@@ -39,7 +40,7 @@ impl Model {
         undo.first_policy = Some(self.policy.clone());
         undo.skipped_gates = self.gates_to_skip(&undo);
         undo.skipped_rules = self.rules_to_skip(&undo);
-        undo.shown.quorum = self.quorum_of_undo(&undo, is_restricted);
+        undo.shown.quorum = self.quorum_of_undo(&undo, is_restricted, has_whole_rule);
         undo.expires_at = now.time + UNDO_EXPIRY;
         // The starter may approve wherever a reviser may.
         undo.revisers.push(STARTER);

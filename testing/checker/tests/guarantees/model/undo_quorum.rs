@@ -1,6 +1,6 @@
 //! An undo needs the strictest approvals among the gates that may apply to its intents.
 
-use super::named::{Candidates, seats, unknown_nominations};
+use super::named::{Candidates, Nomination, seats, unknown_nominations, with_seats};
 use super::quorum::Quorum;
 use super::verdict::Severity;
 use super::{Intent, Model};
@@ -8,7 +8,12 @@ use crate::scenario::*;
 
 impl Model {
     /// What a new undo needs under the policy in force.
-    pub(super) fn quorum_of_undo(&self, undo: &Intent, is_restricted: bool) -> Quorum {
+    pub(super) fn quorum_of_undo(
+        &self,
+        undo: &Intent,
+        is_restricted: bool,
+        has_whole_rule: bool,
+    ) -> Quorum {
         let gates = || self.policy.enforced(undo.request.resource);
         let mut quorum = Quorum::default();
         quorum.insiders_only = is_restricted || gates().any(hides_everything);
@@ -21,6 +26,7 @@ impl Model {
             let mut hidden = restricted.flat_map(|gate| self.intents_under(gate, undo));
             was_hidden || hidden.any(|other| other.name == one.name)
         };
+        let mut all_named = Vec::new();
         for gate in gates() {
             if gate.when.is_none() {
                 gate.rules.iter().for_each(|rule| quorum.add(*rule));
@@ -42,12 +48,17 @@ impl Model {
                     } else {
                         unknown_nominations(rule)
                     };
-                    entries.iter_mut().zip(named).for_each(|(all, own)| all.extend(own));
+                    entries.iter_mut().zip(named).for_each(|(all, own)| Nomination::add(all, own));
                 }
-                seats(rule, &entries).into_iter().for_each(|seats| quorum.require(seats));
+                all_named.push((rule, entries));
             }
         }
-        quorum
+        if has_whole_rule {
+            let excluded = Vec::from_iter(quorum.no_revisers.then_some(STARTER));
+            let among = Candidates { excluded, insiders_only: quorum.insiders_only, earlier: &[] };
+            all_named = self.without_overlaps(&quorum, all_named, &among);
+        }
+        with_seats(&quorum, &all_named)
     }
 
     /// Adds what the policy has begun to demand since the undo started. Its intents are not judged

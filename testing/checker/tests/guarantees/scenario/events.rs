@@ -14,6 +14,8 @@ pub(crate) enum Event {
         name: Name,
         request: Request,
         selected: Vec<View>,
+        /// The gate promises to consider its rule as a whole when it names approvers.
+        has_whole_rule: bool,
     },
     StepSubmitted {
         undo: Name,
@@ -55,6 +57,8 @@ pub(crate) enum Event {
         was_interrupted: bool,
         view: View,
     },
+    /// The leader has swept over these held intents.
+    Swept(Vec<Swept>),
     /// An attempt to claim an intent, with the values to write if it was granted.
     Claimed {
         order: Option<Fields>,
@@ -106,6 +110,16 @@ pub(crate) enum Answer {
     Joined(Name),
     DuplicateOf(Name),
     Refused,
+}
+
+/// A held intent after a sweep.
+#[derive(Debug)]
+pub(crate) struct Swept {
+    pub(crate) view: View,
+    /// The gate promises to keep its approvers up to date, since only people were missing.
+    pub(crate) is_followed: bool,
+    /// Who has still approved it, if the audit log says that only its approvers were replaced.
+    pub(crate) kept_votes: Option<Vec<Reviewer>>,
 }
 
 /// What the review page shows of an intent after a step.

@@ -38,6 +38,8 @@ pub(crate) enum Step {
     Preview(Name),
     /// The leader retries the look-up. The other step happens between the reading and its report.
     Retry(Name, Option<Box<Step>>),
+    /// The leader sweeps over the open intents.
+    Sweep,
     /// The agent claims a payout, or the executor claims any other intent.
     Claim(Name),
     /// A worker asks for work while this is the only allowed payout, or rollback of a payout.

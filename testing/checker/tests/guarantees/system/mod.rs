@@ -136,6 +136,7 @@ impl System {
             Step::End(name, ending) => self.end(name, ending).await,
             Step::Preview(name) => self.preview(name).await,
             Step::Retry(name, ref other) => self.retry(name, other.as_deref()).await,
+            Step::Sweep => self.sweep().await,
             Step::Claim(name) => self.claim(name).await,
             Step::Pull(name) => self.pull(name).await,
             Step::Report(name, attempt) => self.report(name, attempt).await,

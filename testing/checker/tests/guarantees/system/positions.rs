@@ -1,7 +1,8 @@
 //! What the open intents wait for, as their pages and the leader's sweep say.
 
 use gate::DecideRequest;
-use ledger::forms::intents::WaitingFor;
+use ledger::forms::intents::{Impasse, WaitingFor};
+use types::Feature;
 
 use super::views::phase;
 use super::{NS, System, accepted, answered};
@@ -25,16 +26,47 @@ pub(crate) struct Position {
 }
 
 impl System {
-    pub(crate) async fn positions(&self) -> Vec<Position> {
-        let mut open = self.read_positions();
-        if open.iter().any(|one| one.waiting.impasse().is_some() && !one.is_announced) {
-            answered(self.gate.sweep().await);
-            open = self.read_positions();
-        }
-        open
+    /// Whether a sweep may have something to do. Most histories save the time for one.
+    pub(crate) fn needs_sweep(&self) -> bool {
+        self.positions().iter().any(|one| {
+            let has_data =
+                self.head(one.name).is_some_and(|head| head.approval.rule.asked.is_some());
+            (one.phase == Phase::Held && has_data)
+                || (one.waiting.impasse().is_some() && !one.is_announced)
+        })
     }
 
-    fn read_positions(&self) -> Vec<Position> {
+    pub(super) async fn sweep(&mut self) -> Option<()> {
+        self.executor()?;
+        let (before, first_leaf) = (self.positions(), self.audit.len());
+        answered(self.gate.sweep().await);
+        // The next sweep says if nobody can approve under a rule that this one has changed.
+        if self.positions() != before {
+            answered(self.gate.sweep().await);
+        }
+        let follows = answered(self.gate.has_feature(Feature::FollowedApprovers));
+        let mut swept = Vec::new();
+        for one in before.iter().filter(|one| one.phase == Phase::Held && !one.is_undo) {
+            let (view, head) = (self.view(one.name)?, self.head(one.name)?);
+            let has_entry = |kind| {
+                let mut leaves = self.audit[first_leaf..].iter();
+                leaves.any(|leaf| leaf.intent == Some(head.id) && leaf.body.kind() == kind)
+            };
+            let has_voted = |who: &Reviewer| {
+                head.approval.votes.iter().any(|vote| vote.agent == self.reviewer(*who).agent.id)
+            };
+            let kept_votes = (has_entry("approvers_replaced") && !has_entry("policy_changed"))
+                .then(|| Reviewer::ALL.into_iter().filter(has_voted).collect());
+            let lacks_people = matches!(
+                one.waiting,
+                WaitingFor::People(_) | WaitingFor::Nobody(Impasse::TooFewApprovers)
+            );
+            swept.push(Swept { view, is_followed: follows && lacks_people, kept_votes });
+        }
+        self.emit(Event::Swept(swept))
+    }
+
+    pub(crate) fn positions(&self) -> Vec<Position> {
         let now = self.time_in(0);
         let position = |(&name, submitted): (&Name, &super::Submitted)| {
             let head = self.head(name)?;

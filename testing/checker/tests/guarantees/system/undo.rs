@@ -63,7 +63,8 @@ impl System {
         let Reply::Submitted(head, _) = &reply else { panic!("an undo got {reply:?}") };
         self.remember(name, head, request);
         let selected = selected.into_iter().filter_map(|name| self.view(name)).collect();
-        self.emit(Event::UndoStarted { name, request, selected })
+        let has_whole_rule = answered(self.gate.has_feature(Feature::FollowedApprovers));
+        self.emit(Event::UndoStarted { name, request, selected, has_whole_rule })
     }
 
     pub(super) async fn advance_undo(&mut self, undo: Name, step: Name) -> Option<()> {

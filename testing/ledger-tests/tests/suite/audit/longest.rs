@@ -349,6 +349,7 @@ fn of_people() -> Vec<LeafBody> {
         LeafPeople::Escalated(texts(GROUPS_MAX, 64)),
         LeafPeople::NobodyCanApprove(ledger::forms::intents::Impasse::Duplicate),
         LeafPeople::AskedAgain,
+        LeafPeople::ApproversReplaced(DIGEST),
         LeafPeople::SignedIn { key: KEY, expires_at: Some(TIME), role: Role::Admin, groups },
         LeafPeople::SignedOut(KEY),
         LeafPeople::Access(LeafAccess::Refused {

@@ -52,6 +52,13 @@ pub(crate) fn keep_warning(earlier: &Decision, judged: &mut Judged) {
     }
 }
 
+/// Carries the reason of the precaution over to a judgement that no reviewer has asked for.
+pub(crate) fn keep_precaution(earlier: &Decision, judged: &mut Judged) {
+    if let Some(reason) = earlier.reasons.iter().find(|one| one.rule == UNKNOWN_WINDOWS) {
+        put_first(reason.clone(), &mut judged.reasons);
+    }
+}
+
 /// Short views show only the first reasons. Those that block stay ahead.
 fn put_first(reason: Reason, reasons: &mut Vec<Reason>) {
     let place = reasons.iter().take_while(|one| one.outcome == Outcome::Block).count();

@@ -6,6 +6,7 @@
 //! Invariant: nothing is released that a rule blocks or may block, and what policy holds is
 //! released only by votes that meet the intent's own rule, or that of its undo.
 
+pub(crate) mod approvers;
 mod changes;
 pub(crate) mod context;
 mod frozen;

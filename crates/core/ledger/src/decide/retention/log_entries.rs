@@ -43,6 +43,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
         Command::Resolve(command) => Some(command.intent),
         Command::Revise(command) => Some(command.intent),
         Command::RetryLookups(command) => Some(command.intent),
+        Command::NameApprovers(command) => Some(command.intent),
         Command::RegisterWebhook(command) => Some(command.intent),
         Command::IssueLink(command) => Some(command.intent),
         Command::IssueOrder(command) => Some(command.intent),

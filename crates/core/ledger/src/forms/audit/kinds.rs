@@ -14,7 +14,7 @@ use crate::forms::undo::LeafUndo;
 impl LeafBody {
     /// Every name that [`LeafBody::kind`] gives.
     #[rustfmt::skip]
-    pub const KINDS: [&str; 98] = [
+    pub const KINDS: [&str; 99] = [
         "agent_registered", "agent_resumed", "agent_revoked", "agent_suspended",
         "approval_link_issued", "approval_link_used", "approval_voided", "approval_vote_recorded",
         "approved", "audit_key_endorsed", "cancelled", "channels_applied", "checkpoint_refused",
@@ -40,6 +40,7 @@ impl LeafBody {
         "shadow_objected", "intent_blocked", "intent_opened", "receipt_disclosed", "audit_exported",
         "undo_started", "undo_step_submitted", "undo_finished", "approvers_named",
         "confirmation_recorded", "approval_impossible", "approval_requested_again",
+        "approvers_replaced",
     ];
 
     /// The kind of [`LeafBody::Revised`].

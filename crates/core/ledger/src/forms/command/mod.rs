@@ -26,7 +26,7 @@ use crate::forms::execution::commands::{
 use crate::forms::freezes::{Freeze, SettleFreezes, Unfreeze};
 use crate::forms::intents::commands::{Approve, Cancel, Reject, Revise, Submit};
 use crate::forms::intents::links::{DecideByLink, IssueLink};
-use crate::forms::intents::waiting::Announcement;
+use crate::forms::intents::waiting::{Announcement, NameApprovers};
 use crate::forms::outward::{ApplyChannels, ApplyDestinations, RegisterWebhook, ReportDelivery};
 use crate::forms::people::commands::{
     ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, SignIn,
@@ -178,6 +178,10 @@ pub enum Command {
     /// feature level 18 on.
     #[n(140)]
     Announce(#[n(0)] Vec<Announcement>),
+    /// The leader has found that data names other approvers for a held intent; from feature level
+    /// 18 on.
+    #[n(145)]
+    NameApprovers(#[n(0)] Box<NameApprovers>),
     /// A person starts an undo; from feature level 16 on.
     #[n(110)]
     StartUndo(#[n(0)] Box<StartUndo>),

@@ -104,6 +104,7 @@ fn are_short(command: &Command) -> bool {
         | Command::EndReading(_)
         | Command::RetryLookups(_)
         | Command::Announce(_)
+        | Command::NameApprovers(_)
         | Command::EndorseKey(_)
         | Command::KeepCheckpoint(_)
         | Command::Redact(_)

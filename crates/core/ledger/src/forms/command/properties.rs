@@ -109,6 +109,7 @@ commands! {
     EndReading         "end_reading"          Leader  Continues  Always
     RetryLookups       "retry_lookups"        Leader  Waits      Never
     Announce           "announce"             Leader  Waits      Never
+    NameApprovers      "name_approvers"       Leader  Waits      Never
     StartUndo          "start_undo"           Client  Waits      Never
     AdvanceUndo        "advance_undo"         Leader  Waits      Never
     SwitchBreaker      "switch_breaker"       Leader  Continues  Always

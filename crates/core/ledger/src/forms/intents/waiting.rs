@@ -1,9 +1,10 @@
-//! What an open intent waits for, and the command by which the leader announces a change of that.
+//! What an open intent waits for, and the commands by which the leader follows a change of that.
 
 use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
+use policy::Facts;
 use types::{Digest, IntentId, LogTime};
 
 /// What has to happen next for an open intent. It is worked out when it is read, and never stored.
@@ -93,6 +94,20 @@ pub struct Announced {
     /// What it said.
     #[n(2)]
     pub impasse: Option<Impasse>,
+}
+
+/// See [`crate::forms::Command::NameApprovers`].
+#[derive(Debug, Clone, PartialEq, Encode, Decode)]
+pub struct NameApprovers {
+    /// A held intent.
+    #[n(0)]
+    pub intent: IntentId,
+    /// Its approval digest before the facts were made.
+    #[n(1)]
+    pub digest: Digest,
+    /// Its facts, with the people whom the names stand for now.
+    #[n(2)]
+    pub facts: Facts,
 }
 
 impl WaitingFor {

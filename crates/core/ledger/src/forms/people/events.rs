@@ -11,6 +11,7 @@ use types::{AgentId, DelegationId, Digest, IntentId, KeyId, LogTime, Role, Stand
 
 use crate::forms::access::principals::{AgentRow, KeyRow};
 use crate::forms::access::sign_ins::{AccessEvent, LeafAccess};
+use crate::forms::intents::head::ApprovalState;
 use crate::forms::intents::votes::VoteOrigin;
 use crate::forms::intents::waiting::{Announcement, Impasse};
 use crate::forms::people::commands::{ChangeGroup, SaltedReason};
@@ -34,6 +35,9 @@ pub enum PeopleEvent {
     Escalated(IntentId, LogTime, Vec<String>),
     /// Nobody can approve a held intent, or somebody new can.
     Announced(Announcement),
+    /// The names in the data of a held intent stand for other people, and its decision stays.
+    /// Further leaves name those people.
+    ApproversReplaced(IntentId, Box<ApprovalState>),
     /// A session began; the principal is as the provider says now.
     SignedIn(Box<AgentRow>, KeyRow),
     /// It was ended by its principal.
@@ -188,6 +192,10 @@ pub enum LeafPeople {
     /// People who could not approve it before are asked; from feature level 18 on.
     #[n(31)]
     AskedAgain,
+    /// The leaf's intent has other approvers from data, and this approval digest. The votes that
+    /// were not voided still count. From feature level 18 on.
+    #[n(35)]
+    ApproversReplaced(#[n(0)] Digest),
 }
 
 impl LeafPeople {
@@ -213,6 +221,7 @@ impl LeafPeople {
             Self::Access(access) => access.kind(),
             Self::ApproversNamed(_) => "approvers_named",
             Self::NobodyCanApprove(_) => "approval_impossible",
+            Self::ApproversReplaced(_) => "approvers_replaced",
             Self::AskedAgain => "approval_requested_again",
         }
     }

@@ -6,6 +6,7 @@ mod bounds;
 mod confirmations;
 mod delegates;
 mod grants;
+mod leavers;
 mod meanings;
 mod named;
 mod office;

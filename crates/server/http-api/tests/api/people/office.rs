@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use gate::LookupRead;
 use parking_lot::Mutex;
 use types::LookupResult;
 
@@ -13,22 +14,41 @@ pub(super) struct Office {
     /// The id and the API key of each account. `olga` owns `bot`, and `carl` and `cora` are the
     /// group `controllers`.
     pub(super) accounts: BTreeMap<&'static str, (String, String)>,
+    directory: Arc<Mutex<Directory>>,
+}
+
+#[derive(Default)]
+struct Directory {
     /// The owner of each cost centre. Reading any other centre fails.
-    centres: Arc<Mutex<BTreeMap<String, Value>>>,
+    owners: BTreeMap<String, Value>,
+    is_down: bool,
+    reads: usize,
+}
+
+impl Directory {
+    fn read(&mut self, centre: &str) -> LookupRead {
+        self.reads += 1;
+        LookupRead::Final(match self.owners.get(centre) {
+            _ if self.is_down => return LookupRead::PassingFault("status 503".into()),
+            Some(owner) => LookupResult::Found(json!({ "owner": owner }).to_string()),
+            None => LookupResult::Failed("status 503".into()),
+        })
+    }
 }
 
 impl Office {
     pub(super) async fn open(policy: &str) -> Self {
-        let (api, centres) = (TestApi::open().await, Arc::new(Mutex::new(BTreeMap::new())));
+        Self::around(TestApi::open().await, policy).await
+    }
+
+    pub(super) async fn around(api: TestApi, policy: &str) -> Self {
+        let directory = Arc::new(Mutex::new(Directory::default()));
         let erp = "{kind: http, url: 'https://erp.example', read_only: true}";
         let destinations = json!({ "destinations": { "erp": erp } });
         api.put("/v1/destinations", &api.admin, destinations).await.is(200);
-        let owners = centres.clone();
-        api.answer_lookups(move |request| match owners.lock().get(&request.keys[0]) {
-            Some(owner) => LookupResult::Found(json!({ "owner": owner }).to_string()),
-            None => LookupResult::Failed("status 503".into()),
-        });
-        let mut office = Self { api, accounts: BTreeMap::new(), centres };
+        let shared = directory.clone();
+        api.read_lookups(move |request| shared.lock().read(&request.keys[0]));
+        let mut office = Self { api, accounts: BTreeMap::new(), directory };
         for name in ["ann", "bob", "carl", "cora", "olga"] {
             office.add(name, "reviewer", &format!("{name}@acme.example")).await;
         }
@@ -55,7 +75,16 @@ impl Office {
     }
 
     pub(super) fn set_owner(&self, centre: &str, owner: Value) {
-        self.centres.lock().insert(centre.into(), owner);
+        self.directory.lock().owners.insert(centre.into(), owner);
+    }
+
+    pub(super) fn set_down(&self, is_down: bool) {
+        self.directory.lock().is_down = is_down;
+    }
+
+    /// The number of look-ups so far.
+    pub(super) fn reads(&self) -> usize {
+        self.directory.lock().reads
     }
 
     pub(super) async fn post(&self, who: &str, path: &str, body: Value) -> TestResponse {

@@ -21,6 +21,41 @@ impl Steps {
         Some(Step::ChangeBank { account, change: self.dice.weighted(&changes) })
     }
 
+    /// People or the policy change while an intent asks approvers from data, and the leader sweeps.
+    /// The bank may name a successor, or be down at first.
+    pub(super) fn replace_approver(&mut self, model: &Model) -> Option<Step> {
+        let name = self.intent(model, |one| awaits_people(one) && one.rules().any(has_from))?;
+        let account = model.intents[&name].request.account;
+        let leaver = match model.bank.accounts[account].manager {
+            Names::One(who) | Names::Either(who, _) if self.dice.percent(70) => who,
+            _ => self.reviewer(),
+        };
+        let change = match self.dice.below(8) {
+            0 => self.edit_approvers(model)?,
+            1 => self.change_people(model)?,
+            _ if model.people.absent.contains(&leaver) => {
+                Step::ChangePeople(PeopleChange::Reinstate(leaver))
+            }
+            2..5 => Step::ChangePeople(PeopleChange::Demote(leaver)),
+            _ => Step::ChangePeople(PeopleChange::Suspend(leaver)),
+        };
+        let vote = Step::Approve(name, self.reviewer().into(), Channel::Key);
+        self.planned.extend(self.dice.percent(50).then_some(vote));
+        let successor = BankChange::Manager(self.dice.pick(&MANAGERS));
+        let at_bank = |change| Step::ChangeBank { account, change };
+        self.planned.extend(self.dice.percent(40).then_some(at_bank(successor)));
+        self.planned.push_back(change);
+        if self.dice.percent(15) {
+            let toggle = at_bank(BankChange::FailOrRecover);
+            self.planned.extend([toggle.clone(), Step::Sweep, toggle, Step::Wait(30)]);
+        }
+        self.planned.push_back(Step::Sweep);
+        if self.dice.percent(50) {
+            self.plan_approvals(name);
+        }
+        self.planned.pop_front()
+    }
+
     /// The owner of the first agent votes, through any channel and in any capacity.
     pub(super) fn vote_as_owner(&mut self, model: &Model) -> Option<Step> {
         let may_confirm = has_rule(model, |rule| matches!(rule, Rule::ConfirmWhen(_)));
@@ -156,6 +191,10 @@ impl Steps {
         voters.rotate_left(self.dice.below(4));
         self.planned.extend(voters.map(|by| Step::Approve(name, by.into(), Channel::Key)));
     }
+}
+
+fn has_from(rule: Rule) -> bool {
+    matches!(rule, Rule::Approvers(Approvers::From(..)))
 }
 
 fn has_rule(model: &Model, is_wanted: fn(Rule) -> bool) -> bool {
