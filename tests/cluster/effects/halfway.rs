@@ -10,7 +10,7 @@ use crate::support::crm::{Crm, Fault};
 use crate::support::node::{LOOPBACK, Node, eventually, refusal};
 
 const RULES: &str = "budgets: [{name: hourly, max: 9, within: 1h}], \
-                     idempotency_key: {fields: [records], window: 1h}";
+                     idempotency_key: {window_seconds: 3600, key: records}";
 const BLOCK: &str = "block_when: record.set.score == 0";
 const IDS: [&str; 5] = ["a", "b", "c", "d", "e"];
 

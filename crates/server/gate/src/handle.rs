@@ -24,7 +24,7 @@ use crate::fleet::quotas::Rates;
 use crate::fleet::traffic::Traffic;
 use crate::fleet::turns::Turns;
 use crate::ids::IdSource;
-use crate::intents::approvers::ApproverChecks;
+use crate::intents::approver_checks::ApproverChecks;
 use crate::intents::engines::Engines;
 use crate::intents::equals::Equals;
 use crate::intents::lookup_reader::LookupReader;

@@ -4,7 +4,7 @@
 //! names. Invariant: a look-up is repeated only if a named person is no longer a reviewer, and the
 //! load on a destination that is down does not grow with the intents that wait.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures::future::try_join_all;
@@ -13,45 +13,18 @@ use ledger::forms::Command;
 use ledger::forms::intents::{Head, Impasse, NameApprovers, WaitingFor};
 use ledger::forms::rules::answers_digest;
 use ledger::query;
-use parking_lot::Mutex;
 use policy::Facts;
 use tokio::time::Instant;
-use types::{Digest, Feature, IntentId, LogIndex, LogTime, NamespaceId};
+use types::{Digest, Feature, IntentId, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::intents::approver_checks::{Check, Inputs, Key};
 use crate::intents::open_intent::Answers;
 use crate::intents::retry_schedule::next_pause;
 
 /// The intents whose look-ups are read together, and whose commands share a wait for the log.
 const CHECKED_TOGETHER: usize = 8;
-
-type Key = (NamespaceId, IntentId);
-
-/// What earlier sweeps have found. A new leader checks every intent once.
-#[derive(Default)]
-pub(crate) struct ApproverChecks(Mutex<BTreeMap<Key, Check>>);
-
-/// The last check of one intent.
-#[derive(Clone, Copy)]
-enum Check {
-    /// It had the right approvers with these inputs.
-    Current(Inputs),
-    /// The same, but a new policy wanted look-ups that the intent does not keep. They are not read
-    /// again for every change of people.
-    CurrentWithReads(Inputs),
-    /// A look-up met a passing fault.
-    Postponed { pause: Duration, until: LogTime },
-}
-
-/// What the approvers of an intent depend on.
-#[derive(Clone, Copy, PartialEq)]
-struct Inputs {
-    approval_digest: Digest,
-    policy_version: u64,
-    /// The last change of people, groups or settings.
-    changed: LogIndex,
-}
 
 /// A check that is due.
 struct Due<'h> {

@@ -1,6 +1,7 @@
 //! The life of intents: facts, submits, previews, rollbacks and long polls.
 
-pub(crate) mod approvers;
+pub(crate) mod approver_checks;
+mod approvers;
 pub(crate) mod attempts;
 pub(crate) mod batch;
 pub(crate) mod candidate;

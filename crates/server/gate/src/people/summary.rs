@@ -54,7 +54,7 @@ pub struct Summary {
     pub is_coverable: bool,
     description: OnceLock<Description>,
     /// Whether a budget or an order rule applies to it.
-    pub(super) has_accounts: bool,
+    pub(crate) has_accounts: bool,
     pub(super) sameness: Digest,
     pub(super) request: RequestDigests,
     /// The reading of its target that it was worked out with; it may change while the head stays.

@@ -106,7 +106,8 @@ fn is_still_needed(
     row: &DeliveryRow,
 ) -> Result<bool, Fault> {
     let is_new_message = matches!(row.to, Receiver::Channel(_)) && row.updates.is_none();
-    if !is_new_message || !state::has_feature(ledger, Feature::LastingNotices)? {
+    let is_of_intent = row.delegation.is_none();
+    if !is_new_message || !is_of_intent || !state::has_feature(ledger, Feature::LastingNotices)? {
         return Ok(false);
     }
     Ok(match state::expect_head(ledger, namespace, row.intent)?.phase {
