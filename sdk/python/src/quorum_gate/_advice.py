@@ -28,6 +28,11 @@ _RESUME = "To continue it or learn its outcome, use gate.resume with the intent'
 _OBSTACLES = {"nobody": "Held, and nobody can approve it", "read": "Held while a read is retried"}
 
 
+def is_first_preview(waiting_for: Mapping[str, Any]) -> bool:
+    """Whether the gate is reading a preview that has not failed."""
+    return waiting_for.get("cause") == "preview"
+
+
 def name_obstacle(error: GateError, waiting_for: Mapping[str, Any]) -> None:
     """Makes a hold say that no person is awaited, if that is so."""
     if isinstance(error, Held) and all(one.rule != BLOCK_UNCHECKED for one in error.reasons):

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from . import errors
-from ._advice import advise_during_preview, advise_of_gates_write, name_obstacle
+from ._advice import advise_during_preview, advise_of_gates_write, is_first_preview, name_obstacle
 from ._http import Malformed
 from .errors import GateError, Reason
 
@@ -53,7 +53,7 @@ class Intent:
     def awaits_preview(self) -> bool:
         """Whether it is held while the gate reads its target. Policy then judges it again."""
         if self.waiting_for is not None:
-            return self.awaits_approval and self.waiting_for.get("cause") == "preview"
+            return self.awaits_approval and is_first_preview(self.waiting_for)
         return self.awaits_approval and any(r.rule == errors.PREVIEW_PENDING for r in self.reasons)
 
     @property

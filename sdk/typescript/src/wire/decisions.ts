@@ -194,11 +194,18 @@ interface components {
             too_few_approvers?: components["schemas"]["TooFewApprovers"];
             trigger?: string | null;
             undone_by?: string;
+            waiting_for?: components["schemas"]["WaitingFor"];
             warnings?: components["schemas"]["FieldWarning"][];
         };
         TooFewApprovers: {
             needed: number;
             possible: number;
+        };
+        WaitingFor: {
+            approvers?: string[];
+            cause?: string;
+            kind: string;
+            message: string;
         };
     };
     responses: never;

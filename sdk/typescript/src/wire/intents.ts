@@ -202,6 +202,7 @@ interface components {
             on_behalf_of_verified?: boolean;
             owner_may_confirm?: boolean;
             pause_reason?: string;
+            paused_halfway?: boolean;
             payload: unknown;
             payload_hash: string | null;
             payload_path: string | null;
@@ -244,6 +245,7 @@ interface components {
             view: components["schemas"]["PayloadView"];
             void_votes: components["schemas"]["Vote"][];
             votes: components["schemas"]["Vote"][];
+            waiting_for?: components["schemas"]["WaitingFor"];
             why_not: string | null;
             you_may_approve: boolean;
         };
@@ -380,6 +382,12 @@ interface components {
             name: string;
             named_digest: boolean | null;
             on_behalf_of: components["schemas"]["PersonRef"] | null;
+        };
+        WaitingFor: {
+            approvers?: string[];
+            cause?: string;
+            kind: string;
+            message: string;
         };
     };
     responses: never;

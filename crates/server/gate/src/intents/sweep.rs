@@ -1,8 +1,8 @@
 //! The leader's sweep over the open intents. It counts what they wait for, and announces that
 //! nobody can approve one, or that somebody new can.
 //!
-//! Promise: however many intents wait, it takes a small share of one thread, and each of its
-//! commands is short.
+//! Promise: however many intents wait, it takes a part of one thread, and each of its commands
+//! is short.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,9 @@ use crate::intents::approvers::{ApproverSweep, follows_data};
 const PAGE_INTENTS: usize = 100;
 /// The shortest pause between two sweeps.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
-/// A pause lasts this many times as long as the reads of the sweep before it.
+/// The longest one, so that a long queue does not delay a notification by more than its sweep.
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// Otherwise a pause lasts this many times as long as the reads of the sweep before it.
 const PAUSE_FACTOR: u32 = 20;
 const OPEN: [Phase; 4] = [Phase::Held, Phase::Allowed, Phase::Claimed, Phase::InDoubt];
 
@@ -79,7 +81,7 @@ pub async fn run_sweeps(gate: Arc<Gate>) {
         for (kind, gauge) in &gauges {
             gauge.set(telemetry::number(swept.counts.get(kind).copied().unwrap_or(0)));
         }
-        tokio::time::sleep(PAUSE_MIN.max(swept.busy * PAUSE_FACTOR)).await;
+        tokio::time::sleep((swept.busy * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
         if !swept.has_postponed && progress.changed().await.is_err() {
             return;
         }
