@@ -30,7 +30,8 @@ async function explain({ id, code }, old, signal) {
     if (code === "rejected_before") return "is equal to an intent that was rejected.";
     const { phase } = await ask("GET", ["v1", "intents", id], { query: { view: "status" }, signal });
     if (phase !== "held") return ["is now ", mark(phase), "."];
-    const { intents: [now] } = await askQueue(["queue", "intents"], { search: id, limit: 1, waiting_for: null }, signal);
+    const filter = { search: id, limit: 1, waiting_for: null };
+    const { intents: [now] } = await askQueue(["queue", "intents"], filter, signal);
     if (now?.id !== id || now.approval_digest === old.approval_digest) return undefined;
     const fields = Object.keys({ ...old.values, ...now.values });
     const value = ({ values }, field) => (Object.hasOwn(values, field) ? el("code", null, values[field]) : "nothing");

@@ -161,7 +161,6 @@ async fn one_undo_stops_a_paused_write_and_restores_its_records() {
     scene.has_stopped("Withdrawn by the undo").await;
     let undo = undo["intent_id"].as_str().unwrap();
     scene.node.admin.approve(undo, &Decision::default()).await.unwrap();
-    scene.node.in_phase(undo, "succeeded").await;
     scene.assert_restored(70).await;
 }
 

@@ -142,7 +142,12 @@ fn number(variable: &str) -> Option<u64> {
 
 /// A place below this folder.
 pub(crate) fn fuzz_folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../tests/fuzz")
+    // The crates that use this module are at different depths.
+    let mut folders = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors();
+    folders
+        .find(|folder| folder.join("Cargo.lock").exists())
+        .expect("a workspace")
+        .join("tests/fuzz")
 }
 
 /// The corpus of a target, in order of names.

@@ -249,7 +249,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn cancel(&self, id: &str, decision: &Decision) -> Result<ApiResponse, Error> {
-        self.decide(id, "cancel", &decision.body(), &[Status::Blocked]).await
+        self.decide(id, "cancel", &decision.body(), &[Status::Blocked, Status::Failed]).await
     }
 
     async fn decide(
