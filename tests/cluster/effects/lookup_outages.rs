@@ -9,7 +9,6 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::effects::databases::succeeded;
 use crate::support::cluster::Cluster;
 use crate::support::crm::Crm;
 use crate::support::node::eventually;
@@ -95,7 +94,11 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
     assert_eq!(eventually("a worker gets it", || pull(&admin, "20s")).await, **pulled);
     agent.execute(guarded, None).await.unwrap();
     for id in [first, second] {
-        succeeded(&reviewer, id).await;
+        let ended = eventually(&format!("{id} has ended"), || async {
+            Some(agent.intent(id).await.ok()?.body).filter(|it| it["waiting_for"].is_null())
+        });
+        let ended = ended.await;
+        assert_eq!(ended["phase"], "succeeded", "{ended}");
     }
     assert_eq!((shop.state().writes, &shop.rows()[0]["number"]), (2, &json!(1)));
     let left: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();

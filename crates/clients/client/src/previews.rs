@@ -16,7 +16,7 @@ const FIRST_WAIT: Duration = Duration::from_millis(50);
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
 /// Whether an intent cannot be decided until the gate has read its target. An older gate says that
-/// only in the reasons, as does the answer to a submit whose intent has changed already.
+/// only in the reasons, as does the answer to a submit.
 #[must_use]
 pub fn awaits_preview(
     waiting_for: Option<&api::WaitingFor>,

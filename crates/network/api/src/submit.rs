@@ -316,7 +316,7 @@ pub struct ReviewNotes {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub too_few_approvers: Option<TooFewApprovers>,
-    /// What has to happen next. It is absent if the intent has changed since it was held.
+    /// Present if nobody can approve the intent. Read the intent to learn what else it waits for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub waiting_for: Option<crate::waiting::WaitingFor>,

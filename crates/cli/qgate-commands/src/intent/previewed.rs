@@ -41,12 +41,8 @@ pub(crate) async fn decide(
     status: &str,
 ) -> Result<Verdict, Undecided> {
     let Ok(submitted) = client::decode::<api::Submitted>(answer) else { return Ok(Verdict::Held) };
-    let waiting_for = client::decode(&answer["waiting_for"]).ok();
     // The answer to a join has no reasons.
-    if submitted
-        .created
-        .is_some_and(|new| !awaits_preview(waiting_for.as_ref(), &submitted.phase, &new.reasons))
-    {
+    if submitted.created.is_some_and(|new| !awaits_preview(None, &submitted.phase, &new.reasons)) {
         return Ok(Verdict::Held);
     }
     let id = &submitted.intent_id;

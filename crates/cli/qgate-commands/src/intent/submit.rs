@@ -38,10 +38,7 @@ const SUBMITTED: &[Column<api::SubmitAnswer>] = &[
         Some(format!("{}; approve one of them", equal(&newly_held(row)?.notes.equal_intents)?))
     }),
     ("rejected", |row| newly_held(row)?.notes.rejected_before.as_ref().map(rejected_before)),
-    ("waiting for", |row| {
-        let waiting = newly_held(row)?.notes.waiting_for.as_ref();
-        waiting.filter(|it| it.kind != api::WaitKind::People).map(waiting_for)
-    }),
+    ("waiting for", |row| newly_held(row)?.notes.waiting_for.as_ref().map(waiting_for)),
 ];
 
 const DUPLICATE: &[Column<api::DuplicateAnswer>] = &[

@@ -25,7 +25,7 @@ pub(crate) fn view(equal: &[Head]) -> Vec<api::EqualIntent> {
 }
 
 /// Notes for the response to an intent that was just held: equal ones, an earlier rejection, and
-/// what it waits for. Omitted if they cannot be read.
+/// why nobody can approve it. Omitted if they cannot be read.
 pub(crate) async fn notes_at(
     gate: &Gate,
     namespace: NamespaceId,
@@ -47,7 +47,9 @@ pub(crate) async fn notes_at(
             _ => None,
         };
         Ok(api::ReviewNotes {
-            waiting_for: waiting_for.map(|found| waiting::view(&found, Role::Agent)),
+            waiting_for: waiting_for
+                .filter(|found| found.impasse().is_some())
+                .map(|found| waiting::view(&found, Role::Agent)),
             equal_intents: view(&equal),
             rejected_before: rejected,
             too_few_approvers: too_few(gate, state, progress, namespace, head, content)?,

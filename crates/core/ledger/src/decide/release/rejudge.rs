@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use policy::{Facts, PolicySet};
-use types::Phase;
+use types::{Feature, Phase};
 
 use crate::decide::intents::judge::Judged;
 use crate::decide::judgement::{Occasion, judge};
@@ -16,9 +16,10 @@ use crate::decide::release::{Verdict, undo};
 use crate::decide::retries::approved;
 use crate::decide::rules::check::Pending;
 use crate::decide::transition::Transition;
+use crate::forms::rules::Grounds;
 use crate::forms::{Fault, Reply};
 use crate::query::rules::policies::policy_in_force;
-use crate::query::{Read, previews};
+use crate::query::{Read, previews, state};
 
 /// What has changed so that the earlier decision no longer stands.
 struct Changes {
@@ -120,8 +121,14 @@ fn changes(
     let has_other_rules = facts.rules_digest != comparison.earlier.rules_digest;
     if review.refusal().is_some() {
         // Nobody could approve the earlier decision, so a new policy or answer replaces it.
-        let values =
-            review.reads_again && !has_other_rules && !comparison.is_unchecked(set, judged)?;
+        let has_failed = |grounds: Option<&Grounds>| grounds.is_some_and(|it| it.has_failed_lookup);
+        // The reasons must no longer blame a look-up that has answered.
+        let has_recovered = has_failed(comparison.earlier.grounds.as_deref())
+            && !has_failed(judged.grounds.as_deref())
+            && state::has_feature(review.context.ledger, Feature::LookupWaits)?;
+        let values = review.reads_again
+            && !has_other_rules
+            && (has_recovered || !comparison.is_unchecked(set, judged)?);
         return Ok(Changes { rules: has_other_rules, values });
     }
     let has_account_objection = if review.head.phase == Phase::Held {

@@ -111,7 +111,7 @@ async fn an_intent_names_each_thing_that_it_waits_for_until_it_ends() {
     assert_eq!(scene.state(&id).await, "caller");
 
     let intent = api.get(&format!("/v1/intents/{id}"), &api.admin).await.is(200);
-    let agent = intent.text("agent_id");
+    let agent = intent.text("sender_agent_id");
     for (verb, expected) in [("suspend", "suspended_agent"), ("resume", "caller")] {
         api.post(&format!("/v1/agents/{agent}/{verb}"), &api.admin, json!({})).await.is(200);
         assert_eq!(scene.state(&id).await, expected);
