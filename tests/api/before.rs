@@ -1,10 +1,11 @@
-//! Rules on `before`, with a real node and a REST target.
+//! Rules on `before`, with a real node and real targets.
 
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use crate::support::crm::{Crm, Fault};
 use crate::support::node::{LOOPBACK, Node};
+use crate::support::postgres::Postgres;
 
 const POLICY: &str = "gates: [{name: invoices, resource: invoices, policies: [\
                       block_when: has(before.status) && before.status == 'posted']}]";
@@ -127,4 +128,24 @@ async fn an_undo_restores_the_records_that_no_rule_blocks() {
     let output = node.qgate(&node.keys[0], &["undo", "--run", "r", "--yes"]);
     let statuses: Vec<_> = crm.rows().iter().map(|row| row["status"].clone()).collect();
     assert_eq!(statuses, ["draft", "posted"], "{output:?}");
+}
+
+#[tokio::test]
+async fn a_deletion_sets_no_field_after_its_preview_either() {
+    let (node, _crm, _home) = start().await;
+    let server = Postgres::start("", &[]);
+    let table = "CREATE TABLE prices AS SELECT 1 AS id, 10 AS price; \
+                 ALTER TABLE prices ADD PRIMARY KEY (id); CREATE ROLE open LOGIN SUPERUSER";
+    server.admin("postgres").await.batch_execute(table).await.unwrap();
+    let destination = format!(
+        "kind: postgres\ntable: public.prices\nkey: id\noperations: [delete]\n\
+         connect: {{host: 127.0.0.1, port: {}, database: postgres, user: open, tls: off}}\n",
+        server.port
+    );
+    node.put("destinations", "prices", &destination).await;
+    let gates = "gates: [{name: prices, resource: prices, policies: [\
+                 require_approval_if_clears: {over: 9}, block_when: has(record.set.price)]}]";
+    node.admin.put(&["v1", "policies"], &json!({ "policies": { "gates": gates } })).await.unwrap();
+    let deletion = json!({ "records": [{ "op": "delete", "id": "1" }] });
+    node.in_phase(&node.submit("prices", deletion).await, "succeeded").await;
 }

@@ -187,9 +187,7 @@ fn people_sentence(who: &str, people: &LeafPeople, leaf: &Leaf) -> String {
         }
         LeafPeople::NobodyCanApprove(_) => "Nobody could approve it.".into(),
         LeafPeople::AskedAgain => "The gate asked for its approval again.".into(),
-        LeafPeople::ApproversReplaced(_) => {
-            "The names of its approvers came to stand for other people.".into()
-        }
+        LeafPeople::ApproversReplaced(_) => "A change of people gave it other approvers.".into(),
         LeafPeople::SlackUsed => format!("{who} decided in Slack."),
         LeafPeople::Escalated(groups) => format!("It was escalated to {}.", groups.join(", ")),
         _ => format!("{who} caused the event `{}`.", leaf.body.kind()),

@@ -150,3 +150,11 @@ def test_a_rule_that_cannot_be_checked_asks_for_no_repeat(dev):
     with previewed_target(dev, "unchecked") as target, pytest.raises(qg.Held) as held:
         run(dev.agent, target, CHANGE, hold="raise")
     assert_advice(held.value, "the gate may carry it out by itself")
+
+
+@pytest.mark.parametrize(("kind", "continues"), [("freeze", True), ("resolution", False)])
+def test_a_doubt_says_whether_the_gate_continues_the_write(kind, continues):
+    intent = qg.Intent("int_1", "in_doubt", "", 1, None, (), {"waiting_for": {"kind": kind}})
+    told = str(intent.error())
+    assert ("carries it out by itself" in told) == continues
+    assert ("qgate intent resolve" in told) != continues

@@ -149,6 +149,16 @@ async fn a_cancelled_write_sends_no_more_records_and_can_be_rolled_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_paused_write_that_is_resolved_as_failed_can_be_rolled_back() {
+    let scene = Scene::paused("").await;
+    scene.qgate(&format!("intent resolve {} --outcome failed --reason mistaken", scene.intent));
+    scene.unfreeze();
+    scene.has_stopped("mistaken").await;
+    scene.qgate(&format!("intent rollback {}", scene.intent));
+    scene.assert_restored(70).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn one_undo_stops_a_paused_write_and_restores_its_records() {
     let scene = Scene::paused("").await;
     let plan = scene.qgate("undo --resource crm.* --dry-run --output json");

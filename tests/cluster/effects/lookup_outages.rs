@@ -94,7 +94,7 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
     assert_eq!(eventually("a worker gets it", || pull(&admin, "20s")).await, **pulled);
     agent.execute(guarded, None).await.unwrap();
     for id in [first, second] {
-        let ended = eventually(&format!("{id} has ended"), || async {
+        let ended = eventually("it has ended", || async {
             Some(agent.intent(id).await.ok()?.body).filter(|it| it["waiting_for"].is_null())
         });
         let ended = ended.await;

@@ -87,7 +87,14 @@ impl Intent {
                 format!("The call {id} failed and changed nothing. It may be repeated.")
             }
             Phase::Failed => failed(id),
-            Phase::InDoubt => in_doubt(id),
+            Phase::InDoubt => match &self.waiting_for {
+                Some(waiting) if waiting.kind != WaitKind::Resolution => format!(
+                    "The call {id} is in doubt. It may have changed something, and the gate \
+                     continues it by itself. {} Do not repeat it; tell the user.",
+                    waiting.message
+                ),
+                _ => in_doubt(id),
+            },
             Phase::Blocked => format!(
                 "Blocked by policy as {id}: {rules}. Nothing was done. Do not repeat the call or \
                  work around it. If a reason says how to correct the arguments, make a corrected \

@@ -12,7 +12,7 @@ pub struct WaitingFor {
     /// `suspended_agent`, `target` or `resolution`.
     #[schema(value_type = String)]
     pub kind: WaitKind,
-    /// For `read`: `preview`, `preview_failed` or `lookup_failed`. For `nobody`:
+    /// For `read`: `preview`, `preview_failed`, `lookup_failed` or `successor`. For `nobody`:
     /// `too_few_approvers`, `blocked`, `block_unchecked`, `limit_reached`, `agent_revoked` or
     /// `duplicate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

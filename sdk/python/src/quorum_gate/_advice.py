@@ -33,6 +33,11 @@ def is_first_preview(waiting_for: Mapping[str, Any]) -> bool:
     return waiting_for.get("cause") == "preview"
 
 
+def is_continued_by_gate(waiting_for: Mapping[str, Any] | None) -> bool:
+    """Whether the gate will retry or resume a write in doubt, so that no reviewer is needed."""
+    return waiting_for is not None and waiting_for.get("kind") != "resolution"
+
+
 def name_obstacle(error: GateError, waiting_for: Mapping[str, Any]) -> None:
     """Makes a hold say that no person is awaited, if that is so."""
     if isinstance(error, Held) and all(one.rule != BLOCK_UNCHECKED for one in error.reasons):

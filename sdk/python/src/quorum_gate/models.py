@@ -10,7 +10,13 @@ from dataclasses import dataclass, field
 from typing import Any, TypeVar
 
 from . import errors
-from ._advice import advise_during_preview, advise_of_gates_write, is_first_preview, name_obstacle
+from ._advice import (
+    advise_during_preview,
+    advise_of_gates_write,
+    is_continued_by_gate,
+    is_first_preview,
+    name_obstacle,
+)
 from ._http import Malformed
 from .errors import GateError, Reason
 
@@ -117,7 +123,9 @@ class Intent:
             name_obstacle(error, self.waiting_for)
         if self.awaits_preview:
             advise_during_preview(error, self.runs_on_approval)
-        elif self.runs_on_approval and self.phase in ("held", "allowed", "claimed"):
+        elif (self.runs_on_approval and self.phase in ("held", "allowed", "claimed")) or (
+            self.phase == "in_doubt" and is_continued_by_gate(self.waiting_for)
+        ):
             advise_of_gates_write(error)
 
 

@@ -6,6 +6,9 @@ import { isPlainObject, type Json } from "../json.js";
 import type * as wire from "../wire/index.js";
 import { type Body, identifier, Malformed, member } from "./answers.js";
 
+/** What an intent in doubt waits for if only a reviewer can end that. */
+const RESOLUTION = "resolution";
+
 export const OPEN_PHASES = ["held", "allowed", "claimed", "in_doubt"] as const;
 const ENDED_PHASES = [
   "succeeded",
@@ -134,6 +137,9 @@ export class Intent {
     if (this.waitingFor && !this.awaitsPreview) nameObstacle(error, this.waitingFor);
     if (this.awaitsPreview) adviseDuringPreview(error, this.runsOnApproval);
     else if (this.runsOnApproval && ["held", "allowed", "claimed"].includes(this.phase)) {
+      adviseOfGatesWrite(error);
+    } else if (this.phase === "in_doubt" && (this.waitingFor?.kind ?? RESOLUTION) !== RESOLUTION) {
+      // The gate will retry or resume the write.
       adviseOfGatesWrite(error);
     }
   }

@@ -467,11 +467,14 @@ impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
         own.map(Operand::from_json).ok_or_else(|| EvalError::new(format!("`{name}` is missing")))
     }
 
-    /// A record that is deleted sets nothing.
+    /// A record that is deleted sets nothing, although its preview shows every field as cleared.
     fn omits(&self, variable: &str, object: &str) -> bool {
         let is_deleted = |record: &Value| {
             let has_set = |name: &String| name.eq_ignore_ascii_case("set");
-            record["op"] == "delete" && !record.as_object().is_some_and(|it| it.keys().any(has_set))
+            // Only the gate's own destinations are known to ignore the `set` of a deletion.
+            let may_set = self.evaluator.before.is_none()
+                && record.as_object().is_some_and(|it| it.keys().any(has_set));
+            record["op"] == "delete" && !may_set
         };
         (variable, object) == ("record", "set") && self.position.record.is_some_and(is_deleted)
     }

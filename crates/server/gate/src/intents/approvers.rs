@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use ledger::decide::{names_former_reviewer, names_other_approvers};
 use ledger::forms::Command;
-use ledger::forms::intents::{Head, Impasse, NameApprovers, WaitingFor};
+use ledger::forms::intents::{Head, Impasse, NameApprovers, OwnRead, WaitingFor};
 use ledger::forms::rules::answers_digest;
 use ledger::query;
 use policy::Facts;
@@ -53,7 +53,12 @@ pub(super) struct ApproverSweep<'g> {
 pub(super) fn follows_data(head: &Head, waiting: &WaitingFor) -> bool {
     head.approval.rule.asked.is_some()
         && head.undo.is_none()
-        && matches!(waiting, WaitingFor::People(_) | WaitingFor::Nobody(Impasse::TooFewApprovers))
+        && matches!(
+            waiting,
+            WaitingFor::People(_)
+                | WaitingFor::Nobody(Impasse::TooFewApprovers)
+                | WaitingFor::Read(OwnRead::Successor)
+        )
 }
 
 impl<'g> ApproverSweep<'g> {

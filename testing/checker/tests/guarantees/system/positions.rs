@@ -1,7 +1,7 @@
 //! What the open intents wait for, as their pages and the leader's sweep say.
 
 use gate::DecideRequest;
-use ledger::forms::intents::{Impasse, WaitingFor};
+use ledger::forms::intents::{Impasse, OwnRead, WaitingFor};
 use types::Feature;
 
 use super::views::phase;
@@ -59,7 +59,9 @@ impl System {
                 .then(|| Reviewer::ALL.into_iter().filter(has_voted).collect());
             let lacks_people = matches!(
                 one.waiting,
-                WaitingFor::People(_) | WaitingFor::Nobody(Impasse::TooFewApprovers)
+                WaitingFor::People(_)
+                    | WaitingFor::Nobody(Impasse::TooFewApprovers)
+                    | WaitingFor::Read(OwnRead::Successor)
             );
             swept.push(Swept { view, is_followed: follows && lacks_people, kept_votes });
         }

@@ -14,6 +14,7 @@ use types::{Digest, Effect as Done, LogTime, NamespaceId, Phase, Role, Stamp};
 
 use crate::decide::access::credential::{self, principal};
 use crate::decide::execution::doubt::Unknown;
+use crate::decide::execution::paused;
 use crate::decide::execution::start::{Start, may_start};
 use crate::decide::execution::{claim, doubt};
 use crate::decide::intents::approve;
@@ -32,6 +33,7 @@ use crate::forms::execution::{
 use crate::forms::intents::{Decided, Head};
 use crate::forms::undo::RESTORE_MODE;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, elsewhere};
+use crate::query::paused_order;
 use crate::query::people::viewer::head_for;
 use crate::query::sameness::windows;
 use crate::query::{Read, Serving, outward, state};
@@ -322,6 +324,12 @@ pub(crate) fn resolve(
         reason: Some(command.reason.clone()),
         rejection: None,
     };
+    // The gate knows what a paused write has sent, and a rollback needs that account.
+    if matches!(effect, Some(Done::Unknown | Done::Partial))
+        && let Some(order) = paused_order(ledger, envelope.namespace, &head)?
+    {
+        return Ok(paused::stop(order, decided));
+    }
     Ok(Transition {
         reply: Reply::Ended { intent: id, phase, reason: Some(command.reason.clone()) },
         events: alloc::vec![Event::Resolved(Resolved { intent: id, phase, effect, decided })],

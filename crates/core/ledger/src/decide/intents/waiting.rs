@@ -6,8 +6,9 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use policy::Facts;
-use types::{AgentStatus, LogTime, NamespaceId, Outcome, Phase};
+use types::{AgentStatus, Feature, LogTime, NamespaceId, Outcome, Phase};
 
+use crate::decide::release::approvers::names_former_reviewer;
 use crate::decide::release::context::Context;
 use crate::decide::rules::check::Pending;
 use crate::decide::rules::verdict;
@@ -93,8 +94,21 @@ fn while_held<N: NodeFindings>(
     }
     Ok(match node.has_enough_approvers(head, &content)? {
         true => WaitingFor::People(missing_approvers(context, head)?),
+        false if awaits_successor(context, head, &content)? => WaitingFor::Read(OwnRead::Successor),
         false => WaitingFor::Nobody(Impasse::TooFewApprovers),
     })
+}
+
+/// Whether the leader has yet to repeat the look-up that named a former reviewer.
+fn awaits_successor(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    content: &Content,
+) -> Result<bool, Fault> {
+    Ok(head.undo.is_none()
+        && content.decision.lookups().is_some()
+        && state::has_feature(context.ledger, Feature::FollowedApprovers)?
+        && names_former_reviewer(context.ledger, context.namespace, head)?)
 }
 
 /// The read that a held intent waits for. A preview that is only refreshed for people who already

@@ -39,6 +39,8 @@ pub enum OwnRead {
     FailedPreview,
     /// Its look-ups, again after a fault.
     FailedLookup,
+    /// Its look-ups, because somebody whom they named is no longer a reviewer.
+    Successor,
 }
 
 /// Why nobody can let an intent go on.
@@ -147,6 +149,7 @@ impl WaitingFor {
             Self::Read(OwnRead::Preview) => Some("preview"),
             Self::Read(OwnRead::FailedPreview) => Some("preview_failed"),
             Self::Read(OwnRead::FailedLookup) => Some("lookup_failed"),
+            Self::Read(OwnRead::Successor) => Some("successor"),
             Self::Nobody(impasse) => Some(impasse.name()),
             _ => None,
         }
@@ -167,6 +170,9 @@ impl WaitingFor {
                 "The gate could not read what it would change, and keeps trying."
             }
             Self::Read(OwnRead::FailedLookup) => "A look-up has failed, and the gate keeps trying.",
+            Self::Read(OwnRead::Successor) => {
+                "One of its approvers has left, and the gate is looking up who takes their place."
+            }
             Self::People(_) => "It is awaiting approval.",
             Self::Nobody(impasse) => impasse.message(),
             Self::Caller => "Its agent or a worker has to carry it out and report the outcome.",

@@ -151,7 +151,7 @@ async fn a_look_up_that_meets_a_passing_fault_is_retried_with_back_off() {
     for (waited_ms, reads) in [(0, 1), (1_000, 1), (1_000, 0), (1_000, 1)] {
         office.api.log.advance_ms(waited_ms);
         assert_eq!(office.sweep().await.0, reads);
-        assert_eq!(office.read("ann", &id).await["waiting_for"]["cause"], "too_few_approvers");
+        assert_eq!(office.read("ann", &id).await["waiting_for"]["cause"], "successor");
     }
     office.set_owner("c", json!("ann"));
     office.set_down(false);
