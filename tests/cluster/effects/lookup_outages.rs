@@ -3,6 +3,7 @@
 
 use std::fs;
 use std::path::Path;
+use std::time::Duration;
 
 use client::{Client, Decision, Error, Method, Request};
 use rustix::process::Signal;
@@ -49,10 +50,10 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
     let [admin, agent, reviewer] =
         ["/admin_key", "/agent_key", "/reviewer_keys/0"].map(|key| cluster.client(key, 0));
     let staff = Crm::start(&[json!({ "id": "eve", "is_new": true })]).await;
-    let shop = Crm::start(&[json!({ "id": "1" })]).await;
+    let shop = Crm::start(&[json!({ "id": "1", "buyer": null, "number": null })]).await;
     let read = format!("{{kind: http, read_only: true, url: 'http://127.0.0.1:{}'}}", staff.port);
     let write = format!(
-        "kind: http\norder_by: buyer\nrequest: {{method: PATCH, body: '{{{{ payload }}}}', \
+        "kind: http\norder_by: buyer\nrequest: {{method: PATCH, body: '{{{{ payload | tojson }}}}', \
          url: 'http://127.0.0.1:{}/contacts/1'}}\n",
         shop.port
     );
@@ -94,10 +95,8 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
     assert_eq!(eventually("a worker gets it", || pull(&admin, "20s")).await, **pulled);
     agent.execute(guarded, None).await.unwrap();
     for id in [first, second] {
-        let ended = eventually("it has ended", || async {
-            Some(agent.intent(id).await.ok()?.body).filter(|it| it["waiting_for"].is_null())
-        });
-        let ended = ended.await;
+        let wait = Request::get(&["v1", "intents", id]).query("wait", "60s").query("until", "done");
+        let ended = agent.send(wait.patience(Duration::from_secs(60))).await.unwrap().body;
         assert_eq!(ended["phase"], "succeeded", "{ended}");
     }
     assert_eq!((shop.state().writes, &shop.rows()[0]["number"]), (2, &json!(1)));

@@ -72,7 +72,7 @@ fn remedies(position: &Position, new_name: Name) -> Vec<Step> {
     vec![match position.waiting {
         WaitingFor::Read(OwnRead::Preview | OwnRead::FailedPreview) => Step::Preview(name),
         WaitingFor::Read(OwnRead::FailedLookup) => Step::Retry(name, None),
-        WaitingFor::Read(OwnRead::Successor) => Step::Sweep,
+        WaitingFor::Read(OwnRead::Successor) => return vec![Step::Wait(2), Step::Sweep],
         WaitingFor::People(_) => return approvals(name),
         WaitingFor::Nobody(_) | WaitingFor::Turn => return Vec::new(),
         WaitingFor::Target if position.is_undo => Step::AdvanceUndo { undo: name, step: new_name },

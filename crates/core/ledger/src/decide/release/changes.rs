@@ -212,6 +212,12 @@ impl<R: Read> Comparison<'_, R> {
             && objections.iter().any(|one| !self.are_shown(&one.ids)))
     }
 
+    /// Whether a budget or an order rule would refuse the last vote on a held intent.
+    pub(crate) fn is_over_limit(&self, set: &PolicySet, judged: &Judged) -> Result<bool, Fault> {
+        let objections = self.account_objections(set, judged)?;
+        Ok(objections.iter().any(|one| one.reason.outcome == Outcome::Block))
+    }
+
     fn account_objections(
         &self,
         set: &PolicySet,

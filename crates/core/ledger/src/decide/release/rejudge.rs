@@ -73,6 +73,14 @@ pub(crate) fn run(
     }
     let changes = changes(&review, &policy.set, &judged, facts, rebooking.as_ref())?;
     judged.approvals = of_policy;
+    if !changes.rules
+        && !changes.values
+        && meets_unseen_limit(&review, &policy.set, &judged, facts)?
+    {
+        // Its objection stays out of the decision, because the intent may fit later.
+        review.explain_hold(&mut judged);
+        return review.hold_again(judged, facts).map(Verdict::Instead);
+    }
     let fits = rebooking.as_ref().is_none_or(|rebooking| rebooking.fits);
     if review.has_other_meanings(facts, || review.comparison().has_other_bookings(&judged)) {
         judged.reasons.push(previews::reason("rules_changed", MEANINGS_CHANGED.into()));
@@ -91,6 +99,22 @@ pub(crate) fn run(
     judged.add_objections(review.context, &policy.set, &pending)?;
     review.explain_hold(&mut judged);
     review.hold_again(judged, facts).map(Verdict::Instead)
+}
+
+/// Whether a new limit refuses a held intent because of look-ups that the intent does not keep.
+/// Without a new decision, nobody could tell what it waits for.
+fn meets_unseen_limit(
+    review: &Review<'_, impl Read>,
+    set: &PolicySet,
+    judged: &Judged,
+    facts: &Facts,
+) -> Result<bool, Fault> {
+    let comparison = review.comparison();
+    Ok(review.head.phase == Phase::Held
+        && facts.rules_digest != comparison.earlier.rules_digest
+        && comparison.has_other_answers(facts)
+        && state::has_feature(review.context.ledger, Feature::Announcements)?
+        && comparison.is_over_limit(set, judged)?)
 }
 
 /// Whether a rule reads `before` or `write_time`, and so may say something else by now.

@@ -82,7 +82,9 @@ async fn more_approvals_than_people_are_told_of_at_once() {
     let few = json!({ "needed": 2, "possible": 1 });
     let answer = api.post("/v1/intents", &api.admin, asked.clone()).await.is(200);
     assert_eq!(answer.body["too_few_approvers"]["possible"], 0, "the admin has made rita's key");
-    let answer = api.post("/v1/intents", &api.reviewer, asked.clone()).await.is(200);
+    let mut for_rita = asked.clone();
+    for_rita["on_behalf_of"] = "rita".into();
+    let answer = api.post("/v1/intents", &api.agent, for_rita).await.is(200);
     assert_eq!(answer.body["too_few_approvers"], few, "the admin is the only other approver");
     let path = format!("/v1/intents/{}", answer.text("intentId"));
     assert_eq!(api.get(&path, &api.admin).await.is(200).body["too_few_approvers"], few);
