@@ -75,8 +75,9 @@ async fn run(options: &Options) -> Result<()> {
     let agent = cluster.client_at_within(first, "/agent_key", DEADLINE);
     let reviewer = cluster.client_at_within(second, "/reviewer_keys/0", DEADLINE);
     let admin = cluster.client_at_within(leader, "/admin_key", DEADLINE);
-    let me = reviewer.get(&["v1", "me"]).await?;
-    let members = json!({ "members": [me.text("agent_id").context("an account without an id")?] });
+    let agents = admin.get(&["v1", "agents"]).await?.body["agents"].take();
+    let reviewers = agents.as_array().into_iter().flatten().filter(|one| one["role"] == "reviewer");
+    let members = json!({ "members": Vec::from_iter(reviewers.map(|one| &one["id"])) });
     admin.put(&["v1", "groups", "sales"], &members).await?;
     admin.put(&["v1", "policies"], &json!({ "policies": { "gates": WITH_GROUP } })).await?;
     println!("\nsubmitting {} intents", options.held);

@@ -39,7 +39,14 @@ impl Gate {
         let asker = Asker::of(head, proposal.on_behalf_of.as_deref());
         let agent = query::agent(state, namespace, head.agent)?;
         let confirmable = agent.filter(|_| head.is_confirmable(&content.decision));
+        let mut roster = Roster::new(state, namespace);
+        // A delegate's vote counts as the delegator's, and the delegate has no second one.
+        let mut delegated = roster.tally(Ballot::of(head), progress.time)?.counted;
+        delegated.retain(|vote| vote.counts_as() != vote.agent);
         let may = |id| {
+            if delegated.iter().any(|vote| persons.are_same(id, vote.agent)) {
+                return Ok(false);
+            }
             let Some(person) = query::agent(state, namespace, id)? else { return Ok(false) };
             // Old group claims count here, since the person can renew them by signing in.
             let viewer = Viewer::new(state, namespace, &person, LogTime(0))?;
@@ -68,7 +75,7 @@ impl Gate {
             Ok(has_key)
         };
         let rule = head.approval.rule.within(head.expires_at.since_ms(head.submitted_at));
-        Ok(best_case(&mut Roster::new(state, namespace), persons, &rule, may)?.taken())
+        Ok(best_case(&mut roster, persons, &rule, may)?.taken())
     }
 
     /// A problem for each rule of a set that names an unknown group, or that nobody can meet.

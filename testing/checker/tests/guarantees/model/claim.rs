@@ -233,6 +233,7 @@ impl Model {
         let is_same_question = now.has_same_policy(shown)
             && now.quorum == shown.quorum
             && now.row == shown.row
+            && !self.has_new_record_over_balance(intent, &now)
             && !self.has_changed(
                 intent,
                 shown.objections.iter().flat_map(Objection::may_have_read),

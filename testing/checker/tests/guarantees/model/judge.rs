@@ -250,6 +250,21 @@ impl Model {
         })
     }
 
+    /// Whether a lower balance makes a rule object to a record that had passed it.
+    pub(super) fn has_new_record_over_balance(&self, intent: &Intent, now: &Verdict) -> bool {
+        let compares = |one: &Objection| {
+            let test = Condition::AmountOverBalance;
+            [Some(Rule::HoldWhen(test)), Some(Rule::ConfirmWhen(test))].contains(&one.rule)
+        };
+        let is_over = |amount: Option<Amount>, verdict: &Verdict| {
+            is_greater(amount?, verdict.lookup?.account()?.balance)
+        };
+        now.objections.iter().any(compares)
+            && self.policy.amounts(&intent.request).any(|amount| {
+                (is_over(amount, &intent.shown), is_over(amount, now)) == (Some(false), Some(true))
+            })
+    }
+
     /// A condition is true if it is true of any record, even if it fails for another one.
     pub(super) fn evaluate(
         &self,

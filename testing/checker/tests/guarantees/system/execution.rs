@@ -118,14 +118,26 @@ impl System {
                 && request.is_rollback() == is_rollback
                 && self.head(*name).is_some_and(|head| !head.is_undo())
         });
-        offered.map(|(name, _)| name).eq([name]).then_some(())?;
+        let offered = Vec::from_iter(offered.map(|(name, _)| name));
+        // During an outage, nothing would show which of several intents the worker has tried.
+        let is_clear = offered.len() == 1 || (is_rollback && !self.target.bank.lock().is_down);
+        (offered.contains(&name) && is_clear).then_some(())?;
         // Workers with the same filter share a queue, which retries by the wall clock.
         let unique = format!("other.{}", self.log.state.read().applied.index.0);
         let destinations = vec![Resource::Payout.to_string(), unique];
         let restores = Vec::from_iter(is_rollback.then(|| FUNCTION.to_owned()));
         let request = ClaimRequest { destinations, restores, lease_ms: LEASE * 1_000 };
         let order = self.gate.claim_order(&self.principals.worker, request, None, async {}).await;
-        self.claimed(name, answered(order).is_some_and(|order| order.token.is_some()))
+        let is_granted = answered(order).is_some_and(|order| order.token.is_some());
+        if offered.len() == 1 {
+            return self.claimed(name, is_granted);
+        }
+        let tried =
+            self.phases().filter(|(name, now)| offered.contains(name) && *now != Phase::Allowed);
+        let mut tried = Vec::from_iter(tried.map(|(name, now)| (now == Phase::Claimed, name)));
+        // The worker stops at the first one that it gets.
+        tried.sort_unstable();
+        tried.into_iter().try_for_each(|(is_granted, name)| self.claimed(name, is_granted))
     }
 
     pub(super) fn claimed(&mut self, name: Name, is_granted: bool) -> Option<()> {

@@ -23,6 +23,8 @@ pub(crate) struct Position {
     pub(crate) escalates_in: Option<Seconds>,
     pub(crate) expires_in: Seconds,
     votes: usize,
+    /// It grows with each step of an undo, even one that ends at once.
+    known_intents: usize,
 }
 
 impl System {
@@ -93,6 +95,7 @@ impl System {
                 escalates_in: ahead.map(|at| at.since_ms(now) / 1_000),
                 expires_in: head.expires_at.since_ms(now) / 1_000,
                 votes: head.approval.votes.len(),
+                known_intents: self.intents.len(),
                 waiting,
             })
         };
