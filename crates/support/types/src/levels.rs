@@ -185,6 +185,8 @@ features! {
     /// A held intent follows a change of the approvers that data names, and the fallback group
     /// completes the rule of an undo.
     FollowedApprovers = 18,
+    /// An intent that is allowed again is a new objection of `hold_after`, however many there are.
+    RepeatedMarks = 18,
     /// A rule that holds can have its own `approvers`.
     RuleApprovers = 18,
     /// A new blocking rule, a cancellation or an undo stops a write that is paused halfway.

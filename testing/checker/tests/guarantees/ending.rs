@@ -71,11 +71,13 @@ fn remedies(position: &Position, new_name: Name) -> Vec<Step> {
     let Position { name, request, phase, .. } = *position;
     vec![match position.waiting {
         WaitingFor::Read(OwnRead::Preview | OwnRead::FailedPreview) => Step::Preview(name),
+        WaitingFor::Read(_) | WaitingFor::Target if position.is_undo => {
+            Step::AdvanceUndo { undo: name, step: new_name }
+        }
         WaitingFor::Read(OwnRead::FailedLookup) => Step::Retry(name, None),
         WaitingFor::Read(OwnRead::Successor) => return vec![Step::Wait(2), Step::Sweep],
         WaitingFor::People(_) => return approvals(name),
         WaitingFor::Nobody(_) | WaitingFor::Turn => return Vec::new(),
-        WaitingFor::Target if position.is_undo => Step::AdvanceUndo { undo: name, step: new_name },
         WaitingFor::Caller | WaitingFor::Target if phase == Phase::Claimed => {
             Step::Report(name, Attempt::Succeeded)
         }

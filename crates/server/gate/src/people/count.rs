@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use cluster_log::Progress;
 use ledger::decide::Exclusions;
 use ledger::forms::access::{AgentRow, KeyRow};
-use ledger::forms::intents::{Content, Head};
+use ledger::forms::intents::{Content, Head, Vote};
 use ledger::query::{self, Ballot, Read, Roster, Viewer};
 use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
 use policy_compiler::{beyond_groups, beyond_people, people_needed};
@@ -40,12 +40,14 @@ impl Gate {
         let agent = query::agent(state, namespace, head.agent)?;
         let confirmable = agent.filter(|_| head.is_confirmable(&content.decision));
         let mut roster = Roster::new(state, namespace);
-        // A delegate's vote counts as the delegator's, and the delegate has no second one.
-        let mut delegated = roster.tally(Ballot::of(head), progress.time)?.counted;
-        delegated.retain(|vote| vote.counts_as() != vote.agent);
+        let votes = roster.tally(Ballot::of(head), progress.time)?.counted;
         let may = |id| {
-            if delegated.iter().any(|vote| persons.are_same(id, vote.agent)) {
-                return Ok(false);
+            // Whoever has voted cannot vote with another account, or both as a delegate and not.
+            let is_own = |vote: &&Vote| {
+                persons.are_same(id, vote.agent) || persons.are_same(id, vote.counts_as())
+            };
+            if let Some(vote) = votes.iter().find(is_own) {
+                return Ok(id == vote.counts_as());
             }
             let Some(person) = query::agent(state, namespace, id)? else { return Ok(false) };
             // Old group claims count here, since the person can renew them by signing in.

@@ -270,10 +270,12 @@ impl<R: Read + ?Sized> Checker<'_, R> {
             recent.filter(|id| Some(*id) != self.pending.released_by).collect();
         let known =
             Quantity::from_whole(marked.len() as u64).plus(self.pending.released(account, span));
-        marked.extend(
-            (self.accounts.used(Account { id: account, row: &row }, span.since)? > known)
-                .then_some(row.last),
-        );
+        if self.accounts.used(Account { id: account, row: &row }, span.since)? > known {
+            // The intent that stands for the unlisted ones may have been allowed again since.
+            let is_ambiguous = marked.contains(&row.last)
+                && state::has_feature(self.accounts.ledger, Feature::RepeatedMarks)?;
+            marked.push(if is_ambiguous { IntentId(!row.last.0) } else { row.last });
+        }
         Ok(marked)
     }
 
