@@ -86,7 +86,7 @@ test("approvers", async (t) => {
         await reads(page, "Nothing is awaiting approval.");
         await checkScreen(page, "approvers-nobody");
         await page.locator("#waiting-for-nobody a").click();
-        await reads(page.locator("#waiting-for"), "Add reviewers or members of its groups");
+        await reads(page.locator("#waiting-for"), "Add existing reviewers to its groups");
 
         await gate.ask("PUT", "/v1/groups/controllers", { members: [cy.id] });
         await page.reload();

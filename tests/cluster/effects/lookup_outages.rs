@@ -53,8 +53,8 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
     let shop = Crm::start(&[json!({ "id": "1", "buyer": null, "number": null })]).await;
     let read = format!("{{kind: http, read_only: true, url: 'http://127.0.0.1:{}'}}", staff.port);
     let write = format!(
-        "kind: http\norder_by: buyer\nrequest: {{method: PATCH, body: '{{{{ payload | tojson }}}}', \
-         url: 'http://127.0.0.1:{}/contacts/1'}}\n",
+        "kind: http\norder_by: buyer\nrequest: {{method: PATCH, \
+         body: '{{{{ payload | tojson }}}}', url: 'http://127.0.0.1:{}/contacts/1'}}\n",
         shop.port
     );
     for (name, document) in [("staff", read), ("buy.gate", write)] {
