@@ -99,7 +99,8 @@ async fn approved_writes_outlast_an_outage_of_their_look_up_and_a_new_leader() {
         let ended = agent.send(wait.patience(Duration::from_secs(60))).await.unwrap().body;
         assert_eq!(ended["phase"], "succeeded", "{ended}");
     }
-    assert_eq!((shop.state().writes, &shop.rows()[0]["number"]), (2, &json!(1)));
+    assert_eq!(shop.state().writes, 2);
+    assert_eq!(shop.rows()[0]["number"], 1);
     let left: Vec<u64> = cluster.ids().into_iter().filter(|node| *node != leader).collect();
     cluster.stop(&left);
 }
