@@ -36,47 +36,47 @@ use crate::forms::secrets::SecretEvent;
 /// Everything that can happen. Each is one audit leaf, unless it says otherwise.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// See [`order::Reported`].
+    /// See [`Reported`].
     Reported(Reported),
-    /// See [`order::DoubtBegan`].
+    /// See [`DoubtBegan`].
     DoubtBegan(DoubtBegan),
-    /// See [`order::GivenBack`].
+    /// See [`GivenBack`].
     GivenBack(GivenBack),
-    /// See [`order::Resolved`].
+    /// See [`Resolved`].
     Resolved(Resolved),
-    /// See [`order::OrderEvent`].
+    /// See [`OrderEvent`].
     Order(OrderEvent),
-    /// See [`preview::Drifted`].
+    /// See [`Drifted`].
     Drifted(Drifted),
-    /// See [`preview::PreviewEvent`].
+    /// See [`PreviewEvent`].
     Preview(PreviewEvent),
-    /// See [`outward::OutwardEvent`].
+    /// See [`OutwardEvent`].
     Outward(OutwardEvent),
-    /// See [`cluster::Bootstrapped`].
+    /// See [`Bootstrapped`].
     Bootstrapped(Bootstrapped),
-    /// See [`cluster::ClusterEvent`].
+    /// See [`ClusterEvent`].
     Cluster(ClusterEvent),
-    /// See [`agent::KeyRotated`].
+    /// See [`KeyRotated`].
     KeyRotated(KeyRotated),
-    /// See [`agent::AgentEvent`].
+    /// See [`AgentEvent`].
     Agent(AgentEvent),
-    /// See [`link::LinkEvent`].
+    /// See [`LinkEvent`].
     Link(LinkEvent),
-    /// See [`freeze::FreezeEvent`].
+    /// See [`FreezeEvent`].
     Freeze(FreezeEvent),
-    /// See [`intent::Submitted`].
+    /// See [`Submitted`].
     Submitted(Submitted),
-    /// See [`intent::DuplicateRefused`].
+    /// See [`DuplicateRefused`].
     DuplicateRefused(DuplicateRefused),
-    /// See [`intent::ApprovalVoided`].
+    /// See [`ApprovalVoided`].
     ApprovalVoided(ApprovalVoided),
-    /// See [`intent::Approved`].
+    /// See [`Approved`].
     Approved(Approved),
-    /// See [`intent::Allowed`].
+    /// See [`Allowed`].
     Allowed(Allowed),
-    /// See [`intent::Ended`].
+    /// See [`Ended`].
     Ended(Ended),
-    /// See [`intent::PolicyChanged`].
+    /// See [`PolicyChanged`].
     PolicyChanged(PolicyChanged),
     /// A circuit breaker was opened or closed.
     DestinationPausedOrResumed {

@@ -11,7 +11,7 @@ use crate::forms::cluster::namespaces::FirstKey;
 use crate::forms::intents::votes::{Vote, is_zero};
 use crate::forms::people::rows::{Identity, SuspendedBy};
 
-/// See [`Command::RegisterAgent`].
+/// See [`crate::forms::Command::RegisterAgent`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RegisterAgent {
     /// Id, name, key.
@@ -47,7 +47,7 @@ pub struct RegisterAgent {
     pub verifies_users: Option<bool>,
 }
 
-/// See [`Command::SetAgentStatus`].
+/// See [`crate::forms::Command::SetAgentStatus`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetAgentStatus {
     /// Whom.
@@ -58,7 +58,7 @@ pub struct SetAgentStatus {
     pub status: AgentStatus,
 }
 
-/// See [`Command::RotateKey`].
+/// See [`crate::forms::Command::RotateKey`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct RotateKey {
     /// Whose.
@@ -75,7 +75,7 @@ pub struct RotateKey {
     pub overlap_ms: u64,
 }
 
-/// See [`Command::SetRole`].
+/// See [`crate::forms::Command::SetRole`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct SetRole {
     /// Whose.

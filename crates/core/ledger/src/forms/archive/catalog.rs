@@ -120,7 +120,7 @@ pub enum ArchiveCommand {
         /// The new segment.
         #[n(1)]
         segment: AuditSegment,
-        /// The [slots](super::order_slot) of the orders that its leaves name.
+        /// The slots of the orders that its leaves name.
         #[n(2)]
         order_slots: Vec<u64>,
     },
@@ -136,11 +136,11 @@ pub enum ArchiveCommand {
         /// The live intents that move, in ascending order.
         #[n(2)]
         intents: Vec<IntentId>,
-        /// The [digest](super::digest) of their bundles.
+        /// The digest of their bundles.
         #[n(3)]
         digest: Digest,
     },
-    /// Makes intents of one segment live again. [`super::recalls`] builds these commands.
+    /// Makes intents of one segment live again. `recalls` builds these commands.
     #[n(2)]
     Recall {
         /// The segment's namespace.

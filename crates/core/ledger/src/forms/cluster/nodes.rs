@@ -9,7 +9,7 @@ use types::{AgentId, LogTime, NodeId};
 use crate::forms::access::principals::{AgentRow, KeyRow};
 use crate::forms::cluster::namespaces::FirstKey;
 
-/// See [`Command::Bootstrap`].
+/// See [`crate::forms::Command::Bootstrap`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Bootstrap {
     /// Generated at initialisation, 32 hex digits.

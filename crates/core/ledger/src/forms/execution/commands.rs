@@ -211,7 +211,7 @@ pub struct ReportOrder {
     pub states: Option<Box<KeptStates>>,
 }
 
-/// See [`Command::Resolve`].
+/// See [`crate::forms::Command::Resolve`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Resolve {
     /// Which intent.

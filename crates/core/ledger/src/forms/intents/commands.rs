@@ -108,7 +108,7 @@ pub struct Submit {
     pub identity: Option<Box<SubmitIdentity>>,
 }
 
-/// See [`Command::Approve`].
+/// See [`crate::forms::Command::Approve`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct Approve {
     /// Which intent.
@@ -137,7 +137,7 @@ pub struct Approve {
     pub channel: Option<VoteChannel>,
 }
 
-/// See [`Command::Reject`].
+/// See [`crate::forms::Command::Reject`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Reject {
     /// Which intent.
@@ -160,7 +160,7 @@ pub struct Reject {
     pub requests_changes: Option<bool>,
 }
 
-/// See [`Command::Cancel`].
+/// See [`crate::forms::Command::Cancel`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct Cancel {
     /// Which intent.

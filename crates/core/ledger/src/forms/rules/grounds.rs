@@ -34,7 +34,7 @@ pub struct Grounds {
     #[cbor(n(5), skip_if = "Vec::is_empty")]
     pub marks: Vec<Mark>,
     /// The objections of budgets and order rules that the reasons show, sorted. An approval
-    /// overrules these and no others. They include the [id](approvers_id) of the `approvers` of
+    /// overrules these and no others. They include the id of the `approvers` of
     /// each such rule, and the intent's approval rule then includes those approvers.
     #[cbor(n(6), skip_if = "Vec::is_empty")]
     pub objections: Vec<Digest>,

@@ -7,7 +7,7 @@ use minicbor::{Decode, Encode};
 use policy::PolicySet;
 use types::{AgentId, Digest, LogTime};
 
-/// See [`Command::ApplyPolicies`].
+/// See [`crate::forms::Command::ApplyPolicies`].
 #[derive(Debug, Clone, PartialEq, Encode, Decode)]
 pub struct ApplyPolicies {
     /// Refused unless this version is in force (0: none yet).
