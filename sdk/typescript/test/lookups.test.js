@@ -22,8 +22,9 @@ async function approvedCall(t, { isWrittenByGate = false } = {}) {
   });
   const put = (path, body) => dev.admin.request("PUT", path, { yaml: JSON.stringify(body) });
   await put(`/v1/destinations/${resource}-orders`, { kind: "http", url, read_only: true });
-  if (isWrittenByGate)
+  if (isWrittenByGate) {
     await put(`/v1/destinations/${resource}`, { kind: "http", request: { url } });
+  }
   const policies = [{ require_approval_when: "lookup.order.total > 100" }];
   await put("/v1/policies/refunds", {
     lookups: { order: { destination: `${resource}-orders`, id: "payload.order" } },

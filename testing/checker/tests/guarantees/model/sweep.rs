@@ -39,7 +39,9 @@ impl Model {
             FreshLookups.forbids(is_stale, "the successor of an approver was not looked up")?;
         }
         let Some(voters) = kept_votes else {
+            // Nobody can have voted while a blocking rule was unchecked.
             let is_lost = has_same_policy
+                && !before.has(Severity::Unchecked)
                 && !self.policy_changed_since(&before)
                 && now.has_same_names(&before);
             NoNeedlessHold.forbids(is_lost, "votes were dropped although no name had changed")?;
