@@ -76,6 +76,8 @@ async fn followers_restarted_nodes_and_new_leaders_agree() {
 async fn a_channel_is_told_that_nobody_can_approve_and_that_somebody_can_again() {
     let (home, mut chat) = (TempDir::new().unwrap(), Target::start().await);
     let node = Node::start(home.path(), LOOPBACK).await;
+    // A key that the admin makes after the submit could not approve through the admin's group.
+    let bob = set_up(&node.admin, "bob").await;
     let ann = set_up(&node.admin, "ann").await;
     let channel = format!("{{kind: webhook, url: '{}', events: [held]}}", chat.url("/chat"));
     node.put("channels", "chat", &channel).await;
@@ -89,6 +91,6 @@ async fn a_channel_is_told_that_nobody_can_approve_and_that_somebody_can_again()
     assert_eq!(next_notice().await, json!(["held", "people", null]));
     node.admin.post(&["v1", "agents", &ann, "revoke"], &json!({})).await.unwrap();
     assert_eq!(next_notice().await, json!(["held", "nobody", "too_few_approvers"]));
-    set_up(&node.admin, "bob").await;
+    node.admin.put(&["v1", "groups", "finance"], &json!({ "members": [bob] })).await.unwrap();
     assert_eq!(next_notice().await, json!(["held", "people", null]));
 }
