@@ -123,6 +123,11 @@ fn execution_sentence(who: &str, leaf: &Leaf) -> String {
                 .into()
         }
         LeafBody::LeftToPeople => "The gate stopped retrying, and left it to a person.".into(),
+        LeafBody::Resolved { effect: Some(Effect::Partial), .. } if leaf.actor.is_none() => {
+            "The gate stopped the write halfway, because a new rule blocks its other records or \
+             its undo was stopped."
+                .into()
+        }
         LeafBody::Resolved { phase, effect, .. } => {
             format!("{who} resolved the write as {}.", outcome(*phase, *effect))
         }

@@ -28,7 +28,8 @@ const OBSTACLES = new Map([
 export function nameObstacle(error: GateError, { kind }: { kind: string }): void {
   const what = OBSTACLES.get(kind);
   const isUnchecked = error.reasons.some(({ rule }) => rule === BLOCK_UNCHECKED);
-  if (error instanceof Held && what && !isUnchecked) error.reword({ what });
+  // A failed read may be the cause of an unchecked rule, which otherwise says more than "nobody".
+  if (error instanceof Held && what && (kind === "read" || !isUnchecked)) error.reword({ what });
 }
 
 /** An older gate does not say whether it writes by itself, so this assumes that it may. */

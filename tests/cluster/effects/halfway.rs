@@ -99,9 +99,35 @@ fn payload() -> Value {
     json!({ "records": IDS.map(|id| json!({ "id": id, "set": { "score": 0 } })) })
 }
 
-async fn apply(node: &Node, rule: &str) {
+fn policies(rule: &str) -> Value {
     let gates = format!("gates: [{{name: crm, resource: crm.*, policies: [{RULES}, {rule}]}}]");
-    node.admin.put(&["v1", "policies"], &json!({ "policies": { "gates": gates } })).await.unwrap();
+    json!({ "policies": { "gates": gates } })
+}
+
+async fn apply(node: &Node, rule: &str) {
+    node.admin.put(&["v1", "policies"], &policies(rule)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_dry_run_counts_a_paused_write_that_a_new_rule_would_stop() {
+    let scene = Scene::paused("").await;
+    for (rule, stopped) in [(BLOCK, 1), ("require_approval: always", 0)] {
+        let trial = Request::post(&["v1", "policies", "backtest"], &policies(rule));
+        let waiting = &scene.node.admin.send(trial).await.unwrap().body["waiting"];
+        assert_eq!([&waiting["judged"], &waiting["stopped"]], [1, stopped], "{rule}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unfreeze_promises_nothing_that_a_second_freeze_covers() {
+    let scene = Scene::paused("").await;
+    let other = json!({ "records": [{ "id": "e", "set": { "score": 1 } }] });
+    scene.node.submit("crm.contacts", other).await;
+    let alone = scene.forecast();
+    assert!(alone.contains("1 allowed intent will run"), "{alone}");
+    let freeze = json!({ "scope": "resource", "match": "crm.contacts", "reason": "migration" });
+    scene.node.admin.put(&["v1", "freezes"], &freeze).await.unwrap();
+    assert_eq!(scene.forecast().trim(), "0 allowed intents will run once it ends");
 }
 
 #[tokio::test(flavor = "multi_thread")]

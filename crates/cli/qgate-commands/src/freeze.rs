@@ -198,7 +198,9 @@ pub(crate) async fn unfreeze(global: &Global, args: UnfreezeArgs) -> Outcome {
     output.answer(&answer, COLUMNS);
     let (votes, needed) = (answer.data.votes.len(), answer.data.persons_to_unfreeze);
     note(&match answer.data.ended {
-        Some(true) => "it has ended: what it stopped resumes".to_owned(),
+        Some(true) => {
+            "it has ended: what it stopped resumes, unless another freeze covers it".to_owned()
+        }
         _ => {
             format!("{votes} of {needed} people voted to end it; it is active until the others do")
         }

@@ -196,9 +196,7 @@ impl Intent {
                 .map(|order| revision(&order.payload)),
             position: created.map_or(0, |new| new.audit_leaf),
             held_back: intent.held_back.map(|why| why.replace('_', " ")),
-            awaits_preview: created.is_some_and(|new| {
-                awaits_preview(notes.waiting_for.as_ref(), &intent.phase, &new.reasons)
-            }),
+            awaits_preview: created.is_some_and(|new| awaits_preview(&intent.phase, &new.reasons)),
             waiting_for: notes.waiting_for,
             runs_on_approval,
             expires_at: intent.expires_at,

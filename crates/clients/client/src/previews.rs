@@ -15,25 +15,20 @@ use crate::send::Client;
 const FIRST_WAIT: Duration = Duration::from_millis(50);
 const WAIT_MAX: Duration = Duration::from_secs(1);
 
-/// Whether an intent cannot be decided until the gate has read its target. An older gate says that
-/// only in the reasons, as does the answer to a submit.
+/// Whether the answer to a submit says that the gate has to read the target before anybody can
+/// decide. That answer has `waiting_for` only if nobody can approve.
 #[must_use]
-pub fn awaits_preview(
-    waiting_for: Option<&api::WaitingFor>,
-    phase: &api::Phase,
-    reasons: &[api::Reason],
-) -> bool {
-    *phase == api::Phase::Held
-        && match waiting_for {
-            Some(waiting) => waiting.cause.as_deref() == Some("preview"),
-            None => reasons.iter().any(|reason| reason.rule == "preview_pending"),
-        }
+pub fn awaits_preview(phase: &api::Phase, reasons: &[api::Reason]) -> bool {
+    *phase == api::Phase::Held && reasons.iter().any(|reason| reason.rule == "preview_pending")
 }
 
-/// [`awaits_preview`] for an intent that was read.
+/// The same for an intent that was read. An older gate says it only in the reasons.
 #[must_use]
 pub fn is_being_previewed(intent: &api::Intent) -> bool {
-    awaits_preview(intent.waiting_for.as_ref(), &intent.summary.phase, &intent.reasons)
+    match &intent.waiting_for {
+        Some(waiting) => waiting.cause.as_deref() == Some("preview"),
+        None => awaits_preview(&intent.summary.phase, &intent.reasons),
+    }
 }
 
 impl Client {

@@ -185,7 +185,8 @@ features! {
     /// A held intent follows a change of the approvers that data names, and the fallback group
     /// completes the rule of an undo.
     FollowedApprovers = 18,
-    /// An intent that is allowed again is a new objection of `hold_after`, however many there are.
+    /// `hold_after` tells more earlier intents apart. Beyond those, one that is allowed again is a
+    /// new objection.
     RepeatedMarks = 18,
     /// A rule that holds can have its own `approvers`.
     RuleApprovers = 18,

@@ -40,8 +40,11 @@ def is_continued_by_gate(waiting_for: Mapping[str, Any] | None) -> bool:
 
 def name_obstacle(error: GateError, waiting_for: Mapping[str, Any]) -> None:
     """Makes a hold say that no person is awaited, if that is so."""
-    if isinstance(error, Held) and all(one.rule != BLOCK_UNCHECKED for one in error.reasons):
-        error._what = _OBSTACLES.get(waiting_for.get("kind", ""), error._what)
+    kind = waiting_for.get("kind", "")
+    is_unchecked = any(one.rule == BLOCK_UNCHECKED for one in error.reasons)
+    # A failed read may be the cause of an unchecked rule, which otherwise says more than "nobody".
+    if isinstance(error, Held) and (kind == "read" or not is_unchecked):
+        error._what = _OBSTACLES.get(kind, error._what)
 
 
 def advise_during_preview(error: GateError, runs_on_approval: bool) -> None:

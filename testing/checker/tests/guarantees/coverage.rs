@@ -48,6 +48,8 @@ const INCOMPATIBLE: &[(&str, &[&str])] = &[
     ("rejection", &["undo"]),
     // What the precaution holds is left to reviewers.
     ("precaution", &["standing approval", "retry"]),
+    // A rule can have approvers only after the upgrade.
+    ("approvers", &["upgrade"]),
 ];
 
 const LOST: &str = "lost in a restore";

@@ -382,6 +382,14 @@ fn a_revision_that_makes_a_confirmable_condition_true_does_not_bar_its_reviser()
     assert_eq!(phases(&[Rule::ConfirmWhen(Condition::AmountOver(50))], &steps), [Phase::Claimed]);
 }
 
+#[test]
+fn hold_after_tells_ten_overlapping_intents_apart() {
+    let rule = Rule::HoldAfter(Order { resource: Resource::Mandate, blocks: false });
+    // The ending approves them all, and the model refuses every needless question.
+    let steps = Vec::from_iter((1..=10).map(|name| submit(name, Resource::Mandate, Fields::PLAIN)));
+    assert_eq!(phases(&[rule], &steps)[1..], [Phase::Held; 9]);
+}
+
 pub(crate) fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request =
         Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };

@@ -42,7 +42,7 @@ pub(crate) async fn decide(
 ) -> Result<Verdict, Undecided> {
     let Ok(submitted) = client::decode::<api::Submitted>(answer) else { return Ok(Verdict::Held) };
     // The answer to a join has no reasons.
-    if submitted.created.is_some_and(|new| !awaits_preview(None, &submitted.phase, &new.reasons)) {
+    if submitted.created.is_some_and(|new| !awaits_preview(&submitted.phase, &new.reasons)) {
         return Ok(Verdict::Held);
     }
     let id = &submitted.intent_id;

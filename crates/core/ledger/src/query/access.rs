@@ -11,7 +11,7 @@ use crate::query::read::Read;
 use crate::query::state::agent;
 
 /// A key that is known and has not ended.
-pub(crate) fn live_key(
+pub fn live_key(
     ledger: &(impl Read + ?Sized),
     id: KeyId,
     now: LogTime,

@@ -235,6 +235,22 @@ pub(crate) fn covering(
     Ok(None)
 }
 
+/// Whether a freeze covers an intent and no other one does, so that its end releases the intent.
+pub fn is_only_freeze(
+    ledger: &(impl Read + ?Sized),
+    freeze: FreezeId,
+    namespace: NamespaceId,
+    head: &Head,
+    now: LogTime,
+) -> Result<bool, Fault> {
+    let intent = Subject::of(ledger, namespace, head)?;
+    let mut covering = Vec::new();
+    for row in freezes(ledger, namespace, now)? {
+        covering.extend(intent.is_under(ledger, &row)?.then_some(row.id));
+    }
+    Ok(covering == [freeze])
+}
+
 /// Whether one freeze covers an intent of a namespace.
 pub(crate) fn covers(
     ledger: &(impl Read + ?Sized),

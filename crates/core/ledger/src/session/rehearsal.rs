@@ -18,7 +18,8 @@ use crate::decide::rules::verdict::{LastVote, at_last_vote};
 use crate::forms::intents::Head;
 use crate::forms::rules::{PolicyHead, RulesEvent};
 use crate::forms::{Event, Fault, Reply, Stop, table};
-use crate::query::{Direction, Overlay, Read, Visit, state};
+use crate::query::undo::undos::is_under_way;
+use crate::query::{Direction, Overlay, Read, Visit, outward, state};
 use crate::record::Recorder;
 
 /// A namespace as it would be right after some policies were applied.
@@ -91,14 +92,15 @@ impl<'s> Rehearsal<'s> {
             let head = state::expect_head(state, namespace, id)?;
             let decision = state::content(state, namespace, id, head.revision)?.decision;
             let is_stopped = decision.outcome == Outcome::Block || decision.unchecked().is_some();
-            if head.undo.is_none() && self.stamp.time < head.expires_at && !is_stopped {
+            let may_run = phase != Phase::InDoubt || is_under_way(state, namespace, &head)?;
+            if head.undo.is_none() && self.stamp.time < head.expires_at && may_run && !is_stopped {
                 heads.push(head);
             }
         }
         Ok((heads, more))
     }
 
-    /// Whether the policies stop an intent at its claim, or at its next vote. An intent that they
+    /// Whether the policies stop an intent at its next claim or vote. An intent that they
     /// release uses its room in their budgets.
     ///
     /// # Errors
@@ -113,6 +115,12 @@ impl<'s> Rehearsal<'s> {
                 .is_some_and(|done| matches!(done.reply, Reply::PolicyChanged { .. }))
                 || (!self.passes_last_vote(context.ledger, head, Some(facts))?
                     && self.passes_last_vote(&self.state, head, None)?));
+        }
+        if head.phase == Phase::InDoubt {
+            let proposal = state::content(self.state, namespace, head.id, head.revision)?.proposal;
+            let serving = outward::serving(self.state, namespace, &proposal.destination)?;
+            let Some(destination) = serving.as_deref() else { return Ok(false) };
+            return Ok(!release::is_released(&context, Request::Resume { intent, destination })?);
         }
         let events =
             match release::decide(&context, Request::Claim { intent, by: Claimant::Caller }) {

@@ -80,7 +80,7 @@ pub struct Backtest {
     pub waiting: Option<BacktestWaiting>,
 }
 
-/// The intents that are held, or are allowed and have not started.
+/// The intents that are held, are allowed and have not started, or that the gate will resume.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct BacktestWaiting {
     /// The number of those that were judged, with the stored answers of their look-ups.

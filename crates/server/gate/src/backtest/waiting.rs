@@ -16,7 +16,7 @@ use crate::intents::engines::InForce;
 use crate::intents::open_intent::{Answers, OpenIntent, Restored, standing_chunks};
 use crate::people::nominees::{Candidates, Nominator};
 
-/// What other policies would do to the intents that are held, or allowed and not started.
+/// What other policies would do to the intents that are held, or that wait for an attempt.
 #[derive(Debug, Default, Clone, Copy)]
 pub struct Waiting {
     /// How many were judged.
@@ -27,7 +27,8 @@ pub struct Waiting {
     pub not_judged: u64,
 }
 
-/// Judges the allowed intents as if they were claimed from the oldest on, and then the held ones.
+/// Judges the writes that the gate will resume, then the allowed intents as if they were claimed
+/// from the oldest on, and then the held ones.
 ///
 /// # Errors
 /// [`GateError::Fault`] if state cannot be read.
@@ -44,7 +45,7 @@ pub fn waiting(
     let candidate = InForce::trying(Arc::new(engine), state, namespace, destinations)?;
     let (mut counts, mut bytes) = (Waiting::default(), 0);
     let mut people = Candidates::new(namespace);
-    for phase in [Phase::Allowed, Phase::Held] {
+    for phase in [Phase::InDoubt, Phase::Allowed, Phase::Held] {
         let (heads, more) = rehearsal.open_intents(phase, REHEARSED_INTENTS_MAX)?;
         counts.not_judged += more;
         for head in heads {

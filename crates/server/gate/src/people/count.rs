@@ -4,10 +4,9 @@
 use std::collections::BTreeSet;
 
 use cluster_log::Progress;
-use ledger::decide::Exclusions;
-use ledger::forms::access::{AgentRow, KeyRow};
+use ledger::forms::access::AgentRow;
 use ledger::forms::intents::{Content, Head, Vote};
-use ledger::query::{self, Ballot, Read, Roster, Viewer};
+use ledger::query::{self, Ballot, Read, Roster};
 use policy::{ApprovalRule, GroupNeed, PolicySet, Seats};
 use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, LogTime, NamespaceId};
@@ -15,8 +14,8 @@ use yaml_reader::Problem;
 
 use crate::errors::GateError;
 use crate::handle::Gate;
-use crate::people::key_holders::{excluded_holders, key_holders};
-use crate::people::persons::{Asker, Persons, owns};
+use crate::people::electorate::Electorate;
+use crate::people::persons::Persons;
 
 /// Maximum number of principals to count; in a larger namespace there are no warnings.
 const PRINCIPALS_MAX: usize = 10_000;
@@ -35,10 +34,7 @@ impl Gate {
         content: &Content,
     ) -> Result<u32, GateError> {
         let persons = &self.account_index(state, progress, namespace)?.persons;
-        let proposal = &content.proposal;
-        let asker = Asker::of(head, proposal.on_behalf_of.as_deref());
-        let agent = query::agent(state, namespace, head.agent)?;
-        let confirmable = agent.filter(|_| head.is_confirmable(&content.decision));
+        let mut electorate = Electorate::new(state, namespace, persons, head, content)?;
         let mut roster = Roster::new(state, namespace);
         let votes = roster.tally(Ballot::of(head), progress.time)?.counted;
         let may = |id| {
@@ -46,35 +42,10 @@ impl Gate {
             let is_own = |vote: &&Vote| {
                 persons.are_same(id, vote.agent) || persons.are_same(id, vote.counts_as())
             };
-            if let Some(vote) = votes.iter().find(is_own) {
-                return Ok(id == vote.counts_as());
+            match votes.iter().find(is_own) {
+                Some(vote) => Ok(id == vote.counts_as()),
+                None => electorate.can_vote(id),
             }
-            let Some(person) = query::agent(state, namespace, id)? else { return Ok(false) };
-            // Old group claims count here, since the person can renew them by signing in.
-            let viewer = Viewer::new(state, namespace, &person, LogTime(0))?;
-            let sight =
-                viewer.sight_with(head, &proposal.destination, proposal.trigger.as_deref())?;
-            let may_ask = head.submitter_may_approve()
-                || confirmable.as_ref().is_some_and(|agent| owns(&person, agent));
-            let excluded = Exclusions::new(state, namespace).for_voter(head, &person)?;
-            let may_use = |key: Option<&KeyRow>| {
-                let with_voter = |holders: [_; 2]| holders.into_iter().flatten().chain([id]);
-                let is_excluded = |&(excluded, why)| {
-                    with_voter(excluded_holders(key, head, why))
-                        .any(|one| persons.are_same(one, excluded))
-                };
-                (may_ask || !with_voter(key_holders(key, head)).any(|one| asker.is(persons, one)))
-                    && !excluded.iter().any(is_excluded)
-            };
-            if !sight.has_content() || !may_use(None) {
-                return Ok(false);
-            }
-            // Whoever signs in at the identity provider gets a key that nobody else has seen.
-            let mut has_key = person.identity.is_some();
-            for key in &person.keys {
-                has_key = has_key || may_use(query::key(state, *key)?.as_ref());
-            }
-            Ok(has_key)
         };
         let rule = head.approval.rule.within(head.expires_at.since_ms(head.submitted_at));
         Ok(best_case(&mut roster, persons, &rule, may)?.taken())
@@ -207,7 +178,7 @@ pub(super) fn best_case(
     roster: &mut Roster<'_, dyn Read + '_>,
     persons: &Persons,
     rule: &ApprovalRule,
-    may: impl Fn(AgentId) -> Result<bool, GateError>,
+    mut may: impl FnMut(AgentId) -> Result<bool, GateError>,
 ) -> Result<Seats, GateError> {
     let (mut seats, mut listed) = (Seats::of(rule), BTreeSet::new());
     for (at, need) in rule.all_of.iter().enumerate() {

@@ -5,12 +5,13 @@
 use cluster_log::Progress;
 use ledger::forms::intents::Head;
 use ledger::forms::people::DelegationRow;
-use ledger::query::{self, Read, Roster, Viewer};
+use ledger::query::{self, Read, Roster};
 use policy::GroupNeed;
 use types::{AgentId, LogTime, NamespaceId};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
+use crate::people::electorate::Electorate;
 use crate::people::persons::{Asker, Persons};
 
 impl Gate {
@@ -27,25 +28,17 @@ impl Gate {
         if !named().any(|id| delegations.iter().any(|row| row.from == *id)) {
             return Ok(Vec::new());
         }
-        let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
-        let asker = Asker::of(head, proposal.on_behalf_of.as_deref());
+        let content = query::content(state, namespace, head.id, head.revision)?;
         let persons = &self.account_index(state, progress, namespace)?.persons;
-        let may_approve = |id| -> Result<bool, GateError> {
-            let Some(person) = query::agent(state, namespace, id)? else { return Ok(false) };
-            Ok(person.may_decide()
-                && (head.submitter_may_approve() || !asker.is(persons, id))
-                && !head.approval.excluded().any(|(other, _)| persons.are_same(id, other))
-                // Old group claims count here, since the person can renew them by signing in.
-                && Viewer::new(state, namespace, &person, LogTime(0))?.sees(head.id)?)
-        };
+        let mut electorate = Electorate::new(state, namespace, persons, head, &content)?;
         let mut roster = Roster::new(state, namespace);
         let mut found = Vec::new();
         for row in delegations {
             if named().any(|id| *id == row.from)
-                && roster.delegator(row, &proposal.destination, progress.time)?.is_some()
-                && !has_involved_arranger(persons, row, head, &asker, [])
-                && may_approve(row.from)?
-                && may_approve(row.to)?
+                && roster.delegator(row, &content.proposal.destination, progress.time)?.is_some()
+                && !has_involved_arranger(persons, row, head, &electorate.asker, [])
+                && electorate.is_eligible(row.from)?
+                && electorate.can_vote(row.to)?
             {
                 found.push(row);
             }
@@ -79,8 +72,7 @@ pub(super) fn controls_delegate(
 ) -> Result<bool, GateError> {
     let mut holders = vec![delegate];
     for id in query::agent(state, namespace, delegate)?.into_iter().flat_map(|row| row.keys) {
-        let live = query::key(state, id)?.filter(|key| key.expires_at.is_none_or(|end| now < end));
-        holders.extend(live.into_iter().flat_map(|key| key.makers()));
+        holders.extend(query::live_key(state, id, now)?.into_iter().flat_map(|key| key.makers()));
     }
     let persons = Persons::of(&query::agents(state, namespace, None, usize::MAX)?);
     Ok(holders.into_iter().any(|holder| persons.are_same(admin, holder)))

@@ -11,6 +11,7 @@ pub(crate) mod count;
 pub(crate) mod decisions;
 pub(crate) mod delegates;
 pub(crate) mod directory;
+mod electorate;
 pub(crate) mod grants;
 mod key_holders;
 pub(crate) mod links;

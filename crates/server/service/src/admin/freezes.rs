@@ -178,7 +178,7 @@ async fn one(call: Authed) -> Answered<api::Freeze> {
         let found = running(state, &row, only)?;
         let mut body = api::Freeze { waiting, waiting_more, ..with_running(&row, &found) };
         for (shown, call) in body.running.iter_mut().flatten().zip(&found.0) {
-            shown.resumes = query::may_resume(state, call.execution, progress.time)?;
+            shown.resumes = query::may_resume(state, call.execution, id, progress.time)?;
         }
         Ok(body)
     })
@@ -210,7 +210,7 @@ fn running(
     Ok(query::running_under(state, row, only, rows, PAGE_LOOKS_MAX)?)
 }
 
-/// The allowed intents that a freeze holds back, most first, and whether there may be more.
+/// The allowed intents that only this freeze holds back, most first, and whether there may be more.
 fn waiting(
     state: &dyn Read,
     namespace: NamespaceId,
@@ -222,7 +222,7 @@ fn waiting(
     let page = query::intents(state, namespace, filter)?;
     let mut counts = std::collections::BTreeMap::<_, u64>::new();
     for head in page.heads.iter().filter(|head| head.expires_at > now) {
-        if query::frozen_by(state, namespace, head.id, now)?.is_some_and(|row| row.id == freeze) {
+        if query::is_only_freeze(state, freeze, namespace, head, now)? {
             let content = query::content(state, namespace, head.id, head.revision)?;
             *counts.entry((head.agent, content.proposal.destination)).or_default() += 1;
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use cluster_log::Progress;
 use gate::{ErrorCode, Freshness, Gate, GateError};
-use ledger::forms::intents::{Content, Head};
+use ledger::forms::intents::{Content, Head, WaitingFor};
 use ledger::query::{self, Read};
 use types::{IntentId, LogIndex, NamespaceId, Phase, Role};
 
@@ -47,18 +47,22 @@ pub(crate) async fn notes_at(
             _ => None,
         };
         Ok(api::ReviewNotes {
+            too_few_approvers: match waiting_for {
+                Some(WaitingFor::People(_)) => None,
+                _ => too_few(gate, state, progress, namespace, head, content)?,
+            },
             waiting_for: waiting_for
                 .filter(|found| found.impasse().is_some())
                 .map(|found| waiting::view(&found, Role::Agent)),
             equal_intents: view(&equal),
             rejected_before: rejected,
-            too_few_approvers: too_few(gate, state, progress, namespace, head, content)?,
         })
     });
     bounded(read).await.map(|(notes, _)| notes).unwrap_or_default()
 }
 
-/// How many people may approve a held intent, if fewer than required.
+/// How many people may approve a held intent, if fewer than required. An intent that waits for
+/// people has enough of them, so callers need not count again.
 pub(crate) fn too_few(
     gate: &Gate,
     state: &dyn Read,

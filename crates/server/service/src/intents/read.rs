@@ -6,7 +6,7 @@ use gate::{Freshness, Until};
 use http::StatusCode;
 use ledger::decide;
 use ledger::forms::Fault;
-use ledger::forms::intents::Head;
+use ledger::forms::intents::{Head, WaitingFor};
 use ledger::query::{self, Holdup, Read};
 use types::limits::PAGE_ROWS_MAX;
 use types::{Connector, Destination, Feature, IntentId, NamespaceId, Phase, Role};
@@ -108,10 +108,7 @@ async fn status(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<a
         let head = reader.intent(state, id)?;
         let waiting_for = call.app.gate.waiting_for(state, progress, reader.namespace, &head)?;
         let waiting_for = waiting_for.map(|found| waiting::view(&found, reader.role));
-        Ok(api::IntentStatus {
-            waiting_for,
-            ..read_status(state, reader.namespace, &head, progress.time)?
-        })
+        read_status(state, reader.namespace, &head, waiting_for, progress.time)
     });
     read.await.map(|(status, point)| Answer::ok(&status).at(point))
 }
@@ -150,10 +147,13 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
         let evidence = read_evidence(state, &key, namespace, &head, &content)?;
         let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
-        let too_few = equals::too_few(&call.app.gate, state, progress, namespace, &head, &content)?;
         let resource = &content.proposal.destination;
         let holdup = query::holdup(state, namespace, &head, resource, progress.time)?;
         let waiting_for = call.app.gate.waiting_for(state, progress, namespace, &head)?;
+        let too_few = match waiting_for {
+            Some(WaitingFor::People(_)) => None,
+            _ => equals::too_few(&call.app.gate, state, progress, namespace, &head, &content)?,
+        };
         let serving = query::serving(state, namespace, resource)?;
         let runs_on_approval =
             !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());

@@ -17,6 +17,7 @@ pub(crate) fn read_status(
     state: &dyn Read,
     namespace: NamespaceId,
     head: &Head,
+    waiting_for: Option<api::WaitingFor>,
     now: LogTime,
 ) -> Result<api::IntentStatus, Problem> {
     let content = query::content(state, namespace, head.id, head.revision)?;
@@ -27,7 +28,7 @@ pub(crate) fn read_status(
         phase: head.phase.name().into(),
         revision: head.revision,
         expires_at: iso(head.expires_at),
-        waiting_for: None,
+        waiting_for,
         held_back: holdup.reason.map(Into::into),
         frozen_by: holdup.frozen_by.map(|id| id.to_string()),
         execution_id: head.execution.map(|id| id.to_string()),

@@ -14,7 +14,7 @@ impl Model {
     /// Whether the look-up of a claim has met a fault whose end the intent waits for.
     pub(super) fn must_wait_for_lookup(&self, intent: &Intent, view: &View) -> bool {
         let is_approved = intent.release.as_ref().is_some_and(|one| one.by != Authority::Policy);
-        if !view.has_met_passing_fault || intent.phase != Phase::Allowed || !is_approved {
+        if intent.phase != Phase::Allowed || !is_approved || !self.misses_answer(intent, view) {
             return false;
         }
         let Some(undo) = intent.step_of else {
@@ -26,6 +26,12 @@ impl Model {
         // A step waits only if it would be blocked.
         view.phase == Phase::Blocked
             || (view.waits_for_lookup && self.step_may_end(intent, undo).is_ok())
+    }
+
+    /// Whether a passing fault has met a look-up that an enforced rule reads. One that only a gate
+    /// in shadow mode reads must not delay a write.
+    pub(super) fn misses_answer(&self, intent: &Intent, view: &View) -> bool {
+        view.has_met_passing_fault && self.judge_with(intent, None).lookup.is_some()
     }
 
     pub(super) fn claim_postponed(&mut self, is_granted: bool, view: &View) -> Check {

@@ -96,7 +96,8 @@ impl Model {
             step.allow(Release::new(Authority::People, Vec::new(), verdict));
         } else {
             self.step_may_end(&step, undo)?;
-            NoNeedlessHold.forbids(view.has_met_passing_fault, "a passing fault stopped a step")?;
+            let misses_answer = self.misses_answer(&step, view);
+            NoNeedlessHold.forbids(misses_answer, "a passing fault stopped a step")?;
             step.end_without_effect(Phase::Blocked, self.now);
         }
         self.intents.insert(view.name, step);

@@ -234,7 +234,7 @@ fn hold_after_forgets_an_intent_that_had_no_effect() {
     let policy = gates("{hold_after: {resource: other, same: payload.order, within: 1h}}");
     let change = json!({ "order": "o1" });
     // An account tells only its newest intents apart.
-    for earlier in [1, 20] {
+    for earlier in [1, 20, 80] {
         for (effect, approval) in [(Some(Effect::None), "approved"), (None, "policy changed")] {
             let mut scene = Scene::checked(&policy, &json!({}));
             (0..earlier).for_each(|_| _ = scene.submit_to("other", &change));

@@ -18,7 +18,9 @@ use crate::forms::table::{self, Table};
 pub(crate) const CHUNK_BOOKINGS: usize = 16;
 
 /// Intents that an account of `hold_after` tells apart.
-const MARKED_BY_MAX: usize = 8;
+pub(crate) const MARKED_BY_MAX: usize = 64;
+/// The same without [`types::Feature::RepeatedMarks`].
+pub(crate) const FORMER_MARKED_BY_MAX: usize = 8;
 
 /// The amount that was booked at one time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -103,9 +105,9 @@ pub(crate) fn sum<'b>(bookings: impl IntoIterator<Item = &'b Booking>) -> Quanti
 }
 
 impl AccountRow {
-    pub(crate) fn add_marker(&mut self, at: LogTime, intent: IntentId) {
+    pub(crate) fn add_marker(&mut self, at: LogTime, intent: IntentId, listed_max: usize) {
         self.marked_by.push((at, intent));
-        if self.marked_by.len() > MARKED_BY_MAX {
+        if self.marked_by.len() > listed_max {
             self.last = self.marked_by.remove(0).1;
         }
     }

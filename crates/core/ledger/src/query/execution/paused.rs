@@ -1,13 +1,13 @@
 //! Writes that the gate has started, and would continue by itself.
 
-use types::{Connector, ExecutionId, Feature, LogTime, NamespaceId, Phase};
+use types::{Connector, ExecutionId, Feature, FreezeId, LogTime, NamespaceId, Phase};
 
 use crate::forms::Fault;
 use crate::forms::execution::OrderRow;
 use crate::forms::intents::Head;
 use crate::query::read::Read;
 use crate::query::undo::undos::is_under_way;
-use crate::query::{outward, state};
+use crate::query::{freezes, outward, state};
 
 /// The last order of a write that is paused halfway: it stopped between two requests, and its
 /// account has every record that was sent.
@@ -27,15 +27,17 @@ pub fn paused_order(
     Ok(state::order(ledger, namespace, execution)?.filter(OrderRow::was_interrupted))
 }
 
-/// Whether the gate may send more requests for the intent of an order once no freeze covers it.
+/// Whether the gate may send more requests for the intent of an order once a freeze has ended.
 pub fn may_resume(
     ledger: &(impl Read + ?Sized),
     execution: ExecutionId,
+    freeze: FreezeId,
     now: LogTime,
 ) -> Result<bool, Fault> {
     let Some((namespace, order)) = state::find_order(ledger, execution)? else { return Ok(false) };
     let head = state::expect_head(ledger, namespace, order.intent)?;
-    if order.executor.is_none() || now >= head.expires_at {
+    let is_released = freezes::is_only_freeze(ledger, freeze, namespace, &head, now)?;
+    if order.executor.is_none() || now >= head.expires_at || !is_released {
         return Ok(false);
     }
     if head.phase != Phase::Claimed {

@@ -15,8 +15,8 @@ use types::{Digest, Effect, Feature, IntentId, LogTime, NamespaceId, Phase, Stam
 
 use crate::forms::intents::{Content, Head};
 use crate::forms::rules::{
-    AccountRow, Booking, CHUNK_BOOKINGS, Grounds, RulesEvent, account_key, chunk_key, sum,
-    value_key,
+    AccountRow, Booking, CHUNK_BOOKINGS, FORMER_MARKED_BY_MAX, Grounds, MARKED_BY_MAX, RulesEvent,
+    account_key, chunk_key, sum, value_key,
 };
 use crate::forms::table::due::DueKind;
 use crate::forms::{Fault, table};
@@ -195,7 +195,9 @@ impl<R: Read> Recorder<R> {
             let id = (namespace, &mark.account);
             let mut row = self.with_booking(id, span, version, Quantity::ONE, intent)?;
             if !mark.needs_success && state::has_feature(&self.ledger, Feature::ReleaseChecks)? {
-                row.add_marker(now, intent);
+                let is_long = state::has_feature(&self.ledger, Feature::RepeatedMarks)?;
+                let listed_max = if is_long { MARKED_BY_MAX } else { FORMER_MARKED_BY_MAX };
+                row.add_marker(now, intent, listed_max);
             } else {
                 row.last = intent;
             }
