@@ -30,8 +30,11 @@ pub(crate) trait Play {
 pub(crate) fn finish(play: &mut impl Play) -> Check {
     heal(play)?;
     let (mut next_name, mut before) = (FIRST_NAME, Vec::new());
+    let mut given_up = Vec::new();
     for _ in 0..ROUNDS_MAX {
-        let open = play.positions()?;
+        let mut open = play.positions()?;
+        // The starter of an undo cannot withdraw it once it is hidden from them.
+        open.retain(|one| !(one.is_undo && given_up.contains(one)));
         let Some(first) = open.first() else { return Ok(()) };
         if open != before {
             for position in &open {
@@ -40,6 +43,7 @@ pub(crate) fn finish(play: &mut impl Play) -> Check {
             }
         } else if let Some(stuck) = open.iter().find(|one| one.waiting.impasse().is_some()) {
             give_up(play, stuck)?;
+            given_up.push(stuck.clone());
         } else if let Some(seconds) = open.iter().filter_map(|one| one.escalates_in).min() {
             play.step(&Step::Wait(seconds))?;
             let is_gone = |one: &Position| one.expires_in <= seconds;

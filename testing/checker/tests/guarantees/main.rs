@@ -92,6 +92,9 @@ fn run_on_all_cores(level: u32, seeds: Range<u64>) -> Campaign {
                 (Campaign::at_level(level), seeds.end.min(first + SHORT_CAMPAIGN));
             (first..end).for_each(|seed| part.run(seed));
             let (campaign, done) = &mut *all.lock().unwrap();
+            for (violation, (seed, _)) in &part.failures {
+                println!("seed {seed}: {violation}");
+            }
             campaign.merge(part);
             *done += end - first;
             println!("{done} histories, {} kinds of violation", campaign.failures.len());

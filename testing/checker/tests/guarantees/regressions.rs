@@ -390,6 +390,35 @@ fn hold_after_tells_ten_overlapping_intents_apart() {
     assert_eq!(phases(&[rule], &steps)[1..], [Phase::Held; 9]);
 }
 
+#[test]
+fn a_vote_from_before_an_escalation_is_not_counted_on_for_it() {
+    let mut policy =
+        policy(None, &[Rule::HoldAlways, Rule::Approvers(Approvers::FinanceOrLaterSecurity)]);
+    let rules = vec![Rule::Approvers(Approvers::AnyTwo)];
+    policy.gates.push(Gate { id: 1, rules, ..policy.gates[0].clone() });
+    let only_ann = |group| PeopleChange::SetMembers(group, vec![Reviewer::Ann, Reviewer::AnnAgain]);
+    let steps = [
+        Step::ChangePeople(PeopleChange::Suspend(Reviewer::Bob)),
+        Step::ChangePeople(only_ann(Group::Security)),
+        submit(1, Resource::Debit, Fields::PLAIN),
+        Step::Approve(1, Reviewer::AnnAgain.into(), Channel::Key),
+    ];
+    assert_eq!(phases_under(policy, &steps), [Phase::Held]);
+}
+
+#[test]
+fn a_vote_on_a_blocked_intent_begins_no_new_round() {
+    let order = Rule::RequireEarlier(Order { resource: Resource::Debit, blocks: true });
+    let mut policy = policy(Some(Condition::AmountOverBalance), &[order]);
+    let rules = vec![Rule::BlockWhen(Condition::BalanceOver(50))];
+    policy.gates.push(Gate { id: 1, when: None, rules, ..policy.gates[0].clone() });
+    let steps = [
+        ChangeBank { account: 0, change: BankChange::FailOrRecover },
+        submit(1, Resource::Debit, Fields { amount: None, ..Fields::PLAIN }),
+    ];
+    assert_eq!(phases_under(policy, &steps), [Phase::Held]);
+}
+
 pub(crate) fn submit(name: Name, resource: Resource, fields: Fields) -> Step {
     let request =
         Request { agent: 0, resource, account: 0, fields, extra: None, second: None, run: None };

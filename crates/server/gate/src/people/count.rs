@@ -19,6 +19,8 @@ use crate::people::persons::Persons;
 
 /// Maximum number of principals to count; in a larger namespace there are no warnings.
 const PRINCIPALS_MAX: usize = 10_000;
+/// The time of a vote that can wait for every escalation, in milliseconds after the request.
+pub(super) const AFTER_ESCALATIONS: u64 = u64::MAX;
 
 impl Gate {
     /// How many people may approve an intent, counted up to the required number.
@@ -43,8 +45,11 @@ impl Gate {
                 persons.are_same(id, vote.agent) || persons.are_same(id, vote.counts_as())
             };
             match votes.iter().find(is_own) {
-                Some(vote) => Ok(id == vote.counts_as()),
-                None => electorate.can_vote(id),
+                // It does not count for an escalation that began later.
+                Some(vote) => {
+                    Ok((id == vote.counts_as()).then(|| vote.at.since_ms(head.submitted_at)))
+                }
+                None => Ok(electorate.can_vote(id)?.then_some(AFTER_ESCALATIONS)),
             }
         };
         let rule = head.approval.rule.within(head.expires_at.since_ms(head.submitted_at));
@@ -159,7 +164,7 @@ fn objection(
             return Ok(Some(no_such_group(name)));
         }
     }
-    let seats = best_case(roster, persons, rule, |_| Ok(true))?;
+    let seats = best_case(roster, persons, rule, |_| Ok(Some(AFTER_ESCALATIONS)))?;
     let short = rule.all_of.iter().enumerate().find(|(at, _)| seats.free_in(*at) > 0);
     Ok(short.map(|(at, need)| {
         format!(
@@ -172,13 +177,14 @@ fn objection(
     }))
 }
 
-/// The seats of a rule after everybody has approved who may, and all escalations have begun. A
-/// group of the identity provider has any number of people: they are known only once they sign in.
+/// The seats of a rule after everybody has approved who may. `may` gives the time of a person's
+/// vote, in milliseconds after the request. A group of the identity provider has any number of
+/// people: they are known only once they sign in.
 pub(super) fn best_case(
     roster: &mut Roster<'_, dyn Read + '_>,
     persons: &Persons,
     rule: &ApprovalRule,
-    mut may: impl FnMut(AgentId) -> Result<bool, GateError>,
+    mut may: impl FnMut(AgentId) -> Result<Option<u64>, GateError>,
 ) -> Result<Seats, GateError> {
     let (mut seats, mut listed) = (Seats::of(rule), BTreeSet::new());
     for (at, need) in rule.all_of.iter().enumerate() {
@@ -197,15 +203,18 @@ pub(super) fn best_case(
         if seats.are_full() {
             break;
         }
-        if seated.iter().any(|other| persons.are_same(one, *other)) || !may(one)? {
+        if seated.iter().any(|other| persons.are_same(one, *other)) {
             continue;
         }
-        let mut counts = roster.counts_for(ballot, one, LogTime(u64::MAX))?;
+        let Some(after_ms) = may(one)? else { continue };
+        let mut counts = roster.counts_for(ballot, one, LogTime(after_ms))?;
         if seats.clone().take(counts.clone()) {
             // The person can approve with whichever of their accounts helps most.
             for &other in listed.iter().filter(|other| persons.are_same(one, **other)) {
-                if persons.decides(other) && may(other)? {
-                    let more = roster.counts_for(ballot, other, LogTime(u64::MAX))?;
+                if persons.decides(other)
+                    && let Some(after_ms) = may(other)?
+                {
+                    let more = roster.counts_for(ballot, other, LogTime(after_ms))?;
                     counts.iter_mut().zip(more).for_each(|(own, more)| *own |= more);
                 }
             }

@@ -20,7 +20,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::stored::History;
 use crate::people::accounts::AccountIndex;
-use crate::people::count::best_case;
+use crate::people::count::{AFTER_ESCALATIONS, best_case};
 use crate::people::persons::Asker;
 
 /// The names that a label lists.
@@ -265,7 +265,8 @@ impl Eligibility<'_> {
         roster: &mut Roster<'_, dyn Read + '_>,
         rule: &ApprovalRule,
     ) -> Result<u32, GateError> {
-        let seats = best_case(roster, &self.index.persons, &rule.within(0), |id| self.admits(id))?;
+        let may = |id| Ok(self.admits(id)?.then_some(AFTER_ESCALATIONS));
+        let seats = best_case(roster, &self.index.persons, &rule.within(0), may)?;
         Ok(rule.count.saturating_sub(seats.taken()))
     }
 }

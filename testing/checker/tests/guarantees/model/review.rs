@@ -28,11 +28,26 @@ impl Model {
                 self.may_stay_held(intent, &verdict, cast, view)?;
             }
             if view.asks_again {
-                self.ask_again(view)?;
+                self.asked_again_at_vote(&verdict, view)?;
             } else if is_accepted {
                 self.vote_accepted(cast, verdict, view)?;
             }
         }
+        Ok(())
+    }
+
+    /// If nothing is judged anew, the last vote only adds reasons. Those of `hold_after` that stay
+    /// are still about the intents that they were about.
+    fn asked_again_at_vote(&mut self, now: &Verdict, view: &View) -> Check {
+        let shown = &self.intents[&view.name].shown;
+        let is_extended = now.has_same_policy(shown) && !view.has_read && !self.policy.reads_before;
+        let stays = |one: &Objection| matches!(one.cause, Cause::After(_)) && one.is_shown_in(view);
+        let mut kept = shown.objections.clone();
+        kept.retain(|one| is_extended && stays(one));
+        self.ask_again(view)?;
+        let objections = &mut self.intent(view.name).shown.objections;
+        kept.retain(|one| !objections.contains(one));
+        objections.extend(kept);
         Ok(())
     }
 

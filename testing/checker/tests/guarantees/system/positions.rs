@@ -2,6 +2,7 @@
 
 use gate::DecideRequest;
 use ledger::forms::intents::{Impasse, OwnRead, WaitingFor};
+use ledger::query;
 use types::Feature;
 
 use super::views::phase;
@@ -23,8 +24,8 @@ pub(crate) struct Position {
     pub(crate) escalates_in: Option<Seconds>,
     pub(crate) expires_in: Seconds,
     votes: usize,
-    /// It grows with each step of an undo, even one that ends at once.
-    known_intents: usize,
+    /// The steps of an undo that were submitted or skipped.
+    steps_taken: Option<u64>,
 }
 
 impl System {
@@ -95,7 +96,9 @@ impl System {
                 escalates_in: ahead.map(|at| at.since_ms(now) / 1_000),
                 expires_in: head.expires_at.since_ms(now) / 1_000,
                 votes: head.approval.votes.len(),
-                known_intents: self.intents.len(),
+                steps_taken: head
+                    .is_undo()
+                    .then(|| self.query(|state| query::undo_row(state, NS, head.id)).next),
                 waiting,
             })
         };

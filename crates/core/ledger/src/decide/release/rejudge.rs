@@ -5,7 +5,7 @@
 use alloc::vec::Vec;
 
 use policy::{Facts, PolicySet};
-use types::{Feature, Phase};
+use types::{Feature, Outcome, Phase};
 
 use crate::decide::intents::judge::Judged;
 use crate::decide::judgement::{Occasion, judge};
@@ -150,8 +150,13 @@ fn changes(
         let has_recovered = has_failed(comparison.earlier.grounds.as_deref())
             && !has_failed(judged.grounds.as_deref())
             && state::has_feature(review.context.ledger, Feature::LookupWaits)?;
+        // Another round would only repeat the block.
+        let stays_blocked = [judged.outcome, comparison.earlier.outcome] == [Outcome::Block; 2]
+            && !comparison.has_other_answers(facts)
+            && state::has_feature(review.context.ledger, Feature::Announcements)?;
         let values = review.reads_again
             && !has_other_rules
+            && !stays_blocked
             && (has_recovered || !comparison.is_unchecked(set, judged)?);
         return Ok(Changes { rules: has_other_rules, values });
     }
