@@ -69,7 +69,8 @@ fn run(cli: Cli) -> Outcome {
     }
     if global.output().is_csv() && !matches!(&command, Command::Client(client) if client.has_csv())
     {
-        let what = "only `qgate audit query`, `audit report` and `intent totals` print CSV";
+        let what = "only `qgate audit query`, `audit report`, `intent list` and `intent totals` \
+                    print CSV";
         return Err(Failure::usage(what).next("use --output json"));
     }
     match command {

@@ -133,7 +133,10 @@ impl ClientCommand {
     /// Whether it can print CSV.
     pub fn has_csv(&self) -> bool {
         matches!(&self.0, Command::Audit(audit) if audit.has_csv())
-            || matches!(&self.0, Command::Intent(intent::IntentCommand::Totals(_)))
+            || matches!(
+                &self.0,
+                Command::Intent(intent::IntentCommand::List(_) | intent::IntentCommand::Totals(_))
+            )
     }
 
     /// Runs the command to its end.

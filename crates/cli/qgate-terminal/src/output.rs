@@ -26,7 +26,7 @@ pub enum Format {
     Wide,
     /// Machine-readable JSON.
     Json,
-    /// CSV for spreadsheets, from `audit query`, `audit report` and `intent totals`.
+    /// CSV for spreadsheets, from `audit query`, `audit report`, `intent list` and `intent totals`.
     Csv,
 }
 

@@ -145,6 +145,13 @@ pub struct LinkView {
     /// The older fields of an approval link's intent.
     #[serde(flatten)]
     pub legacy: LegacyLinkView,
+    /// The old and new values in short, if the gate has read the target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub changes: Option<crate::changes::ChangeSummary>,
+    /// Present and true if the gate makes the write as soon as the intent is allowed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_approval: bool,
 }
 
 /// The result of a policy rule, without the rule's location in the policy files.
@@ -157,4 +164,8 @@ pub struct LinkReason {
     pub outcome: Outcome,
     /// A human-readable explanation.
     pub message: String,
+    /// The reason as a plain sentence for reviewers. Its wording may change with any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub sentence: Option<String>,
 }

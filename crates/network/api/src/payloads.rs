@@ -298,6 +298,11 @@ pub struct Diff {
     // Each is a serialised `DiffRecord`, because text takes far less memory than values.
     #[schema(value_type = Vec<DiffRecord>)]
     pub records: Vec<Box<RawValue>>,
+    /// The old and new values in short. It is present with `summary`, if the gate has read the
+    /// target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub changes: Option<crate::changes::ChangeSummary>,
 }
 
 /// One record of a diff.

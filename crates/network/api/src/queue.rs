@@ -94,6 +94,10 @@ pub struct QueueGroup {
     pub expires_at: String,
     /// Up to three of the intents.
     pub sample: Vec<QueueIntent>,
+    /// How the numbers of the intents change, if the gate has read their target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub changes: Option<crate::changes::GroupChanges>,
 }
 
 /// A policy rule that caused the intents of a group to be held.
@@ -118,6 +122,10 @@ pub struct QueueRule {
     #[serde(default)]
     #[schema(required)]
     pub policy_version: u64,
+    /// The reason as a plain sentence for reviewers. Its wording may change with any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub sentence: Option<String>,
 }
 
 /// A page of held intents. If you filter by `kind`, the page also shows how their payloads differ.
@@ -223,6 +231,16 @@ pub struct QueueIntent {
     /// Examples of the values of each field.
     #[schema(value_type = HashMap<String, String>)]
     pub values: Map<String, Value>,
+    /// The old and new values in short, if the gate has read the target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub changes: Option<crate::changes::ChangeSummary>,
+    /// The changes that are unusually large compared with those of similar held intents.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unusual_changes: Vec<crate::changes::ValueChange>,
+    /// Present and true if the gate makes the write as soon as the intent is allowed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_approval: bool,
 }
 
 /// How much data the intents would change. A count is null if it is not known.

@@ -202,4 +202,6 @@ features! {
     LookupWaits = 18,
     /// A rule that blocks after a preview ends the intent, unless it is already with people.
     BlocksAfterPreview = 18,
+    /// A browser can have a session that stands for an API key.
+    KeySessions = 18,
 }

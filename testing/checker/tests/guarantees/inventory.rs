@@ -49,7 +49,7 @@ inventory! {
     excluded "it stores what a running write does, and changes no intent":
         KeepEffect;
     excluded "it concerns authentication, and every step has a known caller":
-        SignIn SignOut ChangeAccess RecoverAdmin;
+        SignIn SignOut EndKeySession ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":
         SetQuota SwitchBreaker Heartbeat ChangeTokens ReportSecrets;
     excluded "it notifies others of a decision":

@@ -6,7 +6,7 @@ use audit_json::times::{TimeError, read_text, read_time};
 use clap::Args;
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp};
+use jiff::{SignedDuration, Span, Timestamp};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{harmless, note};
 
@@ -22,7 +22,8 @@ pub(crate) struct ZoneArg {
 /// A period.
 #[derive(Debug, Args)]
 pub(crate) struct PeriodArgs {
-    /// Start of the period: a time, a date, or an age such as 7d, e.g. 2026-11-20T17:00:00Z
+    /// Start of the period: a time, a date, today, yesterday, or an age such as 7d,
+    /// e.g. 2026-11-20T17:00:00Z
     #[arg(long, value_name = "TIME")]
     since: Option<String>,
     /// End of the period, which is not included, in the same forms, e.g. 2026-11-21
@@ -52,7 +53,8 @@ impl PeriodArgs {
 
     /// Whether the period moves with the clock.
     pub(crate) fn is_relative(&self) -> bool {
-        self.since.iter().chain(&self.until).any(|text| age(text).is_some())
+        let mut bounds = self.since.iter().chain(&self.until);
+        bounds.any(|text| age(text).is_some() || days_ago(text).is_some())
     }
 
     /// Whether a bound was given without a value.
@@ -129,10 +131,20 @@ fn age(text: &str) -> Option<SignedDuration> {
     i64::try_from(yaml_reader::duration::parse_ms(text)?).ok().map(SignedDuration::from_millis)
 }
 
+fn days_ago(text: &str) -> Option<i64> {
+    (0..).zip(["today", "yesterday"]).find_map(|(days, name)| (name == text).then_some(days))
+}
+
 fn instant(text: &str, zone: Option<&TimeZone>, now: Timestamp) -> Result<String, Failure> {
     if let Some(age) = age(text) {
         let then = now.checked_sub(age).unwrap_or(Timestamp::UNIX_EPOCH);
         return Ok(format!("{:.3}", then.max(Timestamp::UNIX_EPOCH)));
+    }
+    if let Some(days) = days_ago(text) {
+        let utc = TimeZone::UTC;
+        let zone = zone.unwrap_or(&utc);
+        let day = zone.to_datetime(now).date().saturating_sub(Span::new().days(days));
+        return Ok(start_of_day(day, zone)?.to_string());
     }
     // Text that has an offset or names a zone would also parse as a local time.
     let is_local = text.parse::<Timestamp>().is_err() && !text.contains('[');
@@ -169,6 +181,8 @@ mod tests {
         let now = "2026-11-22T12:00:00Z".parse().unwrap();
         let cases = [
             ("7d", None, Some("2026-11-15T12:00:00.000Z")),
+            ("yesterday", None, Some("2026-11-21T00:00:00Z")),
+            ("today", Some("Pacific/Auckland"), Some("2026-11-22T11:00:00Z")),
             ("2026-11-20", None, Some("2026-11-20")),
             ("2026-11-20T09:00", None, Some("2026-11-20T09:00")),
             ("2026-11-20", Some("Europe/Berlin"), Some("2026-11-19T23:00:00Z")),

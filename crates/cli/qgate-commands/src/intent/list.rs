@@ -3,14 +3,17 @@
 use api::field;
 use clap::Args;
 use client::{Request, TypedBody};
+use jiff::Timestamp;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, filled, harmless};
+use qgate_terminal::sheet::{Cell, Sheet};
 use serde_json::json;
 use types::Phase;
 use types::limits::PAGE_ROWS_DEFAULT;
 
 use crate::completion::Suggested;
+use crate::intent::changes::{decided_by, in_line};
 use crate::selection::{ArchivedArg, SelectionArgs, as_option, as_options, note_archived};
 
 const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
@@ -22,7 +25,15 @@ const LIST: &[Column<TypedBody<api::ListedIntent>>] = &[
         cell(&row.data.summary.estimated_records).or_else(|| cell(&row.data.summary.record_count))
     }),
     ("created", |row| cell(&row.data.summary.created_at)),
+    ("decision", |row| cell(&row.data.decided_by.as_ref().map(decided_by))),
     ("action", |row| filled(&row.data.description.title)),
+    ("changes", |row| cell(&row.data.changes.as_ref().map(in_line))),
+];
+
+/// The same columns as in the review page's export.
+const CSV: [&str; 10] = [
+    "intent", "time", "agent", "resource", "action", "changes", "records", "decision", "outcome",
+    "run",
 ];
 
 const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
@@ -37,7 +48,7 @@ const WIDE: &[Column<TypedBody<api::ListedIntent>>] = &[
 
 /// List intents, newest first.
 #[derive(Debug, Args)]
-#[command(after_help = "Example: qgate intent list --status held --resource 'crm.*' --limit 20")]
+#[command(after_help = "Example: qgate intent list --agent pricing-bot --since yesterday")]
 pub(crate) struct ListArgs {
     #[command(flatten)]
     selection: SelectionArgs,
@@ -46,7 +57,7 @@ pub(crate) struct ListArgs {
     /// Show only intents with this status or in this phase, e.g. held
     #[arg(long, value_parser = Suggested::statuses())]
     status: Option<String>,
-    /// Maximum number of rows to show, e.g. 20
+    /// Maximum number of rows to show, e.g. 20. CSV has all rows by default
     #[arg(long, value_name = "N")]
     limit: Option<u64>,
     /// Show only intents in this phase, e.g. held
@@ -62,14 +73,19 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
     read_status_as_phase(&mut args)?;
     let (client, output) = (global.client()?, global.output());
     let selection = args.selection.resolve_for_list(&client).await?;
-    let wanted = args.limit.unwrap_or(PAGE_ROWS_DEFAULT);
-    let (mut rows, mut before) = (Vec::new(), args.before.clone());
+    let wanted = args.limit.unwrap_or(if output.is_csv() { u64::MAX } else { PAGE_ROWS_DEFAULT });
+    let mut sheet = output.is_csv().then(|| Sheet::new(output, &args.selection.period.zone(), CSV));
+    let (mut rows, mut count, mut before) = (Vec::new(), 0, args.before.clone());
     let filters = [("status", &args.status), ("phase", &args.phase)];
     let filters = filters.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
     // A page may be short, or empty, where the filter leaves few rows: continue until there are as
     // many as were asked for, or no more.
     let (next, live_since) = loop {
-        let left = wanted.saturating_sub(rows.len() as u64);
+        let left = if args.limit.is_some() {
+            wanted - count
+        } else {
+            (wanted - count).min(PAGE_ROWS_DEFAULT)
+        };
         let request = filters
             .clone()
             .fold(Request::get(&["v1", "intents"]), |request, (name, value)| {
@@ -80,13 +96,22 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
             .query("limit", left.to_string())
             .query_if("before", before.as_deref());
         let mut answer = client.fetch::<api::IntentList>(request).await.map_err(explain_filter)?;
-        rows.extend(answer.take_rows());
+        let page = answer.take_rows();
+        count += page.len() as u64;
+        match &mut sheet {
+            Some(sheet) => page.iter().try_for_each(|row| sheet.push(csv_row(&row.data)))?,
+            None => rows.extend(page),
+        }
         let next = answer.data.next;
-        if next.is_none() || next == before || rows.len() as u64 >= wanted {
+        if next.is_none() || next == before || count >= wanted {
             break (next, answer.data.live_since);
         }
         before = next;
     };
+    if let Some(sheet) = sheet {
+        note_archived(output, live_since.as_deref());
+        return sheet.finish().map(|()| Exit::Done);
+    }
     let mut body = json!({
         field!(api::IntentList, intents).name(): rows,
         field!(api::IntentList, count).name(): rows.len(),
@@ -107,6 +132,22 @@ pub(super) async fn run(global: &Global, mut args: ListArgs) -> Outcome {
         output.say(&format!("\nmore: qgate intent list{filters} --before {next}"));
     }
     Ok(Exit::Done)
+}
+
+fn csv_row(row: &api::ListedIntent) -> [Cell; CSV.len()] {
+    let summary = &row.summary;
+    [
+        summary.id.as_str().into(),
+        summary.created_at.parse::<Timestamp>().ok().into(),
+        row.agent_name.as_deref().into(),
+        summary.resource.as_str().into(),
+        row.description.title.as_str().into(),
+        row.changes.as_ref().map(in_line).into(),
+        summary.estimated_records.into(),
+        row.decided_by.as_ref().map(decided_by).into(),
+        cell(&summary.phase).into(),
+        summary.run.as_deref().into(),
+    ]
 }
 
 /// Turns `--status held` into `--phase held`. A word that the gate accepts as a status stays one:

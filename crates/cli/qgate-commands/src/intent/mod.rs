@@ -20,6 +20,7 @@ use crate::intent::view::print_whole;
 pub(crate) mod action;
 
 pub(crate) mod batch;
+pub(crate) mod changes;
 
 pub(crate) mod diff;
 

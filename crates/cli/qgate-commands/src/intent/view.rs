@@ -110,7 +110,7 @@ pub(crate) async fn print_whole(
     output.say(&fields_of(&intent, ONE));
     reasons(output, &intent.reasons);
     if intent.preview.is_some() {
-        output.say(&format!("\neach change: qgate intent diff {id}"));
+        super::changes::print(client, output, id).await?;
     }
     Ok(())
 }

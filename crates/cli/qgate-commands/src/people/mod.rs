@@ -3,6 +3,7 @@
 pub(crate) mod grants;
 pub(crate) mod groups;
 pub(crate) mod queue;
+mod queue_amounts;
 mod sent;
 
 use std::io::IsTerminal as _;

@@ -17,6 +17,8 @@ use types::{Digest, IntentId};
 
 use super::sent::Sent;
 use super::{confirm, id};
+use crate::intent::changes;
+use crate::people::queue_amounts::{amount_line, change_lines, outliers};
 use crate::selection::SelectionArgs;
 
 /// Characters by which a kind is shown, and which name it.
@@ -46,6 +48,7 @@ const KINDS: &[Column<api::QueueGroup>] = &[
 const MEMBERS: &[Column<Member>] = &[
     ("intent", |row| cell(&row.intent.id)),
     ("action", |row| filled(&row.intent.description.title)),
+    ("changes", |row| cell(&row.intent.changes.as_ref().map(changes::in_line))),
     ("as sent", |row| cell(&row.sent)),
     ("records", |row| cell(&row.intent.impact.records)),
     ("cleared", |row| cleared(&row.intent.impact)),
@@ -54,7 +57,7 @@ const MEMBERS: &[Column<Member>] = &[
         Some(format!("{} of {}{own}", row.intent.votes, row.intent.required_approvals))
     }),
     ("as counted", |row| cell(&row.counted)),
-    ("outlier", |row| cell(&row.intent.outliers.iter().map(outlier_words).collect::<Vec<_>>())),
+    ("outlier", |row| cell(&outliers(&row.intent))),
     ("not approved with the rest", |row| cell(&row.left_out)),
 ];
 
@@ -347,6 +350,7 @@ fn show(output: Output, selection: &Selection, flags: Flags<'_>) {
     for amount in &list.amounts {
         output.say(&harmless(&amount_line(amount)));
     }
+    group.changes.iter().flat_map(change_lines).for_each(|line| output.say(&harmless(&line)));
     let mut differing: Vec<String> = list.differs.iter().map(|one| one.field.clone()).collect();
     differing.retain(|field| !sent.has(field));
     let member = |one: &api::QueueIntent| {
@@ -373,33 +377,6 @@ fn show(output: Output, selection: &Selection, flags: Flags<'_>) {
         output.say(&format!("{more} more of this kind: left for the next decision"));
     }
     output.say(&format!("selection {digest}"));
-}
-
-/// The total and the range of one amount, over the whole kind.
-fn amount_line(amount: &api::GroupAmount) -> String {
-    let currency = match (&amount.currency, amount.decimals) {
-        (Some(code), Some(_)) => format!(" ({code})"),
-        (Some(code), None) => format!(" (as sent, with currency {code})"),
-        (None, _) => String::new(),
-    };
-    format!(
-        "  {}{currency} in the whole kind: total {}, smallest {}, largest {}{}",
-        amount.field,
-        amount.total.as_deref().unwrap_or("unknown"),
-        amount.smallest,
-        amount.largest,
-        if amount.unread > 0 { "; values that are not numbers are not included" } else { "" },
-    )
-}
-
-fn outlier_words(outlier: &api::Outlier) -> String {
-    let field = &outlier.field;
-    match outlier.value.as_deref() {
-        Some(value) => {
-            format!("{field} = {value} (median {})", outlier.median.as_deref().unwrap_or_default())
-        }
-        None => format!("{field} is not a number"),
-    }
 }
 
 async fn decide(

@@ -2,6 +2,7 @@
 
 use types::Stamp;
 
+use crate::decide::access::logout;
 use crate::decide::access::{self, principals};
 use crate::decide::archive::{bindings, commands};
 use crate::decide::audit::{checkpoint, sinks, witness};
@@ -136,6 +137,9 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::ChangeStanding(command) => standing::change(ledger, stamp, envelope, command),
         Command::ChangeDelegation(command) => delegations::change(ledger, stamp, envelope, command),
         Command::SignIn(command) => sessions::sign_in(ledger, stamp, envelope, command),
+        Command::EndKeySession(session) => {
+            Ok(logout::end_key_session(ledger, session, stamp.time)?)
+        }
         Command::SignOut => sessions::sign_out(ledger, stamp, envelope),
         Command::ChangeAccess(command) => access::change(ledger, stamp, envelope, command),
         Command::ChangeTokens(command) => secrets::change(ledger, stamp, command),

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::intents::ListedIntent;
+use crate::listing::ListedIntent;
 
 /// A page of intents, which older clients call proposals.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]

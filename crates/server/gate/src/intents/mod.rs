@@ -5,6 +5,7 @@ mod approvers;
 pub(crate) mod attempts;
 pub(crate) mod batch;
 pub(crate) mod candidate;
+pub(crate) mod changes;
 pub(crate) mod describe;
 pub(crate) mod engines;
 pub(crate) mod equals;

@@ -6,6 +6,7 @@
 
 use payload_views::{Figure, Number};
 
+use crate::people::kind_changes::KindChanges;
 use crate::people::summary::Summary;
 
 /// How many times larger or smaller than the median an outlier is, and the inverse of that.
@@ -22,6 +23,8 @@ pub struct KindAmounts {
     pub has_more: bool,
     /// How many of the intents have a value that stands out.
     pub with_outliers: usize,
+    /// How their numbers change, according to their previews.
+    pub changes: KindChanges,
     /// The fields of the columns, each with the number of intents that a total lacks values of.
     fields: Vec<(String, usize)>,
 }
@@ -94,7 +97,8 @@ impl KindAmounts {
             2 * of_field.map(|column| column.intents).sum::<usize>() >= members.len()
         });
         columns.retain(|column| fields.iter().any(|(path, _)| *path == column.path));
-        let amounts = Self { columns, has_more, with_outliers: 0, fields };
+        let changes = KindChanges::new(members);
+        let amounts = Self { columns, has_more, with_outliers: 0, changes, fields };
         let with_outliers = members.iter().filter(|member| amounts.has_outlier(member)).count();
         Self { with_outliers, ..amounts }
     }

@@ -14,6 +14,7 @@ pub(crate) mod directory;
 mod electorate;
 pub(crate) mod grants;
 mod key_holders;
+pub(crate) mod kind_changes;
 pub(crate) mod links;
 pub(crate) mod nominees;
 pub(crate) mod nonces;

@@ -1,9 +1,10 @@
-//! Beginning and ending sessions of principals of the identity provider.
+//! Beginning and ending sessions of principals of the identity provider, and of API keys.
 
-use ledger::forms::people::{Identity, SignIn};
+use ledger::decide;
+use ledger::forms::people::{Identity, KeySession, SignIn};
 use ledger::forms::{Command, Reply};
 use ledger::query;
-use types::{AgentId, Digest, Feature, KeyId, LogTime, Role};
+use types::{AgentId, Digest, Feature, KeyId, LogTime, NamespaceId, Role};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -105,5 +106,31 @@ impl Gate {
     pub async fn sign_out(&self, caller: &Caller) -> Result<CommandReply, GateError> {
         self.need_feature(Feature::People, "signing out").await?;
         self.command(caller, None, Command::SignOut).await
+    }
+
+    /// Refuses sessions for API keys while a node could not record their end.
+    ///
+    /// # Errors
+    /// [`GateError`].
+    pub fn check_key_sessions(&self) -> Result<(), GateError> {
+        check_feature(self.feature_level()?, Feature::KeySessions, "a session for an API key")
+    }
+
+    /// Whether a session of an API key has expired, or this node knows of its sign-out.
+    ///
+    /// # Errors
+    /// [`GateError::Fault`].
+    pub fn is_key_session_over(&self, session: &KeySession) -> Result<bool, GateError> {
+        let (has_ended, progress) =
+            self.look(|state, _| Ok(decide::has_key_session_ended(state, session)?))?;
+        Ok(has_ended || progress.time.max(self.now()) >= session.expires_at)
+    }
+
+    /// Ends a session of an API key, on every node.
+    ///
+    /// # Errors
+    /// [`GateError`].
+    pub async fn end_key_session(&self, session: KeySession) -> Result<CommandReply, GateError> {
+        self.without_key(NamespaceId::CLUSTER, Command::EndKeySession(session)).await
     }
 }

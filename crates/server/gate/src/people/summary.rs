@@ -6,7 +6,9 @@ use ledger::decide::KindOf;
 use ledger::forms::intents::{Content, Head};
 use ledger::forms::previews::PreviewRow;
 use ledger::query::{self, Read, RequestDigests};
+use payload_views::changes::ChangeSummary;
 use payload_views::describe::{Audience, Description};
+use payload_views::reasons::Sentences;
 use payload_views::{Declared, Figure, Outline};
 use payloads::Payload;
 use payloads::json::parse;
@@ -15,6 +17,7 @@ use types::codec::encode;
 use types::{Digest, NamespaceId, Reason};
 
 use crate::errors::GateError;
+use crate::intents::changes::Previewed;
 use crate::intents::describe::{describe, judging_policies};
 use crate::intents::sameness::review_sameness;
 
@@ -44,10 +47,14 @@ pub struct Summary {
     pub is_user_verified: bool,
     /// The first reasons that hold it, without their hits.
     pub reasons: Vec<Reason>,
+    /// The sentence for each of them.
+    pub sentences: Vec<String>,
     /// Its fields and their values in short.
     pub outline: Outline,
     /// What it would do.
     pub impact: Impact,
+    /// Its old and new values, if the gate has a preview.
+    pub changes: Option<ChangeSummary>,
     /// Whether a rule blocks it or may block it, so that no approval can succeed.
     pub is_blocked: bool,
     /// Whether a standing approval can cover intents of its kind, as long as its rules are current.
@@ -159,8 +166,15 @@ impl Summary {
         };
         let mut impact = Impact::of(&content, preview.as_ref());
         impact.template_errors = impact.template_errors.max(outline.placeholders as u64);
+        let (payload, read) = (stored.as_deref(), preview.as_ref());
+        let previewed =
+            Previewed { head, content: &content, payload, preview: read, shows_computed: true };
+        let sentences = Sentences { set: &set, is_target_read: counts.is_some() };
+        let sentence = |reason| sentences.of(reason).chars().take(MESSAGE_CHARS_MAX).collect();
         Ok(Self {
             kind: kind.digest(outline.shape),
+            changes: previewed.changes(state, namespace, bytes)?,
+            sentences: kind.holding().take(REASONS_MAX).map(sentence).collect(),
             reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
             is_coverable: kind.needs_people().is_none() && outline.shape.is_coverable(),
             description,

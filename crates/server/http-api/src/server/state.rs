@@ -5,16 +5,15 @@ use std::sync::Arc;
 use axum::http::HeaderMap;
 use axum::http::header::AUTHORIZATION;
 use axum::response::Response;
-use service::sign_in::cookie_hash;
+use service::sign_in::SessionCookie;
 use service::{App, Problem, RequestHead};
 use tls::ClientName;
-use types::Digest;
 
 use crate::server::bodies::Bodies;
 use crate::server::body::PendingBody;
 use crate::server::finish::{Handler, Incoming};
 use crate::server::meters::Meters;
-use crate::sign_in::cookies::Cookie;
+use crate::sign_in::cookies::session_cookie;
 
 #[derive(Clone)]
 pub(crate) struct State {
@@ -55,8 +54,7 @@ impl State {
         Ok((head, PendingBody { body, bodies: self.bodies.clone(), room }))
     }
 
-    fn session(&self, headers: &HeaderMap) -> Option<Digest> {
-        let provider = self.app.outside.issuers.provider.as_ref()?;
-        Some(cookie_hash(provider, Cookie::Session.read(provider.settings(), headers)?))
+    fn session(&self, headers: &HeaderMap) -> Option<SessionCookie> {
+        SessionCookie::parse(&self.app, session_cookie(&self.app, headers)?)
     }
 }

@@ -10,22 +10,23 @@ use axum::http::{HeaderMap, Method};
 use bytes::Bytes;
 use gate::ErrorCode;
 use oidc::{Provider, Settings, SignInError};
-use service::sign_in::{self, FORM_BYTES_MAX, for_people};
+use service::sign_in::{self, FORM_BYTES_MAX, KEY_SESSION_SECONDS, for_people};
 use service::{
     Answered, App, BodyFormat, BodySource as _, Call, Content, Operation, Permission, Problem,
 };
 use types::limits::{JWT_BYTES_MAX, READ_WAIT_MS_MAX, SIGN_IN_MS_MAX};
 
-use self::cookies::Cookie;
+use self::cookies::{Cookie, Scope};
 use crate::routes::route::Route;
 use crate::server::body::PendingBody;
 
 const PAGE: &str = "the header `Gate-Session: cookie`";
 const BEGUN: &str = "the header `Gate-Session: cookie` and the cookie set by `POST /v1/sign-in`";
+const KEY: &str = "an API key, and the header `Gate-Session: cookie`";
 const SESSION: &str = "the session's cookie, and the header `Gate-Session: cookie`";
 const PROVIDER: &str = "a logout token from the identity provider";
 
-pub(crate) fn routes() -> [Route; 4] {
+pub(crate) fn routes() -> [Route; 5] {
     let new = |id, method, path, needs| {
         Operation::new(id, method, path, Permission::other(needs)).section("Sessions")
     };
@@ -33,6 +34,8 @@ pub(crate) fn routes() -> [Route; 4] {
         .summary("Begin a sign-in at the identity provider");
     let finishes = new("createSession", Method::POST, "/v1/sessions", BEGUN)
         .summary("Finish a sign-in, and set the session's cookie");
+    let with_key = new("createKeySession", Method::POST, "/v1/key-sessions", KEY)
+        .summary("Begin a session for an API key, and set its cookie");
     let signs_out = new("signOut", Method::DELETE, "/v1/sessions/current", SESSION)
         .summary("Sign out on all nodes");
     let logs_out =
@@ -41,6 +44,7 @@ pub(crate) fn routes() -> [Route; 4] {
     [
         Route::json(begins, 200, begin),
         Route::json(finishes, 201, finish).body(Content::json::<api::SessionRequest>()),
+        Route::json(with_key, 201, begin_with_key),
         Route::json(signs_out, 200, sign_out),
         Route::json(logs_out, 200, log_out).body(Content::form::<api::LogoutForm>()),
     ]
@@ -51,7 +55,8 @@ async fn begin(call: Box<Call>, _: PendingBody) -> Answered<api::SignIn> {
     let settings = provider.settings();
     let url = redirect_url(settings, &call.headers)?;
     let (answer, value) = sign_in::begin(&call.app, provider, url).await?;
-    Ok(answer.header(SET_COOKIE, Cookie::SignIn.set(settings, &value, SIGN_IN_MS_MAX / 1_000)?))
+    Ok(answer
+        .header(SET_COOKIE, Cookie::SignIn.set(settings.into(), &value, SIGN_IN_MS_MAX / 1_000)?))
 }
 
 async fn finish(call: Box<Call>, pending: PendingBody) -> Answered<api::Session> {
@@ -64,18 +69,24 @@ async fn finish(call: Box<Call>, pending: PendingBody) -> Answered<api::Session>
         let received = PendingBody { body: bytes.into(), ..pending };
         received.read(&call.headers, BodyFormat::Json, None).await
     });
-    let cookie = Cookie::SignIn.read(settings, &call.headers);
+    let cookie = Cookie::SignIn.read(settings.into(), &call.headers);
     let (answer, token) = sign_in::finish(&call.app, provider, cookie, body).await?;
     Ok(answer
-        .header(SET_COOKIE, Cookie::Session.set(settings, &token, settings.session_seconds)?)
-        .header(SET_COOKIE, Cookie::SignIn.delete(settings)?))
+        .header(SET_COOKIE, Cookie::Session.set(settings.into(), &token, settings.session_seconds)?)
+        .header(SET_COOKIE, Cookie::SignIn.delete(settings.into())?))
+}
+
+async fn begin_with_key(call: Box<Call>, _: PendingBody) -> Answered<api::Session> {
+    check_page(&call.headers)?;
+    let app = call.app.clone();
+    let scope = Scope::for_page(&app, &call.headers);
+    let (answer, value) = sign_in::begin_with_key(call).await?;
+    Ok(answer.header(SET_COOKIE, Cookie::Session.set(scope, &value, KEY_SESSION_SECONDS)?))
 }
 
 async fn sign_out(call: Box<Call>, _: PendingBody) -> Answered<api::SignedOut> {
-    let issuers = call.app.outside.issuers.clone();
-    let answer = sign_in::sign_out(call).await?;
-    let Some(provider) = &issuers.provider else { return Ok(answer) };
-    Ok(answer.header(SET_COOKIE, Cookie::Session.delete(provider.settings())?))
+    let deletion = Cookie::Session.delete(Scope::for_page(&call.app, &call.headers))?;
+    Ok(sign_in::sign_out(call).await?.header(SET_COOKIE, deletion))
 }
 
 async fn log_out(call: Box<Call>, pending: PendingBody) -> Answered<api::SignedOut> {
@@ -88,12 +99,16 @@ async fn small_body(body: Body, bytes_max: usize) -> Option<Bytes> {
     tokio::time::timeout(limit, to_bytes(body, bytes_max)).await.ok()?.ok()
 }
 
-/// The provider, for a request that no other site can have sent.
+/// Refuses a request that another site can have sent.
+fn check_page(headers: &HeaderMap) -> Result<(), Problem> {
+    let refusal =
+        || Problem::new(ErrorCode::Unauthorized, "send the header `Gate-Session: cookie`");
+    cookies::are_wanted(headers).then_some(()).ok_or_else(refusal)
+}
+
+/// The provider, for a request of the page.
 fn asked_by_page<'a>(app: &'a App, headers: &HeaderMap) -> Result<&'a Provider, Problem> {
-    if !cookies::are_wanted(headers) {
-        let message = "send the header `Gate-Session: cookie`";
-        return Err(Problem::new(ErrorCode::Unauthorized, message));
-    }
+    check_page(headers)?;
     for_people(app).ok_or_else(|| {
         Problem::not_found("not_found", "this node has no `oidc.redirect_urls`; use an API key")
     })

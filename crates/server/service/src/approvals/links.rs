@@ -13,6 +13,7 @@ use ledger::forms::intents::LinkRow;
 use ledger::forms::{Fault, Refusal, Reply};
 use ledger::query::{self, Read};
 use payload_views::listing::Placeholders;
+use payload_views::reasons::Sentences;
 use policy::PolicySet;
 use types::limits::PAGE_ROWS_MAX;
 use types::{LogTime, Role};
@@ -133,6 +134,7 @@ struct LinkRows {
     agent_name: Option<String>,
     reviewer_name: Option<String>,
     destination_kind: Option<&'static str>,
+    runs_on_approval: bool,
 }
 
 impl LinkRows {
@@ -143,6 +145,7 @@ impl LinkRows {
         let (agent_name, reviewer_name) = (name(head.agent)?, name(link.reviewer)?);
         let source = Source::read(state, namespace, head)?;
         let serving = query::serving(state, namespace, &source.content.proposal.destination)?;
+        let runs_on_approval = serving.as_ref().is_some_and(|found| found.runs_on_approval());
         let destination_kind = serving.map(|found| found.writer().kind());
         let Source { head, content, payload, .. } = &source;
         let original =
@@ -167,6 +170,7 @@ impl LinkRows {
             agent_name,
             reviewer_name,
             destination_kind,
+            runs_on_approval,
         }))
     }
 
@@ -177,10 +181,13 @@ impl LinkRows {
             describe(content, payload, &self.policies, &self.judged_by, Audience::Detail);
         let placeholders = Placeholders::of(&self.policies, &content.decision.reasons);
         let proposal = &content.proposal;
+        let (summary, changes) = diff::overview(&self.source)?;
+        let sentences = Sentences { set: &self.judged_by, is_target_read: changes.is_some() };
         let reasons = content.decision.reasons.iter().map(|reason| api::LinkReason {
             rule: reason.rule.clone(),
             outcome: reason.outcome.name().into(),
             message: reason.message.clone(),
+            sentence: Some(sentences.of(reason)),
         });
         let body = api::LinkView {
             intent_id: head.id.to_string(),
@@ -202,7 +209,9 @@ impl LinkRows {
             reasons: reasons.collect(),
             preview: diff::summary(preview.as_ref()),
             irreversible_reason: self.source.statement()?.and_then(|one| one.irreversible_reason),
-            summary: diff::overview(&self.source)?,
+            summary,
+            changes,
+            runs_on_approval: self.runs_on_approval,
             agent_name: self.agent_name.clone(),
             reviewer_name: self.reviewer_name.clone(),
             destination_kind: self.destination_kind.map(Into::into),

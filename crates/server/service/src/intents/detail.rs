@@ -8,6 +8,7 @@ use gate::{Audience, describe, outline};
 use ledger::decide::NO_KEY;
 use ledger::forms::intents::{Content, Delegated, Head, Vote, VoteOrigin};
 use ledger::query::{Holdup, TrailPage};
+use payload_views::reasons::Sentences;
 use policy::PolicySet;
 use serde_json::Value;
 use serde_json::value::RawValue;
@@ -20,8 +21,8 @@ use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::rollback_result;
 use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
-    approval_interaction_id, approval_state, description_view, factor, message_id, payload_view,
-    reason_views, rejected_through, summary,
+    approval_interaction_id, approval_state, description_view, explained_views, factor, message_id,
+    payload_view, rejected_through, summary,
 };
 use crate::response::answer::json_bytes;
 use crate::response::times::iso;
@@ -119,7 +120,13 @@ impl Rows {
             shadow: self.grounds.as_ref().and_then(GroundsRows::shadow),
             profile: proposal.profile.clone(),
             profile_summary: profile_summary(proposal).filter(|_| head.revised.is_none()),
-            reasons: reason_views(&content.decision.reasons),
+            reasons: explained_views(
+                &content.decision.reasons,
+                Sentences {
+                    set: &self.judged_by,
+                    is_target_read: self.preview.as_ref().is_some_and(|one| one.counts.is_some()),
+                },
+            ),
             votes: votes.filter(|vote| !self.void_votes.contains(vote)).map(vote).collect(),
             void_votes: self.void_votes.iter().map(vote).collect(),
             too_few_approvers: self.too_few.clone(),

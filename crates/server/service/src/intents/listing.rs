@@ -3,19 +3,19 @@
 //! A page scans a bounded number of rows: with a selective filter it may be short or empty and
 //! still have a cursor. The list ends where `next` is null.
 
-use std::collections::HashMap;
-use std::collections::hash_map::Entry;
-
-use gate::{Audience, Description, describe};
+use gate::{Audience, Description, Previewed, describe};
 use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Read};
 use policy::PolicySet;
 use serde::Serialize;
 use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
-use types::{AgentId, IntentId, NamespaceId, PayloadKind, Phase};
+use types::{IntentId, PayloadKind, Phase};
 
 use crate::access::permission::Permission;
+use crate::access::reader::Reader;
+use crate::intents::changes::summary_view;
+use crate::intents::decided_by::Names;
 use crate::intents::detail::reference;
 use crate::intents::restricted;
 use crate::intents::view::{description_view, summary};
@@ -52,18 +52,19 @@ struct Listed {
     /// Only if it is a reference to a file.
     payload: Option<Vec<u8>>,
     description: Description,
+    changes: Option<api::ChangeSummary>,
 }
 
 impl Listed {
     /// Reads an intent, and its payload while the page has `bytes_left` for payloads.
     fn read(
         state: &dyn Read,
-        namespace: NamespaceId,
+        reader: &Reader,
         policies: &PolicySet,
         head: Head,
         bytes_left: &mut usize,
     ) -> Result<Self, Fault> {
-        let (id, revision) = (head.id, head.revision);
+        let (namespace, id, revision) = (reader.namespace, head.id, head.revision);
         let is_reference =
             |content: &Content| content.proposal.payload_kind == PayloadKind::Reference;
         let (content, payload) = if *bytes_left > 0 {
@@ -78,8 +79,19 @@ impl Listed {
         let judged_by = gate::judging_policies(state, namespace, &content)?;
         let description =
             describe(&content, payload.as_deref(), policies, &judged_by, Audience::List);
+        let preview = query::preview(state, namespace, id)?;
+        let previewed = Previewed {
+            head: &head,
+            content: &content,
+            payload: payload.as_deref(),
+            preview: preview.as_ref(),
+            shows_computed: reader.role.may_read_all(),
+        };
+        let mut bytes = 0;
+        let changes = previewed.changes(state, namespace, &mut bytes)?.as_ref().map(summary_view);
+        *bytes_left = bytes_left.saturating_sub(bytes);
         let payload = payload.filter(|_| is_reference(&content));
-        Ok(Self { head, content, payload, description })
+        Ok(Self { head, content, payload, description, changes })
     }
 }
 
@@ -118,25 +130,18 @@ async fn listed<T: Serialize + 'static>(
             heads.push(head);
             Ok(())
         })?;
-        let mut names: HashMap<AgentId, Option<String>> = HashMap::new();
+        let mut names = Names::new(state, namespace);
         let mut rows = Vec::with_capacity(heads.len());
         let policies = query::policy_set(state, namespace)?;
         let mut bytes_left = LIST_DESCRIBED_BYTES_MAX;
         for head in heads {
-            if let Entry::Vacant(name) = names.entry(head.agent) {
-                let agent = query::agent(state, namespace, head.agent)?;
-                name.insert(agent.map(|agent| agent.name));
-            }
             if !matcher.viewer.sight(&head)?.has_content() {
                 let proposal = query::content(state, namespace, head.id, head.revision)?.proposal;
-                let agent_name = names[&head.agent].clone();
-                rows.push(restricted::row(&head, proposal.destination, agent_name));
+                rows.push(restricted::row(&head, proposal.destination, names.get(head.agent)?));
                 continue;
             }
-            rows.push(show(
-                &Listed::read(state, namespace, &policies, head, &mut bytes_left)?,
-                &names,
-            ));
+            let listed = Listed::read(state, reader, &policies, head, &mut bytes_left)?;
+            rows.push(show(listed, &mut names)?);
         }
         let next = next.map(|next| next.to_string());
         Ok(body(api::IntentList { count: rows.len(), next, intents: rows, live_since }))
@@ -144,15 +149,17 @@ async fn listed<T: Serialize + 'static>(
     .await
 }
 
-fn show(listed: &Listed, names: &HashMap<AgentId, Option<String>>) -> api::ListedIntent {
-    let Listed { head, content, payload, description } = listed;
-    let reference = reference(content, payload.as_deref());
-    api::ListedIntent {
-        summary: summary(head, content, reference, |at| api::LinkTime::UnixMs(at.0)),
-        description: description_view(description),
-        agent_name: names.get(&head.agent).cloned().flatten(),
+fn show(listed: Listed, names: &mut Names<'_>) -> Result<api::ListedIntent, Fault> {
+    let Listed { head, content, payload, description, changes } = listed;
+    let reference = reference(&content, payload.as_deref());
+    Ok(api::ListedIntent {
+        summary: summary(&head, &content, reference, |at| api::LinkTime::UnixMs(at.0)),
+        description: description_view(&description),
+        agent_name: names.get(head.agent)?,
         restricted: None,
-    }
+        changes,
+        decided_by: names.decided_by(&head)?,
+    })
 }
 
 /// The phases for a status of existing clients; none for a status that no stored intent has.

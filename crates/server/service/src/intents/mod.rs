@@ -2,6 +2,8 @@
 
 pub(crate) mod batch;
 pub(crate) mod budgets;
+pub(crate) mod changes;
+mod decided_by;
 pub(crate) mod decision;
 pub(crate) mod detail;
 pub(crate) mod diff;

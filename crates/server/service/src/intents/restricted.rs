@@ -27,6 +27,8 @@ pub(super) fn row(head: &Head, resource: String, agent_name: Option<String>) -> 
         description: api::Description { title: "Restricted intent".into(), ..Default::default() },
         agent_name,
         restricted: Some(true),
+        changes: None,
+        decided_by: None,
     }
 }
 

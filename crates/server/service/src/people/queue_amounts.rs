@@ -1,7 +1,9 @@
 //! The amounts of similar intents, and their outliers, as JSON.
 
-use gate::{AmountColumn, KindAmounts, Outlier, Summary};
+use gate::{AmountColumn, KindAmounts, KindChanges, Outlier, Summary};
 use payload_views::{Figure, with_decimals};
+
+use crate::intents::changes::total_view;
 
 /// The totals and the range of each amount of a kind.
 pub(super) fn amounts_view(amounts: &KindAmounts) -> Vec<api::GroupAmount> {
@@ -17,6 +19,16 @@ pub(super) fn amounts_view(amounts: &KindAmounts) -> Vec<api::GroupAmount> {
         largest: with_decimals(&column.largest, column.decimals),
     };
     amounts.columns.iter().map(view).collect()
+}
+
+/// The totals of a kind before and after, if any of its numbers change.
+pub(super) fn changes_view(changes: &KindChanges) -> Option<api::GroupChanges> {
+    let totals = changes.columns.iter().map(|one| total_view(&one.field, one.totals.as_ref()));
+    (!changes.columns.is_empty()).then(|| api::GroupChanges {
+        totals: totals.flatten().collect(),
+        incomplete: changes.incomplete,
+        unusual: changes.with_unusual,
+    })
 }
 
 /// The amounts of one member, from which a client can sum any selection.

@@ -65,7 +65,8 @@ impl Order {
             }
             Self::Outliers => {
                 entries.sort_by_cached_key(|entry| {
-                    !kinds.amounts(entry).has_outlier(&entry.held.summary)
+                    let (amounts, member) = (kinds.amounts(entry), &entry.held.summary);
+                    (!amounts.changes.has_unusual(member), !amounts.has_outlier(member))
                 });
             }
             Self::Smallest(field) => entries

@@ -2,6 +2,7 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::zip;
 use std::rc::Rc;
 
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
@@ -11,10 +12,11 @@ use payload_views::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value};
 use types::{AgentId, NamespaceId, Reason, Role, RuleSource};
 
+use crate::intents::changes::{summary_view, value_view};
 use crate::intents::view::description_view;
 use crate::intents::waiting;
 use crate::people::progress::delegators_view;
-use crate::people::queue_amounts::{amounts_view, member_amounts_view, outlier_view};
+use crate::people::queue_amounts::{amounts_view, changes_view, member_amounts_view, outlier_view};
 use crate::response::times::iso;
 
 /// Members of a kind, and values of a field, that are shown as examples.
@@ -127,12 +129,15 @@ impl Kind<'_, '_> {
             resource: summary.resource.clone(),
             action: summary.action.clone(),
             trigger: summary.trigger.clone(),
-            rules: summary.reasons.iter().map(|reason| rule_view(reason, version)).collect(),
+            rules: zip(&summary.reasons, &summary.sentences)
+                .map(|(reason, sentence)| rule_view(reason, sentence, version))
+                .collect(),
             fields: summary.outline.fields.clone(),
             fields_total: summary.outline.fields_total,
             impact: impact_view(impact),
             amounts: amounts_view(amounts),
             outliers: amounts.with_outliers,
+            changes: changes_view(&amounts.changes),
             created_at: iso(oldest),
             expires_at: iso(head.expires_at),
             sample: sample.collect::<Result<_, _>>()?,
@@ -202,7 +207,7 @@ impl<'q> Entry<'q> {
         let values = summary.outline.values.iter();
         let values = values.map(|one| (one.path.clone(), in_short(one).into()));
         let description = self.held.description(state, namespace)?;
-
+        let serving = query::serving(state, namespace, &summary.resource)?;
         Ok(api::QueueIntent {
             id: head.id.to_string(),
             description: description_view(description),
@@ -229,6 +234,9 @@ impl<'q> Entry<'q> {
             amounts: member_amounts_view(amounts, summary),
             outliers: amounts.outliers(summary).map(outlier_view).collect(),
             values: values.collect(),
+            changes: summary.changes.as_ref().map(summary_view),
+            unusual_changes: amounts.changes.unusual(summary).map(value_view).collect(),
+            runs_on_approval: serving.is_some_and(|found| found.runs_on_approval()),
         })
     }
 }
@@ -247,7 +255,7 @@ fn in_short(sample: &Sample) -> String {
     format!("{}, {}, …{largest}", first.text, other.text)
 }
 
-fn rule_view(reason: &Reason, policy_version: u64) -> api::QueueRule {
+fn rule_view(reason: &Reason, sentence: &str, policy_version: u64) -> api::QueueRule {
     let gate = match &reason.source {
         RuleSource::Gate(name) | RuleSource::Policy(name) => Some(name),
         RuleSource::Default | RuleSource::System => None,
@@ -260,6 +268,7 @@ fn rule_view(reason: &Reason, policy_version: u64) -> api::QueueRule {
         file: place.map(|place| place.file.clone()),
         line: place.map(|place| place.line),
         policy_version,
+        sentence: Some(sentence.into()),
     }
 }
 

@@ -22,6 +22,7 @@ use crate::request::attempt::Attempt;
 use crate::request::query_names;
 use crate::response::damage;
 use crate::response::problem::Problem;
+use crate::sign_in::key_sessions::{self, SessionCookie};
 use crate::sign_in::sessions::{caller_of_session, caller_of_token};
 use crate::state::{App, InFlight};
 
@@ -41,8 +42,8 @@ pub struct RequestHead {
     pub parameters: Vec<(&'static str, String)>,
     /// The common name of a client certificate that stands in for a key.
     pub certified: Option<Arc<str>>,
-    /// The hash of a session cookie that stands in for a key.
-    pub session: Option<Digest>,
+    /// The session cookie that stands in for a key.
+    pub session: Option<SessionCookie>,
     /// The request as the logs name it.
     pub attempt: Attempt,
     /// The server's buffer space for the body, which stays reserved as long as the call exists.
@@ -180,7 +181,7 @@ impl Call {
     }
 
     /// The `Bearer` key, if the header has one.
-    fn bearer(&self) -> Option<&str> {
+    pub(crate) fn bearer(&self) -> Option<&str> {
         let text = self.authorization.as_ref()?.to_str().ok()?;
         text.strip_prefix("Bearer ").map(str::trim).filter(|key| !key.is_empty())
     }
@@ -237,8 +238,12 @@ impl Call {
     /// Authenticates the caller.
     pub async fn authenticate(self: Box<Self>) -> Result<Authed, Problem> {
         // Boxed, so that the futures of requests with API keys stay small.
-        let (key_hash, caller) = match (self.session, self.access_token()) {
-            (Some(hash), _) => {
+        let (key_hash, caller) = match (&self.session, self.access_token()) {
+            (Some(cookie), _) => {
+                let hash = match cookie {
+                    SessionCookie::Provider(hash) => *hash,
+                    SessionCookie::Key(sealed) => key_sessions::key_hash(&self.app, sealed)?,
+                };
                 self.attempt.presents(Credentials::Hash(hash));
                 (hash, Box::pin(caller_of_session(&self.app, &hash)).await?)
             }
@@ -329,7 +334,7 @@ pub(crate) async fn catch_up(app: &App) -> Result<(), Problem> {
     Box::pin(bounded(async move { Ok(fresh.await?) })).await.map(|_| ())
 }
 
-fn looks_like_a_key(text: &str) -> bool {
+pub(crate) fn looks_like_a_key(text: &str) -> bool {
     text.len() == KEY_CHARS && text.starts_with(gate::keys::PREFIX)
 }
 

@@ -27,6 +27,7 @@ use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
 use crate::response::refusals::not_accepted;
 use crate::response::times::iso;
+use crate::sign_in::key_sessions::{self, SessionCookie};
 use crate::sign_in::sessions::{self, cookie_hash, holder_of_session, open};
 use crate::state::App;
 
@@ -98,13 +99,17 @@ pub async fn finish(
 /// Ends the session of the call's cookie.
 pub async fn sign_out(call: Box<Call>) -> Answered<api::SignedOut> {
     let app = call.app.clone();
-    let Some(hash) = call.session else {
-        call.authenticate().await?;
-        // An access token would become a session again with its next request.
-        return Err(Problem::forbidden(
-            "only a browser's session signs out; to stop an API key or an access token, suspend \
-             its principal",
-        ));
+    let hash = match &call.session {
+        Some(SessionCookie::Provider(hash)) => *hash,
+        Some(SessionCookie::Key(sealed)) => return key_sessions::sign_out(&app, sealed).await,
+        None => {
+            call.authenticate().await?;
+            // An access token would become a session again with its next request.
+            return Err(Problem::forbidden(
+                "only a browser's session signs out; to stop an API key or an access token, \
+                 suspend its principal",
+            ));
+        }
     };
     let _place = enter_without_key(&app)?;
     let answer = app.gate.sign_out(&holder_of_session(&app, &hash).await?).await?;

@@ -100,7 +100,7 @@ pub(crate) async fn caller_of_token(
 }
 
 /// The stored hash of a session cookie's token.
-pub fn cookie_hash(provider: &Provider, token: &str) -> Digest {
+pub(super) fn cookie_hash(provider: &Provider, token: &str) -> Digest {
     hash(provider.issuer(), "session cookie", token)
 }
 
@@ -206,7 +206,7 @@ fn hash(issuer: &Issuer, kind: &str, token: &str) -> Digest {
     Digest::of_parts(&[kind.as_bytes(), issuer.id().as_bytes(), token.as_bytes()])
 }
 
-fn session_ended() -> Problem {
+pub(super) fn session_ended() -> Problem {
     unauthorized("the session has ended; sign in again")
 }
 

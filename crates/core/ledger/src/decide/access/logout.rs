@@ -1,4 +1,4 @@
-//! Logouts by the identity provider.
+//! Logouts by the identity provider, and the ends of sessions that stand for API keys.
 //!
 //! A logout ends sessions and nothing else: people log out every day, and their approvals and
 //! delegations must outlast that. Invariant: a logout token counts once.
@@ -8,6 +8,7 @@ use types::{LogTime, NamespaceId};
 use crate::decide::access::suspension::end_sessions;
 use crate::decide::transition::Transition;
 use crate::forms::access::{AccessEvent, Logout};
+use crate::forms::people::KeySession;
 use crate::forms::{Effect, Event, Fault, Reply, table};
 use crate::query::{Read, state};
 
@@ -36,6 +37,26 @@ pub(crate) fn end(
     if !ended.is_empty() {
         done.events.push(AccessEvent::LoggedOut(row.id, row.name, ended).into());
         done.effects.push(Effect::PrincipalsChanged);
+    }
+    Ok(done)
+}
+
+/// Whether somebody has signed out of a session. That is known until the session expires.
+pub fn has_key_session_ended(
+    ledger: &(impl Read + ?Sized),
+    session: &KeySession,
+) -> Result<bool, Fault> {
+    Ok(ledger.get(&table::used_nonce(&session.digest))?.is_some())
+}
+
+pub(crate) fn end_key_session(
+    ledger: &impl Read,
+    session: &KeySession,
+    now: LogTime,
+) -> Result<Transition, Fault> {
+    let mut done = Transition::reply(Reply::Done);
+    if now < session.expires_at && !has_key_session_ended(ledger, session)? {
+        done.events.push(Event::NonceUsed { digest: session.digest, until: session.expires_at });
     }
     Ok(done)
 }

@@ -87,6 +87,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
         | Command::RotateKey(_)
         | Command::ApplyPolicies(_)
         | Command::SignIn(_)
+        | Command::EndKeySession(_)
         | Command::SignOut => return Ok(true),
         _ => None,
     };

@@ -29,7 +29,7 @@ use crate::forms::intents::links::{DecideByLink, IssueLink};
 use crate::forms::intents::waiting::{Announcement, NameApprovers};
 use crate::forms::outward::{ApplyChannels, ApplyDestinations, RegisterWebhook, ReportDelivery};
 use crate::forms::people::commands::{
-    ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, SignIn,
+    ChangeDelegation, ChangeGroup, ChangeStanding, DecideInSlack, DecideMany, KeySession, SignIn,
 };
 use crate::forms::previews::readings::{EndReading, KeepEffect, KeepRows};
 use crate::forms::quotas::SetQuota;
@@ -261,6 +261,9 @@ pub enum Command {
     /// Ends the session that sends it.
     #[n(66)]
     SignOut,
+    /// Ends a session that stands for an API key; from feature level 18 on.
+    #[n(146)]
+    EndKeySession(#[n(0)] KeySession),
     /// A sign-in was refused, or the provider ended sessions; from feature level 11 on.
     #[n(67)]
     ChangeAccess(#[n(0)] Box<ChangeAccess>),

@@ -75,6 +75,7 @@ fn are_short(command: &Command) -> bool {
         | Command::DecideInSlack(_)
         | Command::ChangeStanding(_)
         | Command::SignOut
+        | Command::EndKeySession(_)
         | Command::Approve(_)
         | Command::Reject(_)
         | Command::Cancel(_)

@@ -133,6 +133,7 @@ commands! {
     ChangeDelegation   "change_delegation"    Client  Continues  Always
     SignIn             "sign_in"              Client  Continues  Always
     SignOut            "sign_out"             Client  Continues  Always
+    EndKeySession      "end_key_session"      Client  Continues  Never
     ChangeAccess       "change_access"        Client  Continues  Always
     ChangeTokens       "change_tokens"        Client  Continues  Always
     ReportSecrets      "report_secrets"       Leader  Continues  Never

@@ -155,7 +155,8 @@ pub struct Head {
 
 impl Head {
     /// Whether people have decided it, one by one or by a standing approval.
-    pub(crate) fn is_decided_by_people(&self) -> bool {
+    #[must_use]
+    pub fn is_decided_by_people(&self) -> bool {
         self.standing.is_some() || self.is_approved()
     }
 

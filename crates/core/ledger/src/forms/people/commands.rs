@@ -226,3 +226,14 @@ pub struct SignIn {
     #[n(9)]
     pub is_bearer: Option<bool>,
 }
+
+/// A browser's session that stands for an API key. The ledger learns of it only when it is ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
+pub struct KeySession {
+    /// What identifies it.
+    #[n(0)]
+    pub digest: Digest,
+    /// When it expires.
+    #[n(1)]
+    pub expires_at: LogTime,
+}

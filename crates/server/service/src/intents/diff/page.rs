@@ -2,13 +2,16 @@
 //!
 //! Invariant: a request visits the records at most twice, and keeps only those of its page.
 
+use gate::{LISTED_CHANGES_MAX, statement_changes};
 use ledger::forms::Fault;
+use payload_views::changes::ChangeTally;
 use serde_json::Value;
 use serde_json::value::{RawValue, to_raw_value};
 
 use super::records::{Record, Source};
 use super::selection::Selection;
 use super::totals::Totals;
+use crate::intents::changes::summary_view;
 use crate::response::answer::json_bytes;
 use crate::response::redaction::redaction_view;
 
@@ -21,7 +24,12 @@ struct Page {
     total: usize,
     rest: Value,
     totals: Totals,
+    /// Present if the summary is wanted and the target was read.
+    tally: Option<ChangeTally>,
 }
+
+/// The changes that the holder of an approval link sees.
+const LINK_CHANGES_MAX: usize = 100;
 
 /// Prints the body of an answer together with the selected records.
 pub(super) fn print(
@@ -30,7 +38,8 @@ pub(super) fn print(
     mut preview: api::Preview,
     role: types::Role,
 ) -> Result<Vec<u8>, Fault> {
-    let Page { records, matching, total, rest, totals } = Page::of(source, selection)?;
+    let Page { records, matching, total, rest, totals, tally } =
+        Page::of(source, selection, LISTED_CHANGES_MAX)?;
     let (head, next) = (&source.head, selection.window.end);
     let redacted = source.content.redacted.as_ref().map(redaction_view);
     if redacted.is_some() {
@@ -62,15 +71,33 @@ pub(super) fn print(
         rest,
         statement,
         summary: selection.wants_summary.then(|| totals.print(true)),
+        changes: changes(source, tally, LISTED_CHANGES_MAX, role.may_read_all())?,
         redacted,
         records,
     };
     Ok(json_bytes(&body, room))
 }
 
-/// The summary of a diff without anything that derives from values.
-pub(crate) fn overview(source: &Source) -> Result<api::DiffSummary, Fault> {
-    Ok(Page::of(source, &Selection::summary())?.totals.print(false))
+/// The summary of a diff without checksums, and its changes, for an approval link.
+pub(crate) fn overview(
+    source: &Source,
+) -> Result<(api::DiffSummary, Option<api::ChangeSummary>), Fault> {
+    let Page { totals, tally, .. } = Page::of(source, &Selection::summary(), LINK_CHANGES_MAX)?;
+    Ok((totals.print(false), changes(source, tally, LINK_CHANGES_MAX, true)?))
+}
+
+/// The changes of the tallied records, or else of a statement's sample.
+fn changes(
+    source: &Source,
+    tally: Option<ChangeTally>,
+    values_max: usize,
+    shows_computed: bool,
+) -> Result<Option<api::ChangeSummary>, Fault> {
+    let Some(tally) = tally else { return Ok(None) };
+    Ok(Some(summary_view(&match source.statement_chunk()? {
+        Some(chunk) => statement_changes(&chunk, values_max, shows_computed),
+        None => tally.finish(false),
+    })))
 }
 
 impl Page {
@@ -79,8 +106,11 @@ impl Page {
         self.records.push((at, to_raw_value(&record.into_view()).unwrap_or_default()));
     }
 
-    fn of(source: &Source, selection: &Selection) -> Result<Self, Fault> {
-        let (mut page, window) = (Self::default(), &selection.window);
+    fn of(source: &Source, selection: &Selection, changes_max: usize) -> Result<Self, Fault> {
+        let is_read = source.preview.as_ref().is_some_and(|row| row.rows.is_some())
+            && source.content.redacted.is_none();
+        let tally = (selection.wants_summary && is_read).then(|| ChangeTally::new(changes_max));
+        let (mut page, window) = (Self { tally, ..Self::default() }, &selection.window);
         if !selection.needs_all() {
             let mut keep = |at, record| page.keep(at, record);
             (page.total, page.rest) = source.visit(window.clone(), &mut keep)?;
@@ -92,6 +122,9 @@ impl Page {
         (page.total, page.rest) = source.visit(0..usize::MAX, &mut |at, record| {
             if selection.wants_summary {
                 page.totals.add(&record);
+            }
+            if let Some(tally) = &mut page.tally {
+                record.add_to(tally);
             }
             if !selection.matches(&record) {
                 return;

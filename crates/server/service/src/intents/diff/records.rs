@@ -11,7 +11,8 @@ use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::forms::previews::{PreviewRow, TargetRow, TargetRows};
 use ledger::query::{self, Read};
-use payload_views::diff::{needs_row, operation, record_changes};
+use payload_views::changes::ChangeTally;
+use payload_views::diff::{Change, needs_row, operation, record_changes};
 use payload_views::listing::{self, Listing, Placeholders};
 use payloads::Payload;
 use serde::Deserialize;
@@ -223,10 +224,16 @@ impl Source {
 
     /// The rows that a SQL statement affects, once they were counted.
     pub(crate) fn statement(&self) -> Result<Option<api::StatementPreview>, Fault> {
+        let view = |chunk| super::statement::view(chunk, self.measured.as_ref());
+        Ok(self.statement_chunk()?.and_then(view))
+    }
+
+    /// The preview of a SQL statement as it is stored.
+    pub(super) fn statement_chunk(&self) -> Result<Option<TargetRows>, Fault> {
         let [bytes] = self.chunks.as_slice() else { return Ok(None) };
         let chunk: TargetRows =
             decode(bytes, "preview chunk").map_err(|error| Fault(error.to_string()))?;
-        Ok(super::statement::view(chunk, self.measured.as_ref()))
+        Ok(Some(chunk).filter(|chunk| chunk.affected().is_some()))
     }
 
     /// The target's rows for some records.
@@ -333,6 +340,18 @@ impl Record {
     /// The fields that would get another value: none of a record that is missing.
     pub(super) fn changes(&self) -> impl Iterator<Item = &Field> {
         self.fields.iter().filter(|field| !field.stays && !self.is_missing())
+    }
+
+    /// Adds its changes to a tally.
+    pub(super) fn add_to(&self, tally: &mut ChangeTally) {
+        let operation = self.op.as_deref().and_then(Operation::from_name).unwrap_or_default();
+        let changes = self.changes().map(|Field { name, before, after, clears, .. }| Change {
+            field: name,
+            before: before.as_ref(),
+            after,
+            clears: *clears,
+        });
+        tally.add_record(&self.id, operation, changes);
     }
 
     /// Whether it would write a placeholder.

@@ -1,0 +1,74 @@
+//! The old and new values of an intent in short, and who decided it.
+
+use client::{Client, Request};
+use qgate_terminal::failure::Failure;
+use qgate_terminal::output::{Column, Output, cell, table_of};
+
+/// The changes that one cell of a list names.
+const IN_LINE_MAX: usize = 3;
+
+const VALUES: &[Column<api::ValueChange>] = &[
+    ("record", |row| cell(&row.record)),
+    ("field", |row| cell(&row.field)),
+    ("old value", |row| cell(&old(row))),
+    ("new value", |row| cell(&new(row))),
+];
+
+/// Prints the changes of an intent that has a preview. An older gate has none to show.
+pub(super) async fn print(client: &Client, output: Output, id: &str) -> Result<(), Failure> {
+    let diff = Request::get(&["v1", "intents", id, "diff"]).query("summary", "true");
+    let diff = client.fetch::<api::Diff>(diff.query("limit", "1")).await?.data;
+    if let Some(changes) = diff.changes.filter(|changes| changes.count > 0) {
+        output.say(&format!("\n{}", table_of(&changes.values, VALUES)));
+        if let Some(rest) = rest(&changes, changes.values.len()) {
+            output.say(&rest);
+        }
+    }
+    output.say(&format!("\neach change: qgate intent diff {id}"));
+    Ok(())
+}
+
+/// `BK-007 price: 34 -> 340`, and so on for the first changes.
+pub(crate) fn in_line(changes: &api::ChangeSummary) -> String {
+    if changes.count == 0 && !changes.is_sample {
+        return "nothing changes".into();
+    }
+    let named = changes.values.iter().take(IN_LINE_MAX).map(words);
+    let shown = changes.values.len().min(IN_LINE_MAX);
+    named.chain(rest(changes, shown)).collect::<Vec<_>>().join("; ")
+}
+
+pub(crate) fn words(change: &api::ValueChange) -> String {
+    let field = change.field.as_ref().map(|field| format!(" {field}")).unwrap_or_default();
+    format!("{}{field}: {} -> {}", change.record, old(change), new(change))
+}
+
+/// Who decided, as the review page says it.
+pub(super) fn decided_by(api::DecidedBy { kind, names }: &api::DecidedBy) -> String {
+    let names = names.join(", ");
+    match kind.as_str() {
+        "approval" => format!("approved by {names}"),
+        "confirmation" => format!("confirmed by {names}"),
+        "rejection" => format!("rejected by {names}"),
+        "cancellation" if names.is_empty() => "cancelled by the gate".into(),
+        "cancellation" => format!("cancelled by {names}"),
+        other => other.replace('_', " "),
+    }
+}
+
+fn rest(changes: &api::ChangeSummary, shown: usize) -> Option<String> {
+    match changes.count.saturating_sub(shown as u64) {
+        _ if changes.is_sample => Some("and more".into()),
+        0 => None,
+        more => Some(format!("and {more} more")),
+    }
+}
+
+fn old(change: &api::ValueChange) -> &str {
+    change.before.as_deref().unwrap_or("(none)")
+}
+
+fn new(change: &api::ValueChange) -> &str {
+    let absent = if change.operation == "delete" { "(deleted)" } else { "(known once it runs)" };
+    change.after.as_deref().unwrap_or(absent)
+}

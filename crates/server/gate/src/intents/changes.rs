@@ -1,0 +1,115 @@
+//! The old and new values of a stored intent in short, from its preview.
+
+use ledger::forms::Fault;
+use ledger::forms::intents::{Content, Head};
+use ledger::forms::previews::{PreviewRow, TargetRow, TargetRows};
+use ledger::query::{self, Read};
+use payload_views::changes::{ChangeSummary, ChangeTally};
+use payload_views::diff::{needs_row, operation, record_changes};
+use serde_json::{Map, Value};
+use types::{NamespaceId, Operation};
+
+/// The changes that a list shows of one intent.
+pub const LISTED_CHANGES_MAX: usize = 8;
+/// Bytes of the largest payload that is parsed for them.
+const PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
+
+/// An intent whose changes are wanted.
+#[derive(Clone, Copy)]
+pub struct Previewed<'i> {
+    /// Its head.
+    pub head: &'i Head,
+    /// The content of its present revision.
+    pub content: &'i Content,
+    /// Its payload, if that was read.
+    pub payload: Option<&'i [u8]>,
+    /// The state of its preview.
+    pub preview: Option<&'i PreviewRow>,
+    /// Whether the reader may see what a statement computes, which may come from other tables.
+    pub shows_computed: bool,
+}
+
+impl Previewed<'_> {
+    /// The changes in the first chunk of its preview; `None` if there is none, or if the payload
+    /// is too large. What it reads is added to `bytes`.
+    ///
+    /// # Errors
+    /// If the state cannot be read.
+    pub fn changes(
+        self,
+        state: &dyn Read,
+        namespace: NamespaceId,
+        bytes: &mut usize,
+    ) -> Result<Option<ChangeSummary>, Fault> {
+        let Self { head, content, .. } = self;
+        let preview = self.preview.filter(|row| row.standing(head.revision).is_some());
+        let payload = self.payload.filter(|payload| payload.len() <= PAYLOAD_BYTES_MAX);
+        let (Some(preview), Some(payload), None) = (preview, payload, &content.redacted) else {
+            return Ok(None);
+        };
+        let chunk = query::preview_rows(state, namespace, head.id, preview.number, 0)?;
+        *bytes += chunk.rows.iter().map(TargetRow::bytes).sum::<usize>();
+        if chunk.affected().is_some() {
+            return Ok(Some(statement_changes(&chunk, LISTED_CHANGES_MAX, self.shows_computed)));
+        }
+        let payload = payloads::json::parse(payload).unwrap_or_default();
+        let Some(records) = payload["records"].as_array() else { return Ok(None) };
+        let (mut tally, none) = (ChangeTally::new(LISTED_CHANGES_MAX), Map::new());
+        let is_rollback = content.proposal.undoes.is_some();
+        for (record, row) in records.iter().zip(&chunk.rows) {
+            let (operation, now) = (operation(record), fields(row.before.as_deref()));
+            if now.is_none() && needs_row(operation, is_rollback) {
+                continue;
+            }
+            let set = record["set"].as_object().unwrap_or(&none);
+            let wrote = record["before"].as_object().filter(|_| is_rollback);
+            let changes = record_changes(operation, set, wrote, now.as_ref()).into_iter();
+            let changes = changes.filter_map(|(change, stays)| (!stays).then_some(change));
+            tally.add_record(&record["id"], operation, changes);
+        }
+        Ok(Some(tally.finish(chunk.rows.len() < records.len())))
+    }
+}
+
+/// The changes in the sample of a statement's preview.
+#[must_use]
+pub fn statement_changes(
+    preview: &TargetRows,
+    values_max: usize,
+    shows_computed: bool,
+) -> ChangeSummary {
+    let (mut tally, none) = (ChangeTally::new(values_max), Map::new());
+    let Some(statement) = preview.summary.as_ref().and_then(|one| one.statement.as_ref()) else {
+        return tally.finish(true);
+    };
+    let operation = statement.operation;
+    for (number, sampled) in (1..).zip(&preview.rows) {
+        let Some(row) = fields(sampled.before.as_deref()) else { continue };
+        let id = row_name(&row, &statement.key).unwrap_or_else(|| format!("Row {number}").into());
+        let computed = fields(sampled.after.as_deref().filter(|_| shows_computed));
+        let (set, now) = match operation {
+            Operation::Insert => (&row, None),
+            Operation::Update => (computed.as_ref().unwrap_or(&none), Some(&row)),
+            Operation::Delete => (&none, Some(&row)),
+        };
+        let changes = record_changes(operation, set, None, now);
+        tally.add_record(&id, operation, changes.into_iter().map(|(change, _)| change));
+        if operation == Operation::Update {
+            for column in statement.assigned.iter().filter(|column| !set.contains_key(*column)) {
+                tally.add_unknown(&id, column, row.get(column));
+            }
+        }
+    }
+    tally.finish(preview.affected() > Some(preview.rows.len() as u64))
+}
+
+fn fields(json: Option<&str>) -> Option<Map<String, Value>> {
+    serde_json::from_str(json?).ok()
+}
+
+/// The values of a row's key, if it has one.
+fn row_name(row: &Map<String, Value>, key: &[String]) -> Option<Value> {
+    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), Into::into);
+    let parts: Option<Vec<String>> = key.iter().map(|column| row.get(column).map(text)).collect();
+    parts.filter(|parts| !parts.is_empty()).map(|parts| parts.join(", ").into())
+}

@@ -1,0 +1,95 @@
+//! How the numbers of similar intents change: their totals before and after, and the changes that
+//! stand out.
+//!
+//! A change is unusual if it is at least five times the median change of its field, and if the
+//! larger number is at least half as large again as the smaller.
+
+use payload_views::Number;
+use payload_views::changes::{NumberChanges, ValueChange, median_size};
+
+use crate::people::summary::Summary;
+
+const UNUSUAL_FACTOR: f64 = 5.0;
+const UNUSUAL_SIZE_MIN: f64 = 0.5;
+/// Fields that are compared for one kind.
+const COLUMNS_MAX: usize = 64;
+
+/// The changed numbers of the intents of one kind.
+#[derive(Debug, Default)]
+pub struct KindChanges {
+    /// One for each field.
+    pub columns: Vec<ChangeColumn>,
+    /// How many of the intents have an unusual change.
+    pub with_unusual: usize,
+    /// How many of them have changes that the totals lack.
+    pub incomplete: usize,
+}
+
+/// The changed numbers of one field.
+#[derive(Debug)]
+pub struct ChangeColumn {
+    /// The field.
+    pub field: String,
+    /// The sums of the old and of the new numbers; `None` if one has too many digits.
+    pub totals: Option<[Number; 2]>,
+    /// An intent with many records counts once, with its own median.
+    median_size: f64,
+}
+
+impl KindChanges {
+    pub(super) fn new(members: &[&Summary]) -> Self {
+        let mut lists = Vec::<Vec<&NumberChanges>>::new();
+        for one in members.iter().flat_map(|member| numbers(member)) {
+            let has_room = lists.len() < COLUMNS_MAX;
+            match lists.iter_mut().find(|list| list[0].field == one.field) {
+                Some(list) => list.push(one),
+                None if has_room => lists.push(vec![one]),
+                None => {}
+            }
+        }
+        let is_whole = |member: &Summary| member.changes.as_ref().is_some_and(|one| !one.is_sample);
+        let changes = Self {
+            columns: lists.iter().map(|list| ChangeColumn::new(list)).collect(),
+            with_unusual: 0,
+            incomplete: members.iter().filter(|member| !is_whole(member)).count(),
+        };
+        let with_unusual = members.iter().filter(|member| changes.has_unusual(member)).count();
+        Self { with_unusual, ..changes }
+    }
+
+    /// The largest change in each field of a member, where it is unusual.
+    pub fn unusual<'a>(&'a self, member: &'a Summary) -> impl Iterator<Item = &'a ValueChange> {
+        let stands_out = |one: &&NumberChanges| {
+            let (size, mut columns) = (one.largest.size, self.columns.iter());
+            columns.find(|column| column.field == one.field).is_some_and(|column| {
+                let median = column.median_size;
+                size > median && size >= UNUSUAL_SIZE_MIN.max(UNUSUAL_FACTOR * median)
+            })
+        };
+        numbers(member).filter(stands_out).map(|one| &one.largest)
+    }
+
+    /// Whether a member has an unusual change.
+    #[must_use]
+    pub fn has_unusual(&self, member: &Summary) -> bool {
+        self.unusual(member).next().is_some()
+    }
+}
+
+impl ChangeColumn {
+    fn new(list: &[&NumberChanges]) -> Self {
+        let add = |[was, is]: [Number; 2], one: &&NumberChanges| {
+            let [old, new] = one.totals.as_ref()?;
+            Some([was.add(old)?, is.add(new)?])
+        };
+        Self {
+            field: list[0].field.clone(),
+            totals: list.iter().try_fold([0, 0].map(Number::from), add),
+            median_size: median_size(&mut Vec::from_iter(list.iter().map(|one| one.median_size))),
+        }
+    }
+}
+
+fn numbers(member: &Summary) -> impl Iterator<Item = &NumberChanges> {
+    member.changes.iter().flat_map(|changes| &changes.numbers)
+}
