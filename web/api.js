@@ -5,7 +5,7 @@
 
 import { counted, setClock } from "./words.js";
 
-/** The key is stored in this tab only, until it is closed or somebody signs out. */
+/** Where no session can stand for a key, the key is stored in this tab, until it is closed or somebody signs out. */
 const KEY = "quorum-gate.key";
 /** Timeout of a request: enough for a payload of 16 MiB on a slow connection. */
 const ANSWER_MS_MAX = 120_000;
@@ -71,8 +71,8 @@ async function exchange(method, path, options) {
         if ((value ?? "") !== "") url.searchParams.set(name, value);
     }
     // The cookie counts only with this header, which no other site can make a browser send.
-    const headers = as === null ? { "Gate-Session": "cookie" } : { Authorization: `Bearer ${as}` };
-    headers["Qgate-Channel"] = "page";
+    const headers = { "Gate-Session": "cookie", "Qgate-Channel": "page" };
+    if (as !== null) headers.Authorization = `Bearer ${as}`;
     if (body !== undefined) headers["Content-Type"] = "application/json";
     if (once !== undefined) headers["Idempotency-Key"] = once;
     const deadline = AbortSignal.timeout(withinMs);

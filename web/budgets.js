@@ -6,7 +6,7 @@ import { address, ruleAddress } from "./address.js";
 import { ask, every } from "./api.js";
 import { el, fill, head, long, refill, table } from "./dom.js";
 import { budgetBar } from "./statistics/figures.js";
-import { decimal, localTime, when } from "./words.js";
+import { inUnit, localTime, when, windowOf } from "./words.js";
 
 const LOOK_EVERY_MS = 10_000;
 const PAGE_ROWS = 100;
@@ -48,11 +48,12 @@ export function budgetTable(label, rows) {
     }))));
 }
 
-const amount = (number, unit) => (number === null ? null : [decimal(number), unit && `\u00a0${unit}`]);
+const amount = (number, unit) => (number === null ? null : inUnit(number, unit));
 
 const COLUMNS = {
     Budget: ({ gate, budget, window, file, line }) => [
-        el("a", { href: address("budgets", { gate, budget }) }, el("strong", null, budget)), " ", window,
+        el("a", { href: address("budgets", { gate, budget }) }, el("strong", null, budget)),
+        windowOf({ budget, window }),
         el("p", { class: "fine" }, `gate ${gate} · `,
             el("a", { href: ruleAddress({ file, line }), class: "to-rule" }, el("code", null, `${file}:${line}`))),
     ],

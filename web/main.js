@@ -3,9 +3,10 @@
 // Invariant: a view that was left changes nothing any more; signing out deletes the key and
 // everything that was shown with it.
 
-import { place, rememberRows, returnTo, takePlace } from "./address.js";
+import { intentAddress, place, rememberRows, returnTo, takePlace } from "./address.js";
 import { Problem, ask, connection, every, isExact, session, skip } from "./api.js";
 import { cluster } from "./cluster.js";
+import { isAsking } from "./dialog.js";
 import { button, el, fill, problem, refill } from "./dom.js";
 import { freezes } from "./freezes.js";
 import { forget, keepFocus, say, tell, tellProblem } from "./messages.js";
@@ -14,7 +15,7 @@ import { people } from "./people/people.js";
 import { standing } from "./people/standing.js";
 import { finishSignIn, resume, signIn, signOut, whoAmI } from "./person.js";
 import { held } from "./queue/held.js";
-import { goNext, offerNext } from "./queue/next.js";
+import { findNext, goNext, offerNext } from "./queue/next.js";
 import { queue } from "./queue/queue.js";
 import { listenForShortcuts, showShortcuts } from "./shortcuts.js";
 import { count, counted, moveTimes } from "./words.js";
@@ -30,6 +31,7 @@ const VIEWS = {
     budgets: { show: onDemand(".", "budgets"), name: "Budgets", isFor: (me) => me.reads },
     freezes: { show: freezes, name: "Freezes", isFor: () => true },
     audit: { show: onDemand("audit", "audit"), name: "Audit", isFor: (me) => me.reads },
+    connections: { show: onDemand(".", "connections"), name: "Connections", isFor: (me) => me.role === "admin" },
     cluster: { show: cluster, name: "Cluster", isFor: (me) => me.seesCluster },
     held: { show: held, isFor: () => false, under: "queue" },
     intent: { show: onDemand("intent", "intent"), isFor: () => false },
@@ -49,6 +51,8 @@ const main = document.getElementById("main");
 
 let me = null;
 let hasFailedImport = false;
+/** The message that the next view begins with. */
+let carried = null;
 let leaving = new AbortController();
 /** What the links of the bar count. */
 const waiting = { queue: 0, freezes: 0 };
@@ -93,19 +97,21 @@ function leaveView() {
 
 async function show() {
     const signal = leaveView();
-    const { rest, query } = place();
-    const { show: draw, isOpen } = VIEWS[viewName()];
+    const { isOpen } = VIEWS[viewName()], message = carried;
+    carried = null;
+    if (message) tell("good", message);
     const field = document.activeElement.closest("main .choice") && document.activeElement.id;
     fill(main, el("p", { class: "quiet" }, "Loading …"));
     try {
         if (me === null) await (isOpen ? admit().catch(skip) : admit());
         if (signal.aborted) return;
         if (me === null && !isOpen) return enter();
+        if (/^#?\/?$/.test(location.hash)) history.replaceState(null, "", `#/${me.home}`);
         drawBar();
         look();
-        const back = takePlace();
-        const decided = (sentence) => afterDecision(sentence, signal);
-        await draw({ root: main, rest, query, me, signal, back, say, tell, decided });
+        const back = takePlace(), { rest, query } = place();
+        const decided = (sentence, intent) => afterDecision(sentence, intent, signal);
+        await VIEWS[viewName()].show({ root: main, rest, query, me, signal, back, say, tell, decided });
         if (signal.aborted) return;
         setTitle();
         if (back && returnTo(back)) return;
@@ -140,13 +146,19 @@ function fail(error, signal) {
     if (!(error instanceof Problem)) throw error;
 }
 
-/** Says what was decided, and offers what is next. */
-function afterDecision(sentence, signal) {
+/** Says what was decided. It moves on from the `intent` if one is given, and otherwise offers what is next. */
+async function afterDecision(sentence, intent, signal) {
     if (signal.aborted) return;
-    const next = el("span");
-    tell("good", el("span", { class: "decided" }, sentence), next);
+    const next = el("span"), said = el("span", { class: "decided" }, sentence);
+    tell("good", said, next);
     look();
-    if (me?.decides) offerNext(next, signal);
+    if (!me?.decides) return;
+    const href = await findNext(signal).catch(skip);
+    if (signal.aborted || !next.isConnected) return;
+    if (!href || !intent || isAsking()) return offerNext(next, href);
+    const title = el("a", { href: intentAddress(intent.id), "data-sent": true }, intent.title ?? intent.resource);
+    carried = [el("p", null, title), el("p", null, said, " Below is the next in the queue.")];
+    location.hash = href;
 }
 
 /** Shows the sign-in form; `why` says what happened to the previous key or session. */

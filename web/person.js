@@ -7,6 +7,8 @@ import { button, el, fill, problem } from "./dom.js";
 
 /** The address that was asked for, stored in this tab while the person is at the provider. */
 const RETURN_TO = "quorum-gate.return-to";
+/** Set while this browser may have the session of a key. Asking without one would be recorded as a refusal. */
+const HAS_SESSION = "quorum-gate.has-session";
 
 /** The name of the identity provider; null without one, undefined until it is known. */
 let provider;
@@ -20,12 +22,13 @@ async function askProvider() {
 /** Who is signed in by the key of this tab or the cookie of this browser; null if nobody is. */
 export async function resume() {
     if (session.key() !== null) return whoAmI();
-    if (await askProvider() === null) return null;
+    if (localStorage.getItem(HAS_SESSION) === null && await askProvider() === null) return null;
     try {
         return await whoAmI();
     } catch (error) {
-        if (error.status === 401) return null;
-        throw error;
+        if (error.status !== 401) throw error;
+        localStorage.removeItem(HAS_SESSION);
+        return null;
     }
 }
 
@@ -44,6 +47,9 @@ export async function whoAmI() {
         freezesAll: runsCluster && is("operator", "admin"),
         seesDestinations: is("reviewer", "auditor", "operator", "admin"),
         seesCluster: runsCluster && is("operator", "auditor", "admin"),
+        /** The view for an address that names none. */
+        home: { reviewer: "queue", admin: "connections", auditor: "audit" }[role]
+            ?? (is("operator") ? (runsCluster ? "cluster" : "freezes") : "intents"),
     };
 }
 
@@ -60,7 +66,7 @@ export async function signIn(root, why, signedIn) {
         byKey.disabled = true;
         fill(trouble);
         try {
-            session.begin(asHeader(key.value));
+            await useKey(asHeader(key.value));
             await signedIn();
         } catch (error) {
             session.end();
@@ -74,7 +80,7 @@ export async function signIn(root, why, signedIn) {
         el("label", { for: "key" }, "API key"), key, byKey,
         el("p", { class: "quiet", id: "about-keys" },
             "A reviewer’s key decides, an auditor’s reads, an agent’s sees its own intents. ",
-            "It stays in this tab until you sign out or close it.")));
+            "You stay signed in on this browser for 12 hours, or until you sign out.")));
     key.focus();
     if (!await askProvider()) return;
     const start = () => goToProvider().catch((error) => fill(trouble, problem(error)));
@@ -82,6 +88,18 @@ export async function signIn(root, why, signedIn) {
     byKey.className = "";
     trouble.after(byProvider, el("p", { class: "or" }, "or"));
     if (document.activeElement === key && key.value === "") byProvider.focus();
+}
+
+/** Exchanges a key for a session of the browser. If the cluster or the browser keeps none, this tab keeps the key. */
+async function useKey(key) {
+    try {
+        const { agent_id: id } = await ask("POST", ["v1", "key-sessions"], { as: key });
+        session.end();
+        if ((await whoAmI().catch(skip))?.id === id) return localStorage.setItem(HAS_SESSION, "true");
+    } catch (error) {
+        if (error.status === 401 || error.isOffline) throw error;
+    }
+    session.begin(key);
 }
 
 async function goToProvider() {
@@ -121,6 +139,7 @@ export async function signOut() {
     } catch (error) {
         if (error.status !== 401) throw error;
     }
+    localStorage.removeItem(HAS_SESSION);
 }
 
 /** A key that is valid in a header. */

@@ -47,6 +47,16 @@ export function decimal(text) {
     return whole === undefined ? String(text) : `${sign}${WHOLE.format(BigInt(whole))}${fraction}`;
 }
 
+/** An amount of a budget: `1,000 EUR`, `1 record`. */
+export function inUnit(number, unit) {
+    return `${decimal(number)}${unit ? `\u00a0${unit === "records" && number === "1" ? "record" : unit}` : ""}`;
+}
+
+/** The period of a budget after a space, unless its name has it. */
+export function windowOf({ budget: name, window }) {
+    return name.includes(window) ? "" : ` ${window}`;
+}
+
 /** A value exactly as JSON has it, so that 12, "12", "" and null are four things. */
 export function exact(value) {
     return JSON.stringify(value) ?? "null";
@@ -130,11 +140,10 @@ export function verifiedMark() {
 /** The resource of the intents that are undos. */
 export const UNDO_RESOURCE = "qgate.undo";
 
-/** The message of a rule that cannot count a payload, for an intent whose rows the target has counted. */
-export function besideCount(message) {
-    return message
-        .replace(/^Record count is unknown: \S+ holds a filter/, "The statement selects its rows with a filter")
-        .replace(/^Record count is unknown/, "The rule cannot count its rows without the target");
+/** Who decided an intent, as `qgate intent list` says it. */
+export function decidedBy({ kind, names }) {
+    const verb = { approval: "approved", confirmation: "confirmed", rejection: "rejected", cancellation: "cancelled" };
+    return kind in verb ? `${verb[kind]} by ${names.join(", ") || "the gate"}` : kind.replace("_", " ");
 }
 
 /** The effect of a failure. */

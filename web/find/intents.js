@@ -5,6 +5,7 @@ import { every } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { el, fill, head, labelled, problem } from "../dom.js";
 import { List } from "../queue/list.js";
+import { exportButton, periodLinks } from "./history.js";
 import { selectionForm, selectionOf } from "./selection.js";
 import { TotalsTable, undoButton } from "./totals.js";
 
@@ -31,7 +32,7 @@ export async function intents({ root, query, me, signal }) {
     const wider = selection.resource?.includes("*") === false && `*${selection.resource}*`;
     const list = new List({
         id: "all", filter: selection, signal, oldest, title: oldest ? "Oldest first" : "Newest first",
-        columns: ["Status", "Records", "Agent", "Requested", "Updated"],
+        columns: ["What changes", "Decision", "Status", "Agent", "Requested"],
         none: ["No intent matches. ", wider && el("a", { href: address("intents", { ...selection, resource: wider }) },
             "Search for resources that contain this name")],
     });
@@ -50,7 +51,9 @@ export async function intents({ root, query, me, signal }) {
     fill(root,
         head("Intents", isFiltered && [el("a", { href: "#/intents" }, "Clear filters"),
             me.decides && !refusal && undoButton("Undo these …", selection)]),
-        selectionForm({ view: "intents", filters: selection, fields }), refusal ?? [totals.node, list.node]);
+        selectionForm({ view: "intents", filters: selection, fields }),
+        el("div", { class: "over-list" }, periodLinks(query), !refusal && exportButton(selection, signal)),
+        refusal ?? [totals.node, list.node]);
     if (refusal) return;
     if (isFiltered || groupBy) totals.count();
     if (names.every((name) => POLLED.includes(name))) every(LOOK_EVERY_MS, signal, () => list.read());

@@ -5,19 +5,21 @@
 // was opened.
 
 import { Problem, ask, drawOnce, sentence } from "../api.js";
+import { changeTable } from "../changes.js";
 import { askPerson, showText } from "../dialog.js";
 import { el, facts, prose } from "../dom.js";
 import { runLimits, terms } from "../people/standing.js";
 import { PHASES, counted, decimal, exact, isPast, localTime, when } from "../words.js";
 import { namedApprovers } from "./approvers.js";
 import { concerns, confirmation, isApprovalInviting } from "./concerns.js";
-import { agentOf, inLocalTime, isBlockedNow } from "./question.js";
+import { agentOf, askedBelow, isBlockedNow, sentenceOf } from "./question.js";
 import { revise } from "./revise.js";
+import { approveWaiting, runChoice, waitingInRun } from "./run.js";
 import { runs } from "./running.js";
 import { ROOM, sent } from "../sent/sent.js";
 import { isRepeatable } from "../undo/rollback.js";
 import { person, reasonOf, undoOf, unnamed } from "./story.js";
-import { inShort, isRead, isStatement, missing } from "./summary.js";
+import { inShort, isRead, isStatement, missing, tense } from "./summary.js";
 
 const ON_RECORD = "Reason, for the audit trail";
 
@@ -149,7 +151,8 @@ function about(shown) {
         again && el("div", { class: "notice warn" }, el("strong", null, "An equal request was already approved: "),
             el("code", null, again.id), ` (${PHASES[again.phase]?.[0] ?? again.phase}). `,
             "Approving this one does the same again."),
-        shown.undo?.about() ?? sent(shown, ROOM.dialog),
+        diff.changes ? [changeTable(diff.changes, tense(intent)), askedBelow(shown, ROOM.dialog)]
+            : shown.undo?.about() ?? sent(shown, ROOM.dialog),
         facts([
             ["Changes", (isRead(diff) || isStatement(diff)) && inShort(diff)],
             ["Over budget", exceeded.join(", ")],
@@ -172,8 +175,9 @@ function byIntent(shown) {
 /** Whether an action ends a person's work on an intent. */
 export const isFinal = (work) => [approve, requestChanges, reject, resolve, cancel].includes(work);
 
-/** Decisions are sent below a path, with a credential: that of the session, or of a link. */
-export async function approve(shown, { path, as } = byIntent(shown)) {
+/** Decisions are sent below a path, with a credential: that of the session, or of a link, which gets the answer. */
+export async function approve(shown, by = byIntent(shown)) {
+    const { path, as, answered } = by;
     const { approval_digest: digest } = shown.intent;
     // The dialog says so.
     const repeat = approved(shown.intent) !== undefined;
@@ -192,9 +196,10 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
         if (error.code !== "equal_intent_approved" || repeat) throw error;
         // The gate knows a repeat that the page did not.
         const equal = [{ id: error.body.equal_intent, phase: error.body.phase }];
-        return approve({ ...shown, intent: { ...shown.intent, equal_intents: equal } }, { path, as });
+        return approve({ ...shown, intent: { ...shown.intent, equal_intents: equal } }, by);
     }
     if (answer === undefined) return undefined;
+    answered?.(answer);
     if (answer.phase !== "held") return answer.confirmation ? "You confirmed it." : "You approved it.";
     const left = answer.requiredApprovals - answer.votes;
     return `Your approval counts; ${counted(left, "more approval")} needed.`;
@@ -207,11 +212,14 @@ export async function approve(shown, { path, as } = byIntent(shown)) {
 export async function approveRun(shown, pending = shown.pendingRuns.find((one) => one.may_approve)) {
     const { intent } = shown, { id: like, approval_digest: digest } = intent;
     const { fields, limits } = runLimits(intent), path = ["v1", "standing-approvals"];
+    const others = (await waitingInRun(intent)).total;
+    let includesOthers;
     const made = await askPerson({
         title: "Approve the rest of this run?", action: "Approve the rest of the run", isWide: true, endsWith: isOver,
         tone: isApprovalInviting(shown) ? "act" : "wary", about: [about(shown), aboutRun(shown)],
         fields: [pending?.reason && el("p", null, pending.reason), pending ? terms(pending) : fields,
-            confirmation(shown)],
+            others > 0 && runChoice(others), confirmation(shown)],
+        changed: (form) => { includesOthers = form.elements.waiting?.checked; },
         reason: !pending && `${ON_RECORD} (optional)`,
         send: (values, once) => (pending ? ask("POST", [...path, pending.id, "approve"], { body: {}, once })
             : ask("POST", path, {
@@ -228,22 +236,23 @@ export async function approveRun(shown, pending = shown.pendingRuns.find((one) =
             next: error.message, requestId: error.requestId,
         });
     }
-    if (made.state === "active") return "You approved this request and the rest of its run.";
     const left = Math.max(1, made.required_approvals - made.approved_by.length);
-    return `Your approval counts; the rest of the run needs ${counted(left, "more approval")}.`;
+    const said = made.state === "active" ? "You approved this request and the rest of its run."
+        : `Your approval counts; the rest of the run needs ${counted(left, "more approval")}.`;
+    return [includesOthers && await approveWaiting(intent), said].filter(Boolean).join(" ");
 }
 
 /** What the approval of a run lets through, and which limits it overrules. */
 function aboutRun(shown) {
     const { run, resource, reasons } = shown.intent;
-    const overruled = new Set(reasons.filter(({ outcome }) => outcome === "hold").map(({ message }) => message));
+    const overruled = new Set(reasons.filter(({ outcome }) => outcome === "hold").map(sentenceOf));
     return el("div", { class: "notice warn", id: "about-run" },
         el("p", null, "You approve this request. Later requests of the same kind from ",
             el("strong", null, agentOf(shown)), " to ", el("strong", null, resource), " in the run ",
             el("strong", { "data-sent": true }, run), " pass without a review, up to the limits below. ",
             "These rules will not hold them, whatever their values:"),
-        el("ul", null, Array.from(overruled, (message) => el("li", null, prose(inLocalTime(message))))),
-        el("p", null, "Blocks and all other rules still apply. Other waiting requests still need a decision."));
+        el("ul", null, Array.from(overruled, (message) => el("li", null, prose(message)))),
+        el("p", null, "Blocks and all other rules still apply."));
 }
 
 /** The choice for those to whom others have delegated. */

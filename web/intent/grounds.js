@@ -4,7 +4,8 @@
 
 import { address } from "../address.js";
 import { el, facts, long, prose } from "../dom.js";
-import { counted, decimal, exact, when } from "../words.js";
+import { compare } from "../queue/amounts.js";
+import { counted, exact, inUnit, when, windowOf } from "../words.js";
 import { folded } from "./question.js";
 import { isObject } from "../sent/text.js";
 
@@ -44,13 +45,16 @@ export function budgetsUsed({ intent: { budgets: all, phase } }) {
             el("summary", null, counted(rest.length, "more key")), list(rest)));
 }
 
-function budget({ gate, budget: name, window, key, used, asked, max, unit, exceeded, outcome, room_at: at }) {
-    const amount = (number) => number !== null && `${decimal(number)}${unit ? `\u00a0${unit}` : ""}`;
-    return el("li", { class: exceeded && "exceeded" },
+function budget(row) {
+    const { gate, budget: name, key, used, asked, max, unit, exceeded, outcome, room_at: at } = row;
+    const amount = (number) => number !== null && inUnit(number, unit);
+    // People can approve a request beyond a budget, and it then counts in it.
+    const isOver = exceeded || max !== null && compare(used, max) > 0;
+    return el("li", { class: isOver && "exceeded" },
         el("p", null, el("a", { href: address("budgets", { gate, budget: name }) }, el("strong", null, name)),
-            key && [" for ", el("code", { "data-sent": true }, long(key, NAME_CHARS))], ` ${window} `,
-            el("span", { class: `mark ${exceeded ? outcome === "block" ? "bad" : "warn" : "good"}` },
-                exceeded ? "Exceeded" : "Within limit")),
+            key && [" for ", el("code", { "data-sent": true }, long(key, NAME_CHARS))], windowOf(row), " ",
+            el("span", { class: `mark ${isOver ? outcome === "block" ? "bad" : "warn" : "good"}` },
+                isOver ? "Exceeded" : "Within limit")),
         facts([
             ["Already used", amount(used)], ["This request", amount(asked)], ["Limit", amount(max)],
             ["Available again", exceeded && (when(at) ?? "not by waiting")],

@@ -9,13 +9,14 @@ import { el, fill, head, notice, problem, prose } from "../dom.js";
 import { rollbackResult } from "../undo/rollback.js";
 import { StartedUndo } from "../undo/started.js";
 import { PHASES, UNDO_RESOURCE, mark } from "../words.js";
+import { afterApproval } from "./afterwards.js";
 import { concerns } from "./concerns.js";
-import { approveRun, decision, isFinal, putBack, putBackAgain } from "./decisions.js";
+import { approve, approveRun, decision, isFinal, putBack, putBackAgain } from "./decisions.js";
 import { whatChanged } from "./differences.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
 import { batchOf } from "./payload.js";
-import { asked, facing, folded, heading, reasons, shadow } from "./question.js";
-import { readDiff, recordList, records } from "./records.js";
+import { asked, askedBelow, facing, folded, heading, reasons, shadow } from "./question.js";
+import { readDiff, readRecords, recordList, records } from "./records.js";
 import { revised } from "./revise.js";
 import { readOrder, running } from "./running.js";
 import { statement } from "./statement.js";
@@ -49,7 +50,7 @@ export async function intent({ root, rest, query, me, signal, say, tell, decided
         page.show(shown);
         page.watch();
         const pending = shown.pendingRuns.find(({ id, may_approve: may }) => may && id === query.get("standing"));
-        if (pending) page.act((now) => approveRun(now, pending));
+        if (pending) page.act(approveRun, pending);
     } catch (error) {
         if (error.code !== "intent_restricted" || signal.aborted) throw error;
         fill(root, head("Restricted intent"), el("p", { class: "none" }, prose(error.message)),
@@ -126,17 +127,20 @@ class Page {
         const mails = batch && diff.state === "claimed" ? recordList({ ...shown, diff: batch }, parts) : undefined;
         // A change that made the gate ask again needs the room of the wide column.
         const hasNewLookups = Boolean(found.lookups?.previous);
+        // Where the gate has read the target, the old and new values come first.
+        const read = diff.statement ? { first: statement(shown) } : diff.changes && readRecords(shown, parts);
         fill(root, heading(shown),
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
                 found.phase === "held" && [same(found.equal_intents), obstacle(found)]),
-            el("div", { class: "columns" },
-                el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found), asked(shown, mails),
+            el("div", { class: read ? "columns compared" : "columns" },
+                el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found),
+                    read ? [read.first, askedBelow(shown)] : asked(shown, mails),
                     revised(shown), hasNewLookups && lookups(shown), story(shown)]),
                 el("aside", null, !undo && reasons(shown, me), !hasNewLookups && lookups(shown), context(shown),
                     decision(shown, me, (work) => this.act(work)),
                     shadow(shown, me), budgetsUsed(shown), undo ? story(shown) : running(shown, me), facing(shown, me)),
-                el("div", null, statement(shown), !mails && records(shown, parts),
+                el("div", null, read ? read.rest : !mails && records(shown, parts),
                     undo && found.payload && folded("payload", "View the plan as JSON", found.payload),
                     trail(found.id, events))));
         for (const id of open) document.getElementById(id)?.setAttribute("open", "");
@@ -145,11 +149,11 @@ class Page {
     }
 
     /** Runs an action of a person, and shows its result. */
-    async act(work) {
+    async act(work, ...more) {
         const { shown, signal } = this;
         let said;
         try {
-            said = await work(shown);
+            said = await work(shown, ...more);
         } catch (error) {
             if (!signal.aborted) await this.changed(error);
             return;
@@ -163,8 +167,12 @@ class Page {
         const now = await this.read().catch(() => null);
         if (signal.aborted) return;
         if (now !== null) this.show(now, [now.intent.phase === "held" && this.news(now)]);
-        if (isFinal(work)) this.decided(said);
-        else this.tell("good", said);
+        if (!isFinal(work) && work !== approveRun) return this.tell("good", said);
+        const isAllowed = [approve, approveRun].includes(work) && now !== null && now.intent.phase !== "held";
+        const next = isAllowed && !shown.undo ? ` ${afterApproval(now.intent)}` : "";
+        // The page of an undo shows its progress, and a write that went wrong needs a look.
+        const stays = shown.undo || isAllowed && ["failed", "in_doubt"].includes(now.intent.phase);
+        this.decided(said + next, !stays && shown.intent);
     }
 
     /** What differs from the state that was last open to a decision. */

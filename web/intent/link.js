@@ -4,12 +4,14 @@
 // address once it is read, and it is sent as a key is: no log and no browser history contains it.
 
 import { ask } from "../api.js";
+import { changeTable } from "../changes.js";
 import { el, fill, notice, problem } from "../dom.js";
 import { UNDO_RESOURCE } from "../words.js";
+import { afterApproval } from "./afterwards.js";
 import { concerns } from "./concerns.js";
-import { answers, mainButtons } from "./decisions.js";
+import { answers, approve, mainButtons } from "./decisions.js";
 import { budgetsUsed, context, lookups } from "./grounds.js";
-import { asked, heading, reasons } from "./question.js";
+import { asked, askedBelow, heading, reasons } from "./question.js";
 import { reversibility } from "./statement.js";
 import { fieldTable, inShort, isStatement, missing, source, tense, tiles } from "./summary.js";
 
@@ -26,10 +28,13 @@ export async function link({ root, rest: [given], me, signal }) {
     const trouble = el("div", { id: "notices" });
     const act = async (work, shown) => {
         try {
-            const said = await work(shown, by);
+            let isAllowed = false;
+            const said = await work(shown, { ...by, answered: ({ phase }) => { isAllowed = phase === "allowed"; } });
             if (said === undefined) return;
+            const next = work === approve && isAllowed && ` ${afterApproval({ ...shown.intent, phase: "allowed" })}`;
             const title = el("h1", { tabindex: "-1", "data-sent": true }, shown.intent.title);
-            fill(root, el("div", { class: "linked" }, el("div", { class: "head" }, title), notice("good", said)));
+            fill(root,
+                el("div", { class: "linked" }, el("div", { class: "head" }, title), notice("good", said, next)));
             root.querySelector("h1").focus();
         } catch (error) {
             // After a conflict the next decision has to be about the present state.
@@ -47,33 +52,35 @@ export async function link({ root, rest: [given], me, signal }) {
                 payload: found.payload ?? null,
                 carried_out_by: found.destination_kind && { kind: found.destination_kind },
             },
-            diff: { ...found.preview, summary: found.summary, rest_unfilled: found.unfilled },
+            diff: { ...found.preview, summary: found.summary, changes: found.changes, rest_unfilled: found.unfilled },
         };
         fill(root, view(shown, me, trouble, (work) => act(work, shown)));
     };
     await show();
 }
 
-/** What the gate has read at the target. A link has the counts, but not the target's records. */
+/** What the gate has read at the target. A link has the first changes, and the counts of all. */
 function preview({ intent, diff }, me) {
     if (diff.state === "claimed") return null;
     const words = tense(intent);
     return el("section", { "aria-labelledby": "changes" },
         el("h2", { id: "changes" }, words.title),
-        el("p", { class: "quiet" }, source(diff)),
+        diff.changes && changeTable(diff.changes, words),
+        el("p", { class: "quiet source" }, source(diff)),
         isStatement(diff) ? [el("p", null, inShort(diff), "."), reversibility(intent.irreversible_reason)]
-            : [tiles(diff, words), fieldTable(diff, words)],
-        el("p", { class: "quiet" }, "To see the current values, ",
+            : diff.summary.records > 1 && [tiles(diff, words), fieldTable(diff, words)],
+        el("p", { class: "quiet" }, "To see every value in full, ",
             el("a", { href: `#/intent/${intent.id}` }, me ? "open the intent" : "sign in"), "."));
 }
 
 function view(shown, me, trouble, act) {
-    const { intent } = shown;
-    return el("div", { class: "linked" },
+    const { intent, diff } = shown;
+    return el("div", { class: diff.changes ? "linked compared" : "linked" },
         heading(shown), trouble, missing(shown)?.node, concerns(shown),
         intent.resource === UNDO_RESOURCE && notice("", "To compare this plan with the current values, ",
             el("a", { href: `#/intent/${intent.id}` }, me ? "open the undo" : "sign in"), "."),
-        asked(shown), reasons(shown, me), context(shown), preview(shown, me),
+        diff.changes ? [preview(shown, me), askedBelow(shown)] : [asked(shown), preview(shown, me)],
+        reasons(shown, me), context(shown),
         budgetsUsed(shown), lookups(shown),
         intent.phase === "held" ? el("section", { class: "sheet", id: "decision", "aria-label": "Decision" },
             el("p", null, "This link decides once, in the name of ",

@@ -1,14 +1,12 @@
 // The heading of an intent, what its agent sent, the result of policy rule by rule, and its details.
 
 import { address, agentAddress, ruleAddress } from "../address.js";
+import { sentence as asSentence } from "../api.js";
 import { el, facts, prose } from "../dom.js";
-import { besideCount, count, counted, decimal, exact, localTime, mark, verifiedMark, when } from "../words.js";
+import { count, counted, decimal, exact, localTime, mark, verifiedMark, when } from "../words.js";
 import { ROOM, sent } from "../sent/sent.js";
 import { undoOf } from "./story.js";
-import { isStatement } from "./summary.js";
 
-/** Places of a reason that are shown at once. */
-const HITS = 3;
 /** Characters of a payload that are shown; the command line prints all of it. */
 const PAYLOAD_CHARS_MAX = 200_000;
 
@@ -22,23 +20,6 @@ const SHADOW_OUTCOMES = {
     hold: ["Would hold", "held this intent for approval"], block: ["Would block", "blocked this intent"],
     duplicate: ["Would refuse", "refused this intent as a duplicate"],
 };
-/** Headings for rules whose message may be the policy's own text, which does not name the rule. */
-const RULES = {
-    require_approval_when: "Condition",
-    block_when: "Condition",
-    when: "Condition of the gate",
-    budgets: "Budget",
-    require_earlier: "Earlier step required",
-    hold_after: "Follows an earlier write",
-    hold_during: "Restricted hours",
-    allowed_recipients: "Recipients",
-    block_if_pii: "Sensitive data",
-    block_unchecked: "Cannot be approved",
-    rules_changed: "Rules changed",
-    lookup_retrying: "Retrying a look-up",
-    lookups_changed: "Look-ups changed",
-};
-
 /** Whether a held intent was judged again, and a rule blocks it now. */
 export const isBlockedNow = ({ phase, reasons: all }) =>
     phase === "held" && all.some(({ outcome }) => outcome === "block");
@@ -77,9 +58,8 @@ function phaseMark({ intent, undo }) {
 }
 
 /** The result of each rule, the most severe first. */
-export function reasons({ intent, diff }, me) {
-    const { phase } = intent, isCounted = Boolean(diff) && isStatement(diff);
-    const all = intent.reasons.map((one) => (isCounted ? { ...one, message: besideCount(one.message) } : one));
+export function reasons({ intent }, me) {
+    const { phase, reasons: all } = intent;
     const title = isBlockedNow(intent) ? "Why it cannot be approved"
         : TITLES[phase] ?? (all[0]?.outcome === "hold" ? "Why it was held" : "Policy result");
     const isMixed = all.some(({ outcome }) => outcome !== "hold");
@@ -113,15 +93,18 @@ function reasonItems(all, prefix, markOf, version) {
 }
 
 /** Messages say in UTC when a budget has room again, and when retries end. */
-export const inLocalTime = (message) =>
+const inLocalTime = (message) =>
     message.replace(/(?<=room again at |retries until )\d{4}-\d\d-\d\dT[\d:.]+Z$/, (time) =>
         (Number.isNaN(Date.parse(time)) ? time : localTime(time)));
 
-const said = ({ outcome, message, hits }) => JSON.stringify([outcome, message, hits]);
+/** A reason in plain words. */
+export const sentenceOf = ({ sentence, message }) => asSentence(inLocalTime(sentence ?? message));
+
+const said = (one) => JSON.stringify([one.outcome, sentenceOf(one), one.hits]);
 
 /** What one rule says, or several alike. Its outcome is named only if the heading does not say it for all. */
 function reason(alike, id, marked, version) {
-    const [{ message, hits: found = [], hits_total: all = 0 }] = alike, kind = RULES[alike[0].rule];
+    const [{ message, hits: found = [], hits_total: all = 0 }] = alike;
     // A condition on a single record names the whole payload, which the page shows already.
     const isWhole = all === 1 && found[0]?.path === "$" && found[0].excerpt.startsWith("{\"");
     const [hits, total] = isWhole ? [[], 0] : [found, all];
@@ -134,24 +117,37 @@ function reason(alike, id, marked, version) {
     const list = (some) => el("ul", { class: "hits", "data-sent": true }, some.map((hit) =>
         el("li", null, el("code", null, hit.path), " ", el("q", null, hit.excerpt))));
     const unnamed = total - hits.length;
+    const sentence = sentenceOf(alike[0]);
+    const details = [
+        asSentence(inLocalTime(message)) !== sentence && el("p", { class: "fine" }, prose(inLocalTime(message))),
+        ...alike.map(origin), hits.length > 0 && list(hits),
+        unnamed > 0 && el("p", { class: "quiet" }, `${counted(unnamed, "more place is", "more places are")} not listed.`),
+    ].filter(Boolean);
     return el("li", null,
-        el("p", null, marked && [el("span", { class: `mark ${marked[0]}` }, marked[1]), " "],
-            kind && !message.startsWith(kind) && [el("strong", null, `${kind}:`), " "], prose(inLocalTime(message))),
-        alike.map(origin),
-        hits.length > 0 && list(hits.slice(0, HITS)),
-        hits.length > HITS && el("details", { id },
-            el("summary", null, counted(Math.max(total, hits.length) - HITS, "more place")), list(hits.slice(HITS)),
-            unnamed > 0 && el("p", { class: "quiet" }, `${count(unnamed)} of them are not listed.`)),
-        hits.length <= HITS && unnamed > 0 && el("p", { class: "quiet" }, `and ${counted(unnamed, "more place")}`));
+        el("p", null, marked && [el("span", { class: `mark ${marked[0]}` }, marked[1]), " "], prose(sentence)),
+        details.length > 0 && el("details", { id }, el("summary", null, "Details"), details));
 }
 
-/** The section that comes first. `batch` is the list of its mails, if the page has one. */
+/** What the agent sent. `batch` is the list of its mails, if the page has one. */
 export function asked(shown, batch) {
-    const { payload, undoes, revised } = shown.intent;
-    const title = undoes ? "The rollback’s payload" : revised ? "The revised payload" : "What the agent sent";
     return el("section", { "aria-labelledby": "asked-for" },
-        el("h2", { id: "asked-for" }, title), sent(shown, ROOM.page, batch),
-        payload !== null && folded("payload", "View as JSON", payload));
+        el("h2", { id: "asked-for" }, payloadTitle(shown)), asSent(shown, ROOM.page, batch));
+}
+
+/** The same below the old and new values. It is open if they are only a sample of what a statement changes. */
+export function askedBelow(shown, room = ROOM.page) {
+    const isOpen = shown.diff.changes?.is_sample;
+    return el("details", { id: room === ROOM.page && "as-sent", class: "as-sent", open: isOpen },
+        el("summary", null, payloadTitle(shown)), room === ROOM.page ? asSent(shown, room) : sent(shown, room));
+}
+
+function payloadTitle({ intent: { undoes, revised } }) {
+    return undoes ? "The rollback’s payload" : revised ? "The revised payload" : "What the agent sent";
+}
+
+function asSent(shown, room, batch) {
+    const { payload } = shown.intent;
+    return [sent(shown, room, batch), payload !== null && folded("payload", "View as JSON", payload)];
 }
 
 /** A value that is printed once it is expanded: it may be very long. */
@@ -189,13 +185,13 @@ export function facing(shown, me) {
             [shown.undo ? "Started by" : "Agent", me.reads ? el("a", { href: agentAddress(agent) }, name) : name],
             ["Run", run && el("a", { href: address("intents", { agent, run }), "data-sent": true }, run)],
             ["Records", recordCount(intent, diff)],
-            ["In the payload", !diff.statement && intent.counted && prose(intent.counted)],
             ["Value", value !== null && `${decimal(exact(value))} USD, as reported by the agent`],
             ["Tags", JSON.parse(intent.sensitivity_tags).join(", ")],
             ["Requested", localTime(intent.created_at)],
             ["Expires", ["held", "allowed"].includes(intent.phase) && localTime(intent.expires_at)],
         ]),
         el("details", { id: "technical" }, el("summary", null, "Technical details"), facts([
+            ["In the payload", !diff.statement && intent.counted && prose(intent.counted)],
             ["Agent ID", code(agent)],
             ["Policy version", String(intent.policy_version)],
             ["Revision", String(intent.revision)],

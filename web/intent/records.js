@@ -4,6 +4,7 @@
 // Invariant: all records that are shown belong to one digest.
 
 import { ask } from "../api.js";
+import { changeTable } from "../changes.js";
 import { el, fill, problem } from "../dom.js";
 import { count, counted } from "../words.js";
 import { letterOf, nounOf } from "./mails.js";
@@ -19,6 +20,8 @@ const PAGES_KEPT = 4;
 /** Pause in typing after which the search begins. */
 const PAUSE_MS = 250;
 const SEARCH_CHARS_MAX = 200;
+/** The most records and changed fields of a list that is short enough to need no summary. */
+const SHORT_RECORDS_MAX = 5, SHORT_FIELDS_MAX = 12;
 
 /** The first records with the summary of all; of mails the broken ones come first. */
 export async function readDiff(id, signal) {
@@ -43,6 +46,22 @@ export function recordList(shown, parts) {
     return new Records(shown, parts).node;
 }
 
+/**
+ * For a target that was read: what stands `first` on the page, and the `rest` that follows the decision. A short list
+ * comes first as a whole, and a long one only with the changes that deserve a look.
+ */
+export function readRecords(shown, parts) {
+    const { intent, diff } = shown, words = tense(intent);
+    const isShort = diff.total <= SHORT_RECORDS_MAX && diff.summary.changed_fields <= SHORT_FIELDS_MAX;
+    const list = new Records(shown, parts, isShort).node;
+    return {
+        first: el("section", { "aria-labelledby": "changes" }, el("h2", { id: "changes" }, words.title),
+            isShort ? list : changeTable(diff.changes, words), el("p", { class: "quiet source" }, source(diff))),
+        rest: !isShort && el("section", { "aria-labelledby": "all-records" },
+            el("h2", { id: "all-records" }, "All records"), list),
+    };
+}
+
 /** The records that the gate derives from the payload. They are folded unless they tell more than the payload does. */
 export function records(shown, parts) {
     const { intent, diff } = shown, words = tense(intent);
@@ -60,7 +79,7 @@ export function records(shown, parts) {
 }
 
 class Records {
-    constructor(shown, { view, signal, changed }) {
+    constructor(shown, { view, signal, changed }, isShort = false) {
         const { intent, diff } = shown, words = tense(intent), { noun, total } = diff;
         const look = { words, isRead: isRead(diff), outcome: outcomes(shown), from: intent.carried_out_by?.from };
         Object.assign(this, { diff, view, signal, changed, look, noun: noun ?? "Records", toggles: [] });
@@ -69,8 +88,8 @@ class Records {
         this.jump = this.jumpForm();
         const named = (name) => this.toggle("field", name, el("code", null, name.slice(0, 80)));
         this.node = el("div", { class: "records" },
-            !diff.select && tiles(diff, words, noun),
-            total > 1 && [!noun && fieldTable(diff, words, named), this.filters()],
+            !isShort && !diff.select && tiles(diff, words, noun),
+            !isShort && total > 1 && [!noun && fieldTable(diff, words, named), this.filters()],
             this.found, this.trouble, this.list,
             el("div", { class: "pages" }, this.range, this.jump));
         this.select();
@@ -155,7 +174,7 @@ class Records {
             draw: (block) => this.block(selection, block * BLOCK, label),
             moved: (from, to) => {
                 this.view.from = from;
-                fill(this.range, matching > 1 && label(from, to));
+                fill(this.range, matching > SHORT_RECORDS_MAX && label(from, to));
             },
         });
         fill(this.list, this.windowed.node);

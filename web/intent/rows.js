@@ -2,6 +2,7 @@
 //
 // Promise: a value that was read at the target is never shown like one that an agent reports.
 
+import { percentNote } from "../changes.js";
 import { el, long } from "../dom.js";
 import { count, counted, exact } from "../words.js";
 import { commonEnds } from "../sent/lines.js";
@@ -80,6 +81,7 @@ function values({ field, before, after, clears, stays, unfilled }, op, { words, 
             isNew ? quiet("no row") : isKnown ? el("code", null, was) : quiet("unknown")),
         el("td", { role: "cell", class: "after" },
             isDeleted ? "no row" : after === undefined ? quiet("known once it runs") : el("code", null, is),
+            isKnown && !stays && percentNote({ field, before: exact(before), after: exact(after) }),
             word && !isDeleted && [" ", el("span", { class: `mark ${stays ? "warn" : "bad"}` }, word)]),
     ];
 }

@@ -81,18 +81,18 @@ export function runLimits(sample) {
     const isMoney = exceededSum !== undefined;
     // Only the declared amount is known to be in major units.
     const unit = (exceededSum ?? "amount") === "amount" && sample.view?.amount?.currency || "as sent";
-    const sum = el("input", {
-        id: "sum", name: "sum", type: "text", spellcheck: "false", placeholder: "record.amount",
-        value: exceededSum ?? proposeBounds(sample).find((one) => one.sum)?.sum,
-    });
+    const sums = new Map(proposeBounds(sample).filter((one) => one.sum)
+        .map(({ sum, name }) => [sum, name.replace(/^records\.set\./, "")]));
+    if (isMoney && !sums.has(exceededSum)) sums.set(exceededSum, "What the exceeded budget adds up");
+    const menu = el("select", { id: "sum", name: "sum" },
+        Array.from(sums, ([value, name]) => el("option", { value, selected: value === exceededSum }, name)));
     const fields = el("div", { class: "entries" },
         numberField("records", "Maximum number of further records", { required: true }),
-        numberField("total", ["Maximum further amount ", el("span", { class: "quiet" }, `(${unit})`)], {
-            required: isMoney, placeholder: !isMoney && "No limit", min: 0, step: "any", inputmode: "decimal",
-            oninput: ({ target }) => { sum.required = target.value !== ""; },
-        }),
-        el("div", { class: "entry" },
-            el("label", { for: "sum" }, "Amount of a request ", el("span", { class: "quiet" }, "(CEL)")), sum),
+        sums.size > 0 && [
+            numberField("total", ["Maximum further amount ", el("span", { class: "quiet" }, `(${unit})`)],
+                { required: isMoney, placeholder: !isMoney && "No limit", min: 0, step: "any", inputmode: "decimal" }),
+            el("div", { class: "entry" }, el("label", { for: "sum" }, "Field that is added up"), menu),
+        ],
         untilField(1));
     // Each request counts as at least one record.
     const limits = (values) => ({
@@ -103,8 +103,10 @@ export function runLimits(sample) {
 }
 
 function numberField(name, title, more) {
-    return el("div", { class: "entry" }, el("label", { for: name }, title),
-        el("input", { id: name, name, type: "number", min: 1, step: 1, inputmode: "numeric", ...more }));
+    // The page behind the dialog has an element `records`.
+    const id = `limit-${name}`;
+    return el("div", { class: "entry" }, el("label", { for: id }, title),
+        el("input", { id, name, type: "number", min: 1, step: 1, inputmode: "numeric", ...more }));
 }
 
 function conditionFields(proposals) {

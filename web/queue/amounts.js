@@ -32,7 +32,7 @@ export function compare(one, other) {
     return Math.sign(Number(left - right));
 }
 
-function add(one, other) {
+export function add(one, other) {
     const [left, right, places] = aligned(one, other), sum = left + right;
     const digits = String(sum < 0n ? -sum : sum).padStart(places + 1, "0"), point = digits.length - places;
     const fraction = digits.slice(point).replace(/0+$/, "");
@@ -73,13 +73,13 @@ export function amountTable(amounts) {
             amounts.map((one) => ({ cells: cells(one) }))));
 }
 
-/** `amount (JPY): total 167,200, from 600 to 58,000`. */
+/** `amount (JPY): total 167,200, smallest 600, largest 58,000`. */
 export function amountsInShort(amounts) {
     const fields = amounts.map(({ field }) => field);
     const inShort = (one) => [el("span", { class: "value", "data-sent": true },
         shortName(one.field, fields), one.currency && ` (${unitOf(one)})`,
         ": total ", el("b", null, shown(one.total, one)),
-        one.smallest === one.largest ? ", each " : [", from ", el("b", null, shown(one.smallest, one)), " to "],
+        one.smallest === one.largest ? ", each " : [", smallest ", el("b", null, shown(one.smallest, one)), ", largest "],
         el("b", null, shown(one.largest, one))), " "];
     const more = amounts.length - IN_SHORT_MAX;
     return [amounts.slice(0, IN_SHORT_MAX).map(inShort), more > 0 && `and ${count(more)} more`];
@@ -116,7 +116,7 @@ export function sorted(intents, order) {
     const [, name, field] = /^(\w+):?(.*)$/s.exec(order);
     const byText = (one, other) => Number(one > other) - Number(one < other);
     const [sign, by, keyOf] = {
-        outliers: [-1, byText, ({ outliers }) => outliers.length > 0],
+        outliers: [-1, byText, ({ outliers, unusual_changes: unusual }) => (unusual ? 2 : 0) + (outliers.length > 0)],
         expires: [1, byText, (one) => one.expires_at],
         newest: [-1, byText, (one) => one.created_at],
         records: [-1, byText, ({ impact }) => impact.records],

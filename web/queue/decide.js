@@ -7,11 +7,13 @@
 import { ask } from "../api.js";
 import { askPerson } from "../dialog.js";
 import { el, fill, labelled } from "../dom.js";
+import { afterApprovals } from "../intent/afterwards.js";
 import { count, counted } from "../words.js";
-import { OUTLIER_RULE, amountTable, orders, outlierWords, sorted, sumAmounts } from "./amounts.js";
+import { OUTLIER_RULE, orders, outlierWords, sorted, sumAmounts } from "./amounts.js";
 import { whatChanged } from "./changed.js";
 import { impactOf, isHarmful, sum, warningsOf } from "./impact.js";
-import { fieldsOf, isShortened, isUnread, titleOf } from "./request.js";
+import { contentOf, isShortened, isUnread, titleOf } from "./request.js";
+import { UNUSUAL_RULE, sumChanges, totalTables, unusualList } from "./totals.js";
 
 /** The most intents of one request. */
 export const AT_ONCE_MAX = 1_000;
@@ -25,6 +27,11 @@ export const approvalVerb = (intents) =>
 
 /** What an approval leaves out unless it is asked for, by the name of its check box. */
 const RISKS = {
+    unusual: {
+        has: (one) => Boolean(one.unusual_changes),
+        words: (many) => `${count(many)} with an unusually large change`,
+        hint: (some) => [unusualList(some, OUTLIERS_NAMED_MAX), " ", UNUSUAL_RULE],
+    },
     missing: {
         has: ({ impact }) => impact.missing_records > 0,
         words: (many) => `${count(many)} with records that the target does not have`,
@@ -128,9 +135,10 @@ class Question {
 
     risks() {
         const box = ([name, { has, words, hint }]) => {
-            const many = this.members.filter(has).length;
+            const some = this.members.filter(has), many = some.length;
             return many > 0 && el("label", { class: "choose" }, el("input", { type: "checkbox", name }),
-                el("span", null, `Include ${words(many)}`, el("span", { class: "quiet" }, hint)));
+                el("span", null, `Include ${words(many)}`,
+                    el("span", { class: "quiet" }, typeof hint === "function" ? hint(some) : hint)));
         };
         const boxes = Object.entries(RISKS).map(box).filter(Boolean);
         return boxes.length > 0 && el("fieldset", null, el("legend", null, "Left out unless you include them"), boxes);
@@ -168,12 +176,14 @@ class Question {
         fill(this.summary, el("span", null, el("strong", null, many), whose, " "),
             kinds > 0 && impactOf(sum(chosen.map(({ impact }) => impact))));
         this.list(order);
-        fill(this.totals, chosen.length > 1 && amountTable(sumAmounts(chosen)), outlierNotice(chosen));
+        fill(this.totals, chosen.length > 1 && totalTables(sumAmounts(chosen), sumChanges(chosen)),
+            outlierNotice(chosen));
         fill(this.barred, barredOf(members, open));
         this.barred.hidden = open.length === members.length;
         fill(go, `${isApproval ? approvalVerb(chosen) : "Reject"} ${counted(chosen.length, "intent")}`);
         go.disabled = chosen.length === 0;
-        const isRisky = (one) => isHarmful(one) || isOutlier(one) || one.rejected_before || isShortened(one);
+        const isRisky = (one) =>
+            isHarmful(one) || isOutlier(one) || one.unusual_changes || one.rejected_before || isShortened(one);
         if (isApproval) go.classList.toggle("act", !chosen.some(isRisky));
     }
 
@@ -184,7 +194,7 @@ class Question {
             el("p", null, titleOf(one), " ",
                 el("span", { class: "fine", "data-sent": true }, labelsOf(one, isMixed))),
             el("p", null, warningsOf(one), impactOf(one.impact)),
-            el("p", { class: "quiet" }, fieldsOf(one, fields)))));
+            el("p", { class: "quiet" }, contentOf(one, fields)))));
         listing.hidden = chosen.length === 0;
         listing.scrollTop = 0;
     }
@@ -202,6 +212,7 @@ class Question {
 
     outcome({ intents }) {
         const waiting = intents.filter(({ phase }) => phase === "held").length;
+        const allowed = new Set(intents.filter(({ phase }) => phase === "allowed").map(({ id }) => id));
         const left = this.members.length - intents.length + this.rest;
         const confirmed = this.isApproval ? this.chosen.filter((one) => one.may_confirm).length : 0;
         const others = intents.length - confirmed;
@@ -209,6 +220,7 @@ class Question {
             others > 0 && `You ${this.isApproval ? "approved" : "rejected"} ${counted(others, "intent")}.`,
             confirmed > 0 && `You confirmed ${counted(confirmed, "intent")}.`,
             waiting > 0 && `${counted(waiting, "still needs", "still need")} the approval of others.`,
+            this.isApproval && afterApprovals(this.chosen.filter(({ id }) => allowed.has(id))),
             left > 0 && `${counted(left, "was", "were")} left out.`,
         ].filter(Boolean).join(" ");
     }

@@ -6,12 +6,13 @@
 
 import { address, intentAddress } from "../address.js";
 import { every, skip } from "../api.js";
+import { changeLine } from "../changes.js";
 import { isAsking } from "../dialog.js";
 import { button, el, facts, fill, head, refill, table } from "../dom.js";
 import { keepFocus, say, tellProblem } from "../messages.js";
 import { askStanding } from "../people/standing.js";
 import { count, counted } from "../words.js";
-import { OUTLIER_RULE, amountTable, orders } from "./amounts.js";
+import { OUTLIER_RULE, orders } from "./amounts.js";
 import { AT_ONCE_MAX, approvalVerb, decideMany } from "./decide.js";
 import { askQueue, filterFields, filtersOf, selectField, textField } from "./filters.js";
 import {
@@ -19,10 +20,12 @@ import {
 } from "./impact.js";
 import { continueOneByOne } from "./next.js";
 import { unsortedNote, ways } from "./queue.js";
-import { fieldsOf, isUnread, operationsOf, titleOf } from "./request.js";
+import { contentOf, isUnread, operationsOf, shortName, titleOf } from "./request.js";
+import { UNUSUAL_RULE, totalTables } from "./totals.js";
 import { Windowed } from "./windowed.js";
 
 const LOOK_EVERY_MS = 5_000;
+const FIRST_CHANGES = 2;
 
 /** `#/held?kind=…&search=ann&sort=largest:amount`, with the filters of the queue. */
 export async function held(view) {
@@ -38,7 +41,7 @@ export async function held(view) {
     fill(root,
         kind && el("p", { class: "up" }, el("a", { href: address("queue", filters) }, "Queue"), " / Similar requests"),
         kind ? head(group?.resource ?? "Similar requests", search, sort) : head("Queue", search, sort, fields),
-        page.about, el("section", null, page.title, page.list.node), me.decides && page.bar);
+        page.about, el("section", null, page.title, page.list.node), page.below, me.decides && page.bar);
     requestAnimationFrame(() => page.list.follow());
     every(LOOK_EVERY_MS, signal, () => isAsking() || page.read());
 }
@@ -49,7 +52,8 @@ class Held {
         Object.assign(this, { filters, kind, me, signal, decided, selected: new Map(), drawn: {} });
         const sort = query.get("sort") || (kind ? "outliers" : "expires");
         this.query = { ...filters, kind, sort, search: query.get("search") || undefined };
-        Object.assign(this, { about: el("div"), title: el("div"), bar: el("div", { class: "deciding" }) });
+        Object.assign(this, { about: el("div"), title: el("div"), below: el("div") });
+        this.bar = el("div", { class: "deciding" });
         this.list = new Windowed({
             label: "Held intents", signal, drawRow: (member, at) => this.row(member, at),
             readPage: async (after, limit) => {
@@ -82,7 +86,14 @@ class Held {
             if (text !== this.drawn[name]) refill(this[name], children());
             this.drawn[name] = text;
         };
-        part("about", [group, differs, same, total], () => group && [aboutKind(group), totals(this), comparison(this)]);
+        // Old and new values say more than the payloads do.
+        const isRead = group?.impact?.preview === "observed";
+        const first = this.list.row(0)?.changes;
+        part("about", [group, differs, same, total, first],
+            () => group && [aboutKind(group, first), totals(this), !isRead && comparison(this)]);
+        part("below", [isRead, differs, same, total], () => isRead && total > 1
+            && el("details", { id: "as-sent", class: "as-sent" }, el("summary", null, "What the agent sent"),
+                comparison(this)));
         part("title", [total, unsorted], () => [
             el("div", { class: "head" },
                 el("h2", null, "Awaiting approval ", el("span", { class: "count" }, counted(total, "intent"))),
@@ -108,7 +119,8 @@ class Held {
             box && el("label", { class: "pick" }, box),
             el("div", { class: "what" },
                 el("p", { class: "one-line" }, link),
-                el("p", { class: "one-line quiet" }, fieldsOf(member, this.differs.map(({ field }) => field), true))),
+                el("p", { class: "one-line quiet content" },
+                    contentOf(member, this.differs.map(({ field }) => field), true))),
             el("div", { class: "stake" },
                 el("p", null, warningsOf(member), impactOf(member.impact)),
                 el("p", null, votesOf(member), expiry(member.expires_at))),
@@ -215,22 +227,25 @@ function standingFor({ resource, agent_name: agent, sample }) {
     return { like, digest, resource, agent };
 }
 
-function aboutKind(group) {
-    const { rules, fields, fields_total: total } = group;
+/** `first` has the changes of the first row of the list, which a small screen does not reach. */
+function aboutKind(group, first) {
+    const { fields, fields_total: total } = group;
     const names = (list) => list.map((name, at) => [at > 0 && ", ", el("code", null, name)]);
     return el("section", { class: "sheet" }, facts([
+        ["First in the list", first && changeLine(first, FIRST_CHANGES)],
         ["Action", group.operations?.length > 0 && operationsOf(group)],
         ["Requested by", askerOf(group)],
-        ["Held because", [why(group), " ",
-            el("span", { class: "quiet" }, "(", names(rules.map(({ rule }) => rule)), ")")]],
-        ["Fields", fields.length > 0 && [names(fields), total > fields.length && ` and ${total - fields.length} more`]],
+        ["Why it is held", why(group)],
+        ["Fields", fields.length > 0 && [names(fields.map((field) => shortName(field, fields))),
+            total > fields.length && ` and ${total - fields.length} more`]],
         ["In total", el("span", { class: "stakes" }, warningsOfKind(group), impactOf(group.impact),
             votesOfKind(group), expiry(group.expires_at, group.count > 1 ? "first expires " : "expires "))],
     ]));
 }
 
-function totals({ group: { amounts, outliers }, hasMoreAmounts }) {
-    return amounts.length > 0 && el("section", null, el("h2", null, "Amounts"), amountTable(amounts),
+function totals({ group: { amounts, outliers, changes }, hasMoreAmounts }) {
+    return (amounts.length > 0 || changes) && el("section", null, el("h2", null, "Amounts"),
+        totalTables(amounts, changes), changes?.unusual > 0 && el("p", { class: "fine" }, UNUSUAL_RULE),
         outliers > 0 && el("p", { class: "fine" }, OUTLIER_RULE),
         hasMoreAmounts && el("p", { class: "fine" }, "These intents have more amounts than are summed here."));
 }
@@ -238,7 +253,9 @@ function totals({ group: { amounts, outliers }, hasMoreAmounts }) {
 /** Field by field: the values that differ between the intents, then those that all have. */
 function comparison({ differs, same, list: { total } }) {
     const value = (text) => [el("code", { class: "sample", "data-sent": true }, text), " "];
-    const row = (field, ...cells) => ({ cells: [el("code", { "data-sent": true }, field), ...cells] });
+    const all = [...differs.map(({ field }) => field), ...Object.keys(same)];
+    const row = (field, ...cells) =>
+        ({ cells: [el("code", { "data-sent": true, title: field }, shortName(field, all)), ...cells] });
     const rows = [
         ...differs.map(({ field, distinct, may_have_more: more, examples, smallest, largest }) => row(field,
             el("strong", null, `${more ? "At least " : ""}${count(distinct)} different`),

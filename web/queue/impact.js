@@ -1,8 +1,9 @@
 // What held intents would do and where their decision stands, in a few words.
 
 import { ruleAddress } from "../address.js";
+import { sentence as asSentence } from "../api.js";
 import { el, prose } from "../dom.js";
-import { besideCount, count, counted, later, when } from "../words.js";
+import { count, counted, later, when } from "../words.js";
 import { outlierMark } from "./amounts.js";
 
 /** Less time than this to decide stands out. */
@@ -54,16 +55,18 @@ export function votesOfKind({ count: all, you_approved: mine, sample: [first] })
 /** Why an intent deserves a look before it is decided with others. */
 export function warningsOf(member) {
     return [
-        member.rejected_before && marked("bad", "Rejected before"), outlierMark(member),
+        member.rejected_before && marked("bad", "Rejected before"),
+        member.unusual_changes ? marked("bad", "Unusually large change") : outlierMark(member),
         member.repeats && marked("warn", "Repeat"), member.is_destructive && marked("bad", "Destructive"),
     ];
 }
 
 /** The same for a kind. */
-export function warningsOfKind({ count: all, rejected_before: rejected, outliers, repeats, sample }) {
+export function warningsOfKind({ count: all, rejected_before: rejected, outliers, repeats, sample, changes }) {
     if (all === 1) return warningsOf(sample[0]);
     return [
         rejected > 0 && marked("bad", `${count(rejected)} rejected before`),
+        changes?.unusual > 0 && marked("bad", counted(changes.unusual, "unusually large change")),
         outliers > 0 && marked("bad", counted(outliers, "outlier")),
         repeats > 0 && marked("warn", counted(repeats, "repeat")),
         sample.some((one) => one.is_destructive) && marked("bad", "Destructive"),
@@ -87,13 +90,12 @@ export function askerOf({ agent_name: name, agent_id: id, resource, action, trig
 }
 
 /** Why a kind is held. Each reason links to its rule. */
-export function why({ rules, impact }) {
-    const isCounted = impact.preview === "observed" && impact.records !== null;
+export function why({ rules }) {
     const withLink = (reason) => {
-        const { rule: key, gate, file, line, message, policy_version: version } = reason;
+        const { rule: key, gate, file, line, message, sentence, policy_version: version } = reason;
         const href = ruleAddress(reason, version, { key, gate });
-        return [prose(isCounted ? besideCount(message) : message),
-            file && [" · ", el("a", { href, class: "to-rule" }, `${file}:${line}`)]];
+        return [prose(asSentence(sentence ?? message)), " ",
+            file && [el("a", { href, class: "to-rule", title: `${key} at ${file}:${line}` }, "View the rule"), " "]];
     };
-    return rules.map((reason, at) => [at > 0 && "; ", withLink(reason)]);
+    return rules.map(withLink);
 }

@@ -4,9 +4,10 @@
 
 import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
+import { changeLine } from "../changes.js";
 import { button, el, fill, problem, prose, refill, table } from "../dom.js";
 import { keepFocus } from "../messages.js";
-import { UNDO_RESOURCE, count, localTime, mark, when } from "../words.js";
+import { UNDO_RESOURCE, capitalized, count, decidedBy, localTime, mark, when } from "../words.js";
 import { titleOf } from "./request.js";
 
 const PAGE = 50;
@@ -16,6 +17,7 @@ const PAGE_MAX = 1_000;
 const PAGES_MAX = 10;
 /** The newest intents, among which a part is looked for. */
 const PART_OF = 100;
+const CHANGES_SHOWN = 2;
 
 /** How many rows of a list were shown when it was left. */
 const left = new Map();
@@ -29,6 +31,8 @@ const COLUMNS = {
         ? el("span", { class: "mark warn" }, "Incomplete") : mark(row.phase)),
     "Why it is held": (row) => clamped(prose(row.reason_detail)),
     Records: (row) => row.estimated_records === null ? null : count(row.estimated_records),
+    "What changes": (row) => row.changes && clamped(changeLine(row.changes, CHANGES_SHOWN)),
+    Decision: (row) => row.decided_by && clamped(capitalized(decidedBy(row.decided_by))),
     Agent: (row) => clamped(row.agent_name ?? row.sender_agent_id),
     Requested: (row) => when(row.created_at),
     Updated: (row) => when(row.changed_at),

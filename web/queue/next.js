@@ -28,10 +28,8 @@ export function kindAddress({ kind }, filters) {
     return address("held", { ...filters, kind });
 }
 
-/** Puts a link to what is next into `node`, and gives it the focus. */
-export async function offerNext(node, signal) {
-    const href = await findNext(signal).catch(skip);
-    if (signal.aborted || !node.isConnected) return;
+/** Puts a link to what is next, or else to the queue, into `node`, and gives it the focus. */
+export function offerNext(node, href) {
     const link = el("a", { href: href ?? queueAddress(), id: "next", class: "button act" },
         href ? "Next in queue" : "Back to the queue");
     fill(node, link);
@@ -56,8 +54,8 @@ function queueAddress() {
     return address("queue", filters);
 }
 
-/** Its address; null at the end of the round. */
-async function findNext(signal) {
+/** The address of what is next; null at the end of the round. */
+export async function findNext(signal) {
     const { name, rest: [id], query } = place();
     const { passed, isOneByOne, filters: { kind, search, ...filters } } = round;
     const here = name === "intent" ? id : query.get("kind");

@@ -5,13 +5,13 @@ import { every } from "../api.js";
 import { el, fill, head, refill } from "../dom.js";
 import { arrangedNotices } from "../people/arranged.js";
 import { count, counted } from "../words.js";
-import { amountsInShort } from "./amounts.js";
 import { Apart } from "./apart.js";
 import { askQueue, filterFields, filtersOf, orderField, resourceField } from "./filters.js";
 import { askerOf, expiry, impactOf, votesOfKind, warningsOfKind, why } from "./impact.js";
 import { List } from "./list.js";
 import { beginRound, kindAddress } from "./next.js";
-import { fieldsOf, operationsOf, titleOf } from "./request.js";
+import { contentOf, operationsOf, titleOf } from "./request.js";
+import { totalsInShort } from "./totals.js";
 
 const LOOK_EVERY_MS = 5_000;
 /** Kinds of one page. */
@@ -111,7 +111,7 @@ class Held {
 }
 
 function kindRow(group, at, filters) {
-    const { kind, count: all, resource, amounts, sample: [first] } = group;
+    const { kind, count: all, resource, amounts, changes, sample: [first] } = group;
     const isOne = all === 1;
     const href = isOne ? intentAddress(first.id) : kindAddress(group, filters);
     return el("li", null,
@@ -123,8 +123,9 @@ function kindRow(group, at, filters) {
                 el("span", { class: "one-line fine" },
                     el("span", { class: "resource" }, resource), ` · ${askerOf(group)}`)),
             el("p", { class: "clamp quiet" }, !isOne && operationsOf(group),
-                !isOne && amounts.length > 0 ? amountsInShort(amounts) : [!isOne && "For example: ", fieldsOf(first)]),
-            el("p", { class: "clamp fine" }, "Held because: ", why(group))),
+                !isOne && (amounts.length > 0 || changes) ? totalsInShort(amounts, changes)
+                    : [!isOne && "For example: ", contentOf(first)]),
+            el("p", { class: "clamp fine" }, why(group))),
         el("div", { class: "stake" },
             el("p", null, warningsOfKind(group), impactOf(group.impact)),
             el("p", null, votesOfKind(group), expiry(group.expires_at, isOne ? "expires " : "first expires "))));

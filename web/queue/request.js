@@ -2,14 +2,33 @@
 //
 // Promise: key fields are shown as they were sent, and whatever is left out is counted.
 
+import { changeLine } from "../changes.js";
 import { el } from "../dom.js";
 import { counted, verifiedMark } from "../words.js";
 
 /** The gate's name for the value of a payload that the queue does not read. */
 const UNREAD = "(large payload)";
+/** Changes of a sample that stand before the statement. */
+const SAMPLED_SHOWN = 2;
 
 export function titleOf({ title, resource }) {
     return el("span", { class: "title", "data-sent": true }, title ?? resource);
+}
+
+/**
+ * What an intent would change where the gate has read that, and else its key fields. The arguments are those of
+ * `fieldsOf`.
+ */
+export function contentOf(intent, ...choice) {
+    const { changes, verified_user: user } = intent;
+    if (!changes) return fieldsOf(intent, ...choice);
+    // Only a statement's text says which rows are beyond the sample.
+    return changes.is_sample ? [changeLine(changes, SAMPLED_SHOWN), fieldsOf(intent, ...choice)]
+        : [verifiedUser(user), changeLine(changes)];
+}
+
+function verifiedUser(user) {
+    return user && [el("span", { class: "value" }, verifiedMark(), " ", el("b", { "data-sent": true }, user)), " "];
 }
 
 /**
@@ -29,9 +48,7 @@ export function fieldsOf(intent, differing = [], isDifferingFirst = false) {
     const field = ({ name, value, omitted_characters: omitted }) => [
         el("span", { class: "value" }, el("span", { "data-sent": true }, `${inRecord(name)} `, el("b", null, value)),
             omitted > 0 && ` (${counted(omitted, "more character")})`), " "];
-    const verified = user
-        && [el("span", { class: "value" }, verifiedMark(), " ", el("b", { "data-sent": true }, user)), " "];
-    return [verified, listed.map(field), more > 0 && `and ${counted(more, "more value")}`];
+    return [verifiedUser(user), listed.map(field), more > 0 && `and ${counted(more, "more value")}`];
 }
 
 /** A name within a list of records, in which each record begins with its id. */
@@ -44,9 +61,12 @@ export function isUnread({ values }) {
     return Object.hasOwn(values, UNREAD);
 }
 
-/** Whether the lists leave out or cut a value that matters: one of the gate's `key_fields`, or else any. */
-export function isShortened({ has_all_key_values: isComplete }) {
-    return !isComplete;
+/** Whether the lists leave out or cut a value that matters: a change, one of the `key_fields`, or else any. */
+export function isShortened({ has_all_key_values: isComplete, changes }) {
+    if (!changes || changes.is_sample) return !isComplete;
+    const isCut = ({ record, field, before, after, operation }) =>
+        [record, field, operation !== "delete" && before, after].some((text) => text && /^…|…$/.test(text));
+    return changes.count > changes.values.length || changes.values.some(isCut);
 }
 
 /** What all intents of a kind do, such as `DELETE invoices`. */

@@ -30,7 +30,7 @@ after(async () => (await launched)?.close());
  * A page in a profile of its own, at `hash` of a node, signed in with `key` unless that is null. The
  * test `t` fails if a script throws or violates the Content Security Policy.
  */
-export async function openPage(t, gate, { key = gate.keys.reviewer, hash = "", node = 0, ...more } = {}) {
+export async function openPage(t, gate, { key = gate.keys.reviewer, hash = "#/queue", node = 0, ...more } = {}) {
     launched ??= chromium.launch({
         executablePath: execFileSync("sh", ["-c", FIND_CHROMIUM], { encoding: "utf8" }).trim(),
     });

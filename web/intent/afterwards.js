@@ -1,0 +1,40 @@
+// What happens to a request once its last approval is in.
+
+import { HELD_BACK, counted, localTime } from "../words.js";
+
+/** @import { Intent, QueueIntent } from "../api-types.js" */
+
+const WHY_IT_WAITS = new Map(Object.entries(HELD_BACK));
+
+/**
+ * For one intent, in its state after the approval. A link knows only some of these fields.
+ *
+ * @param {Pick<Intent, "phase" | "expires_at"> & Partial<Intent>} intent
+ */
+export function afterApproval({ phase, held_back: back, runs_on_approval: runs, carried_out_by: by, ...intent }) {
+    if (phase === "succeeded" || phase === "delivered") return "It has been carried out.";
+    if (phase === "claimed") return "It is being carried out.";
+    if (phase === "failed" || phase === "in_doubt") return "It was started, but has not succeeded.";
+    if (phase !== "allowed") return "It has not been carried out.";
+    if (back) return WHY_IT_WAITS.get(back) ?? "It cannot start yet.";
+    if (runs) return "The gate now carries it out.";
+    if (by?.kind === "worker" || intent.undoes && !by) return "A worker now carries it out.";
+    if (intent.undoes) return "It runs once its requester or an admin starts it.";
+    return "Nothing is written until the agent continues. If its script has stopped, it has to be started again "
+        + `before ${localTime(intent.expires_at)}.`;
+}
+
+/**
+ * For several intents that a decision has allowed.
+ *
+ * @param {QueueIntent[]} intents
+ */
+export function afterApprovals(intents) {
+    const own = intents.filter((one) => one.runs_on_approval).length, others = intents.length - own;
+    const them = intents.length === 1 ? "it" : "them";
+    return [
+        own > 0 && `The gate now carries ${others > 0 ? `out ${counted(own, "intent")}` : `${them} out`}.`,
+        others > 0 && `${own > 0 ? "The rest is" : "Nothing is"} ${own > 0 ? "not " : ""}written until the agent `
+            + "continues. If its script has stopped, it has to be started again.",
+    ].filter(Boolean).join(" ");
+}
