@@ -9,6 +9,8 @@ import { count, counted } from "./words.js";
 
 /** Changes that a line of text names, as `qgate intent list` does. */
 const IN_TEXT_MAX = 3;
+/** Rows of a table that are not folded, so that the decision below it stays within reach. */
+const ROWS_SHOWN = 8;
 const PERCENT = new Intl.NumberFormat("en", { maximumFractionDigits: 0, signDisplay: "exceptZero" });
 
 /**
@@ -36,8 +38,8 @@ export function percentNote({ field, before, after }) {
     return percent && [" ", el("span", { class: "percent" }, `(${percent})`)];
 }
 
-/** @param {string} words */
-const absent = (words) => el("span", { class: "quiet" }, words);
+const absent = (/** @type {string} */ words) => el("span", { class: "quiet" }, words);
+const asSent = (/** @type {string} */ name) => el("span", { "data-sent": true }, name);
 
 /** @param {ValueChange} change */
 function oldValue({ before, operation }) {
@@ -71,19 +73,23 @@ function restOf({ count: all, is_sample: isSample }, shown) {
  *
  * @param {ChangeSummary} changes
  * @param {{before: string, after: string}} titles
+ * @param {string} order Says which changes come first.
  */
-export function changeTable(changes, { before, after }) {
+export function changeTable(changes, { before, after }, order = "Lost values and the largest changes come first.") {
     const { values, count: all, is_sample: isSample } = changes;
     if (values.length === 0) return !isSample && el("p", null, "No value differs from what the target has.");
     const row = (/** @type {ValueChange} */ one) => ({
-        cells: [el("span", { "data-sent": true }, one.record), one.field && el("span", { "data-sent": true }, one.field),
-            oldValue(one), newValue(one)],
+        tone: one.clears && "clears",
+        cells: [asSent(one.record), one.field && asSent(one.field), oldValue(one), newValue(one)],
     });
     const part = isSample ? "These are only a sample of the changes."
         : all > values.length && `These are ${count(values.length)} of ${counted(all, "change")}.`;
+    const columns = ["Record", "Field", before, after], rest = values.slice(ROWS_SHOWN);
     return el("div", { class: "old-and-new" },
-        table("Old and new values", ["Record", "Field", before, after], values.map(row)),
-        part && el("p", { class: "quiet" }, part, " Lost values and the largest changes come first."));
+        table("Old and new values", columns, values.slice(0, ROWS_SHOWN).map(row)),
+        rest.length > 0 && el("details", null, el("summary", null, counted(rest.length, "more change")),
+            table("Old and new values, continued", columns, rest.map(row))),
+        part && el("p", { class: "quiet" }, `${part} ${order}`));
 }
 
 /**
@@ -92,8 +98,9 @@ export function changeTable(changes, { before, after }) {
  * @param {ValueChange} change
  */
 export function changeWords(change) {
-    return el("span", { class: "value change" },
-        el("span", { "data-sent": true }, [change.record, change.field].filter(Boolean).join(" ")), " ",
+    const name = [change.record, change.field].filter(Boolean).join(" ");
+    // An id that is a number would read like a count.
+    return el("span", { class: "value" }, /^\d+$/.test(change.record) && "record ", asSent(name), " ",
         oldValue(change), " → ", newValue(change));
 }
 

@@ -182,7 +182,7 @@ export async function approve(shown, by = byIntent(shown)) {
     // The dialog says so.
     const repeat = approved(shown.intent) !== undefined;
     const asking = askPerson({
-        title: `${verbOf(shown)} this request?`, about: about(shown), isWide: !shown.undo,
+        title: `${verbOf(shown)} this request?`, about: about(shown), isWide: true,
         fields: [inWhoseName(shown.intent), confirmation(shown)], reason: `${ON_RECORD} (optional)`,
         action: verbOf(shown), tone: isApprovalInviting(shown) ? "act" : "wary", endsWith: isOver,
         send: ({ reason, principal }, once) => ask("POST", [...path, "approve"], {
@@ -250,7 +250,7 @@ function aboutRun(shown) {
         el("p", null, "You approve this request. Later requests of the same kind from ",
             el("strong", null, agentOf(shown)), " to ", el("strong", null, resource), " in the run ",
             el("strong", { "data-sent": true }, run), " pass without a review, up to the limits below. ",
-            "These rules will not hold them, whatever their values:"),
+            "Whatever their values, they will not be held for these reasons:"),
         el("ul", null, Array.from(overruled, (message) => el("li", null, prose(message)))),
         el("p", null, "Blocks and all other rules still apply."));
 }

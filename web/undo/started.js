@@ -9,7 +9,7 @@ import { say } from "../messages.js";
 import { count, counted } from "../words.js";
 import { exceptParameter } from "./exceptions.js";
 import { itemList, stateTiles } from "./items.js";
-import { ITEMS_MAX, addedRows, describeSelection, planSummary } from "./plan.js";
+import { ITEMS_MAX, addedRows, describeSelection, firstChanges, planSummary } from "./plan.js";
 
 /** @import { Undo, UndoPlan } from "../api-types.js" */
 /** @import { Me } from "../view.js" */
@@ -41,6 +41,10 @@ export class StartedUndo {
 
     /** What an approval is about. */
     about() {
+        return [this.#overview(), this.#plan && firstChanges(this.#plan)];
+    }
+
+    #overview() {
         return this.#plan ? planSummary(this.#plan) : [stateTiles(this.status?.counts ?? {}),
             el("p", { class: "quiet" }, "These records have not been compared with their current values.")];
     }
@@ -91,7 +95,7 @@ export class StartedUndo {
         const except = exceptParameter(status.except);
         refill(this.summary,
             el("h2", { id: "undo" }, isHeld ? "What this undo would do" : done ? result(status) : "Restoring …"),
-            this.isRunning && progress(status), isHeld ? this.about() : stateTiles(counts),
+            this.isRunning && progress(status), isHeld ? this.#overview() : stateTiles(counts),
             !isHeld && addedRows(status.added_rows),
             !isHeld && status.warning && el("p", { class: "notice warn" }, status.warning),
             withdrawn > 0 && el("p", null, `Starting it cancelled ${counted(withdrawn, "intent")} that had not run.`),

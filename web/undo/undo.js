@@ -12,7 +12,7 @@ import { keepFocus } from "../messages.js";
 import { counted, isPast, later } from "../words.js";
 import { Exceptions, exceptParameter } from "./exceptions.js";
 import { itemList } from "./items.js";
-import { ITEMS_MAX, describeSelection, planSummary } from "./plan.js";
+import { ITEMS_MAX, describeSelection, firstChanges, planSummary } from "./plan.js";
 
 /** @import { Undo, UndoException, UndoPlan } from "../api-types.js" */
 /** @import { Filters, ViewParts } from "../view.js" */
@@ -136,8 +136,9 @@ function confirm(selection, except, plan) {
         return id;
     };
     return askPerson({
-        title: `${plan.title}?`, action: plan.starter_may_approve ? "Start and approve" : "Start", send,
-        about: el("div", { class: "about", tabindex: "-1", autofocus: true }, planSummary(plan), terms(plan)),
+        title: `${plan.title}?`, action: plan.starter_may_approve ? "Start and approve" : "Start", send, isWide: true,
+        about: el("div", { class: "about", tabindex: "-1", autofocus: true },
+            planSummary(plan), firstChanges(plan), terms(plan)),
         reason: "Reason, for approvers and the audit trail (optional)",
         endsWith: (/** @type {{code?: string}} */ { code }) => code === "plan_changed",
     });
