@@ -25,7 +25,8 @@ export function proposeBounds({ payload, view: { amount, subjects = {} } = {} })
     const fields = new Map();
     collect(opened(payload), [], fields);
     for (const path of amount?.fields ?? []) fields.delete(JSON.stringify(path.split(".")));
-    const bounds = [amount && proposeDeclared(amount), ...Array.from(fields.values(), propose)];
+    const all = Array.from(fields.values());
+    const bounds = [amount && proposeDeclared(amount), ...all.map((field) => propose(field, nameAmong(field, all)))];
     return [...bounds.filter(Boolean).slice(0, PROPOSALS_MAX), ...Object.entries(subjects).map(proposeSubject)];
 }
 
@@ -67,8 +68,14 @@ function collect(value, steps, fields) {
     fields.get(key).values.push(value);
 }
 
-function propose({ steps, values }) {
-    const name = steps.filter((step) => step !== null).join(".");
+/** `price` for `records.set.price`, unless another field has that name. */
+function nameAmong(field, all) {
+    const pathOf = ({ steps }) => steps.filter((step) => step !== null).join(".");
+    const short = pathOf(field).replace(/^records\.set\./, "");
+    return all.some((other) => pathOf(other) === short) ? pathOf(field) : short;
+}
+
+function propose({ steps, values }, name) {
     const words = steps.findLast((step) => step !== null)?.replace(/([a-z])([A-Z])/g, "$1_$2").toLowerCase() ?? "";
     const texts = values.every((value) => typeof value === "string") ? values : null;
     if (texts && /(^|_)currency($|_code$)/.test(words)) return proposeOneOf(name, steps, texts);

@@ -81,8 +81,7 @@ export function runLimits(sample) {
     const isMoney = exceededSum !== undefined;
     // Only the declared amount is known to be in major units.
     const unit = (exceededSum ?? "amount") === "amount" && sample.view?.amount?.currency || "as sent";
-    const sums = new Map(proposeBounds(sample).filter((one) => one.sum)
-        .map(({ sum, name }) => [sum, name.replace(/^records\.set\./, "")]));
+    const sums = new Map(proposeBounds(sample).filter((one) => one.sum).map(({ sum, name }) => [sum, name]));
     if (isMoney && !sums.has(exceededSum)) sums.set(exceededSum, "What the exceeded budget adds up");
     const menu = el("select", { id: "sum", name: "sum" },
         Array.from(sums, ([value, name]) => el("option", { value, selected: value === exceededSum }, name)));
@@ -114,10 +113,11 @@ function conditionFields(proposals) {
         el("input", { type: "checkbox", name: `bound${at}`, checked: !isOptional }),
         el("span", { "data-sent": true }, label));
     return el("fieldset", null, el("legend", null, "Approve only if"), proposals.map(choice),
-        el("label", { for: "where" }, "Custom condition ", el("span", { class: "quiet" }, "(CEL, optional)")),
-        el("textarea", {
-            id: "where", name: "where", rows: 1, spellcheck: "false", placeholder: "record.amount <= 500",
-        }));
+        el("details", null, el("summary", null, "Add a condition of your own"),
+            el("label", { for: "where" }, "Custom condition ", el("span", { class: "quiet" }, "(CEL)")),
+            el("textarea", {
+                id: "where", name: "where", rows: 1, spellcheck: "false", placeholder: "record.amount <= 500",
+            })));
 }
 
 /** The chosen proposals and the custom condition as one expression; undefined if there are none. */

@@ -77,11 +77,18 @@ export function nameOf(path) {
     return path.map(step).join("");
 }
 
+/** `New price` for `records[0].set.price`. No member can imitate that, because a name with a space has quotes. */
+function labelOf(path) {
+    const [list, place, part, ...inner] = path;
+    if (list !== "records" || place !== 0 || typeof part !== "string") return nameOf(path);
+    return part === "set" && inner.length > 0 ? `New ${nameOf(inner)}` : `Record ${nameOf(path.slice(2))}`;
+}
+
 /** Pairs of a path and a value. `room` has the numbers of `values`, `rows` and `chars` to show at first. */
 export function fields(all, room, unfilled = []) {
     if (all.length === 0) return null;
     const one = ([path, part]) => el("div", { class: isTable(part) && "wide" },
-        el("dt", null, path.length > 0 ? text(nameOf(path), NAME_CHARS) : "Payload",
+        el("dt", null, path.length > 0 ? text(labelOf(path), NAME_CHARS) : "Payload",
             Array.isArray(part) && (isTable(part) || part.length > room.rows)
                 && ` (${counted(part.length, "entry", "entries")})`),
         el("dd", null, isTable(part) ? paged(part, room.rows, "row", (some) => rows(some, path, unfilled))
