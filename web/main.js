@@ -157,8 +157,10 @@ async function afterDecision(sentence, intent, signal) {
     if (signal.aborted || !next.isConnected) return;
     if (!href || !intent || isAsking()) return offerNext(next, href);
     const title = el("a", { href: intentAddress(intent.id), "data-sent": true }, intent.title ?? intent.resource);
-    carried = [el("p", null, title), el("p", null, said, " Below is the next in the queue.")];
-    location.hash = href;
+    carried = el("div", { class: "moved-on" }, el("p", null, title),
+        el("p", null, said, " The next in the queue is shown below."));
+    // The browser's Back button then leads to the list, and not through everything that was decided.
+    location.replace(href);
 }
 
 /** Shows the sign-in form; `why` says what happened to the previous key or session. */

@@ -27,7 +27,7 @@ export async function agent({ root, rest: [given], me, signal }) {
     const selection = { agent: id };
     const recent = new List({
         id: "recent", title: "Latest intents", filter: selection, signal, most: RECENT, isPart: true,
-        columns: ["Status", "Records", "Requested"],
+        columns: ["What changes", "Decision", "Status", "Requested"],
     });
     const freeze = button("Freeze …", () => frozen.act(() => beginFreeze({ scope: "agent", match: id, name }, me)),
         { class: "bad", "data-decides": true });

@@ -87,7 +87,7 @@ async function save(selection, signal, progress) {
         return tellProblem({ message, next: "Choose a shorter period, or use qgate intent list --output csv." });
     }
     keep("intents.csv", spreadsheet([CSV_COLUMNS, ...rows]), "text/csv");
-    if (page.live_since) tell("warn", `The file lacks the archived intents, from before ${localTime(page.live_since)}.`);
+    if (page.live_since) tell("warn", `The file lacks archived intents, from before ${localTime(page.live_since)}.`);
 }
 
 /** @param {ListedIntent} row */

@@ -1,6 +1,6 @@
 // What happens to a request once its last approval is in.
 
-import { HELD_BACK, counted, localTime } from "../words.js";
+import { HELD_BACK, UNDO_RESOURCE, counted, localTime } from "../words.js";
 
 /** @import { Intent, QueueIntent } from "../api-types.js" */
 
@@ -17,7 +17,7 @@ export function afterApproval({ phase, held_back: back, runs_on_approval: runs, 
     if (phase === "failed" || phase === "in_doubt") return "It was started, but has not succeeded.";
     if (phase !== "allowed") return "It has not been carried out.";
     if (back) return WHY_IT_WAITS.get(back) ?? "It cannot start yet.";
-    if (runs) return "The gate now carries it out.";
+    if (runs || intent.resource === UNDO_RESOURCE) return "The gate now carries it out.";
     if (by?.kind === "worker" || intent.undoes && !by) return "A worker now carries it out.";
     if (intent.undoes) return "It runs once its requester or an admin starts it.";
     return "Nothing is written until the agent continues. If its script has stopped, it has to be started again "
@@ -30,11 +30,11 @@ export function afterApproval({ phase, held_back: back, runs_on_approval: runs, 
  * @param {QueueIntent[]} intents
  */
 export function afterApprovals(intents) {
-    const own = intents.filter((one) => one.runs_on_approval).length, others = intents.length - own;
-    const them = intents.length === 1 ? "it" : "them";
+    const own = intents.filter((one) => one.runs_on_approval || one.resource === UNDO_RESOURCE).length;
+    const others = intents.length - own, them = intents.length === 1 ? "it" : "them";
     return [
         own > 0 && `The gate now carries ${others > 0 ? `out ${counted(own, "intent")}` : `${them} out`}.`,
-        others > 0 && `${own > 0 ? "The rest is" : "Nothing is"} ${own > 0 ? "not " : ""}written until the agent `
-            + "continues. If its script has stopped, it has to be started again.",
+        others > 0 && `${own > 0 ? "The rest is not" : "Nothing is"} written until the agent continues. `
+            + "If its script has stopped, it has to be started again.",
     ].filter(Boolean).join(" ");
 }

@@ -53,9 +53,15 @@ function placeholders({ intent, diff }) {
     return [el("strong", null, `${which} unfilled placeholders.`), " They would be sent as they are."];
 }
 
+/** `up to 10 rows` if the statement is a DELETE. A link lacks `statement`, and has only its first changes. */
+function deletedRows({ statement, changes, counts }) {
+    const { operation } = statement ?? changes?.values[0] ?? {}, rows = statement?.rows ?? counts.records;
+    return operation === "delete" && rows > 0 && `up to ${counted(rows, "row")}`;
+}
+
 function losses({ diff }) {
     const { cleared_fields: cleared, incomplete } = isStatement(diff) ? diff.counts : diff.summary;
-    const deleted = deletions(diff);
+    const deleted = isStatement(diff) ? deletedRows(diff) : deletions(diff);
     if (deleted) return el("strong", null, `This deletes ${deleted}.`);
     if (!(cleared > 0)) return null;
     return isRead(diff)

@@ -3,10 +3,11 @@
 // Fields are compared over all records, by the checksums of the summary; records and values are
 // named as far as the page had read them.
 
-import { el, long } from "../dom.js";
+import { el, long, prose } from "../dom.js";
 import { count, exact, localTime } from "../words.js";
 import { lookupName } from "./grounds.js";
 import { leaves } from "./mails.js";
+import { sentenceOf } from "./question.js";
 import { nameOf } from "./rows.js";
 
 /** Values that are named one by one. */
@@ -109,11 +110,11 @@ function ofIntent(old, now) {
         ["Guarantee", ({ intent }) => intent.carried_out_by?.promise],
         ["Expires", ({ intent }) => localTime(intent.expires_at)],
     ];
-    const [before, after] = [old, now].map(({ intent }) => intent.reasons.map((reason) => reason.message));
+    const [before, after] = [old, now].map(({ intent }) => intent.reasons.map(sentenceOf));
     return [
         ...pairs.filter(([, of]) => of(old) !== of(now))
             .map(([name, of]) => `${name}: ${count(of(old) ?? "none")} → ${count(of(now) ?? "none")}`),
-        ...after.filter((message) => !before.includes(message)).map((message) => `New reason: ${message}`),
-        ...before.filter((message) => !after.includes(message)).map((message) => `No longer a reason: ${message}`),
+        ...after.filter((one) => !before.includes(one)).map((one) => ["New reason: ", prose(one)]),
+        ...before.filter((one) => !after.includes(one)).map((one) => ["No longer a reason: ", prose(one)]),
     ];
 }

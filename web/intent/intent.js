@@ -133,7 +133,7 @@ class Page {
             el("div", { id: "notices" }, this.notices, missing(shown)?.node, concerns(shown), drifted(shown),
                 judgedAgain(shown),
                 found.phase === "held" && [same(found.equal_intents), obstacle(found)]),
-            el("div", { class: read ? "columns compared" : "columns" },
+            el("div", { class: read || undo ? "columns compared" : "columns" },
                 el("div", null, undo ? [undo.summary, undo.list] : [rollbackResult(found),
                     read ? [read.first, askedBelow(shown)] : asked(shown, mails),
                     revised(shown), hasNewLookups && lookups(shown), story(shown)]),
@@ -168,10 +168,11 @@ class Page {
         if (signal.aborted) return;
         if (now !== null) this.show(now, [now.intent.phase === "held" && this.news(now)]);
         if (!isFinal(work) && work !== approveRun) return this.tell("good", said);
-        const isAllowed = [approve, approveRun].includes(work) && now !== null && now.intent.phase !== "held";
-        const next = isAllowed && !shown.undo ? ` ${afterApproval(now.intent)}` : "";
-        // The page of an undo shows its progress, and a write that went wrong needs a look.
-        const stays = shown.undo || isAllowed && ["failed", "in_doubt"].includes(now.intent.phase);
+        const after = [approve, approveRun].includes(work) ? now?.intent : undefined;
+        const next = after && after.phase !== "held" && !shown.undo ? ` ${afterApproval(after)}` : "";
+        // The page of an undo shows its progress. A write that went wrong needs a look, and so does a void approval.
+        const stays = shown.undo || ["failed", "in_doubt"].includes(after?.phase)
+            || after?.phase === "held" && after.votes.length === 0;
         this.decided(said + next, !stays && shown.intent);
     }
 

@@ -121,7 +121,8 @@ function reason(alike, id, marked, version) {
     const details = [
         asSentence(inLocalTime(message)) !== sentence && el("p", { class: "fine" }, prose(inLocalTime(message))),
         ...alike.map(origin), hits.length > 0 && list(hits),
-        unnamed > 0 && el("p", { class: "quiet" }, `${counted(unnamed, "more place is", "more places are")} not listed.`),
+        unnamed > 0 && el("p", { class: "quiet" }, counted(unnamed, "more place is", "more places are"),
+            " not listed."),
     ].filter(Boolean);
     return el("li", null,
         el("p", null, marked && [el("span", { class: `mark ${marked[0]}` }, marked[1]), " "], prose(sentence)),
@@ -170,7 +171,7 @@ function cut(text) {
 
 /** The number of records, with its source unless that is the payload. */
 function recordCount({ estimated_records: estimated, record_count: own }, { statement }) {
-    if (statement) return `at most ${count(statement.rows)}, by the target`;
+    if (statement) return `at most ${count(statement.rows)}, as counted at the target`;
     if (estimated === null) return null;
     return estimated === own ? count(estimated) : `${count(estimated)}, as reported by the agent`;
 }

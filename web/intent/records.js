@@ -91,7 +91,7 @@ class Records {
             !isShort && !diff.select && tiles(diff, words, noun),
             !isShort && total > 1 && [!noun && fieldTable(diff, words, named), this.filters()],
             this.found, this.trouble, this.list,
-            el("div", { class: "pages" }, this.range, this.jump));
+            !isShort && el("div", { class: "pages" }, this.range, this.jump));
         this.select();
     }
 
@@ -174,7 +174,7 @@ class Records {
             draw: (block) => this.block(selection, block * BLOCK, label),
             moved: (from, to) => {
                 this.view.from = from;
-                fill(this.range, matching > SHORT_RECORDS_MAX && label(from, to));
+                fill(this.range, label(from, to));
             },
         });
         fill(this.list, this.windowed.node);

@@ -13,8 +13,9 @@ import { counted } from "../words.js";
  * @param {Intent} intent
  */
 export async function waitingInRun({ id, sender_agent_id: agent, run }) {
+    const query = { resource: "", agent, run, mine: true, sort: "oldest", limit: AT_ONCE_MAX };
     /** @type {QueueIntents} */
-    const found = await askQueue(["queue", "intents"], { agent, run, mine: true, sort: "oldest", limit: AT_ONCE_MAX });
+    const found = await askQueue(["queue", "intents"], query);
     const intents = found.intents.filter((one) => one.id !== id);
     return { intents, total: found.total - (found.intents.length - intents.length) };
 }

@@ -28,12 +28,12 @@ export function statement(shown) {
     return el("section", { "aria-labelledby": "affected" },
         el("h2", { id: "affected" }, tense(intent).title),
         sample(shown),
+        table("Affected rows by table", ["Table", "Rows", "Source"], tables.map(affected)),
         el("p", null, limits(shown)),
         reversibility(obstacle),
         isOpen(intent) && unidentified.length > 0 && el("p", { class: "notice warn" },
             "The gate cannot identify the rows of ", code(unidentified.join(", "), ROW_CHARS),
             ". An approval limits how many rows change there, but not which ones."),
-        table("Affected rows by table", ["Table", "Rows", "Source"], tables.map(affected)),
         el("p", { class: "quiet" }, source(diff)));
 }
 

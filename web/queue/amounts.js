@@ -79,7 +79,8 @@ export function amountsInShort(amounts) {
     const inShort = (one) => [el("span", { class: "value", "data-sent": true },
         shortName(one.field, fields), one.currency && ` (${unitOf(one)})`,
         ": total ", el("b", null, shown(one.total, one)),
-        one.smallest === one.largest ? ", each " : [", smallest ", el("b", null, shown(one.smallest, one)), ", largest "],
+        one.smallest === one.largest ? ", each "
+            : [", smallest ", el("b", null, shown(one.smallest, one)), ", largest "],
         el("b", null, shown(one.largest, one))), " "];
     const more = amounts.length - IN_SHORT_MAX;
     return [amounts.slice(0, IN_SHORT_MAX).map(inShort), more > 0 && `and ${count(more)} more`];

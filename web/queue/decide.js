@@ -30,7 +30,7 @@ const RISKS = {
     unusual: {
         has: (one) => Boolean(one.unusual_changes),
         words: (many) => `${count(many)} with an unusually large change`,
-        hint: (some) => [unusualList(some, OUTLIERS_NAMED_MAX), " ", UNUSUAL_RULE],
+        hint: (some) => [unusualList(some, OUTLIERS_NAMED_MAX), el("br"), UNUSUAL_RULE],
     },
     missing: {
         has: ({ impact }) => impact.missing_records > 0,
@@ -194,7 +194,7 @@ class Question {
             el("p", null, titleOf(one), " ",
                 el("span", { class: "fine", "data-sent": true }, labelsOf(one, isMixed))),
             el("p", null, warningsOf(one), impactOf(one.impact)),
-            el("p", { class: "quiet" }, contentOf(one, fields)))));
+            el("p", { class: "quiet" }, contentOf(one, { differing: fields })))));
         listing.hidden = chosen.length === 0;
         listing.scrollTop = 0;
     }

@@ -120,7 +120,7 @@ class Held {
             el("div", { class: "what" },
                 el("p", { class: "one-line" }, link),
                 el("p", { class: "one-line quiet content" },
-                    contentOf(member, this.differs.map(({ field }) => field), true))),
+                    contentOf(member, { differing: this.differs.map(({ field }) => field), isDifferingFirst: true }))),
             el("div", { class: "stake" },
                 el("p", null, warningsOf(member), impactOf(member.impact)),
                 el("p", null, votesOf(member), expiry(member.expires_at))),
@@ -232,7 +232,7 @@ function aboutKind(group, first) {
     const { fields, fields_total: total } = group;
     const names = (list) => list.map((name, at) => [at > 0 && ", ", el("code", null, name)]);
     return el("section", { class: "sheet" }, facts([
-        ["First in the list", first && changeLine(first, FIRST_CHANGES)],
+        ["First intent", first && changeLine(first, FIRST_CHANGES)],
         ["Action", group.operations?.length > 0 && operationsOf(group)],
         ["Requested by", askerOf(group)],
         ["Why it is held", why(group)],
@@ -244,7 +244,7 @@ function aboutKind(group, first) {
 }
 
 function totals({ group: { amounts, outliers, changes }, hasMoreAmounts }) {
-    return (amounts.length > 0 || changes) && el("section", null, el("h2", null, "Amounts"),
+    return (amounts.length > 0 || changes?.totals.length > 0) && el("section", null, el("h2", null, "Amounts"),
         totalTables(amounts, changes), changes?.unusual > 0 && el("p", { class: "fine" }, UNUSUAL_RULE),
         outliers > 0 && el("p", { class: "fine" }, OUTLIER_RULE),
         hasMoreAmounts && el("p", { class: "fine" }, "These intents have more amounts than are summed here."));

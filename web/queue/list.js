@@ -5,7 +5,7 @@
 import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { changeLine } from "../changes.js";
-import { button, el, fill, problem, prose, refill, table } from "../dom.js";
+import { button, el, fill, problem, refill, table } from "../dom.js";
 import { keepFocus } from "../messages.js";
 import { UNDO_RESOURCE, capitalized, count, decidedBy, localTime, mark, when } from "../words.js";
 import { titleOf } from "./request.js";
@@ -24,15 +24,20 @@ const left = new Map();
 
 const clamped = (...children) => el("span", { class: "clamp" }, children);
 
+/** Who decided, or what allowed or blocked it in a person's place. */
+function decisionOf({ phase, decided_by: by }) {
+    const rule = { policy: "policy", standing_approval: "a standing approval", undo: "an undo" }[by.kind];
+    return rule ? `${phase === "blocked" ? "Blocked" : "Allowed"} by ${rule}` : capitalized(decidedBy(by));
+}
+
 /** By title: what a cell shows of a row. */
 const COLUMNS = {
     // An undo also fails if it has restored all but one record.
     Status: (row) => (row.resource === UNDO_RESOURCE && row.phase === "failed"
         ? el("span", { class: "mark warn" }, "Incomplete") : mark(row.phase)),
-    "Why it is held": (row) => clamped(prose(row.reason_detail)),
     Records: (row) => row.estimated_records === null ? null : count(row.estimated_records),
     "What changes": (row) => row.changes && clamped(changeLine(row.changes, CHANGES_SHOWN)),
-    Decision: (row) => row.decided_by && clamped(capitalized(decidedBy(row.decided_by))),
+    Decision: (row) => row.decided_by && clamped(decisionOf(row)),
     Agent: (row) => clamped(row.agent_name ?? row.sender_agent_id),
     Requested: (row) => when(row.created_at),
     Updated: (row) => when(row.changed_at),

@@ -18,6 +18,8 @@ const LOOK_EVERY_MS = 5_000;
 const KINDS = 50;
 /** Rows of recent intents that no longer wait. */
 const RECENT = 8;
+/** Changes that a row names. */
+const CHANGES_SHOWN = 2;
 
 /** `#/queue?resource=crm&agent=agt_1&rule=require_approval_over&mine=true`. */
 export async function queue({ root, query, me, signal }) {
@@ -32,7 +34,7 @@ export async function queue({ root, query, me, signal }) {
         }),
         me.reads ? new Held(filters, query.get("after"), signal) : new List({
             id: "held", filter: { phase: "held" }, title: "Awaiting approval", signal, resource,
-            columns: ["Why it is held", "Records", "Requested", "Expires"], oldest: query.get("order") === "oldest",
+            columns: ["What changes", "Records", "Requested", "Expires"], oldest: query.get("order") === "oldest",
             none: "None of your intents is awaiting approval.",
         }),
         new List({
@@ -123,8 +125,8 @@ function kindRow(group, at, filters) {
                 el("span", { class: "one-line fine" },
                     el("span", { class: "resource" }, resource), ` · ${askerOf(group)}`)),
             el("p", { class: "clamp quiet" }, !isOne && operationsOf(group),
-                !isOne && (amounts.length > 0 || changes) ? totalsInShort(amounts, changes)
-                    : [!isOne && "For example: ", contentOf(first)]),
+                !isOne && (amounts.length > 0 || changes?.totals.length > 0) ? totalsInShort(amounts, changes)
+                    : [!isOne && "For example: ", contentOf(first, { changesMax: CHANGES_SHOWN })]),
             el("p", { class: "clamp fine" }, why(group))),
         el("div", { class: "stake" },
             el("p", null, warningsOfKind(group), impactOf(group.impact)),

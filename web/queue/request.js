@@ -16,15 +16,15 @@ export function titleOf({ title, resource }) {
 }
 
 /**
- * What an intent would change where the gate has read that, and else its key fields. The arguments are those of
- * `fieldsOf`.
+ * What an intent would change where the gate has read that, and else its key fields. `changesMax` limits the former;
+ * the other options are those of `fieldsOf`.
  */
-export function contentOf(intent, ...choice) {
+export function contentOf(intent, { changesMax, ...choice }) {
     const { changes, verified_user: user } = intent;
-    if (!changes) return fieldsOf(intent, ...choice);
+    if (!changes) return fieldsOf(intent, choice);
     // Only a statement's text says which rows are beyond the sample.
-    return changes.is_sample ? [changeLine(changes, SAMPLED_SHOWN), fieldsOf(intent, ...choice)]
-        : [verifiedUser(user), changeLine(changes)];
+    return changes.is_sample ? [changeLine(changes, SAMPLED_SHOWN), fieldsOf(intent, choice)]
+        : [verifiedUser(user), changeLine(changes, changesMax)];
 }
 
 function verifiedUser(user) {
@@ -35,7 +35,7 @@ function verifiedUser(user) {
  * The verified user and the key fields of an intent, and then those of the `differing` fields that they do
  * not show. With `isDifferingFirst`, a short line begins with what tells similar intents apart.
  */
-export function fieldsOf(intent, differing = [], isDifferingFirst = false) {
+function fieldsOf(intent, { differing = [], isDifferingFirst = false }) {
     const { key_fields: keys, more_fields: more, values, verified_user: user } = intent;
     const pathOf = ({ name }) => name.replace(/(^|\.)\d+(?=\.|$)/g, "[]");
     const differs = (one) => differing.includes(pathOf(one));

@@ -37,7 +37,8 @@ export function sumChanges(intents) {
  * @param {Sums} [sums]
  */
 function divide(amounts, sums) {
-    const ofField = (/** @type {ChangeTotal} */ { field }) => amounts.filter((one) => one.field.endsWith(`set.${field}`));
+    const ofField = (/** @type {ChangeTotal} */ { field }) =>
+        amounts.filter((one) => one.field.endsWith(`set.${field}`));
     const compared = (sums?.totals ?? []).filter((total) => ofField(total).length <= 1);
     const covered = compared.flatMap(ofField);
     return { compared, others: amounts.filter((one) => !covered.includes(one)) };
@@ -45,7 +46,7 @@ function divide(amounts, sums) {
 
 /** @param {Sums} [sums] */
 function gap(sums) {
-    return sums && sums.incomplete > 0 && `The totals lack changes of ${counted(sums.incomplete, "intent")}.`;
+    return sums && sums.incomplete > 0 && `The totals are incomplete for ${counted(sums.incomplete, "intent")}.`;
 }
 
 /**
