@@ -5,7 +5,7 @@ import { test } from "node:test";
 
 import { checkScreen, openPage, press } from "./support/browser.mjs";
 import { startGate } from "./support/gate.mjs";
-import { openIntent, reads, textOf, visit } from "./support/intents.mjs";
+import { backToDecided, openIntent, reads, textOf, visit } from "./support/intents.mjs";
 
 const POLICY = `gates:
   - name: invoices
@@ -92,6 +92,7 @@ test("approvers", async (t) => {
         await page.reload();
         await press(page, "Approve …");
         await press(page, "Approve");
+        await backToDecided(page);
         await reads(page, "Approved by cy");
     });
 });

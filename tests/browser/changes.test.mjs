@@ -4,27 +4,10 @@ import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import test from "node:test";
 
-import { PHONE, WIDE, checkScreen, openPage, painted, press } from "./support/browser.mjs";
+import { checkScreen, openPage, press } from "./support/browser.mjs";
 import { until } from "./support/gate.mjs";
-import { openIntent, reads, textOf } from "./support/intents.mjs";
+import { backToDecided, comesFirst, openIntent, reads, textOf } from "./support/intents.mjs";
 import { startPrices } from "./support/prices.mjs";
-
-/** Checks on a wide screen and on a phone that both values are visible, and higher up than the button. */
-async function comesFirst(within, [old, now], name) {
-    const page = within.page?.() ?? within;
-    for (const size of [PHONE, WIDE]) {
-        await page.setViewportSize(size);
-        await page.evaluate(() => scrollTo(0, 0));
-        await painted(page);
-        const button = await within.getByRole("button", { name }).boundingBox();
-        for (const text of [old, now]) {
-            const value = within.locator("code").filter({ hasText: new RegExp(`^${text}$`), visible: true }).first();
-            const { x, y, width, height } = await value.boundingBox();
-            assert.ok(y + height <= button.y, `${text} is not above ${name} at a width of ${size.width}`);
-            assert.ok(x + width <= size.width, `${text} is beyond a width of ${size.width}`);
-        }
-    }
-}
 
 const TYPO = ["34", "340"];
 
@@ -103,9 +86,28 @@ test("after a decision the page says what happens next, and moves on", async (t)
     await reads(page.locator("main"), "BK-007");
     await checkScreen(page, "change-moved-on");
 
-    await page.locator("#told a").click();
+    await backToDecided(page);
     await reads(page, /records within 1h Exceeded Already used 2 records This request 1 record Limit 1 record/);
     assert.equal((await gate.intent(ids["BK-007"])).phase, "held");
+    await page.getByRole("link", { name: "Budgets", exact: true }).click();
+    await reads(page, /records within 1h .* 2 records 1 record Used up/);
+    await checkScreen(page, "change-budgets");
+});
+
+test("a failed preview shows the new values, and an agent's queue shows its changes", async (t) => {
+    const { gate, shop } = await startPrices(t);
+    shop.stop();
+    const payload = { records: [{ id: "BK-020", set: { price: 61 } }] };
+    const id = await gate.submit({ resource: "shop.products", payload });
+    await until("a failed preview", async () =>
+        (await gate.intent(id)).reasons.some(({ rule }) => rule === "preview_failed"));
+    const page = await openIntent(t, gate, id);
+    await reads(page, /What the agent sent.* Record id BK-020 New price 61 .*The target could not be read/);
+    await checkScreen(page, "change-unread");
+
+    const own = await openPage(t, gate, { key: gate.keys.agent });
+    await reads(own, "BK-007 price 34 → 340");
+    await checkScreen(own, "change-own-queue");
 });
 
 test("the approval of a run can include its waiting requests, without the typo", async (t) => {

@@ -1,12 +1,23 @@
 // What holds for the whole page: its weight, and that looking changes nothing.
 
 import assert from "node:assert/strict";
+import fs from "node:fs";
+import path from "node:path";
 import { test } from "node:test";
+import { gzipSync } from "node:zlib";
 
 import { openPage, sees } from "./support/browser.mjs";
 import { HOLD_ALL, startGate } from "./support/gate.mjs";
 import { ofKind } from "./support/queue.mjs";
 import { ownText, wordingFaults } from "./support/wording.mjs";
+
+const HEADER_BYTES = 300;
+
+/** The bytes of a request. Files from QGATE_PAGE_DIR arrive uncompressed, so they count as a node would send them. */
+function weight([url, transferred]) {
+    const folder = process.env.QGATE_PAGE_DIR, [, file] = new URL(url).pathname.split("/ui/");
+    return folder && file ? gzipSync(fs.readFileSync(path.join(folder, file))).length + HEADER_BYTES : transferred;
+}
 
 test("the whole page", async (t) => {
     const gate = await startGate(t, { policy: HOLD_ALL });
@@ -21,7 +32,7 @@ test("the whole page", async (t) => {
         await sees(page, "3 intents in 2 groups");
         const loaded = await page.evaluate(() => performance.getEntries()
             .filter((entry) => "transferSize" in entry).map(({ name, transferSize }) => [name, transferSize]));
-        const bytes = loaded.reduce((sum, [, size]) => sum + size, 0);
+        const bytes = loaded.reduce((sum, request) => sum + weight(request), 0);
         t.diagnostic(`${bytes} bytes in ${loaded.length} requests`);
         assert.ok(bytes > 10_000 && bytes < 150_000, `${bytes} bytes`);
         assert.deepEqual(loaded.filter(([name]) => !name.startsWith(`${gate.url}/`)), []);
@@ -48,9 +59,11 @@ test("the whole page", async (t) => {
         assert.ok(before > 0);
         const page = await openPage(t, gate, { key: gate.keys.admin });
         const requests = new Map([[`${gate.url}/`, {}]]), methods = new Set();
+        const cookie = (await page.context().cookies()).map(({ name, value }) => `${name}=${value}`).join("; ");
         page.on("request", (request) => {
+            // The requests are repeated with their credentials, because the gate records a refusal.
             const { authorization } = request.headers();
-            requests.set(request.url(), authorization ? { authorization } : {});
+            requests.set(request.url(), authorization ? { authorization } : { cookie, "Gate-Session": "cookie" });
             methods.add(request.method());
         });
         const links = new Set([`${gate.url}/#/queue`, gate.url + link]);
@@ -68,9 +81,10 @@ test("the whole page", async (t) => {
             }
         }
         const views = ["held?kind=", "intent/", "standing?like=", "people", "budgets", "freezes?"];
-        for (const view of [...views, "audit", "cluster", "overview", "policies?"]) {
+        for (const view of [...views, "audit", "cluster", "overview", "policies?", "connections"]) {
             assert.ok([...links].some((href) => href.includes(`#/${view}`)), view);
         }
+        assert.equal(await size(), before, "the page itself causes no entry");
         for (const [url, headers] of requests) {
             for (const [method, more] of [["GET", {}], ["HEAD", {}], ["GET", { "Sec-Purpose": "prefetch" }]]) {
                 const answer = await fetch(url, { method, headers: { ...headers, ...more } });

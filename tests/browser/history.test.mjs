@@ -23,7 +23,7 @@ test("the list has one row for each intent, with periods and the command line's 
     const row = (id) => page.getByRole("row").filter({ hasText: id });
     await reads(row(ids["BK-020"]), /price 60 → 69 \(\+15 %\) Approved by =Maria Succeeded/);
     await reads(row(ids["BK-007"]), /34 → 340.*Rejected by =Maria Rejected/);
-    await reads(row(small), /69 → 70.*Policy Succeeded/);
+    await reads(row(small), /69 → 70.*Allowed by policy Succeeded/);
     await checkScreen(page, "history");
     await page.getByRole("link", { name: "Last 7 days" }).click();
     await page.locator(".periods [aria-current]").waitFor();
@@ -54,9 +54,12 @@ test("an admin lands on what is connected, and each other role on its own page",
     await reads(row("ops"), /webhook Failing None recently 1 failure .*being retried/);
     await reads(row("idle-bot"), "Agent Active Never");
     await checkScreen(page, "connections");
+    const isCut = await page.locator(".who > span").evaluate((name) => name.scrollWidth > name.clientWidth);
+    assert.equal(isCut, false, "the links leave room for the admin's name");
 
     const operator = await gate.register("olga", "operator"), { reviewer, auditor, agent } = gate.keys;
-    for (const [key, title] of [[reviewer, "Queue"], [auditor, "Audit"], [operator.key, "Cluster"], [agent, "Intents"]]) {
+    const homes = { Queue: reviewer, Audit: auditor, Cluster: operator.key, Intents: agent };
+    for (const [title, key] of Object.entries(homes)) {
         await (await openPage(t, gate, { key, hash: "" })).getByRole("heading", { level: 1, name: title }).waitFor();
     }
 });

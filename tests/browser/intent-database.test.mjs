@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { checkScreen, openPage, press } from "./support/browser.mjs";
 import { HOLD_ALL, startGate } from "./support/gate.mjs";
-import { openIntent, reads, textOf, visit } from "./support/intents.mjs";
+import { backToDecided, comesFirst, openIntent, reads, textOf, visit } from "./support/intents.mjs";
 import { startPostgres } from "./support/postgres.mjs";
 
 /** Tickets 1 to 10 belong to Ann and have 490 comments. The subject of the first is long and has markup. */
@@ -45,12 +45,15 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
     const page = await openIntent(t, gate, id);
     const tables = page.getByRole("table", { name: "Affected rows by table" });
     const sample = page.getByRole("table", { name: "Sample of the rows" });
+    assert.doesNotMatch(await textOf(page), /DELETE FROM/, "the sample has every row, so the statement is folded");
+    await reads(page.locator("#notices"), "This deletes up to 10 rows.");
+    await page.getByText("What the agent sent").click();
     await reads(page, /DELETE FROM tickets WHERE email = \$1 \$1 ann@shop.example/);
     await reads(tables, "public.tickets 10 counted without running it");
     await reads(sample, /2 Parcel 2 delete subject "Parcel 2" no row email "ann@shop.example" no row/);
     await reads(sample, '"<b>xxx');
     assert.equal(await sample.getByRole("rowheader").count(), 10);
-    await reads(page, /so it can be undone.*Records at most 10, by the target|Records at most 10.*it can be undone/);
+    await reads(page, /so it can be undone.*Records at most 10, as counted at the target/);
     await checkScreen(page, "statement-held");
 
     await approve(page, "At most 10 rows in 1 table");
@@ -67,6 +70,7 @@ test("a statement shows its rows, and the measured ones after a cascade was roll
 
     const link = await gate.ask("POST", `/v1/intents/${id}/approval-link`, {}, { key: gate.keys.reviewer });
     const linked = await openPage(t, gate, { key: null, hash: `#/link/${link.approvalLinkToken}` });
+    await reads(linked, "This deletes up to 500 rows.");
     await reads(linked, /At most 500 rows. This cannot be undone completely: .* public.comments/);
 
     await approve(page, "At most 500 rows in 2 tables");
@@ -88,6 +92,7 @@ test("an update shows its new values, and is undone apart from a row that is lef
     await reads(page.getByRole("table", { name: "Sample of the rows" }),
         '2 Parcel 2 email "ann@shop.example" null cleared');
     await reads(page.locator("#notices"), "This clears 9 fields");
+    await reads(page, "SET email = NULL WHERE id > 1");
     assert.doesNotMatch(await textOf(page), /count is unknown/);
     await checkScreen(page, "statement-update");
     await approve(page, "At most 19 rows in 1 table");
@@ -106,6 +111,34 @@ test("an update shows its new values, and is undone apart from a row that is lef
     await reads(page.getByRole("table", { name: "Totals" }), "1 intent 1 undone 19");
 });
 
+test("an update shows old and new values before Approve on its page, in dialogs and in its link", async (t) => {
+    const { gate, sql, submit } = await shop(t, "statements: [update]\neffects: public.effects");
+    const rename = (id) =>
+        submit({ sql: "UPDATE tickets SET subject = $1 WHERE id = $2", params: [`Lost ${id}`, id] });
+    const ids = [await rename(2), await rename(3)], change = ['"Parcel 2"', '"Lost 2"'];
+    const page = await openIntent(t, gate, ids[0]), dialog = page.getByRole("dialog");
+    await comesFirst(page, change, "Approve …");
+    await checkScreen(page, "update-intent");
+    await press(page, "Approve …");
+    await comesFirst(dialog, change, "Approve");
+    await checkScreen(page, "update-dialog");
+    await press(dialog, "Go back");
+
+    const made = await gate.ask("POST", `/v1/intents/${ids[0]}/approval-link`, {}, { key: gate.keys.reviewer });
+    const link = await openPage(t, gate, { key: null, hash: `#/link/${made.approvalLinkToken}` });
+    await comesFirst(link, change, "Approve …");
+    await checkScreen(link, "update-link");
+
+    await page.locator("#to-queue").click();
+    await page.getByRole("link", { name: /1 similar request/ }).click();
+    await press(page, "Approve 2 …");
+    for (const values of [change, ['"Parcel 3"', '"Lost 3"']]) await comesFirst(dialog, values, "Approve 2 intents");
+    await checkScreen(page, "update-bulk");
+    await press(dialog, "Approve 2 intents");
+    for (const id of ids) await gate.reaches(id, "succeeded");
+    assert.equal(sql("SELECT count(*) FROM tickets WHERE subject LIKE 'Lost%'"), "2");
+});
+
 test("inserts and deletes are not shown as changes from or to null", async (t) => {
     const { gate, sql, submit } = await shop(t, "table: public.refunds\nkey: id\noperations: [insert, delete]");
     const inserting = await submit({ records: [{ op: "insert", id: "r2", set: { amount: 12.5 } }] });
@@ -120,6 +153,7 @@ test("inserts and deletes are not shown as changes from or to null", async (t) =
     await reads(page.locator("#notices"), "This deletes 1 record.");
     await checkScreen(page, "delete");
     await approve(page, "1 record, 1 delete");
+    await backToDecided(page);
     await page.getByRole("button", { name: "Roll back …" }).waitFor();
     assert.equal(sql("SELECT count(*) FROM refunds"), "0");
 });

@@ -60,7 +60,9 @@ test("the link for a phone shows what would be lost, and no risk level", async (
     const text = await textOf(phone);
     assert.match(text, /Fields cleared 705/);
     assert.match(text, /lead_score \d+ \d+/);
-    assert.ok(text.includes((await gate.intent(id)).reason_detail.replaceAll("`", "")));
+    assert.match(text, /phone ?"\+1-555-[\d-]+" ?"" cleared/);
+    assert.equal(await phone.locator("code.old").filter({ visible: true }).count(), 8, "the others are folded");
+    assert.match(text, /Why it is held It affects more than 100 records\./);
     assert.doesNotMatch(text, /risk/i);
     await checkScreen(phone, "link");
     await press(phone, "Approve …");

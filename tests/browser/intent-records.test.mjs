@@ -57,14 +57,18 @@ test("an overwritten CRM is seen field by field, filtered, searched and approved
 });
 
 test("a record that is not there is announced, and Approve is not offered", async (t) => {
-    const { gate, blank } = await contacts(t);
-    const id = await blank("c1", "c2", "gone");
-    const page = await openIntent(t, gate, id);
+    const rows = Array.from({ length: 6 }, (_, at) => ({ id: `c${at + 1}`, phone: "555" }));
+    const { gate, crm, blank } = await contacts(t, { rows });
+    const page = await openIntent(t, gate, await blank("c1", "c2", "gone"));
     await reads(page.locator("#notices"), "cannot be approved, because it would fail. The target does not have 1 of");
     assert.equal(await page.locator("#do-approve").count(), 0);
+    await reads(page.locator("#records"), /gone not found The target has no such record.$/);
+    assert.equal(await page.locator(".tiles, .sieve, #range").count(), 0, "a short list needs no summary");
     await checkScreen(page, "intent-missing");
+
+    await visit(page, await blank(...crm.rows.keys(), "gone"));
     await page.getByRole("button", { name: /^Not found/ }).click();
-    await reads(page, "1 of 3 match");
+    await reads(page, "1 of 7 match");
     await reads(page.locator("#records"), /New gone not found The target has no such record.$/);
 });
 
@@ -164,16 +168,19 @@ test("the details say how the records were counted, as text", async (t) => {
     const list = Array.from({ length: 300 }, (_, id) => ({ id }));
     const page = await openIntent(t, gate, await submit({ contacts: list }));
     const details = page.getByRole("region", { name: "Details" });
-    await reads(details, "Records 300 In the payload 300 records in $.contacts");
+    const unfold = () => details.getByText("Technical details").click();
+    await unfold();
+    await reads(details, /Records 300 Requested .* In the payload 300 records in \$\.contacts/);
     await checkScreen(page, "counted");
     const cases = [
-        [{ contacts: list }, 400, "Records 400, as reported by the agent In the payload 300 records"],
+        [{ contacts: list }, 400, /Records 400, as reported by the agent .* In the payload 300 records/],
         [{ filter: { status: "lost" } }, undefined, "In the payload unknown: $.filter holds a filter"],
         [{ "<b>x</b>": list }, undefined, /In the payload 300 records in \S*<b>x<\/b>/],
-        [{ id: 7, owner: "ann" }, undefined, "Records 1 Requested"],
+        [{ id: 7, owner: "ann" }, undefined, /Records 1 Requested .* Technical details Agent ID/],
     ];
     for (const [payload, recordCount, words] of cases) {
         await visit(page, await submit(payload, recordCount));
+        await unfold();
         await reads(details, words);
     }
 });

@@ -5,7 +5,7 @@ import test from "node:test";
 
 import { PHONE, checkScreen, openPage, press } from "./support/browser.mjs";
 import { HOLD_ALL, startGate } from "./support/gate.mjs";
-import { openIntent, reads, visit } from "./support/intents.mjs";
+import { backToDecided, openIntent, reads, visit } from "./support/intents.mjs";
 import { Digits, Draws, PAYLOADS, asJson, changed, pathsOf } from "./support/payloads.mjs";
 
 /** Set QGATE_SEED and QGATE_ROUNDS to try other payloads, and more of them. */
@@ -216,6 +216,7 @@ test("what the agent sent", async (t) => {
         await checkScreen(page, "rejected-before");
         await page.getByLabel(/^I know that rita rejected/).check();
         await press(page, "Approve");
+        await backToDecided(page);
         await reads(page, /Approved by \S+ on the review page/);
     });
 });

@@ -31,8 +31,8 @@ test("declared amounts", async (t) => {
     await t.test("have the decimals of their currency in totals, unlike undeclared numbers", async () => {
         await visit("queue?agent=");
         for (const total of [
-            "(USD): total 9,450.00, from 200.01 to 9,000.00", "(JPY): total 12,000, from", "(KWD): total 3.000, from",
-            "(as sent, with currency USD): total 45000, from",
+            "(USD): total 9,450.00, smallest 200.01, largest 9,000.00", "(JPY): total 12,000, smallest",
+            "(KWD): total 3.000, smallest", "(as sent, with currency USD): total 45000, smallest",
         ]) await reads(page.locator(".kinds"), `amount ${total}`);
         await checkScreen(page, "declared-queue");
         const { groups } = await gate.ask("GET", "/v1/queue");

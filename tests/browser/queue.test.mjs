@@ -35,7 +35,7 @@ test("kinds", async (t) => {
         await checkScreen(page, "approve-many");
         const late = await gate.submit(ofKind("crm.deals", 1, { from: 99 })[0]);
         await press(page, "Approve 40 intents");
-        await sees(page, "You approved 40 intents. 1 was left out.");
+        await sees(page, /You approved 40 intents\. Nothing is written until the agent .* 1 was left out\./);
         assert.deepEqual(await phases(gate, [...ids, repeat, late]), [...ids.map(() => "allowed"), "held", "held"]);
         await checkScreen(page, "kind-decided");
 

@@ -29,7 +29,8 @@ test("similar requests", async (t) => {
 
     await t.test("the queue, the group and the dialog show exact totals and both outliers", async () => {
         await visit("queue?agent=");
-        await reads(page.locator(".kinds"), "amount (as sent, with currency EUR): total 80804.79, from 0.99 to 58000");
+        await reads(page.locator(".kinds"),
+            "amount (as sent, with currency EUR): total 80804.79, smallest 0.99, largest 58000");
         await reads(page.locator(".kinds"), "DELETE FROM customers WHERE id = 1041");
         await sees(page, "2 outliers");
         await checkScreen(page, "queue-amounts");

@@ -1,5 +1,4 @@
-// What went wrong in the queue of release ec99861. These tests use only controls that it has too, so
-// with that binary each fails at its fault.
+// The queue in awkward situations: long lists and names, the moment after a decision, and a node that dies.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +6,7 @@ import { test } from "node:test";
 import { checkScreen, openPage, painted, press, sees } from "./support/browser.mjs";
 import { startCrm } from "./support/crm.mjs";
 import { HOLD_ALL, incident, startGate, until } from "./support/gate.mjs";
-import { BILLING_NEEDS_TWO, focused, ofKind } from "./support/queue.mjs";
+import { BILLING_NEEDS_TWO, focusIsOn, focused, ofKind } from "./support/queue.mjs";
 
 async function approve(page) {
     await press(page, "Approve …");
@@ -40,9 +39,9 @@ test("after a decision the queue is where it was left, with the focus on the nex
     const before = await page.evaluate(() => scrollY);
     await row.click();
     await approve(page);
-    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await page.getByRole("heading", { name: "crm.table_0_" }).waitFor();
     await page.goBack();
-    await sees(page, "Awaiting approval");
+    await sees(page, "119 intents");
     await painted(page);
     assert.deepEqual({
         scroll: await page.evaluate(() => scrollY),
@@ -56,21 +55,27 @@ test("after a decision the queue is where it was left, with the focus on the nex
 test("after a decision the focus is on what comes next, and its message stays", async (t) => {
     const gate = await startGate(t, { policy: HOLD_ALL });
     const crm = await startCrm(t, gate, { rows: [{ id: "c0", stage: "new", source: "web" }] });
-    const [id] = await gate.submitAll([...ofKind("crm.contacts", 1), ...ofKind("crm.deals", 1)]);
-    await gate.previewed(id);
+    const [deal, contact] = await gate.submitAll([...ofKind("crm.deals", 1), ...ofKind("crm.contacts", 1)]);
+    await gate.previewed(contact);
     // So that it ends only after the page has shown the decision.
     const freeze = await gate.ask("PUT", "/v1/freezes", { scope: "resource", match: "crm.contacts", reason: "later" });
-    const page = await openPage(t, gate, { hash: `#/intent/${id}` });
+    const page = await openPage(t, gate, { hash: `#/intent/${deal}` });
     await approve(page);
+    await focusIsOn(page, "in crm.contacts");
+    await sees(page.locator("#told"), "in crm.deals");
+
+    // Nothing is next, so the page stays.
+    await approve(page);
+    await sees(page, "You approved it. A freeze stops it");
     await gate.ask("POST", `/v1/freezes/${freeze.id}/unfreeze`, {});
     await sees(page.locator(".head"), "Succeeded");
     assert.deepEqual({
         writes: crm.writes, message: await page.locator(".notice", { hasText: "You approved it" }).count(),
         focus: await focused(page),
-    }, { writes: 1, message: 1, focus: "Next in queue" });
+    }, { writes: 1, message: 1, focus: "Back to the queue" });
     await page.keyboard.press("Enter");
-    await page.getByRole("heading", { name: "crm.deals" }).waitFor();
-    assert.equal(await page.getByText("You approved it").count(), 0, "it is not about this intent");
+    await sees(page, "Nothing is awaiting approval.");
+    assert.equal(await page.getByText("You approved it").count(), 0, "it is not about this view");
 });
 
 test("long names push nothing off the screen", async (t) => {

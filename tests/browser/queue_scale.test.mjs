@@ -59,7 +59,7 @@ test("10,000 held intents are one list, of which few are in the document", async
     await page.locator(`#${ids[5_432]}`).click();
     await press(page, "Reject …");
     await press(page, "Reject");
-    await sees(page, "You rejected it");
+    await sees(page, /You rejected it.* The next in the queue/);
     await page.goBack();
     await focusIsOn(page, ids[5_433]);
     await painted(page);

@@ -7,7 +7,7 @@ import { test } from "node:test";
 
 import { checkScreen, openPage, press, shoot } from "./support/browser.mjs";
 import { HOLD_ALL, startGate } from "./support/gate.mjs";
-import { openIntent, reads, textOf, visit } from "./support/intents.mjs";
+import { backToDecided, openIntent, reads, textOf, visit } from "./support/intents.mjs";
 
 const POLICY = `lookups:
   order: { destination: shop-orders, path: "/orders/{payload.order_id}", pin: [card.number] }
@@ -61,8 +61,10 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await refund("ada", 199.99);
         const id = await refund("ada", 350, "A-1", { reason: `The parcel never arrived. ${MARKUP}`, ticket: 4711 });
         await visit(page, id);
-        await reads(part(page, "Why it is held"), "Condition: Refunds over 200 need approval.");
-        await reads(part(page, "Why it is held"), "Budget daily is exceeded");
+        const why = part(page, "Why it is held");
+        await reads(why, "Refunds over 200 need approval. Details It goes over the budget “daily” of 500 USD");
+        await why.getByText("Details").last().click();
+        await reads(why, "Budget daily is exceeded");
         await reads(page.locator("li.exceeded"),
             /ada.* Exceeded Already used 199.99 USD This request 350 USD Limit 500 USD Available again in 23/);
         await reads(part(page, "Budgets"), /refunds this day \(Europe\/Berlin\) Within limit/);
@@ -98,7 +100,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await refund("cy", 150);
         await approve();
         await reads(page, "Nothing was decided: the gate judged it again");
-        await reads(page.locator("#changed"), "New reason: Budget");
+        await reads(page.locator("#changed"), "New reason: It goes over the budget “daily”");
         await page.locator("#entries summary").click();
         await reads(part(page, "Audit trail"), "judged again");
         await approve();
@@ -111,6 +113,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         await reads(part(page, "What the gate looked up"), `bound to these values card.number "1111"`);
         await approve();
         await reads(page, "You approved it.");
+        await backToDecided(page);
         orders.get("A-1").card.number = "2222";
         assert.equal((await execute(id)).body.error, "policy_changed");
         await page.reload();
@@ -133,7 +136,7 @@ test("rules with conditions, look-ups and budgets", async (t) => {
         assert.equal((await execute(blocked)).body.error, "policy_changed");
         await visit(page, blocked);
         await reads(page.locator("#notices"), "because its look-ups were read again");
-        await reads(part(page, "Why it cannot be approved"), /Blocked Condition: Refund at most.* Look-ups changed:/);
+        await reads(part(page, "Why it cannot be approved"), /Blocked Refund at most.* Looked-up values have changed/);
         await reads(part(page, "Decision"), "A rule blocks it now.");
         await checkScreen(page, "rules-blocked-now");
         const queued = await gate.ask("GET", `/v1/queue/intents?search=${blocked}`, undefined,

@@ -90,6 +90,7 @@ test("the dialog for a standing approval", async (t) => {
         await page.getByLabel("currency is EUR").uncheck();
         await warning.waitFor();
         await page.getByLabel("currency is EUR").check();
+        await page.getByText("Add a condition of your own").click();
         await page.getByLabel("Custom condition").fill("recrod.amount < 900");
         await page.getByLabel("Maximum total of amount").fill("1500.50");
         await press(page, "Create standing approval");

@@ -100,9 +100,10 @@ test("a gate that has decided requests", async (t) => {
             await sees(page, "This is version 1, which is no longer in force.");
             assert.ok(flat(await page.locator("tr.linked-to:focus").innerText()).startsWith(LARGE));
         };
-        await page.getByRole("link", { name: "gates.yaml:5" }).click();
+        await page.getByRole("link", { name: "View the rule" }).and(page.getByTitle("gates.yaml:5")).click();
         await arrives();
         await page.goto(`${gate.url}/#/intent/${earlier}`);
+        await page.locator(".reasons details", { hasText: "gates.yaml:5" }).getByText("Details").click();
         await page.getByRole("link", { name: "gates.yaml:5" }).click();
         await arrives();
         await page.locator(".policy-files summary").click();
@@ -129,12 +130,14 @@ test("a gate that has decided requests", async (t) => {
         const section = page.getByRole("region", { name: "Shadow mode Not enforced" });
         await sees(section, "would have held this intent for approval");
         await checkScreen(page, "intent-shadow");
+        await section.getByText("Details").click();
         await section.getByRole("link").click();
         await sees(page.locator("tr.linked-to"), "payload.amount > 100");
 
         const own = await gate.submit({ resource: "shop.refund",
             payload: { order: 0, customer: "c", amount: 250 } });
         const agent = await openPage(t, gate, { key: gate.keys.agent, hash: `#/intent/${own}` });
+        await agent.locator(".reasons summary").first().click();
         await sees(agent, "gates.yaml:");
         const hidden = agent.locator("a[href*='#/policies'], a[href*='#/overview'], .in-shadow");
         assert.equal(await hidden.count(), 0);

@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { PHONE, checkScreen, openPage, press, sees, shoot } from "./support/browser.mjs";
 import { startCrm } from "./support/crm.mjs";
 import { startGate } from "./support/gate.mjs";
-import { openIntent, reads, textOf } from "./support/intents.mjs";
+import { comesFirst, openIntent, reads, textOf } from "./support/intents.mjs";
 
 const POLICY = `gates:
   - { name: contacts, resource: crm.contacts, policies: [require_approval_over: 1] }
@@ -114,6 +114,7 @@ test("wrong writes", async (t) => {
         await checkScreen(page, "undo-review");
         await press(page, "Approve …");
         await reads(page.getByRole("dialog"), "To restore 2");
+        await comesFirst(page.getByRole("dialog"), ["0", "21"], "Approve");
         await press(page, "Approve");
         await reads(page, "It is waiting for the end of the freeze");
         await checkScreen(page, "undo-progress");

@@ -1,8 +1,9 @@
 // Intents that the tests of an intent's page begin with.
 
+import assert from "node:assert/strict";
 import { setTimeout as pause } from "node:timers/promises";
 
-import { openPage } from "./browser.mjs";
+import { PHONE, WIDE, openPage, painted } from "./browser.mjs";
 import { startCrm } from "./crm.mjs";
 import { DEADLINE_MS, HOLD_ALL, incident, startGate } from "./gate.mjs";
 
@@ -48,6 +49,30 @@ export async function visit(page, id) {
 }
 
 const drawn = (page, id) => page.locator("main .head", { hasText: id }).waitFor();
+
+/** After a decision: returns to its intent if the page moves on to another. */
+export async function backToDecided(page) {
+    const link = page.locator("#told .moved-on a");
+    await link.or(page.locator("#next")).waitFor();
+    if (await link.isVisible()) await visit(page, (await link.getAttribute("href")).split("/").at(-1));
+}
+
+/** Checks on a wide screen and on a phone that both values are visible, and higher up than the button. */
+export async function comesFirst(within, [old, now], name) {
+    const page = within.page?.() ?? within;
+    for (const size of [PHONE, WIDE]) {
+        await page.setViewportSize(size);
+        await page.evaluate(() => scrollTo(0, 0));
+        await painted(page);
+        const button = await within.getByRole("button", { name }).boundingBox();
+        for (const text of [old, now]) {
+            const value = within.locator("code").filter({ hasText: new RegExp(`^${text}$`), visible: true }).first();
+            const { x, y, width, height } = await value.boundingBox();
+            assert.ok(y + height <= button.y, `${text} is not above ${name} at a width of ${size.width}`);
+            assert.ok(x + width <= size.width, `${text} is beyond a width of ${size.width}`);
+        }
+    }
+}
 
 /** The visible text of a page or a part of it, whatever its line breaks. */
 export async function textOf(within) {

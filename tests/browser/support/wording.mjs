@@ -6,6 +6,7 @@ const NOUNS = "records|rows|fields|values|intents|requests|approvals|votes|kinds
 const FAULTS = [
     ["a wrong plural", new RegExp(`(?<![\\w.,:-])1[ \\u00a0]+(more |similar )?(${NOUNS})\\b|\\w\\(s\\)`, "gi")],
     ["an internal term", /\b(leaf|leaves of|fence|fencing token)\b/gi],
+    ["a rule's own wording", /(within \w+) \1|\((claimed|observed)\)|count is unknown|\brecords\[\d|\bCEL\b/g],
     ["a raw list", /\[\[\d+, ?\d+\]/g],
     ["a value that is missing", /\bundefined\b|\bNaN\b|\[object \w+\]|Invalid Date/g],
 ];
