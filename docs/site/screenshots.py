@@ -1,4 +1,4 @@
-"""Renews the screenshots in docs/images from a browser test. `make docs-images` runs it."""
+"""Renews the screenshots in docs/images from browser tests. `make docs-images` runs it."""
 
 import os
 import subprocess
@@ -8,14 +8,19 @@ from pathlib import Path
 from PIL import Image
 
 ROOT = Path(__file__).resolve().parents[2]
-TEST = ["--test-name-pattern=an overwritten CRM", "intent-records.test.mjs"]
+TEST = [
+    "--test-name-pattern=an overwritten CRM|wrong writes",
+    "intent-records.test.mjs",
+    "undo.test.mjs",
+]
 
 # For each image: the test's screenshot, and the left, top, right and bottom of the part to keep.
 # Look at the results after a change to the page's layout.
 IMAGES = {
-    "review.png": ("intent-held-light.png", (0, 0, 1280, 762)),
-    "preview.png": ("intent-held-light.png", (36, 936, 840, 1246)),
-    "approve.png": ("intent-approve-light.png", (220, 83, 1060, 717)),
+    "review.png": ("intent-held-light.png", (0, 0, 1280, 756)),
+    "preview.png": ("intent-held-light.png", (36, 928, 840, 1208)),
+    "approve.png": ("intent-approve-light.png", (220, 33, 1060, 767)),
+    "undo.png": ("undo-plan-light.png", (0, 0, 1280, 615)),
 }
 
 
