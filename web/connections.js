@@ -20,8 +20,8 @@ const DELIVERIES_READ = 100, FAILURES_SHOWN = 5;
 /** Requests in flight. */
 const AT_ONCE = 6;
 const ERROR_CHARS = 200;
-/** A backup that is older than this is shown as behind, in seconds. */
-const BACKUP_LATE_SECONDS = 300;
+/** A backup that is older than this is behind, as in the alert rules. */
+const BACKUP_LATE_SECONDS = 60;
 
 /** @type {(tone: string, words: string) => HTMLElement} */
 const state = (tone, words) => el("span", { class: `mark ${tone}` }, words);

@@ -34,7 +34,7 @@ export function afterApprovals(intents) {
     const others = intents.length - own, them = intents.length === 1 ? "it" : "them";
     return [
         own > 0 && `The gate now carries ${others > 0 ? `out ${counted(own, "intent")}` : `${them} out`}.`,
-        others > 0 && `${own > 0 ? "The rest is not" : "Nothing is"} written until the agent continues. `
-            + "If its script has stopped, it has to be started again.",
+        others > 0 && `${own > 0 ? "The rest is not" : "Nothing is"} written until the agent or a worker continues. `
+            + "If the agent’s script has stopped, it has to be started again.",
     ].filter(Boolean).join(" ");
 }

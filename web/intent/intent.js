@@ -86,6 +86,7 @@ class Page {
             ]);
             const undo = found.resource === UNDO_RESOURCE && me.reads ? await this.readUndo() : undefined;
             if (!undo && found.approval_digest !== diff.approval_digest) continue;
+            found.reasons.forEach((reason, at) => { reason.sentence = found.reason_sentences?.[at]; });
             const events = found.auditTrail.concat(await readTrail(id, found.audit_next, signal));
             const [order, rollbacks, standing, pendingRuns] = await Promise.all([
                 readOrder(found, signal), readRollbacks(events, signal), readStanding(found, me, signal),

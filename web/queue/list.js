@@ -5,7 +5,7 @@
 import { intentAddress } from "../address.js";
 import { ask } from "../api.js";
 import { changeLine } from "../changes.js";
-import { button, el, fill, problem, refill, table } from "../dom.js";
+import { button, el, fill, problem, prose, refill, table } from "../dom.js";
 import { keepFocus } from "../messages.js";
 import { UNDO_RESOURCE, capitalized, count, decidedBy, localTime, mark, when } from "../words.js";
 import { titleOf } from "./request.js";
@@ -35,6 +35,7 @@ const COLUMNS = {
     // An undo also fails if it has restored all but one record.
     Status: (row) => (row.resource === UNDO_RESOURCE && row.phase === "failed"
         ? el("span", { class: "mark warn" }, "Incomplete") : mark(row.phase)),
+    "Why it is held": (row) => clamped(prose(row.reason_sentence)),
     Records: (row) => row.estimated_records === null ? null : count(row.estimated_records),
     "What changes": (row) => row.changes && clamped(changeLine(row.changes, CHANGES_SHOWN)),
     Decision: (row) => row.decided_by && clamped(decisionOf(row)),

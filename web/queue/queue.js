@@ -34,7 +34,8 @@ export async function queue({ root, query, me, signal }) {
         }),
         me.reads ? new Held(filters, query.get("after"), signal) : new List({
             id: "held", filter: { phase: "held" }, title: "Awaiting approval", signal, resource,
-            columns: ["What changes", "Records", "Requested", "Expires"], oldest: query.get("order") === "oldest",
+            columns: ["What changes", "Why it is held", "Requested", "Expires"],
+            oldest: query.get("order") === "oldest",
             none: "None of your intents is awaiting approval.",
         }),
         new List({

@@ -113,7 +113,13 @@ async fn a_dry_run_counts_a_paused_write_that_a_new_rule_would_stop() {
     let scene = Scene::paused("").await;
     for (rule, stopped) in [(BLOCK, 1), ("require_approval: always", 0)] {
         let trial = Request::post(&["v1", "policies", "backtest"], &policies(rule));
-        let waiting = &scene.node.admin.send(trial).await.unwrap().body["waiting"];
+        let mut events = scene.node.admin.events(trial);
+        let waiting = loop {
+            let event = events.next().await.unwrap().data;
+            if let Some(waiting) = event.get("waiting") {
+                break waiting.clone();
+            }
+        };
         assert_eq!([&waiting["judged"], &waiting["stopped"]], [1, stopped], "{rule}");
     }
 }

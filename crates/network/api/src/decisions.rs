@@ -44,11 +44,6 @@ pub struct Reason {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub evaluation_failed: Option<bool>,
-    /// The reason as a plain sentence for reviewers. Its wording may change with any release. It is
-    /// present when an intent is read.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(nullable = false)]
-    pub sentence: Option<String>,
 }
 
 /// What the gates in shadow mode would have decided. None of it was enforced.

@@ -226,6 +226,10 @@ pub struct Intent {
     pub profile_summary: Option<String>,
     /// The results of the policy rules, most severe first.
     pub reasons: Vec<Reason>,
+    /// For each of `reasons`, a plain sentence for reviewers. Their wording may change with any
+    /// release.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reason_sentences: Vec<String>,
     /// The approvals that count towards the required number.
     pub votes: Vec<Vote>,
     /// The approvals that no longer count, because their reviewers have lost the right to approve.

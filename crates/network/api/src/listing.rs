@@ -27,6 +27,11 @@ pub struct ListedIntent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub changes: Option<ChangeSummary>,
+    /// While it is held, its first reason as a plain sentence for people. The wording may change
+    /// with any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub reason_sentence: Option<String>,
     /// Who allowed or stopped it. It is absent while it is held, and if it expired undecided.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

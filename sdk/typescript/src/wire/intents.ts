@@ -217,6 +217,7 @@ interface components {
             profileSummary: string | null;
             reason_code: string;
             reason_detail: string | null;
+            reason_sentences?: string[];
             reasons: components["schemas"]["Reason"][];
             record_count: number | null;
             redacted?: components["schemas"]["Redaction"];

@@ -13,6 +13,8 @@ const VERSIONED: [&str; 4] = ["/v1/policies", "/v1/destinations", "/v1/channels"
 
 /// The header without which the gate ignores cookies.
 const SESSION: &str = "Gate-Session";
+/// The operations that need it.
+const PAGE_ONLY: [&str; 4] = ["beginSignIn", "createSession", "createKeySession", "signOut"];
 
 /// The schema and the description of a parameter.
 type Meaning = (RefOr<Schema>, &'static str);
@@ -40,7 +42,7 @@ pub(super) fn parameters(route: &Operation) -> Vec<Parameter> {
         .map(|name| parameter(name, ParameterIn::Query, in_query(name, route.id)));
     let headers = headers(route)
         .map(|(name, text)| parameter(name, ParameterIn::Header, (String::schema(), text)));
-    let session = matches!(route.id, "beginSignIn" | "createSession" | "signOut").then(|| {
+    let session = PAGE_ONLY.contains(&route.id).then(|| {
         let text = "The gate uses cookies only if the request has this header, which protects \
                     against cross-site request forgery.";
         parameter(SESSION, ParameterIn::Header, (one_of(&["cookie"]), text))

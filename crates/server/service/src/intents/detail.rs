@@ -21,8 +21,8 @@ use crate::intents::payload_changes::{changes_between, stored_value};
 use crate::intents::rollback_result;
 use crate::intents::submitted::profile_summary;
 use crate::intents::view::{
-    approval_interaction_id, approval_state, description_view, explained_views, factor, message_id,
-    payload_view, rejected_through, summary,
+    approval_interaction_id, approval_state, description_view, factor, message_id, payload_view,
+    reason_views, rejected_through, summary,
 };
 use crate::response::answer::json_bytes;
 use crate::response::times::iso;
@@ -89,6 +89,12 @@ pub(crate) struct Rows {
 }
 
 impl Rows {
+    fn sentences(&self) -> Vec<String> {
+        let is_target_read = self.preview.as_ref().is_some_and(|one| one.counts.is_some());
+        let sentences = Sentences { set: &self.judged_by, is_target_read };
+        self.content.decision.reasons.iter().map(|reason| sentences.of(reason)).collect()
+    }
+
     /// The body of the answer.
     pub(crate) fn print(&self) -> Vec<u8> {
         let Self { head, content, payload, trail, evidence, carried_out_by, .. } = self;
@@ -120,13 +126,8 @@ impl Rows {
             shadow: self.grounds.as_ref().and_then(GroundsRows::shadow),
             profile: proposal.profile.clone(),
             profile_summary: profile_summary(proposal).filter(|_| head.revised.is_none()),
-            reasons: explained_views(
-                &content.decision.reasons,
-                Sentences {
-                    set: &self.judged_by,
-                    is_target_read: self.preview.as_ref().is_some_and(|one| one.counts.is_some()),
-                },
-            ),
+            reasons: reason_views(&content.decision.reasons),
+            reason_sentences: self.sentences(),
             votes: votes.filter(|vote| !self.void_votes.contains(vote)).map(vote).collect(),
             void_votes: self.void_votes.iter().map(vote).collect(),
             too_few_approvers: self.too_few.clone(),

@@ -7,6 +7,7 @@ use gate::{Audience, Description, Previewed, describe};
 use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Read};
+use payload_views::reasons::Sentences;
 use policy::PolicySet;
 use serde::Serialize;
 use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
@@ -53,6 +54,7 @@ struct Listed {
     payload: Option<Vec<u8>>,
     description: Description,
     changes: Option<api::ChangeSummary>,
+    reason_sentence: Option<String>,
 }
 
 impl Listed {
@@ -90,8 +92,12 @@ impl Listed {
         let mut bytes = 0;
         let changes = previewed.changes(state, namespace, &mut bytes)?.as_ref().map(summary_view);
         *bytes_left = bytes_left.saturating_sub(bytes);
+        let is_target_read = preview.is_some_and(|row| row.rows.is_some());
+        let reason = content.decision.reasons.first().filter(|_| head.phase == Phase::Held);
+        let reason_sentence =
+            reason.map(|one| Sentences { set: &judged_by, is_target_read }.of(one));
         let payload = payload.filter(|_| is_reference(&content));
-        Ok(Self { head, content, payload, description, changes })
+        Ok(Self { head, content, payload, description, changes, reason_sentence })
     }
 }
 
@@ -150,7 +156,7 @@ async fn listed<T: Serialize + 'static>(
 }
 
 fn show(listed: Listed, names: &mut Names<'_>) -> Result<api::ListedIntent, Fault> {
-    let Listed { head, content, payload, description, changes } = listed;
+    let Listed { head, content, payload, description, changes, reason_sentence } = listed;
     let reference = reference(&content, payload.as_deref());
     Ok(api::ListedIntent {
         summary: summary(&head, &content, reference, |at| api::LinkTime::UnixMs(at.0)),
@@ -158,6 +164,7 @@ fn show(listed: Listed, names: &mut Names<'_>) -> Result<api::ListedIntent, Faul
         agent_name: names.get(head.agent)?,
         restricted: None,
         changes,
+        reason_sentence,
         decided_by: names.decided_by(&head)?,
     })
 }

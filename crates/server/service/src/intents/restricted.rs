@@ -28,6 +28,7 @@ pub(super) fn row(head: &Head, resource: String, agent_name: Option<String>) -> 
         agent_name,
         restricted: Some(true),
         changes: None,
+        reason_sentence: None,
         decided_by: None,
     }
 }

@@ -4,7 +4,6 @@
 
 use gate::Description;
 use ledger::forms::intents::{Content, Decision, Factor, Head};
-use payload_views::reasons::Sentences;
 use serde_json::{Number, Value};
 use types::limits::HITS_MAX;
 use types::{
@@ -18,12 +17,6 @@ use crate::response::times::iso;
 /// The findings of rules.
 pub(crate) fn reason_views(reasons: &[Reason]) -> Vec<api::Reason> {
     reasons.iter().map(reason_view).collect()
-}
-
-/// The same, each with its sentence for reviewers.
-pub(crate) fn explained_views(reasons: &[Reason], sentences: Sentences<'_>) -> Vec<api::Reason> {
-    let view = |reason| api::Reason { sentence: Some(sentences.of(reason)), ..reason_view(reason) };
-    reasons.iter().map(view).collect()
 }
 
 fn reason_view(reason: &Reason) -> api::Reason {
@@ -47,7 +40,6 @@ fn reason_view(reason: &Reason) -> api::Reason {
         hits,
         hits_total: reason.hits_total.saturating_sub(again),
         evaluation_failed: reason.is_evaluation_error().then_some(true),
-        sentence: None,
     }
 }
 

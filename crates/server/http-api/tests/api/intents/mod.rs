@@ -22,6 +22,7 @@ pub(crate) mod rules;
 pub(crate) mod sameness;
 pub(crate) mod search;
 pub(crate) mod selections;
+pub(crate) mod sentences;
 mod simulations;
 pub(crate) mod titles;
 pub(crate) mod traces;
