@@ -127,14 +127,14 @@ impl ChangeTally {
         let Change { field, before, after, clears } = change;
         let is_id = field == "id" || field.ends_with("_id") || field.ends_with("Id");
         let numbers = before.filter(|_| !is_id).and_then(number).zip(number(after));
-        let size = numbers.as_ref().map_or(0.0, |(old, new)| size(old, new));
+        let size = numbers.as_ref().map_or(0.0, |((_, old), (_, new))| size(*old, *new));
         let value = || {
             let (before, after) = texts(before, after);
             let change = ValueChange::new(id, Operation::Update, Some(field));
             ValueChange { before, after: Some(after), clears, size, ..change }
         };
         self.add(clears, size, value);
-        let Some((old, new)) = numbers else { return };
+        let Some(((old, _), (new, _))) = numbers else { return };
         let known = &mut self.summary.numbers;
         match known.iter().position(|one| one.field == field) {
             Some(at) => {
@@ -187,17 +187,18 @@ pub fn median_size(sizes: &mut [f64]) -> f64 {
     sizes.get(sizes.len().saturating_sub(1) / 2).copied().unwrap_or_default()
 }
 
-/// Text counts only with a decimal point, because postcodes and phone numbers are no amounts.
-fn number(value: &Value) -> Option<Number> {
-    match value {
-        Value::Number(number) => Number::parse(&number.to_string()),
-        Value::String(text) if text.contains('.') => Number::parse(text),
-        _ => None,
-    }
+/// A number exactly and approximately. Text counts only with a decimal point, because postcodes
+/// and phone numbers are no amounts.
+fn number(value: &Value) -> Option<(Number, f64)> {
+    let text = match value {
+        Value::Number(number) => number.as_str(),
+        Value::String(text) if text.contains('.') => text,
+        _ => return None,
+    };
+    Number::parse(text).zip(text.parse().ok())
 }
 
-fn size(old: &Number, new: &Number) -> f64 {
-    let [old, new] = [old, new].map(|one| one.to_string().parse::<f64>().unwrap_or_default());
+fn size(old: f64, new: f64) -> f64 {
     let ratio = new / old;
     match ratio {
         // Every change of a zero is infinitely large, so its size says nothing.

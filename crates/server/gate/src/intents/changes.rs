@@ -6,13 +6,14 @@ use ledger::forms::previews::{PreviewRow, TargetRow, TargetRows};
 use ledger::query::{self, Read};
 use payload_views::changes::{ChangeSummary, ChangeTally};
 use payload_views::diff::{needs_row, operation, record_changes};
+use payloads::Payload;
 use serde_json::{Map, Value};
 use types::{NamespaceId, Operation};
 
 /// The changes that a list shows of one intent.
 pub const LISTED_CHANGES_MAX: usize = 8;
-/// Bytes of the largest payload that is parsed for them.
-const PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
+/// Bytes of the largest payload that a list parses.
+pub const LISTED_PAYLOAD_BYTES_MAX: usize = 1024 * 1024;
 
 /// An intent whose changes are wanted.
 #[derive(Clone, Copy)]
@@ -22,7 +23,7 @@ pub struct Previewed<'i> {
     /// The content of its present revision.
     pub content: &'i Content,
     /// Its payload, if that was read.
-    pub payload: Option<&'i [u8]>,
+    pub payload: Option<&'i Payload>,
     /// The state of its preview.
     pub preview: Option<&'i PreviewRow>,
     /// Whether the reader may see what a statement computes, which may come from other tables.
@@ -30,8 +31,8 @@ pub struct Previewed<'i> {
 }
 
 impl Previewed<'_> {
-    /// The changes in the first chunk of its preview; `None` if there is none, or if the payload
-    /// is too large. What it reads is added to `bytes`.
+    /// The changes in the first chunk of its preview; `None` without a preview or a payload.
+    /// What it reads is added to `bytes`.
     ///
     /// # Errors
     /// If the state cannot be read.
@@ -43,8 +44,8 @@ impl Previewed<'_> {
     ) -> Result<Option<ChangeSummary>, Fault> {
         let Self { head, content, .. } = self;
         let preview = self.preview.filter(|row| row.standing(head.revision).is_some());
-        let payload = self.payload.filter(|payload| payload.len() <= PAYLOAD_BYTES_MAX);
-        let (Some(preview), Some(payload), None) = (preview, payload, &content.redacted) else {
+        let (Some(preview), Some(payload), None) = (preview, self.payload, &content.redacted)
+        else {
             return Ok(None);
         };
         let chunk = query::preview_rows(state, namespace, head.id, preview.number, 0)?;
@@ -52,7 +53,7 @@ impl Previewed<'_> {
         if chunk.affected().is_some() {
             return Ok(Some(statement_changes(&chunk, LISTED_CHANGES_MAX, self.shows_computed)));
         }
-        let payload = payloads::json::parse(payload).unwrap_or_default();
+        let Payload::Json(payload) = payload else { return Ok(None) };
         let Some(records) = payload["records"].as_array() else { return Ok(None) };
         let (mut tally, none) = (ChangeTally::new(LISTED_CHANGES_MAX), Map::new());
         let is_rollback = content.proposal.undoes.is_some();

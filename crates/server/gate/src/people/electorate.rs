@@ -41,8 +41,10 @@ impl<'v> Electorate<'v> {
         content: &'v Content,
     ) -> Result<Self, GateError> {
         let asker = Asker::of(head, content.proposal.on_behalf_of.as_deref());
-        let agent = query::agent(state, namespace, head.agent)?;
-        let confirmable = agent.filter(|_| head.is_confirmable(&content.decision));
+        let confirmable = match head.is_confirmable(&content.decision) {
+            true => query::agent(state, namespace, head.agent)?,
+            false => None,
+        };
         let exclusions = Exclusions::new(state, namespace);
         Ok(Self { state, namespace, persons, head, content, asker, confirmable, exclusions })
     }

@@ -8,7 +8,6 @@ use ledger::forms::previews::PreviewRow;
 use ledger::query::{self, Read, RequestDigests};
 use payload_views::changes::ChangeSummary;
 use payload_views::describe::{Audience, Description};
-use payload_views::reasons::Sentences;
 use payload_views::{Declared, Figure, Outline};
 use payloads::Payload;
 use payloads::json::parse;
@@ -17,12 +16,10 @@ use types::codec::encode;
 use types::{Digest, NamespaceId, Reason};
 
 use crate::errors::GateError;
-use crate::intents::changes::Previewed;
+use crate::intents::changes::{LISTED_PAYLOAD_BYTES_MAX, Previewed};
 use crate::intents::describe::{describe, judging_policies};
 use crate::intents::sameness::review_sameness;
 
-/// Bytes of the largest payload that is parsed for the queue.
-const OUTLINE_BYTES_MAX: usize = 1024 * 1024;
 /// Bytes of the largest payload that is read a second time, for its title, once a page shows it.
 /// A larger one is described at once, so that the cost of a page stays small.
 const DESCRIBED_LATER_BYTES_MAX: usize = 8 * 1024;
@@ -47,8 +44,6 @@ pub struct Summary {
     pub is_user_verified: bool,
     /// The first reasons that hold it, without their hits.
     pub reasons: Vec<Reason>,
-    /// The sentence for each of them.
-    pub sentences: Vec<String>,
     /// Its fields and their values in short.
     pub outline: Outline,
     /// What it would do.
@@ -151,7 +146,8 @@ impl Summary {
         *bytes += size;
         let set = judging_policies(state, namespace, &content)?;
         let payload = stored.as_deref().unwrap_or_default();
-        let outline = declared_outline(&content, payload, Some(&*set));
+        let parsed = parse_small(&content, payload);
+        let outline = declared_outline(&content, parsed.as_ref(), size, Some(&*set));
         let description = if size > DESCRIBED_LATER_BYTES_MAX {
             in_list(state, namespace, &content, stored.as_deref())?.into()
         } else {
@@ -166,15 +162,12 @@ impl Summary {
         };
         let mut impact = Impact::of(&content, preview.as_ref());
         impact.template_errors = impact.template_errors.max(outline.placeholders as u64);
-        let (payload, read) = (stored.as_deref(), preview.as_ref());
+        let (payload, read) = (parsed.as_ref(), preview.as_ref());
         let previewed =
             Previewed { head, content: &content, payload, preview: read, shows_computed: true };
-        let sentences = Sentences { set: &set, is_target_read: counts.is_some() };
-        let sentence = |reason| sentences.of(reason).chars().take(MESSAGE_CHARS_MAX).collect();
         Ok(Self {
             kind: kind.digest(outline.shape),
             changes: previewed.changes(state, namespace, bytes)?,
-            sentences: kind.holding().take(REASONS_MAX).map(sentence).collect(),
             reasons: kind.holding().take(REASONS_MAX).map(short).collect(),
             is_coverable: kind.needs_people().is_none() && outline.shape.is_coverable(),
             description,
@@ -210,25 +203,34 @@ fn in_list(
 /// kind of its own and stays unread.
 #[must_use]
 pub fn outline(content: &Content, payload: &[u8]) -> Outline {
-    declared_outline(content, payload, None)
+    declared_outline(content, parse_small(content, payload).as_ref(), payload.len(), None)
 }
 
-/// The same, with the meanings that a set declares.
-fn declared_outline(content: &Content, payload: &[u8], set: Option<&PolicySet>) -> Outline {
+fn parse_small(content: &Content, payload: &[u8]) -> Option<Payload> {
+    let is_small = payload.len() <= LISTED_PAYLOAD_BYTES_MAX;
+    is_small.then(|| Payload::of_stored(content.proposal.payload_kind, payload))
+}
+
+/// The outline of a payload of so many bytes, with the meanings that a set declares.
+fn declared_outline(
+    content: &Content,
+    payload: Option<&Payload>,
+    bytes: usize,
+    set: Option<&PolicySet>,
+) -> Outline {
     let Content { proposal, decision, .. } = content;
     let metadata = proposal.metadata.as_deref();
-    if payload.len() > OUTLINE_BYTES_MAX {
+    let Some(payload) = payload else {
         let content = Digest::of(&encode(&(proposal.payload_digest, metadata)));
-        return Outline::unread(content, payload.len());
-    }
+        return Outline::unread(content, bytes);
+    };
     let metadata = metadata.and_then(|text| parse(text.as_bytes()).ok());
-    let payload = Payload::of_stored(proposal.payload_kind, payload);
     // An intent that was judged before feature level 17 keeps its kind until it is judged again.
     let has_identified_reasons = decision.reasons.iter().any(|reason| reason.identity.is_some());
     let resource = has_identified_reasons.then_some(proposal.destination.as_str());
-    let mut outline = Outline::for_resource(resource, &payload, metadata.as_ref());
+    let mut outline = Outline::for_resource(resource, payload, metadata.as_ref());
     if let Some(set) = set {
-        outline.declare(&Declared::read(set, proposal, &payload));
+        outline.declare(&Declared::read(set, proposal, payload));
     }
     outline
 }

@@ -3,11 +3,12 @@
 //! A page scans a bounded number of rows: with a selective filter it may be short or empty and
 //! still have a cursor. The list ends where `next` is null.
 
-use gate::{Audience, Description, Previewed, describe};
+use gate::{Audience, Description, LISTED_PAYLOAD_BYTES_MAX, Previewed, describe};
 use ledger::forms::Fault;
 use ledger::forms::intents::{Content, Head};
 use ledger::query::{self, Read};
 use payload_views::reasons::Sentences;
+use payloads::Payload;
 use policy::PolicySet;
 use serde::Serialize;
 use types::limits::{LIST_DESCRIBED_BYTES_MAX, PAGE_ROWS_DEFAULT};
@@ -82,10 +83,14 @@ impl Listed {
         let description =
             describe(&content, payload.as_deref(), policies, &judged_by, Audience::List);
         let preview = query::preview(state, namespace, id)?;
+        let is_wanted =
+            |bytes: &&[u8]| preview.is_some() && bytes.len() <= LISTED_PAYLOAD_BYTES_MAX;
+        let parse = |bytes| Payload::of_stored(content.proposal.payload_kind, bytes);
+        let parsed = payload.as_deref().filter(is_wanted).map(parse);
         let previewed = Previewed {
             head: &head,
             content: &content,
-            payload: payload.as_deref(),
+            payload: parsed.as_ref(),
             preview: preview.as_ref(),
             shows_computed: reader.role.may_read_all(),
         };

@@ -2,12 +2,12 @@
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::iter::zip;
 use std::rc::Rc;
 
 use gate::{Gate, GateError, Held, Impact, KindAmounts, Part, Queue, Similar};
 use ledger::forms::intents::{OwnRead, WaitingFor};
 use ledger::query::{self, Read};
+use payload_views::reasons::Sentences;
 use payload_views::{Amount, Number, Sample, Shown};
 use serde_json::{Map, Value};
 use types::{AgentId, NamespaceId, Reason, Role, RuleSource};
@@ -111,6 +111,18 @@ impl Kind<'_, '_> {
         let content = query::content(state, namespace, head.id, head.revision)?;
         let has_current_rules = gate.has_current_rules(state, namespace, &content)?;
         let version = content.decision.policy_version;
+        let set = gate::judging_policies(state, namespace, &content)?;
+        let sentences =
+            Sentences { set: &set, is_target_read: summary.impact.preview == "observed" };
+        // A sentence may depend on the hits, which the summary does not keep.
+        let rule = |short: &Reason| {
+            let is_same = |one: &&Reason| {
+                (one.identity, &one.place) == (short.identity, &short.place)
+                    && one.message.starts_with(&short.message)
+            };
+            let whole = content.decision.reasons.iter().find(is_same).unwrap_or(short);
+            rule_view(short, sentences.of(whole), version)
+        };
         // The first, one from the middle and the last show more of a kind than three neighbours.
         let sample = BTreeSet::from([0, members.len() / 2, members.len() - 1]);
         let sample = sample.into_iter().map(|at| members[at].view(source, amounts));
@@ -129,9 +141,7 @@ impl Kind<'_, '_> {
             resource: summary.resource.clone(),
             action: summary.action.clone(),
             trigger: summary.trigger.clone(),
-            rules: zip(&summary.reasons, &summary.sentences)
-                .map(|(reason, sentence)| rule_view(reason, sentence, version))
-                .collect(),
+            rules: summary.reasons.iter().map(rule).collect(),
             fields: summary.outline.fields.clone(),
             fields_total: summary.outline.fields_total,
             impact: impact_view(impact),
@@ -255,7 +265,7 @@ fn in_short(sample: &Sample) -> String {
     format!("{}, {}, …{largest}", first.text, other.text)
 }
 
-fn rule_view(reason: &Reason, sentence: &str, policy_version: u64) -> api::QueueRule {
+fn rule_view(reason: &Reason, sentence: String, policy_version: u64) -> api::QueueRule {
     let gate = match &reason.source {
         RuleSource::Gate(name) | RuleSource::Policy(name) => Some(name),
         RuleSource::Default | RuleSource::System => None,
@@ -268,7 +278,7 @@ fn rule_view(reason: &Reason, sentence: &str, policy_version: u64) -> api::Queue
         file: place.map(|place| place.file.clone()),
         line: place.map(|place| place.line),
         policy_version,
-        sentence: Some(sentence.into()),
+        sentence: Some(sentence),
     }
 }
 
