@@ -20,12 +20,29 @@ const PERCENT = new Intl.NumberFormat("en", { maximumFractionDigits: 0, signDisp
  * @param {string | null | undefined} after
  */
 export function percentOf(before, after) {
+    const percent = changeInPercent(before, after);
+    return Number.isFinite(percent) && Math.abs(percent) >= 1 ? `${PERCENT.format(percent)}\u00a0%` : null;
+}
+
+/**
+ * Whether a number grows or shrinks fivefold, which the queue marks as an unusually large change.
+ *
+ * @param {ValueChange} change
+ */
+export function isFivefold({ field, before, after }) {
+    const percent = isId(field) ? NaN : changeInPercent(before, after);
+    return Number.isFinite(percent) && (percent >= 400 || percent > -100 && percent <= -80);
+}
+
+const isId = (/** @type {string | null} */ field) => /^id$|_id$|Id$/.test(field ?? "");
+
+/** @type {(before?: string | null, after?: string | null) => number} */
+function changeInPercent(before, after) {
     const [old, now] = [before, after].map((text) => {
         const [, bare, quoted] = /^(?:(-?\d+(?:\.\d+)?)|"(-?\d+\.\d+)")$/.exec(text ?? "") ?? [];
         return Number(bare ?? quoted);
     });
-    const percent = (now - old) / Math.abs(old) * 100;
-    return Number.isFinite(percent) && Math.abs(percent) >= 1 ? `${PERCENT.format(percent)}\u00a0%` : null;
+    return (now - old) / Math.abs(old) * 100;
 }
 
 /**
@@ -34,7 +51,7 @@ export function percentOf(before, after) {
  * @param {Pick<ValueChange, "field" | "before" | "after">} change
  */
 export function percentNote({ field, before, after }) {
-    const percent = !/^id$|_id$|Id$/.test(field ?? "") && percentOf(before, after);
+    const percent = !isId(field) && percentOf(before, after);
     return percent && [" ", el("span", { class: "percent" }, `(${percent})`)];
 }
 
@@ -57,14 +74,17 @@ function newValue(change) {
     ];
 }
 
+/** @param {ChangeSummary["largest_change"]} largest */
+const moreOfSample = (largest) => `and more${largest ? `, ${largest.field} by up to ${largest.percent} %` : ""}`;
+
 /**
  * What a list leaves out after so many values; null if nothing.
  *
  * @param {ChangeSummary} changes
  * @param {number} shown
  */
-function restOf({ count: all, is_sample: isSample }, shown) {
-    if (isSample) return "and more";
+function restOf({ count: all, is_sample: isSample, largest_change: largest }, shown) {
+    if (isSample) return moreOfSample(largest);
     return all > shown ? `and ${counted(all - shown, "more change")}` : null;
 }
 
@@ -120,11 +140,11 @@ export function changeLine(changes, most = changes.values.length) {
  *
  * @param {ChangeSummary} changes
  */
-export function changeText({ values, count: all, is_sample: isSample }) {
+export function changeText({ values, count: all, is_sample: isSample, largest_change: largest }) {
     if (all === 0 && !isSample) return "nothing changes";
     const named = values.slice(0, IN_TEXT_MAX).map(({ record, field, operation, before, after }) =>
         `${record}${field === null ? "" : ` ${field}`}: ${before ?? "(none)"} -> `
         + (after ?? (operation === "delete" ? "(deleted)" : "(known once it runs)")));
-    const rest = isSample ? "and more" : all > named.length && `and ${all - named.length} more`;
+    const rest = isSample ? moreOfSample(largest) : all > named.length && `and ${all - named.length} more`;
     return [...named, rest].filter(Boolean).join("; ");
 }

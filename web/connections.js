@@ -9,7 +9,7 @@ import { capitalized, counted, mark, when } from "./words.js";
 
 /**
  * @import { AgentList, ChannelList, Cluster, Delivery, DeliveryList, DestinationList, IntentList, ListedAgent,
- *     ListedChannel, ListedDestination } from "./api-types.js"
+ *     ListedChannel, ListedDestination, QueueIntents } from "./api-types.js"
  * @import { ViewParts } from "./view.js"
  */
 
@@ -17,6 +17,8 @@ import { capitalized, counted, mark, when } from "./words.js";
 const ACCOUNTS_MAX = 100;
 /** The newest deliveries of a channel that are looked at, and the failed ones among them that are listed. */
 const DELIVERIES_READ = 100, FAILURES_SHOWN = 5;
+/** The held intents of a destination among which a failed preview is looked for. */
+const READS_MAX = 20;
 /** Requests in flight. */
 const AT_ONCE = 6;
 const ERROR_CHARS = 200;
@@ -46,7 +48,8 @@ export async function connections({ root, query, me, signal }) {
     const agentRows = await rowsOf(programs, async (one) =>
         agentCells(one, one.role === "agent" ? await newest({ agent: one.id }) : quiet("Not recorded")));
     const destinationRows = await rowsOf(destinations, async (one) =>
-        destinationCells(one, await newest({ resource: one.name })));
+        destinationCells(one, await newest({ resource: one.name }),
+            await read(["queue", "intents"], { resource: one.name, waiting_for: "read", limit: READS_MAX })));
     const channelRows = await rowsOf(channels, async (one) =>
         channelCells(one, await read(["channels", one.name, "deliveries"], { limit: DELIVERIES_READ })));
     if (signal.aborted) return;
@@ -98,11 +101,12 @@ const agentCells = ({ id, name, role, status }, use) => [
     state(status === "active" ? "good" : "warn", capitalized(status)), use,
 ];
 
-/** @type {(destination: ListedDestination, use: unknown) => unknown[]} */
-const destinationCells = ({ name, kind, paused }, use) => [
+/** @type {(destination: ListedDestination, use: unknown, unread: QueueIntents) => unknown[]} */
+const destinationCells = ({ name, kind, paused }, use, { intents }) => [
     el("a", { href: address("intents", { resource: name }), class: "wraps" }, name), kind,
     paused ? [state("bad", "Paused"), " ", when(paused.since), el("p", { class: "fine" }, prose(paused.why))]
-        : state("good", "Active"),
+        : intents.some((one) => one.waiting_for?.cause === "preview_failed") ? state("bad", "Cannot be read")
+            : state("good", "No known fault"),
     use,
 ];
 

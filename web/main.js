@@ -173,7 +173,10 @@ function enter(why) {
     });
 }
 
-function leave(why) {
+function leave(error) {
+    // After a sign-out in another tab there is no cookie, and the gate asks for a key.
+    const why = error && session.key() === null
+        ? { ...error, message: "The session has ended.", next: "Sign in again." } : error;
     leaveView();
     session.end();
     me = null;

@@ -15,7 +15,7 @@ test("an intent, its dialogs and its link show the change first, and fold the pa
     const { gate, ids, price } = await startPrices(t);
     const page = await openIntent(t, gate, ids["BK-007"]), dialog = page.getByRole("dialog");
     await comesFirst(page, TYPO, "Approve …");
-    await reads(page, "It changes a number by more than 10 %.");
+    await reads(page, /This has an unusually large change.*It changes a number by more than 10 %\./);
     assert.match(await textOf(page), /34 340 \(\+900 %\)/);
     assert.doesNotMatch(await textOf(page), /records\[|observed|\.yaml/);
     await checkScreen(page, "change-intent");
@@ -62,6 +62,8 @@ test("a group marks a typo, compares its totals, and approves without the typo",
     await reads(page, "You approved 5 intents. The gate now carries them out. 1 was left out.");
     await gate.reaches(ids["BK-024"], "succeeded");
     assert.deepEqual([price("BK-024"), price("BK-007")], [345, 34]);
+    // Alone in its group, it has nothing to be compared with.
+    await reads(page.locator(".windowed"), /^[^%]*\+900 %[^%]*Unusually large change[^%]*$/);
 });
 
 test("the command line shows the change before it approves", async (t) => {

@@ -39,7 +39,7 @@ test("the list has one row for each intent, with periods and the command line's 
 });
 
 test("an admin lands on what is connected, and each other role on its own page", async (t) => {
-    const { gate, reprice } = await startPrices(t);
+    const { gate, shop, reprice } = await startPrices(t);
     const url = `http://127.0.0.1:${await freePorts(1)}/hook`;
     await gate.ask("PUT", "/v1/channels/ops", `kind: webhook\nurl: ${url}\nevents: [held]\n`);
     await reprice("BK-020", 600);
@@ -50,10 +50,14 @@ test("an admin lands on what is connected, and each other role on its own page",
     const page = await openPage(t, gate, { key: gate.keys.admin, hash: "" });
     const row = (name) => page.getByRole("row").filter({ hasText: name });
     await reads(page, "There is no continuous backup.");
-    await reads(row("shop.products"), /rest Active .*(ago|now) Awaiting approval/);
+    await reads(row("shop.products"), /rest No known fault .*(ago|now) Awaiting approval/);
     await reads(row("ops"), /webhook Failing None recently 1 failure .*being retried/);
     await reads(row("idle-bot"), "Agent Active Never");
     await checkScreen(page, "connections");
+    shop.stop();
+    await reprice("BK-021", 800);
+    await page.reload();
+    await reads(row("shop.products"), "Cannot be read");
     const isCut = await page.locator(".who > span").evaluate((name) => name.scrollWidth > name.clientWidth);
     assert.equal(isCut, false, "the links leave room for the admin's name");
 

@@ -157,3 +157,16 @@ test("inserts and deletes are not shown as changes from or to null", async (t) =
     await page.getByRole("button", { name: "Roll back …" }).waitFor();
     assert.equal(sql("SELECT count(*) FROM refunds"), "0");
 });
+
+test("a typo beyond the sample of a statement is announced, and left out of a bulk approval", async (t) => {
+    const { gate, sql, submit } = await shop(t, "statements: [update]\neffects: public.effects");
+    sql("INSERT INTO refunds SELECT 's' || n, 10 FROM generate_series(10, 40) AS n");
+    const update = "UPDATE refunds SET amount = CASE WHEN id = $1 THEN amount * 10 ELSE amount * 1.2 END";
+    const id = await submit({ sql: update, params: ["s40"] });
+    const page = await openIntent(t, gate, id);
+    await reads(page, "Rows that are not shown change more. amount changes by up to 900 %.");
+    await page.goto(`${gate.url}/#/held`);
+    await page.getByLabel(`Select ${id}`).check();
+    await press(page, "Approve 1 …");
+    await reads(page.getByRole("dialog"), /0 of 1 intent.*Include 1 with values that are not shown here in full/);
+});

@@ -28,12 +28,13 @@ export function afterApproval({ phase, held_back: back, runs_on_approval: runs, 
  * For several intents that a decision has allowed.
  *
  * @param {QueueIntent[]} intents
+ * @param {boolean} areAll Whether they are all that the decision was about.
  */
-export function afterApprovals(intents) {
+export function afterApprovals(intents, areAll) {
     const own = intents.filter((one) => one.runs_on_approval || one.resource === UNDO_RESOURCE).length;
     const others = intents.length - own, them = intents.length === 1 ? "it" : "them";
     return [
-        own > 0 && `The gate now carries ${others > 0 ? `out ${counted(own, "intent")}` : `${them} out`}.`,
+        own > 0 && `The gate now carries ${others > 0 || !areAll ? `out ${counted(own, "intent")}` : `${them} out`}.`,
         others > 0 && `${own > 0 ? "The rest is not" : "Nothing is"} written until the agent or a worker continues. `
             + "If the agent’s script has stopped, it has to be started again.",
     ].filter(Boolean).join(" ");

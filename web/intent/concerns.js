@@ -1,5 +1,7 @@
-// What a person should know before approving: a restore, an earlier rejection, broken mails, and lost values.
+// What a person should know before approving: a restore, an earlier rejection, broken mails, lost values, and
+// numbers that change a lot.
 
+import { changeWords, isFivefold, percentOf } from "../changes.js";
 import { el } from "../dom.js";
 import { count, counted, localTime } from "../words.js";
 import { batchOf, unfilledOf } from "./payload.js";
@@ -10,8 +12,8 @@ const TEMPLATE_RULE = "require_approval_if_template_error";
 /** A notice for each concern about a held intent. */
 export function concerns(shown) {
     if (shown.intent.phase !== "held") return [];
-    return [restored(shown), rejectedBefore(shown), placeholders(shown), losses(shown)].filter(Boolean)
-        .map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
+    return [restored(shown), rejectedBefore(shown), placeholders(shown), losses(shown), largeChange(shown)]
+        .filter(Boolean).map((words) => el("div", { class: "notice bad" }, el("p", null, words)));
 }
 
 /** Whether Approve is the primary button. It is not if there is a concern, or if the call is destructive. */
@@ -57,6 +59,17 @@ function placeholders({ intent, diff }) {
 function deletedRows({ statement, changes, counts }) {
     const { operation } = statement ?? changes?.values[0] ?? {}, rows = statement?.rows ?? counts.records;
     return operation === "delete" && rows > 0 && `up to ${counted(rows, "row")}`;
+}
+
+/** The rows beyond a statement's sample may change more than those in it. */
+function largeChange({ diff: { changes } }) {
+    const { values = [], largest_change: largest } = changes ?? {}, typo = values.find(isFivefold);
+    if (typo) return [el("strong", null, "This has an unusually large change: "), changeWords(typo)];
+    const isShown = ({ before, after }) =>
+        Math.abs(parseInt(percentOf(before, after)?.replaceAll(",", ""), 10)) + 1 >= largest.percent;
+    return largest?.percent > 1 && !values.some(isShown) && [
+        el("strong", null, "Rows that are not shown change more. "), el("span", { "data-sent": true }, largest.field),
+        ` changes by up to ${count(largest.percent)} %.`];
 }
 
 function losses({ diff }) {

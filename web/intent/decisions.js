@@ -207,7 +207,8 @@ export async function approve(shown, by = byIntent(shown)) {
 
 /**
  * Approves the rest of the intent's run, and then the intent, which that approval does not cover. It adds to a
- * `pending` approval that somebody else has created, if there is one.
+ * `pending` approval that somebody else has created, if there is one. Returns a sentence about the intent, and
+ * one about the other requests of the run.
  */
 export async function approveRun(shown, pending = shown.pendingRuns.find((one) => one.may_approve)) {
     const { intent } = shown, { id: like, approval_digest: digest } = intent;
@@ -239,7 +240,7 @@ export async function approveRun(shown, pending = shown.pendingRuns.find((one) =
     const left = Math.max(1, made.required_approvals - made.approved_by.length);
     const said = made.state === "active" ? "You approved this request and the rest of its run."
         : `Your approval counts; the rest of the run needs ${counted(left, "more approval")}.`;
-    return [includesOthers && await approveWaiting(intent), said].filter(Boolean).join(" ");
+    return [said, includesOthers && await approveWaiting(intent)];
 }
 
 /** What the approval of a run lets through, and which limits it overrules. */

@@ -174,7 +174,8 @@ class Page {
         // The page of an undo shows its progress. A write that went wrong needs a look, and so does a void approval.
         const stays = shown.undo || ["failed", "in_doubt"].includes(after?.phase)
             || after?.phase === "held" && after.votes.length === 0;
-        this.decided(said + next, !stays && shown.intent);
+        const [ofThis, ofOthers] = [said].flat();
+        this.decided([ofThis + next, ofOthers].filter(Boolean).join(" "), !stays && shown.intent);
     }
 
     /** What differs from the state that was last open to a decision. */

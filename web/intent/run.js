@@ -37,5 +37,5 @@ export async function approveWaiting(intent) {
     const { intents, total } = await waitingInRun(intent), { signal } = new AbortController();
     if (total === 0) return null;
     const { sentence } = await decideMany({ decision: "approve", intents, total, shown: undefined, signal });
-    return sentence ?? "The other requests of the run are still waiting.";
+    return `Of the other waiting requests: ${sentence ?? "None was decided."}`;
 }

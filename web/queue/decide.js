@@ -220,7 +220,7 @@ class Question {
             others > 0 && `You ${this.isApproval ? "approved" : "rejected"} ${counted(others, "intent")}.`,
             confirmed > 0 && `You confirmed ${counted(confirmed, "intent")}.`,
             waiting > 0 && `${counted(waiting, "still needs", "still need")} the approval of others.`,
-            this.isApproval && afterApprovals(this.chosen.filter(({ id }) => allowed.has(id))),
+            this.isApproval && afterApprovals(this.chosen.filter(({ id }) => allowed.has(id)), waiting === 0),
             left > 0 && `${counted(left, "was", "were")} left out.`,
         ].filter(Boolean).join(" ");
     }

@@ -63,10 +63,10 @@ export function isUnread({ values }) {
 
 /** Whether the lists leave out or cut a value that matters: a change, one of the `key_fields`, or else any. */
 export function isShortened({ has_all_key_values: isComplete, changes }) {
-    if (!changes || changes.is_sample) return !isComplete;
+    if (!changes) return !isComplete;
     const isCut = ({ record, field, before, after, operation }) =>
         [record, field, operation !== "delete" && before, after].some((text) => text && /^…|…$/.test(text));
-    return changes.count > changes.values.length || changes.values.some(isCut);
+    return changes.is_sample || changes.count > changes.values.length || changes.values.some(isCut);
 }
 
 /** What all intents of a kind do, such as `DELETE invoices`. */

@@ -11,7 +11,8 @@ import { add, amountTable, amountsInShort } from "./amounts.js";
 
 /** @typedef {Pick<GroupChanges, "totals" | "incomplete">} Sums */
 
-export const UNUSUAL_RULE = "A change is unusually large if it is at least five times the usual change in its group.";
+export const UNUSUAL_RULE = "A change is unusually large if the number grows or shrinks fivefold, or if it is five "
+    + "times the usual change in its group.";
 
 /**
  * The totals of a selection, in the form in which the gate gives those of a group.

@@ -14,6 +14,19 @@ pub struct ChangeSummary {
     pub is_sample: bool,
     /// The sums of the numbers that change, by field.
     pub totals: Vec<ChangeTotal>,
+    /// If `values` is a sample of a SQL statement, the largest change of a number in all its rows.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub largest_change: Option<LargestChange>,
+}
+
+/// The largest change of a number that a SQL statement makes.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct LargestChange {
+    /// The column.
+    pub field: String,
+    /// The change up or down, in percent of the old value, rounded up.
+    pub percent: u64,
 }
 
 /// A value that changes, or a record that is added or deleted.

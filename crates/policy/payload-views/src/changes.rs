@@ -59,6 +59,9 @@ pub struct ChangeSummary {
     pub is_sample: bool,
     /// One entry for each field whose numbers change.
     pub numbers: Vec<NumberChanges>,
+    /// For a sample of a statement, the largest change of a number in all its rows: the field, and
+    /// the change in percent.
+    pub largest_percent: Option<(String, u64)>,
 }
 
 /// Collects a [`ChangeSummary`] record by record.

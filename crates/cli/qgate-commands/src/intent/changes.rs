@@ -2,7 +2,7 @@
 
 use client::{Client, Request};
 use qgate_terminal::failure::Failure;
-use qgate_terminal::output::{Column, Output, cell, table_of};
+use qgate_terminal::output::{Column, Output, cell, harmless, table_of};
 
 /// The changes that one cell of a list names.
 const IN_LINE_MAX: usize = 3;
@@ -21,7 +21,7 @@ pub(super) async fn print(client: &Client, output: Output, id: &str) -> Result<(
     if let Some(changes) = diff.changes.filter(|changes| changes.count > 0) {
         output.say(&format!("\n{}", table_of(&changes.values, VALUES)));
         if let Some(rest) = rest(&changes, changes.values.len()) {
-            output.say(&rest);
+            output.say(&harmless(&rest));
         }
     }
     output.say(&format!("\neach change: qgate intent diff {id}"));
@@ -58,7 +58,12 @@ pub(super) fn decided_by(api::DecidedBy { kind, names }: &api::DecidedBy) -> Str
 
 fn rest(changes: &api::ChangeSummary, shown: usize) -> Option<String> {
     match changes.count.saturating_sub(shown as u64) {
-        _ if changes.is_sample => Some("and more".into()),
+        _ if changes.is_sample => Some(match &changes.largest_change {
+            Some(api::LargestChange { field, percent }) => {
+                format!("and more, {field} by up to {percent} %")
+            }
+            None => "and more".into(),
+        }),
         0 => None,
         more => Some(format!("and {more} more")),
     }

@@ -54,6 +54,9 @@ const ONE: &[Column<api::Intent>] = &[
     }),
     ("counted", |row| cell(&row.summary.counted)),
     ("changes", |row| Some(in_short(row.preview.as_ref()?, None))),
+    ("held because", |row| {
+        cell(&row.reason_sentences.first()).filter(|_| row.summary.phase == Phase::Held)
+    }),
     ("reason", |row| cell(&row.summary.block_reason)),
     ("run", |row| cell(&row.summary.run)),
     ("traceparent", |row| cell(&row.summary.traceparent)),

@@ -336,7 +336,8 @@ fn show(output: Output, selection: &Selection, flags: Flags<'_>) {
     let (agent, resource) = (group.agent_name.as_deref().unwrap_or_default(), &group.resource);
     output.say(&harmless(&format!("{agent} to {resource}")));
     for rule in &group.rules {
-        output.say(&harmless(&format!("  held by {}, e.g. {}", rule.rule, rule.message)));
+        let sentence = rule.sentence.as_ref().unwrap_or(&rule.message);
+        output.say(&harmless(&format!("  held by {}, e.g. {sentence}", rule.rule)));
     }
     let sent = Sent::new(&list.intents);
     sent.common().for_each(|field| output.say(&format!("  in all: {field}")));

@@ -101,7 +101,18 @@ pub fn statement_changes(
             }
         }
     }
-    tally.finish(preview.affected() > Some(preview.rows.len() as u64))
+    let is_sample = preview.affected() > Some(preview.rows.len() as u64);
+    let largest_percent = largest_percent(preview).filter(|_| is_sample && shows_computed);
+    ChangeSummary { largest_percent, ..tally.finish(is_sample) }
+}
+
+fn largest_percent(preview: &TargetRows) -> Option<(String, u64)> {
+    let percents = preview.overwritten()?.iter().filter_map(|field| {
+        let percent = field.changes.as_ref().filter(|one| one.has_numbers)?.largest_change_percent;
+        // The maximum stands for a change that has no percentage.
+        (1..u64::MAX).contains(&percent).then(|| (field.path.join("."), percent))
+    });
+    percents.max_by_key(|(_, percent)| *percent)
 }
 
 fn fields(json: Option<&str>) -> Option<Map<String, Value>> {

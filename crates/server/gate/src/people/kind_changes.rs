@@ -2,7 +2,8 @@
 //! stand out.
 //!
 //! A change is unusual if it is at least five times the median change of its field, and if the
-//! larger number is at least half as large again as the smaller.
+//! larger number is at least half as large again as the smaller. A number that grows or shrinks
+//! fivefold is always unusual, so that a typo keeps its mark when it is left alone in its kind.
 
 use payload_views::Number;
 use payload_views::changes::{NumberChanges, ValueChange, median_size};
@@ -61,10 +62,12 @@ impl KindChanges {
     pub fn unusual<'a>(&'a self, member: &'a Summary) -> impl Iterator<Item = &'a ValueChange> {
         let stands_out = |one: &&NumberChanges| {
             let (size, mut columns) = (one.largest.size, self.columns.iter());
-            columns.find(|column| column.field == one.field).is_some_and(|column| {
-                let median = column.median_size;
-                size > median && size >= UNUSUAL_SIZE_MIN.max(UNUSUAL_FACTOR * median)
-            })
+            let is_fivefold = size.is_finite() && size + 1.0 >= UNUSUAL_FACTOR;
+            is_fivefold
+                || columns.find(|column| column.field == one.field).is_some_and(|column| {
+                    let median = column.median_size;
+                    size > median && size >= UNUSUAL_SIZE_MIN.max(UNUSUAL_FACTOR * median)
+                })
         };
         numbers(member).filter(stands_out).map(|one| &one.largest)
     }

@@ -10,6 +10,10 @@ pub(crate) fn summary_view(summary: &ChangeSummary) -> api::ChangeSummary {
         count: summary.count,
         is_sample: summary.is_sample,
         totals: totals.flatten().collect(),
+        largest_change: summary
+            .largest_percent
+            .clone()
+            .map(|(field, percent)| api::LargestChange { field, percent }),
     }
 }
 
