@@ -38,7 +38,7 @@ test("an intent, its dialogs and its link show the change first, and fold the pa
     await press(link, "Approve …");
     await comesFirst(link.getByRole("dialog"), TYPO, "Approve");
     await press(link.getByRole("dialog"), "Approve");
-    await reads(link, "You approved it. The gate now carries it out.");
+    await reads(link, "You approved it. The gate carries it out by itself.");
     await until("the write", () => price("BK-007") === 340);
 });
 
@@ -59,7 +59,7 @@ test("a group marks a typo, compares its totals, and approves without the typo",
     await comesFirst(dialog, ["60", "69"], "Approve 5 intents");
     await checkScreen(page, "change-bulk");
     await press(dialog, "Approve 5 intents");
-    await reads(page, "You approved 5 intents. The gate now carries them out. 1 was left out.");
+    await reads(page, "You approved 5 intents. The gate carries them out by itself. 1 was left out.");
     await gate.reaches(ids["BK-024"], "succeeded");
     assert.deepEqual([price("BK-024"), price("BK-007")], [345, 34]);
     // Alone in its group, it has nothing to be compared with.

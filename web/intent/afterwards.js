@@ -17,7 +17,7 @@ export function afterApproval({ phase, held_back: back, runs_on_approval: runs, 
     if (phase === "failed" || phase === "in_doubt") return "It was started, but has not succeeded.";
     if (phase !== "allowed") return "It has not been carried out.";
     if (back) return WHY_IT_WAITS.get(back) ?? "It cannot start yet.";
-    if (runs || intent.resource === UNDO_RESOURCE) return "The gate now carries it out.";
+    if (runs || intent.resource === UNDO_RESOURCE) return "The gate carries it out by itself.";
     if (by?.kind === "worker" || intent.undoes && !by) return "A worker now carries it out.";
     if (intent.undoes) return "It runs once its requester or an admin starts it.";
     return "Nothing is written until the agent continues. If its script has stopped, it has to be started again "
@@ -33,8 +33,9 @@ export function afterApproval({ phase, held_back: back, runs_on_approval: runs, 
 export function afterApprovals(intents, areAll) {
     const own = intents.filter((one) => one.runs_on_approval || one.resource === UNDO_RESOURCE).length;
     const others = intents.length - own, them = intents.length === 1 ? "it" : "them";
+    const what = others > 0 || !areAll ? `out ${counted(own, "intent")}` : `${them} out`;
     return [
-        own > 0 && `The gate now carries ${others > 0 || !areAll ? `out ${counted(own, "intent")}` : `${them} out`}.`,
+        own > 0 && `The gate carries ${what} by itself.`,
         others > 0 && `${own > 0 ? "The rest is not" : "Nothing is"} written until the agent or a worker continues. `
             + "If the agent’s script has stopped, it has to be started again.",
     ].filter(Boolean).join(" ");
