@@ -257,7 +257,7 @@ def test_the_duckdb_recipe_runs_as_it_stands(history, tmp_path, monkeypatch):
 
 
 def test_other_commands_refuse_csv(history):
-    assert b"print CSV" in qgate(history.gate, "intent", "list", "-o", "csv", code=2).stderr
+    assert b"print CSV" in qgate(history.gate, "agent", "list", "-o", "csv", code=2).stderr
 
 
 def test_a_delegated_vote_names_both_people():
