@@ -206,4 +206,8 @@ features! {
     KeySessions = 18,
     /// An undo keeps added rows until later changes are restored, and repeats refused records.
     UndoPasses = 18,
+    /// A cluster records that another has replaced it, and then refuses all claims.
+    Replacement = 18,
+    /// The audit log has the key and the address of each submit, and the node of each write.
+    Origins = 18,
 }
