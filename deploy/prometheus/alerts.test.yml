@@ -155,6 +155,20 @@ tests:
           - {labels: '{alertname="GateGone"}', value: 1}
           - {labels: '{alertname="GateNodeDown"}', value: 1}
 
+  - name: GateGone  # Beside a healthy cluster, one stops answering and one loses its targets.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="quorum-gate", cluster="c", instance="a"}', values: 1x4 0x200}
+      - {series: 'up{job="quorum-gate", cluster="d", instance="a"}', values: 1x4 stale}
+      - {series: 'up{job="quorum-gate", cluster="e", instance="a"}', values: 1x204}
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 3h
+        exp_samples:
+          - {labels: '{alertname="GateGone", cluster="c"}', value: 1}
+          - {labels: '{alertname="GateGone", cluster="d"}', value: 1}
+          - {labels: '{alertname="GateNodeDown", cluster="c"}', value: 1}
+
   - name: GateNodeDown  # One of two does not answer.
     interval: 15s
     input_series:
@@ -238,6 +252,19 @@ tests:
     input_series:
       - {series: 'gate_peer_contact_age_seconds{cluster="c", instance="a", peer="3"}', values: 0+15x40}
       - {series: 'gate_peer_contact_age_seconds{cluster="c", instance="b", peer="3"}', values: 0.2x40}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="GateGone"}', value: 1}
+          - {labels: '{alertname="GateLinkBroken"}', value: 1}
+
+  - name: GateLinkBroken  # A third node relays the calls, so the peer still answers.
+    interval: 15s
+    input_series:
+      - {series: 'gate_peer_contact_age_seconds{cluster="c", instance="a", peer="3"}', values: 0.2x40}
+      - {series: 'gate_peer_is_relayed{cluster="c", instance="a", peer="3"}', values: 1x40}
+      - {series: 'gate_peer_is_relayed{cluster="c", instance="a", peer="2"}', values: 0x40}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 5m

@@ -7,11 +7,17 @@ groups:
   - name: quorum-gate-cluster
     rules:
       - alert: GateGone
-        expr: absent(up{job="quorum-gate"} == 1)
+        # Service discovery removes the targets of a cluster whose pods are gone.
+        expr: |
+          (
+            group by (cluster) (last_over_time(up{job="quorum-gate"}[1d]))
+              unless on (cluster) up{job="quorum-gate"} == 1
+          )
+          or absent_over_time(up{job="quorum-gate"}[1d])
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No node of any gate answers Prometheus"
+          summary: "No node of {{ or $labels.cluster `any cluster` }} answers Prometheus"
           description: "Either all nodes are down, or Prometheus cannot reach them."
       - alert: GateNodeDown
         expr: up{job="quorum-gate"} == 0
@@ -57,13 +63,16 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "No node reaches node {{ $labels.peer }}"
+          summary: "No node of cluster {{ $labels.cluster }} reaches node {{ $labels.peer }}"
           description: "It last answered one of them {{ $value | humanizeDuration }} ago."
       - alert: GateLinkBroken
         expr: |
-          gate_peer_contact_age_seconds > 15
-            unless on (cluster, peer)
-              (min by (cluster, peer) (gate_peer_contact_age_seconds) > 15)
+          gate_peer_is_relayed == 1
+          or (
+            gate_peer_contact_age_seconds > 15
+              unless on (cluster, peer)
+                (min by (cluster, peer) (gate_peer_contact_age_seconds) > 15)
+          )
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -74,7 +83,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.peer }} is {{ $value }} entries behind the leader"
+          summary: "Node {{ $labels.peer }} of cluster {{ $labels.cluster }} is {{ $value }} entries behind the leader"
           description: "Until it has caught up, it cannot take over."
       - alert: GateVoterBehind
         expr: |
@@ -83,7 +92,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Node {{ $labels.peer }} answers, but is not being replicated to"
+          summary: "Node {{ $labels.peer }} of cluster {{ $labels.cluster }} answers, but is not being replicated to"
           description: "Until it has caught up, it cannot help to commit entries."
       - alert: GateApplyLags
         expr: gate_apply_lag > 10000
@@ -292,7 +301,7 @@ groups:
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "More than 10% of the look-ups at {{ $labels.destination }} fail"
+          summary: "More than 10% of the look-ups of cluster {{ $labels.cluster }} at {{ $labels.destination }} fail"
           description: "Their intents are held."
       - alert: GateSecretMissing
         expr: gate_executions_without_secret > 0
@@ -337,7 +346,7 @@ groups:
         expr: sum by (cluster, receiver) (increase(gate_deliveries_given_up_total[1h])) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Notifications to a {{ $labels.receiver }} were abandoned"
+          summary: "Notifications of cluster {{ $labels.cluster }} to a {{ $labels.receiver }} were abandoned"
           description: "About {{ $value | humanize }} in the last hour: people were not notified."
       - alert: GateWitnessesBehind
         expr: max by (cluster) (gate_witness_cosign_age_seconds) > 900
