@@ -12,7 +12,7 @@ use super::row_map::RowMap;
 
 /// Tables with few rows that are read all the time; accounts, which a submit reads twice; and their
 /// chunks, the oldest of which is read whenever one is added.
-const TABLES: [Table; 17] = [
+const TABLES: [Table; 18] = [
     Table::Meta,
     Table::Namespaces,
     Table::Keys,
@@ -20,6 +20,7 @@ const TABLES: [Table; 17] = [
     Table::SubmitCounters,
     Table::PolicyHead,
     Table::SettingsHead,
+    Table::UsesRestrictions,
     Table::PhaseCounts,
     Table::DuplicateCount,
     Table::ApprovalWaits,

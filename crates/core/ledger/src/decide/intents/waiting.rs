@@ -76,10 +76,10 @@ fn while_held<N: NodeFindings>(
     if agent_status(context, head)? == AgentStatus::Revoked {
         return Ok(WaitingFor::Nobody(Impasse::AgentRevoked));
     }
-    if let Some(read) = own_read(context, head)? {
+    let content = state::shared_content(ledger, namespace, head)?;
+    if let Some(read) = own_read(context, head, &content)? {
         return Ok(WaitingFor::Read(read));
     }
-    let content = state::shared_content(ledger, namespace, head)?;
     let impasse = if head.is_undo() {
         None
     } else if node.has_current_rules(&content)? {
@@ -113,7 +113,11 @@ fn awaits_successor(
 
 /// The read that a held intent waits for. A preview that is only refreshed for people who already
 /// have one does not count.
-fn own_read(context: &Context<'_, impl Read>, head: &Head) -> Result<Option<OwnRead>, Fault> {
+fn own_read(
+    context: &Context<'_, impl Read>,
+    head: &Head,
+    content: &Content,
+) -> Result<Option<OwnRead>, Fault> {
     let preview = previews::preview_row(context.ledger, context.namespace, head.id)?;
     let preview = preview.unwrap_or_default();
     let may_allow = preview.due().is_some_and(|wanted| wanted.may_allow);
@@ -121,8 +125,10 @@ fn own_read(context: &Context<'_, impl Read>, head: &Head) -> Result<Option<OwnR
         Some(OwnRead::Preview)
     } else if preview.awaits_first_rows() || may_allow {
         Some(OwnRead::FailedPreview)
-    } else {
+    } else if content.decision.lookups().is_some() {
         retries::lookup_retry(context.ledger, head)?.map(|_| OwnRead::FailedLookup)
+    } else {
+        None
     })
 }
 
