@@ -26,7 +26,8 @@ const POLICY: &str = "gates: [{name: all, resource: '*', one_record: true, \
 #[ignore = "needs git history: builds the latest release"]
 async fn records_and_statements_that_the_release_wrote_are_restored() {
     for starter in [Build::Current, Build::Released] {
-        let (undo, scores) = write_upgrade_and_undo(Build::Released, starter).await;
+        let (undo, scores) =
+            write_upgrade_and_undo(Build::Released, starter, Then::RaiseLevel).await;
         assert_eq!(undo["counts"], json!({ "restored": 5 }), "{undo}");
         assert_eq!((&undo["phase"], &*scores), (&json!("succeeded"), "1:70 2:70 3:70 4:70 5:70"));
     }
@@ -36,14 +37,30 @@ async fn records_and_statements_that_the_release_wrote_are_restored() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs git history: builds an older release"]
 async fn records_of_an_older_release_are_restored_and_its_statements_are_counted() {
-    let (undo, scores) = write_upgrade_and_undo(Build::Level16, Build::Current).await;
+    let (undo, scores) =
+        write_upgrade_and_undo(Build::Level16, Build::Current, Then::RaiseLevel).await;
     assert_eq!(undo["counts"], json!({ "restored": 3, "irreversible": 2 }), "{undo}");
     assert_eq!(scores, "1:70 2:70 3:70 4:0 5:0");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs git history: builds the latest release"]
+async fn added_rows_stay_before_the_level_is_raised() {
+    let (undo, scores) =
+        write_upgrade_and_undo(Build::Released, Build::Current, Then::RefuseDeletedRow).await;
+    assert_eq!(undo["counts"], json!({ "restored": 3, "failed": 1, "kept": 1 }), "{undo}");
+    assert_eq!((&undo["phase"], &*scores), (&json!("failed"), "1:70 3:70 4:70 5:70 6:1"));
+}
+
+/// What happens between the upgrade and the undo.
+enum Then {
+    RaiseLevel,
+    RefuseDeletedRow,
+}
+
 /// Returns the finished undo, and the ids and scores that the table has afterwards. The undo
 /// is started by `starter`, and approved after the upgrade.
-async fn write_upgrade_and_undo(old: Build, starter: Build) -> (Value, String) {
+async fn write_upgrade_and_undo(old: Build, starter: Build, then: Then) -> (Value, String) {
     let (home, server) = (TempDir::new().unwrap(), Postgres::start("", &[]));
     let database = server.admin("postgres").await;
     database.batch_execute(TABLE).await.unwrap();
@@ -87,10 +104,17 @@ async fn write_upgrade_and_undo(old: Build, starter: Build) -> (Value, String) {
     let started = if is_early { Some(start_undo(&reviewer).await) } else { None };
     cluster.stop(&[1]);
     start_as(&mut cluster, 1, Build::Current).await;
-    eventually("the level is raised", || async {
-        admin.post(&["v1", "cluster", "raise-level"], &json!({})).await.ok()
-    })
-    .await;
+    match then {
+        Then::RaiseLevel => {
+            eventually("the level is raised", || async {
+                admin.post(&["v1", "cluster", "raise-level"], &json!({})).await.ok()
+            })
+            .await;
+        }
+        Then::RefuseDeletedRow => {
+            database.batch_execute("ALTER TABLE leads ADD CHECK (id <> 2)").await.unwrap();
+        }
+    }
 
     let id = &match started {
         Some(id) => id,

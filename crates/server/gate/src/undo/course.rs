@@ -86,7 +86,7 @@ impl Course {
     }
 
     /// What follows once the rollbacks below the number `next` have been read.
-    pub(super) fn next(&mut self, next: u64) -> Next {
+    pub(super) fn next(&mut self, next: u64, may_repeat: bool) -> Next {
         let count = self.plan.steps.len() as u64;
         if next < count {
             let index = self.index(next);
@@ -94,7 +94,7 @@ impl Course {
             let only = all.map(|all| self.free(index, all.collect()));
             return Next::Step { number: next, index, only };
         }
-        if !self.has_tables {
+        if !self.has_tables || !may_repeat {
             return Next::End(None);
         }
         for number in next..(next + count).min(count * PASSES_MAX) {
@@ -148,6 +148,9 @@ impl Course {
         missing.retain(|at| records.binary_search(at).is_err());
         let takers = missing.into_iter().map(hints).filter(|hints| !hints.gives_way);
         let broken: BTreeSet<usize> = takers.filter_map(|hints| hints.exchange).collect();
+        if broken.is_empty() {
+            return records;
+        }
         records.retain(|at| {
             let Hints { exchange, gives_way, .. } = hints(*at);
             !gives_way || exchange.is_none_or(|number| !broken.contains(&number))

@@ -90,7 +90,7 @@ pub struct Step {
     /// The indexes of the records for which that is not so, in ascending order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unshared: Vec<usize>,
-    /// Present for records in PostgreSQL, from feature level 18 on.
+    /// Present for records in PostgreSQL, unless release 0.2.0 or an older one made the plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rows: Option<Rows>,
     /// The only fields that people are shown, if its destination is limited to some columns.
@@ -197,10 +197,8 @@ impl Plan {
 
     /// Notes that no step restores something that a write has deleted or overwritten.
     pub(super) fn add_loss(&mut self, database: &str, position: usize, write: IntentId) {
-        if self.losses.get(database).is_none_or(|newest| newest.position < position) {
-            let loss = Loss { position, intent: write.to_string(), record: None };
-            self.losses.insert(database.to_owned(), loss);
-        }
+        let loss = Loss { position, intent: write.to_string(), record: None };
+        loss.note_in(&mut self.losses, database.to_owned());
     }
 
     /// Its steps, including the blocked ones.
@@ -210,6 +208,15 @@ impl Plan {
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         payloads::json::canonical(&json!(self)).into_bytes()
+    }
+}
+
+impl Loss {
+    /// Adds it to a map that has the newest loss for each key.
+    pub(super) fn note_in<K: Ord>(&self, losses: &mut BTreeMap<K, Self>, key: K) {
+        if losses.get(&key).is_none_or(|newest| newest.position < self.position) {
+            losses.insert(key, self.clone());
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use ledger::forms::intents::Head;
 use ledger::forms::undo::{AdvanceUndo, UndoAction, UndoRow};
 use ledger::forms::{Command, Refusal, Reply};
 use ledger::query::{self, Read};
-use types::{IntentId, NamespaceId, Phase};
+use types::{Feature, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
@@ -171,7 +171,7 @@ impl Gate {
             Next::End((number > course.plan.steps.len() as u64 && !is_stopped).then_some(false))
         } else {
             self.look(|state, _| course.catch_up(state, namespace, id, number))?;
-            course.next(number)
+            course.next(number, self.has_feature(Feature::UndoPasses)?)
         };
         let action = match next {
             Next::End(verdict) => verdict.map_or(UndoAction::Finish, UndoAction::Conclude),

@@ -35,8 +35,8 @@ const EXPIRES_IN_MS: u64 = 24 * 60 * 60 * 1_000;
 const NOT_ALL_LATER_WRITES: &str = "Too many writes have followed to check them all. If one of the \
     older ones has set a value again, the undo does not notice.";
 
-const NOTHING_KEPT: &str = "This undo deletes added rows even if they are the last copy of rows \
-    that cannot come back. To keep those, first run `qgate cluster raise-level`.";
+const OLDER_LEADER: &str = "If a node of an older release leads, this undo deletes added rows \
+    even if they are the last copy of others. To rule that out, upgrade all nodes first.";
 const COPIES_GIVEN_UP: &str = "This undo deletes added rows that may be the last copy of a record \
     that is left out. Save them first if you still need that record.";
 
@@ -118,7 +118,7 @@ impl Gate {
             let Excepted { left_out, unmatched, given_up } = leave_out(&mut changes, &draft.except);
             let warnings = [
                 (!is_checked, NOT_ALL_LATER_WRITES),
-                (!has_passes && deletes_up_to(&changes, Some(usize::MAX)), NOTHING_KEPT),
+                (!has_passes && deletes_up_to(&changes, Some(usize::MAX)), OLDER_LEADER),
                 (deletes_up_to(&changes, given_up), COPIES_GIVEN_UP),
             ];
             let warnings = warnings.into_iter().filter(|it| it.0).map(|it| it.1.to_owned());
@@ -130,7 +130,6 @@ impl Gate {
                 starter: &starter,
                 in_force: &in_force,
                 now,
-                has_passes,
                 draft: &mut draft,
                 bytes: 0,
                 deferred: BTreeMap::new(),

@@ -33,8 +33,6 @@ pub(super) struct Cutter<'c> {
     pub(super) starter: &'c Caller,
     pub(super) in_force: &'c InForce,
     pub(super) now: LogTime,
-    /// Whether every node would withhold and repeat the records of a step.
-    pub(super) has_passes: bool,
     pub(super) draft: &'c mut Draft,
     /// The size of the steps so far.
     pub(super) bytes: usize,
@@ -170,7 +168,7 @@ impl Cutter<'_> {
         };
         let follows_alias = changes.iter().any(|change| change.round > 0);
         let unshared = (0..changes.len()).filter(|at| follows_alias && changes[*at].round == 0);
-        let rows = changes[0].table.clone().filter(|_| self.has_passes).map(|table| Rows {
+        let rows = changes[0].table.clone().map(|table| Rows {
             table,
             positions: changes.iter().map(|change| change.origin).collect(),
         });

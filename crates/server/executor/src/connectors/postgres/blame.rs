@@ -89,7 +89,7 @@ impl FailedStatement<'_> {
             }
             None => Vec::new(),
         };
-        begin_again(session, target).await?;
+        replace_transaction(session, target).await?;
         if self.columns.is_none() {
             return session.rows(self.statement, &values).await.map(drop);
         }
@@ -109,7 +109,7 @@ impl FailedStatement<'_> {
         for column in columns {
             let statement = misfit(&[*column]);
             let values: [Value<'_>; 1] = [(&fields, Type::TEXT_ARRAY)];
-            begin_again(session, target).await.ok()?;
+            replace_transaction(session, target).await.ok()?;
             if session.rows(&statement, &values).await.is_err() {
                 return Some(column.0.to_owned());
             }
@@ -119,7 +119,7 @@ impl FailedStatement<'_> {
 }
 
 /// Begins a transaction that is never committed.
-async fn begin_again(session: &Session, target: &PostgresTarget) -> Result<(), Error> {
+async fn replace_transaction(session: &Session, target: &PostgresTarget) -> Result<(), Error> {
     session.run("ROLLBACK").await?;
     session.run(&opening(target, Isolation::ReadCommitted)).await
 }
