@@ -10,7 +10,7 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, Output, cell, filled, harmless, json, narrow_table_of};
 use types::IntentId;
-use types::words::counted;
+use types::words::{counted, shortened};
 
 use crate::intent::view::approvers;
 use crate::people::{confirm, id};
@@ -350,9 +350,4 @@ fn field_change(one: &UndoField) -> String {
         (None, true) => format!("{name}: kept"),
         (_, false) => format!("{name}: {} -> {}", shown(&one.written), shown(&one.restores)),
     }
-}
-
-fn shortened(text: &str, chars_max: usize) -> String {
-    let cut = text.char_indices().nth(chars_max);
-    cut.map_or_else(|| text.to_owned(), |(at, _)| format!("{}…", &text[..at]))
 }

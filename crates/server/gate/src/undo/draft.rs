@@ -9,6 +9,7 @@ use ledger::forms::undo::{UndoRow, UndoTarget};
 use ledger::query::{self, Read, Sight, Viewer};
 use policy::ApprovalRule;
 use policy::visibility::Restriction;
+use types::words::shortened;
 use types::{Connector, Effect, IntentId, LogIndex, LogTime, NamespaceId, Operation, Phase};
 
 use crate::errors::GateError;
@@ -259,12 +260,8 @@ impl Draft {
         }
         self.call_bytes += kept.before.len() + kept.after.len();
         let payload = query::payload(state, namespace, head.id, head.revision)?.unwrap_or_default();
-        let mut arguments = String::from_utf8_lossy(&payload).into_owned();
-        if let Some((end, _)) = arguments.char_indices().nth(ARGUMENT_CHARS_MAX) {
-            arguments = format!("{}…", &arguments[..end]);
-        }
         let work = Work::Call {
-            arguments,
+            arguments: shortened(&String::from_utf8_lossy(&payload), ARGUMENT_CHARS_MAX),
             function: kept.function,
             from: serde_json::from_str(&kept.after).unwrap_or_default(),
             to: serde_json::from_str(&kept.before).unwrap_or_default(),

@@ -211,8 +211,7 @@ pub(crate) fn check_operations(
 
 /// An id as messages show it.
 pub(crate) fn shown(id: &str) -> String {
-    let cut = id.char_indices().nth(ID_SHOWN_CHARS_MAX);
-    cut.map_or_else(|| id.to_owned(), |(at, _)| format!("{}…", &id[..at]))
+    types::words::shortened(id, ID_SHOWN_CHARS_MAX)
 }
 
 /// A record as messages name it.
