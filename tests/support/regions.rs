@@ -22,6 +22,7 @@ use super::{Process, delay, fixture, log_file};
 pub const NODES: [u64; 3] = [1, 2, 3];
 const HTTP_PORT: u16 = 4000;
 const PEER_PORT: u16 = 4002;
+const METRICS_PORT: u16 = 4003;
 const CLUSTER_ID: &str = "0123456789abcdef0123456789abcdef";
 
 pub struct Regions {
@@ -91,7 +92,8 @@ impl Regions {
             "node: {{id: {node}, region: region-{node}}}\ndata_dir: data-{node}\n\
              data_key_file: data.key\nadmin_key_file: admin-{node}.key\n{NO_BALLAST}\
              http: {{listen: \"{http}\", plaintext: true}}\n\
-             peer:\n  listen: \"{}:{PEER_PORT}\"\n  advertise: \"{peer}\"\n  \
+             metrics: {{listen: \"{0}:{METRICS_PORT}\", plaintext: true}}\n\
+             peer:\n  listen: \"{0}:{PEER_PORT}\"\n  advertise: \"{peer}\"\n  \
              tls: {{ca: ca/ca.pem, certificate: ca/node-{node}.pem, key: ca/node-{node}.key}}\n\
              cluster: {{{cluster}}}\n",
             host.address
@@ -107,6 +109,11 @@ impl Regions {
 
     pub fn http(&self, node: u64) -> SocketAddr {
         (self.hosts[&node].address, HTTP_PORT).into()
+    }
+
+    /// The value of one series of a node's metrics.
+    pub fn metric(&self, node: u64, series: &str) -> f64 {
+        super::metric(&format!("{}:{METRICS_PORT}", self.hosts[&node].address), series)
     }
 
     /// What a node has logged.

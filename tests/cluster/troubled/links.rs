@@ -39,6 +39,8 @@ async fn a_node_that_cannot_reach_the_leader_writes_and_reads_through_the_third(
         regions.status(cut).await.filter(|status| warns(status, "link_down"))
     })
     .await;
+    let relayed = |peer| regions.metric(cut, &format!("gate_peer_is_relayed{{peer=\"{peer}\"}}"));
+    until("its metrics name it", || (relayed(leader) > 0.0 && relayed(third) == 0.0).then_some(()));
     let detour = format!("node {leader} is reached only through node {third}");
     until(&detour, || regions.log(cut).contains(&detour).then_some(()));
 

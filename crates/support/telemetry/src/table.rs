@@ -204,6 +204,9 @@ table! {
     /// The value is 1 if the peer is reachable, but has been missing log entries or has had no
     /// leader for at least ten seconds.
     PEER_IS_BEHIND: Gauge in Count, "gate_peer_is_behind" ["peer"];
+    /// The value is 1 if this node reaches the peer only through a third node, because the direct
+    /// link is broken.
+    PEER_IS_RELAYED: Gauge in Count, "gate_peer_is_relayed" ["peer"];
     /// Reports the time since the peer last answered this node, which probes it twice a second. If
     /// the peer has never answered, the time is measured from the first probe.
     PEER_CONTACT_AGE_SECONDS: Gauge in Seconds, "gate_peer_contact_age_seconds" ["peer"];

@@ -91,10 +91,15 @@ async fn try_ways(core: &Core, node: u64, at: &NodeAddress, via: Option<Via>, tr
     core.probe(node).await;
 }
 
+/// The node through which a member answers, if it answers only by a detour.
+pub(crate) fn relay_of(core: &Core, node: u64) -> Option<u64> {
+    core.peers.via(node).filter(|_| !core.look.is_lost(node))
+}
+
 /// A warning for each member that answers by a detour.
 pub(crate) fn warnings(core: &Core) -> impl Iterator<Item = Warning> {
     core.other_members().into_keys().filter_map(|node| {
-        let via = core.peers.via(node).filter(|_| !core.look.is_lost(node))?;
+        let via = relay_of(core, node)?;
         let message = format!(
             "the queried node reaches it only through node {via}; check the network between the two"
         );

@@ -9,6 +9,7 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use telemetry::number;
 
 use crate::meters::seconds;
+use crate::peers::detours;
 use crate::shared::Core;
 
 /// Another node of the membership.
@@ -34,6 +35,8 @@ pub(crate) fn sample(core: &Core) {
         gauge(&telemetry::PEER_IS_HEALTHY, f64::from(u8::from(is_healthy)));
         let is_behind = seen.as_ref().is_some_and(|seen| seen.behind);
         gauge(&telemetry::PEER_IS_BEHIND, f64::from(u8::from(is_behind)));
+        let is_relayed = detours::relay_of(core, node).is_some();
+        gauge(&telemetry::PEER_IS_RELAYED, f64::from(u8::from(is_relayed)));
         if let Some(age) = core.look.contact_age(node) {
             gauge(&telemetry::PEER_CONTACT_AGE_SECONDS, age.as_secs_f64());
         }
