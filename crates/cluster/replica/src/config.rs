@@ -19,6 +19,7 @@ use types::limits::{
 use crate::backup::settings::BackupSettings;
 use crate::clock::{MachineTime, TimeSource};
 use crate::health::disk::DiskLimits;
+use crate::peers::distance;
 use crate::raft::types::NodeAddress;
 
 /// The version of this build.
@@ -36,6 +37,9 @@ const INSTALL_SNAPSHOT_MS: u64 = 60_000;
 
 /// The shortest time-out for a connection.
 const CONNECT_MS_MIN: u64 = 500;
+
+/// The shortest time-out for a probe, and for a leader's answer to a read.
+const ANSWER_WAIT_MIN: Duration = Duration::from_secs(1);
 
 /// Entries in one message to a follower; their bytes are limited by the log's reader.
 const PAYLOAD_ENTRIES_MAX: u64 = 1_024;
@@ -200,6 +204,17 @@ impl Config {
     /// How long a node may lack an entry or a leader: longer than an election takes.
     pub(crate) fn allowed_lag(&self) -> Duration {
         self.behind_after.max(3 * self.lease())
+    }
+
+    /// Time-out for a probe. It takes two round trips through a relay, and more if it connects.
+    pub(crate) fn probe_wait(&self) -> Duration {
+        (5 * distance::longest(self.profile)).max(ANSWER_WAIT_MIN)
+    }
+
+    /// Time-out for a leader's answer to a read. It takes up to five round trips: one to the
+    /// leader, and two rounds there, each of which may wait for an earlier heartbeat.
+    pub(crate) fn read_index_wait(&self) -> Duration {
+        (10 * distance::longest(self.profile)).max(ANSWER_WAIT_MIN)
     }
 
     /// Time-out for a connection.

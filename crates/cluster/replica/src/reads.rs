@@ -23,9 +23,6 @@ use crate::shared::{Ask, Core};
 /// The delay before a leader that did not answer is asked again.
 const REST: Duration = Duration::from_millis(10);
 
-/// Time-out for one round by the leader.
-const ROUND_WITHIN: Duration = Duration::from_secs(1);
-
 /// The queue of waiting reads.
 pub(crate) fn queue() -> (mpsc::Sender<Ask>, mpsc::Receiver<Ask>) {
     mpsc::channel(READS_WAITING_MAX)
@@ -121,7 +118,7 @@ async fn leaders_index(core: &Core, route: Route, policy: ReadPolicy) -> Result<
     let Ok(mut client) = client else { return Err(ProposeError::NoLeader) };
     let by_lease = matches!(policy, ReadPolicy::LeaseRead);
     let asked = client.read_index(ReadIndexRequest { by_lease });
-    match tokio::time::timeout(ROUND_WITHIN, asked).await {
+    match tokio::time::timeout(core.config.read_index_wait(), asked).await {
         Ok(Ok(reply)) => Ok(reply.into_inner().index),
         Ok(Err(_)) | Err(_) => Err(ProposeError::NoLeader),
     }

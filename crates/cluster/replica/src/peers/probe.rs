@@ -31,9 +31,6 @@ use crate::shared::Core;
 /// How often every other node is probed.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Time-out for a probe.
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-
 /// The interval without a leader, and until this node knows the log time.
 const LOOK_SOON: Duration = Duration::from_millis(100);
 
@@ -160,7 +157,7 @@ pub(super) async fn look(
         client.probe(ProbeRequest { indexes: indexes.to_vec() }).await
     };
     let late = |_| Err(Status::deadline_exceeded("no answer in time"));
-    let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.unwrap_or_else(late);
+    let reply = tokio::time::timeout(core.config.probe_wait(), asked).await.unwrap_or_else(late);
     let reply = reply.map_err(|status| core.look.failed(node, cause(&status))).ok()?.into_inner();
     let round_trip = began.elapsed();
     if let Some(time_us) = reply.log_time_us {

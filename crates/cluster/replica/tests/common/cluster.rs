@@ -51,11 +51,16 @@ impl Cluster {
 
     /// A cluster of this many voters, with a first admin.
     pub async fn of(nodes: u64) -> Self {
+        Self::configured(nodes, |_| {}).await
+    }
+
+    /// The same, with a change of each node's configuration.
+    pub async fn configured(nodes: u64, mut change: impl FnMut(&mut Config)) -> Self {
         let mut cluster = Self::empty();
-        cluster.add(1).await;
+        cluster.add_with(1, &mut change).await;
         cluster.propose(1, bootstrap()).await;
         for node in 2..=nodes {
-            cluster.add(node).await;
+            cluster.add_with(node, &mut change).await;
         }
         // During a membership change the old majority counts too.
         let all = |status: &Status| !status.changing && (1..=nodes).all(|n| is_voter(status, n));

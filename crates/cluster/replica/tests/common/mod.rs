@@ -2,6 +2,7 @@
 #![allow(dead_code, unreachable_pub, reason = "each test binary uses its part")]
 
 pub mod cluster;
+pub mod entrance;
 pub mod peer;
 
 use std::path::Path;

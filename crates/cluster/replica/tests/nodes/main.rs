@@ -13,6 +13,7 @@ mod joining;
 mod leadership;
 mod majority;
 mod moving;
+mod regions;
 mod restore;
 mod single;
 mod storage;
