@@ -186,7 +186,7 @@ pub struct Status {
     pub profile: &'static str,
     /// When its certificate for other nodes, and the last CA that it trusts, expire.
     pub certificates: Vec<(&'static str, LogTime)>,
-    /// The last time that this node transferred leadership because of its disk.
+    /// The last time that this node transferred leadership because of its disk or its links.
     pub given_away: Option<HandOver>,
     /// The continuous backup, if this node is configured for one.
     pub backup: Option<BackupStatus>,
@@ -204,7 +204,7 @@ pub struct BackupStatus {
 /// A leadership transfer.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HandOver {
-    /// `slow_disk`, `stuck_disk`, `full_disk` or `disk_end`.
+    /// `slow_disk`, `stuck_disk`, `full_disk`, `disk_end` or `unreachable`.
     pub why: &'static str,
     /// The new leader; `None` if there was no better one.
     pub to: Option<NodeId>,

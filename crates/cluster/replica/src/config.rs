@@ -41,6 +41,9 @@ const CONNECT_MS_MIN: u64 = 500;
 /// The shortest time-out for a probe, and for a leader's answer to a read.
 const ANSWER_WAIT_MIN: Duration = Duration::from_secs(1);
 
+/// What [`Config::call_wait`] adds to the lease: several rounds of probes.
+const CALL_WAIT_MIN: Duration = Duration::from_secs(5);
+
 /// Entries in one message to a follower; their bytes are limited by the log's reader.
 const PAYLOAD_ENTRIES_MAX: u64 = 1_024;
 
@@ -204,6 +207,11 @@ impl Config {
     /// How long a node may lack an entry or a leader: longer than an election takes.
     pub(crate) fn allowed_lag(&self) -> Duration {
         self.behind_after.max(3 * self.lease())
+    }
+
+    /// How long a voter may answer this node without calling it: long enough to find a detour.
+    pub(crate) fn call_wait(&self) -> Duration {
+        CALL_WAIT_MIN + self.lease()
     }
 
     /// Time-out for a probe. It takes two round trips through a relay, and more if it connects.

@@ -78,7 +78,12 @@ impl Core {
 
     /// Whether leadership may be transferred to this node.
     pub(crate) fn may_lead(&self) -> bool {
-        self.is_healthy() && self.look.barred().is_none() && self.time.is_fit_to_lead()
+        // It must be able to ask a majority for votes, and to get their requests.
+        let is_connected = !self.has_lost_majority() && !self.is_unreachable();
+        is_connected
+            && self.is_healthy()
+            && self.look.barred().is_none()
+            && self.time.is_fit_to_lead()
     }
 
     /// The feature level that entries are marked with. It may be slightly out of date: the entry

@@ -140,7 +140,7 @@ table! {
     /// Counts the changes of leader that this node has seen, including the elections that it won.
     LEADER_CHANGES: Counter in Count, "gate_leader_changes_total" [];
     /// Counts the times that this node tried to hand over leadership because of a problem with its
-    /// disk, even if no other node took over.
+    /// disk or its links, even if no other node took over.
     LEAD_GIVEN_AWAY: Counter in Count, "gate_lead_given_away_total" ["why"];
     /// Reports the number of other voters whose round-trip time is too long for the timeouts of
     /// this node's `profile` setting.

@@ -22,6 +22,8 @@ pub(crate) enum TransferReason {
     FullDisk,
     /// It stops for lack of disk space.
     DiskEnd,
+    /// A majority of the voters cannot call it.
+    Unreachable,
 }
 
 impl TransferReason {
@@ -31,6 +33,7 @@ impl TransferReason {
             Self::StuckDisk => "stuck_disk",
             Self::FullDisk => "full_disk",
             Self::DiskEnd => "disk_end",
+            Self::Unreachable => "unreachable",
         }
     }
 }
@@ -95,7 +98,7 @@ pub(crate) struct StrainMeters {
     pub(crate) slow: Gauge,
     pub(crate) stuck: Gauge,
     pub(crate) too_far: Gauge,
-    pub(crate) given_away: [(TransferReason, Counter); 4],
+    pub(crate) given_away: [(TransferReason, Counter); 5],
 }
 
 impl Default for StrainMeters {
@@ -105,6 +108,7 @@ impl Default for StrainMeters {
             TransferReason::StuckDisk,
             TransferReason::FullDisk,
             TransferReason::DiskEnd,
+            TransferReason::Unreachable,
         ];
         Self {
             usual: telemetry::WAL_FSYNC_USUAL_SECONDS.gauge(&[]),

@@ -1,9 +1,9 @@
 //! Nodes under stress: a disk that is slow, hangs or is full, and latencies too high for the
-//! profile. A leader with such a disk transfers leadership.
+//! profile. A leader with such a disk transfers leadership, as does one that no majority can call.
 //!
-//! Promise: it does so at most once in five minutes, and to a voter with a better disk. A disk that
-//! hangs is another case: its node takes no part until the sync ends. Invariant: nothing here waits
-//! for this node's own disk.
+//! Promise: a disk causes at most one transfer in five minutes, to a voter with a better one. A
+//! disk that hangs is another case: its node takes no part until the sync ends. Invariant: nothing
+//! here waits for this node's own disk.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,6 +19,7 @@ use crate::health::syncs;
 use crate::health::syncs::is_better;
 use crate::membership::hand_over::ask_to_lead;
 use crate::membership::members;
+use crate::peers::callers;
 use crate::peers::detours;
 use crate::peers::distance;
 use crate::route::Route;
@@ -42,19 +43,22 @@ struct Voter {
     seen: Option<PeerStatus>,
 }
 
-/// The new leader: a voter that has caught up, has disk space, and a better disk.
+/// The new leader: a voter that has caught up, and whose disk is good enough for the reason.
 fn instead(why: TransferReason, own_us: Option<u64>, voters: &[Voter]) -> Option<u64> {
     let fit = voters.iter().filter_map(|voter| {
         let seen = voter.seen.as_ref()?;
-        let is_fit = voter.has_caught_up && seen.may_lead && seen.has_room && !seen.slow_disk;
+        let has_good_disk = seen.has_room && !seen.slow_disk;
         let is_better = match why {
-            TransferReason::SlowDisk => is_better(seen.sync_us?, own_us?),
-            TransferReason::StuckDisk | TransferReason::FullDisk | TransferReason::DiskEnd => true,
+            TransferReason::SlowDisk => has_good_disk && is_better(seen.sync_us?, own_us?),
+            TransferReason::StuckDisk | TransferReason::FullDisk | TransferReason::DiskEnd => {
+                has_good_disk
+            }
+            TransferReason::Unreachable => true,
         };
-        (is_fit && is_better).then_some((voter, seen))
+        let rank = (has_good_disk, voter.priority, seen.applied);
+        (voter.has_caught_up && seen.may_lead && is_better).then_some((voter.node, rank))
     });
-    let best = fit.max_by_key(|(voter, seen)| (voter.priority, seen.applied));
-    best.map(|(voter, _)| voter.node)
+    fit.max_by_key(|(_, rank)| *rank).map(|(node, _)| node)
 }
 
 /// Whether so many voters' disks are full that the rest is no majority. Voters that do not answer
@@ -122,10 +126,15 @@ pub(crate) async fn run(core: Arc<Core>) {
 /// Why this node should transfer leadership, if it leads, and to whom.
 fn should_give_away(core: &Core, voters: &[Voter]) -> Option<(TransferReason, u64)> {
     let strain = &core.strain;
-    if !leads(core) || strain.is_resting() {
+    if !leads(core) {
         return None;
     }
+    // The next leader cannot ask this node for its vote, and older releases do not check that.
+    let answering = voters.iter().filter(|voter| voter.seen.is_some()).count();
+    let others_can_elect = answering > voters.len().div_ceil(2);
     let why = match (strain.is_slow(), core.disk.has_room()) {
+        _ if others_can_elect && core.is_unreachable() => TransferReason::Unreachable,
+        _ if strain.is_resting() => return None,
         (true, _) => TransferReason::SlowDisk,
         (false, false) => TransferReason::FullDisk,
         (false, true) => return None,
@@ -301,6 +310,7 @@ pub(crate) fn warnings(core: &Core) -> Vec<Warning> {
         }
     }
     all.extend(detours::warnings(core));
+    all.extend(callers::warnings(core));
     let misfit = strain.distances.lock().misfit().clone();
     warn_of_ways(core.config.profile, &misfit, &mut all);
     all
@@ -379,6 +389,8 @@ mod tests {
             (TransferReason::SlowDisk, behind.clone(), None),
             (TransferReason::FullDisk, voter(3, seen(None, true, false)), Some(3)),
             (TransferReason::FullDisk, voter(3, seen(None, false, false)), None),
+            (TransferReason::Unreachable, voter(3, seen(None, false, true)), Some(3)),
+            (TransferReason::Unreachable, behind.clone(), None),
             (TransferReason::StuckDisk, behind, None),
         ];
         for (why, voter, expected) in cases {

@@ -88,6 +88,10 @@ async fn hand_over_now(core: &Core, to: u64) -> Result<(), ChangeError> {
                 None => Err(ChangeError::NoLeader),
             };
         }
+        // The next leader cannot call this node, which learns of it only from a refused pre-vote.
+        if core.is_unreachable() && core.saved_vote().leader_id.node_id == to {
+            return Ok(());
+        }
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     end_handing_over(core).await;
@@ -148,8 +152,8 @@ async fn wait_ready_to_lead(core: &Core, node: u64) -> Result<(), ChangeError> {
     while !core.confirms_ready_to_lead(node).await {
         if Instant::now() > ends {
             return Err(refused(format!(
-                "node {node} must not lead now: it is stopping or has just started, or its clock \
-                 is off; see its log"
+                "node {node} must not lead now: it is stopping or has just started, its clock is \
+                 off, or its links to a majority are down; see its status and its log"
             )));
         }
         tokio::time::sleep(Duration::from_millis(20)).await;

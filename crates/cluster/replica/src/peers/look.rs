@@ -34,6 +34,8 @@ pub(crate) struct Contact {
     pub(crate) uptime: Option<Duration>,
     /// It has no leader, and cannot elect one.
     pub(crate) is_cut_off: bool,
+    /// When it last probed this node, or last failed to answer.
+    pub(crate) called_at: Instant,
 }
 
 /// Why this node does not campaign.
@@ -80,8 +82,10 @@ impl PeerView {
     /// Records an answer.
     pub(crate) fn answered(&self, node: u64, mut contact: Contact) {
         let mut contacts = self.contacts.lock();
-        let before = contacts.get(&node).and_then(|before| before.shortest);
-        contact.shortest = contact.shortest.into_iter().chain(before).min();
+        if let Some(before) = contacts.get(&node) {
+            contact.shortest = contact.shortest.into_iter().chain(before.shortest).min();
+            contact.called_at = before.called_at;
+        }
         contacts.insert(node, contact);
     }
 
@@ -89,7 +93,22 @@ impl PeerView {
     pub(crate) fn failed(&self, node: u64, why: String) {
         if let Some(contact) = self.contacts.lock().get_mut(&node) {
             (contact.failure, contact.shortest, contact.is_cut_off) = (Some(why), None, false);
+            // A node that comes back gets the full time for its first call.
+            contact.called_at = Instant::now();
         }
+    }
+
+    /// Records that a node has probed this one.
+    pub(crate) fn called_by(&self, node: u64) {
+        if let Some(contact) = self.contacts.lock().get_mut(&node) {
+            contact.called_at = Instant::now();
+        }
+    }
+
+    /// For how long a node has been answering without calling.
+    pub(crate) fn answers_without_calling(&self, node: u64) -> Duration {
+        let lasted = |contact: &Contact| contact.at.saturating_duration_since(contact.called_at);
+        self.contacts.lock().get(&node).map_or(Duration::ZERO, lasted)
     }
 
     /// Whether the last probe of a node got no answer.
@@ -149,6 +168,7 @@ impl PeerView {
                 shortest: None,
                 uptime: None,
                 is_cut_off: false,
+                called_at: Instant::now(),
             });
         }
     }

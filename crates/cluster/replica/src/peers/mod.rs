@@ -1,5 +1,6 @@
 //! Other nodes: connections, health probes, and what is sent between them.
 
+pub(crate) mod callers;
 pub(crate) mod connections;
 mod data_keys;
 pub(crate) mod detours;

@@ -44,7 +44,8 @@ impl Core {
     }
 
     /// The answer to another node's probe.
-    pub(crate) fn probed(&self, request: &ProbeRequest) -> ProbeReply {
+    pub(crate) fn probed(&self, from: u64, request: &ProbeRequest) -> ProbeReply {
+        self.look.called_by(from);
         // A node that cannot call the others still learns here how far they are.
         if let Some(newest) = request.indexes.first() {
             self.lag.saw_applied(*newest, Instant::now());
@@ -196,6 +197,7 @@ pub(super) async fn look(
         shortest: Some(round_trip),
         uptime: reply.uptime_ms.map(Duration::from_millis),
         is_cut_off: reply.cut_off,
+        called_at: Instant::now(),
     };
     core.look.answered(node, contact);
     Some((node, reply))

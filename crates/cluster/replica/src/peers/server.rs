@@ -266,8 +266,8 @@ impl Peer for PeerService {
     }
 
     async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
-        let (core, _) = self.check(&request)?;
-        Ok(Response::new(core.probed(request.get_ref())))
+        let (core, from) = self.check(&request)?;
+        Ok(Response::new(core.probed(from, request.get_ref())))
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {
