@@ -314,7 +314,7 @@ impl Replica {
         if !core.route.now().is_some_and(Route::is_here) {
             return;
         }
-        let handed = tokio::time::timeout(HAND_OVER_WAIT, members::make_room(core));
+        let handed = tokio::time::timeout(HAND_OVER_WAIT, members::make_room(core, None));
         tokio::select! {
             handed = handed => match handed {
                 Ok(Ok(())) => tracing::info!("leadership transferred"),

@@ -8,6 +8,7 @@ use types::{LogIndex, NodeId};
 
 use crate::config::VERSION;
 use crate::health::{lag, strain};
+use crate::membership::priority;
 use crate::shared::Core;
 
 pub(crate) fn of(core: &Core) -> Status {
@@ -61,6 +62,7 @@ pub(crate) fn of(core: &Core) -> Status {
     let (healthy, mut warnings) = (core.is_healthy(), strain::warnings(core));
     warnings.extend(core.clock_warnings());
     warnings.extend(lag::warnings(core));
+    warnings.extend(priority::warnings(core));
     warnings.extend(core.backup_warnings());
     Status { healthy, own: Some(own), backup: core.backup_status(), warnings, ..status }
 }

@@ -109,6 +109,7 @@ pub(crate) enum ClusterCommand {
     #[command(after_help = "Example: qgate cluster remove 4 && qgate cluster status")]
     Remove(NodeArgs),
     /// Transfer leadership to another voter. If you do not give a node, the cluster chooses one.
+    /// Higher priorities than the new leader's are suspended for an hour.
     #[command(after_help = "Example: qgate cluster transfer-leader 2")]
     TransferLeader(TransferArgs),
     /// Confirm that the voters' clocks are right, so that log time jumps forward to them. Whatever

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cluster_log::{Change, PeerStatus, Warning};
+use cluster_log::{PeerStatus, Warning};
 use tokio::task::JoinSet;
 use types::NodeId;
 
@@ -38,7 +38,7 @@ const HANGS_FOR_EVER: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Voter {
     node: u64,
-    priority: u32,
+    priority: Option<u32>,
     has_caught_up: bool,
     seen: Option<PeerStatus>,
 }
@@ -151,7 +151,7 @@ fn other_voters(core: &Core) -> Vec<Voter> {
     let others = core.voters().into_iter().filter(|node| *node != own);
     let voter = |node| Voter {
         node,
-        priority: core.address_of(node).map_or(0, |address| address.priority),
+        priority: core.priority(node),
         has_caught_up: core.has_caught_up(node),
         seen: core.look.of(node),
     };
@@ -205,8 +205,8 @@ fn look_at_ways(core: &Core, voters: &[Voter]) {
 async fn give_away(core: Arc<Core>, why: TransferReason, to: u64) {
     tracing::warn!(to, why = why.name(), "transferring leadership");
     core.strain.gives_away(why, Some(to));
-    match members::change(&core, Change::TransferLeader(Some(NodeId(to)))).await {
-        Ok(_) => tracing::info!(to, "leadership transferred"),
+    match members::make_room(&core, Some(to)).await {
+        Ok(()) => tracing::info!(to, "leadership transferred"),
         Err(error) => tracing::warn!(to, %error, "leadership not transferred"),
     }
 }
@@ -258,9 +258,9 @@ pub(crate) async fn stop_without_room(core: &Core) {
     if leads(core) && !voters.is_empty() {
         let to = instead(TransferReason::DiskEnd, None, &voters);
         core.strain.gives_away(TransferReason::DiskEnd, to);
-        let given = members::change(core, Change::TransferLeader(to.map(NodeId)));
+        let given = members::make_room(core, to);
         match tokio::time::timeout(HAND_OVER_WAIT, given).await {
-            Ok(Ok(_)) => tracing::info!("leadership transferred"),
+            Ok(Ok(())) => tracing::info!("leadership transferred"),
             Ok(Err(error)) => tracing::warn!(%error, "stopping as the leader"),
             Err(_) => tracing::warn!("leadership transfer timed out; stopping as the leader"),
         }
@@ -368,7 +368,7 @@ mod tests {
     }
 
     fn voter(node: u64, seen: Option<PeerStatus>) -> Voter {
-        Voter { node, priority: 0, has_caught_up: true, seen }
+        Voter { node, priority: Some(0), has_caught_up: true, seen }
     }
 
     #[test]
@@ -376,7 +376,7 @@ mod tests {
         let own = Some(200_000);
         let good = voter(3, seen(Some(50_000), true, false));
         let behind = Voter { has_caught_up: false, ..good.clone() };
-        let preferred = Voter { node: 4, priority: 1, ..good.clone() };
+        let preferred = Voter { node: 4, priority: Some(1), ..good.clone() };
         let unwell = seen(Some(1), true, false).map(|seen| PeerStatus { may_lead: false, ..seen });
         let cases = [
             (TransferReason::SlowDisk, good.clone(), Some(3)),

@@ -11,7 +11,8 @@ use cluster_log::ChangeError;
 use openraft::raft::VoteRequest;
 use types::LogIndex;
 
-use crate::membership::members::{best, refused, wait_caught_up};
+use crate::membership::members::{refused, wait_caught_up};
+use crate::membership::priority::best;
 use crate::raft::types::{LogId, Vote};
 use crate::route::Route;
 use crate::shared::{Core, HandingOver};
@@ -19,12 +20,26 @@ use crate::shared::{Core, HandingOver};
 /// How long a node that has caught up may take to become ready to lead: it may have just started.
 const READY_WITHIN: Duration = Duration::from_secs(5);
 
+/// Who wants a change. Only an operator's transfer suspends priorities.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Initiator {
+    Operator,
+    Cluster,
+}
+
 /// Transfers leadership to the given voter, or to the best one, or the next best if that fails.
-pub(crate) async fn transfer(core: &Core, to: Option<u64>) -> Result<LogIndex, ChangeError> {
+pub(crate) async fn transfer(
+    core: &Core,
+    to: Option<u64>,
+    by: Initiator,
+) -> Result<LogIndex, ChangeError> {
     let own = core.config.node.0;
     let voters = core.voters();
     if let Some(to) = to {
         if to == own {
+            if by == Initiator::Operator {
+                core.choose_leader(own);
+            }
             return Ok(core.last_log());
         }
         if !voters.contains(&to) {
@@ -52,7 +67,7 @@ pub(crate) async fn transfer(core: &Core, to: Option<u64>) -> Result<LogIndex, C
     }
     let mut last = ChangeError::NoLeader;
     for node in candidates {
-        match hand_over(core, node).await {
+        match hand_over(core, node, by).await {
             Ok(()) => return Ok(core.last_log()),
             Err(error) => {
                 tracing::warn!(node, %error, "leadership transfer failed");
@@ -68,14 +83,19 @@ pub(crate) async fn transfer(core: &Core, to: Option<u64>) -> Result<LogIndex, C
 
 /// Transfers leadership to a voter that is ready. Once Raft is asked this node writes nothing more,
 /// and Raft does not revert that: if nobody has taken over in time, an election decides.
-pub(crate) async fn hand_over(core: &Core, to: u64) -> Result<(), ChangeError> {
-    let handed = hand_over_now(core, to).await;
+pub(crate) async fn hand_over(core: &Core, to: u64, by: Initiator) -> Result<(), ChangeError> {
+    let handed = hand_over_now(core, to, by).await;
     core.meters.transferred(handed.is_ok());
     handed
 }
 
-async fn hand_over_now(core: &Core, to: u64) -> Result<(), ChangeError> {
+async fn hand_over_now(core: &Core, to: u64, by: Initiator) -> Result<(), ChangeError> {
     wait_ready_to_lead(core, to).await?;
+    if by == Initiator::Operator {
+        core.choose_leader(to);
+        // The next leader learns of the choice before it leads, since this node may stop at once.
+        core.probe(to).await;
+    }
     let began = core.route.now();
     let ends = ask_to_lead(core, to).await?;
     while Instant::now() <= ends {

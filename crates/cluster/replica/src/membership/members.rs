@@ -16,8 +16,9 @@ use proto::peer::change_request::Change as Wire;
 use tonic::{Code, Status};
 use types::{LogIndex, NodeId};
 
-use crate::membership::hand_over::{end_handing_over, hand_over, transfer};
+use crate::membership::hand_over::{Initiator, end_handing_over, transfer};
 use crate::membership::majority;
+use crate::membership::priority::LeaderPlacement;
 use crate::peers::connections::{At, Purpose, was_not_sent};
 use crate::raft::types::NodeAddress;
 use crate::route::Route;
@@ -32,14 +33,6 @@ const BEHIND_MAX: u64 = 256;
 /// How long a node may take to catch up when it is to be promoted now, or to lead.
 const CATCH_UP_WITHIN: Duration = Duration::from_secs(10);
 
-/// A preferred leader must be ready for this many checks in a row before it leads.
-const LOOKS_STEADY: u32 = 10;
-
-/// Delay after a transfer by priority, doubled after each one that failed.
-const PLACE_REST_MIN: Duration = Duration::from_secs(10);
-
-const PLACE_REST_MAX: Duration = Duration::from_secs(600);
-
 /// Time-out for the leader's answer to a forwarded change.
 const ANSWER_WITHIN: Duration = Duration::from_secs(30);
 
@@ -49,7 +42,7 @@ pub(crate) fn refused(what: impl Into<String>) -> ChangeError {
     ChangeError::Refused(what.into())
 }
 
-/// Makes a change, on this node if it leads, else on the one that does.
+/// Makes an operator's change, on this node if it leads, else on the one that does.
 pub(crate) async fn change(core: &Core, change: Change) -> Result<LogIndex, ChangeError> {
     let target = match change {
         Change::Demote(node) | Change::Remove(node) => Some(node.0),
@@ -71,8 +64,12 @@ pub(crate) async fn change(core: &Core, change: Change) -> Result<LogIndex, Chan
         // A leader that is to be removed or demoted transfers leadership first; the next one does
         // the rest.
         let makes_room = target == Some(route.leader) && core.voters().len() > 1;
-        let step = if makes_room { Change::TransferLeader(None) } else { change };
-        match at(core, route, step).await {
+        let (step, by) = if makes_room {
+            (Change::TransferLeader(None), Initiator::Cluster)
+        } else {
+            (change, Initiator::Operator)
+        };
+        match at(core, route, step, by).await {
             Ok(_) if makes_room => {}
             Ok(index) => return Ok(index),
             Err(ChangeFailure::Because(error)) => return Err(error),
@@ -93,7 +90,7 @@ pub(crate) async fn check_removal(core: &Core, node: NodeId) -> Result<(), Chang
             if route.is_here() {
                 return check_removal_here(core, node).await;
             }
-            let answer = ask(core, route, Wire::CheckRemoval(node.0)).await;
+            let answer = ask(core, route, Wire::CheckRemoval(node.0), Initiator::Operator).await;
             let Err(status) = answer else { return Ok(()) };
             match status.code() {
                 Code::FailedPrecondition => return Err(refused(status.message())),
@@ -115,9 +112,9 @@ async fn check_removal_here(core: &Core, node: NodeId) -> Result<(), ChangeError
     majority::check(core, change).await.map_err(refused)
 }
 
-/// Transfers leadership to another voter if this node leads.
-pub(crate) async fn make_room(core: &Core) -> Result<(), ChangeError> {
-    match change_here(core, Change::TransferLeader(None)).await {
+/// If this node leads, it transfers leadership to the given voter, or to the best one.
+pub(crate) async fn make_room(core: &Core, to: Option<u64>) -> Result<(), ChangeError> {
+    match change_here(core, Change::TransferLeader(to.map(NodeId)), Initiator::Cluster).await {
         Ok(_) | Err(ChangeFailure::LeadsNot) => Ok(()),
         Err(ChangeFailure::Because(error)) => Err(error),
     }
@@ -137,9 +134,14 @@ impl From<ChangeError> for ChangeFailure {
     }
 }
 
-async fn at(core: &Core, route: Route, change: Change) -> Result<LogIndex, ChangeFailure> {
+async fn at(
+    core: &Core,
+    route: Route,
+    change: Change,
+    by: Initiator,
+) -> Result<LogIndex, ChangeFailure> {
     if route.is_here() {
-        return change_here(core, change).await;
+        return change_here(core, change, by).await;
     }
     let wire = match change {
         Change::Promote(node) => Wire::Promote(node.0),
@@ -147,7 +149,7 @@ async fn at(core: &Core, route: Route, change: Change) -> Result<LogIndex, Chang
         Change::Remove(node) => Wire::Remove(node.0),
         Change::TransferLeader(node) => Wire::TransferLeader(node.map_or(0, |node| node.0)),
     };
-    ask(core, route, wire).await.map_err(|status| match status.code() {
+    ask(core, route, wire, by).await.map_err(|status| match status.code() {
         Code::FailedPrecondition => refused(status.message()).into(),
         // The change was not begun, or did not even arrive.
         code if code == Code::Aborted || was_not_sent(&status) => ChangeFailure::LeadsNot,
@@ -156,11 +158,12 @@ async fn at(core: &Core, route: Route, change: Change) -> Result<LogIndex, Chang
 }
 
 /// Sends a request to the leader, which is another node.
-async fn ask(core: &Core, route: Route, wire: Wire) -> Result<LogIndex, Status> {
+async fn ask(core: &Core, route: Route, wire: Wire, by: Initiator) -> Result<LogIndex, Status> {
     let address = core.address_of(route.leader);
     let address = address.ok_or_else(|| Status::aborted("the leader's address is not known"))?;
     let mut client = core.peers.client(At::member(route.leader, &address), Purpose::Urgent)?;
-    let asked = client.change(ChangeRequest { change: Some(wire) });
+    let automatic = by == Initiator::Cluster;
+    let asked = client.change(ChangeRequest { change: Some(wire), automatic });
     let late = |_| Status::deadline_exceeded("the leader did not answer in time");
     let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.map_err(late)??;
     Ok(LogIndex(reply.into_inner().index))
@@ -182,23 +185,28 @@ pub(crate) async fn passed_on(core: &Core, request: ChangeRequest) -> Result<Log
         }
         None => return Err(Status::invalid_argument("no change")),
     };
-    change_here(core, change).await.map_err(|error| match error {
+    let by = if request.automatic { Initiator::Cluster } else { Initiator::Operator };
+    change_here(core, change, by).await.map_err(|error| match error {
         ChangeFailure::LeadsNot => Status::aborted("this node is not the leader"),
         ChangeFailure::Because(ChangeError::Refused(what)) => Status::failed_precondition(what),
         ChangeFailure::Because(other) => Status::unavailable(other.to_string()),
     })
 }
 
-async fn change_here(core: &Core, change: Change) -> Result<LogIndex, ChangeFailure> {
+async fn change_here(
+    core: &Core,
+    change: Change,
+    by: Initiator,
+) -> Result<LogIndex, ChangeFailure> {
     let _one = core.changing.lock().await;
     // The previous change may have been a transfer.
     if !core.route.now().is_some_and(Route::is_here) {
         return Err(ChangeFailure::LeadsNot);
     }
-    Ok(make(core, change).await?)
+    Ok(make(core, change, by).await?)
 }
 
-async fn make(core: &Core, change: Change) -> Result<LogIndex, ChangeError> {
+async fn make(core: &Core, change: Change, by: Initiator) -> Result<LogIndex, ChangeError> {
     let unknown = |status: Status| match status.code() {
         Code::FailedPrecondition => refused(status.message()),
         _ => ChangeError::Unknown(status.message().to_owned()),
@@ -229,7 +237,7 @@ async fn make(core: &Core, change: Change) -> Result<LogIndex, ChangeError> {
             let ids = BTreeSet::from([node.0]);
             apply(core, ChangeMembers::RemoveNodes(ids)).await.map_err(unknown)
         }
-        Change::TransferLeader(to) => transfer(core, to.map(|node| node.0)).await,
+        Change::TransferLeader(to) => transfer(core, to.map(|node| node.0), by).await,
     }
 }
 
@@ -288,16 +296,6 @@ async fn until_term_is_committed(core: &Core) -> Result<(), Status> {
     }
 }
 
-/// The voters, the preferred leader first.
-pub(crate) fn best(core: &Core) -> Vec<u64> {
-    let mut voters = core.voters();
-    voters.sort_by_key(|node| {
-        let priority = core.address_of(*node).map_or(0, |address| address.priority);
-        std::cmp::Reverse((priority, core.matched(*node)))
-    });
-    voters
-}
-
 pub(crate) async fn wait_caught_up(core: &Core, node: u64) -> Result<(), ChangeError> {
     let ends = Instant::now() + CATCH_UP_WITHIN;
     while !core.has_caught_up(node) {
@@ -330,11 +328,6 @@ impl Core {
         let matched = self.matched(node).filter(|_| is_there);
         matched.is_some_and(|index| self.last_log().0.saturating_sub(index) <= BEHIND_MAX)
     }
-
-    /// Whether its disk is good enough for a leader.
-    fn has_good_disk(&self, node: u64) -> bool {
-        self.look.of(node).is_some_and(|seen| seen.has_room && !seen.slow_disk)
-    }
 }
 
 /// While this node leads: promotes learners that have caught up, and lets the preferred voter lead.
@@ -348,7 +341,7 @@ pub(crate) async fn run(core: Arc<Core>) {
         }
         end_handing_over(&core).await;
         if !core.leader().is_some_and(Route::is_here) {
-            place.steady = 0;
+            place.reset();
             continue;
         }
         // An operator's change has priority.
@@ -383,45 +376,6 @@ async fn promote_learners(core: &Core) {
             && let Err(status) = promote(core, node, address).await
         {
             tracing::warn!(node, why = status.message(), "learner not promoted yet");
-        }
-    }
-}
-
-/// Makes the voter with the highest priority the leader, without flapping.
-#[derive(Default)]
-struct LeaderPlacement {
-    steady: u32,
-    rest: Option<(Instant, Duration)>,
-}
-
-impl LeaderPlacement {
-    async fn look(&mut self, core: &Core) {
-        let priority = |node: u64| core.address_of(node).map_or(0, |address| address.priority);
-        let own = priority(core.config.node.0);
-        // Leadership does not return to a node that transferred it because of its disk.
-        let is_better = |node: &u64| priority(*node) > own && core.has_good_disk(*node);
-        let better = best(core).into_iter().find(is_better);
-        let is_steady = |node: &u64| core.is_ready_to_lead(*node) && !core.look.is_new(*node);
-        let Some(node) = better.filter(is_steady) else {
-            self.steady = 0;
-            return;
-        };
-        self.steady += 1;
-        let is_resting = self.rest.is_some_and(|(from, rest)| from.elapsed() < rest);
-        if self.steady < LOOKS_STEADY || is_resting {
-            return;
-        }
-        self.steady = 0;
-        if !core.confirms_ready_to_lead(node).await {
-            return;
-        }
-        let last = self.rest.map_or(PLACE_REST_MIN / 2, |(_, rest)| rest);
-        self.rest = Some((Instant::now(), (last * 2).min(PLACE_REST_MAX)));
-        tracing::info!(node, "transferring leadership by priority");
-        match hand_over(core, node).await {
-            // The new leader may lose leadership again; that is not retried at once either.
-            Ok(()) => {}
-            Err(error) => tracing::warn!(node, %error, "leadership not transferred"),
         }
     }
 }

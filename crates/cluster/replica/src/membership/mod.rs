@@ -5,5 +5,6 @@ pub(crate) mod hand_over;
 pub(crate) mod join;
 pub(crate) mod majority;
 pub(crate) mod members;
+pub(crate) mod priority;
 pub(crate) mod rehearsal;
 pub(crate) mod restore;

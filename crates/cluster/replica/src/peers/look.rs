@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use cluster_log::PeerStatus;
 use parking_lot::Mutex;
+use proto::peer::ChosenLeader;
 
 use crate::clock::Reading;
 use crate::health::unfit::StateFault;
@@ -15,6 +16,8 @@ use crate::health::unfit::StateFault;
 pub(crate) struct PeerView {
     pub(crate) contacts: Mutex<BTreeMap<u64, Contact>>,
     pub(crate) bars: Mutex<ElectionBlocks>,
+    /// The latest transfer of leadership that an operator asked for.
+    pub(crate) chosen: Mutex<Option<ChosenLeader>>,
     /// The round trip within which a majority of the voters answers at best, in microseconds.
     majority_us: AtomicU64,
 }

@@ -46,6 +46,9 @@ impl Core {
     /// The answer to another node's probe.
     pub(crate) fn probed(&self, from: u64, request: &ProbeRequest) -> ProbeReply {
         self.look.called_by(from);
+        if let Some(chosen) = request.chosen_leader {
+            self.heard_of_choice(chosen);
+        }
         // A node that cannot call the others still learns here how far they are.
         if let Some(newest) = request.indexes.first() {
             self.lag.saw_applied(*newest, Instant::now());
@@ -155,7 +158,8 @@ pub(super) async fn look(
     let (began, before) = (Instant::now(), core.config.time.read());
     let asked = async {
         let mut client = core.peers.client(At::member(node, address), Purpose::Urgent)?;
-        client.probe(ProbeRequest { indexes: indexes.to_vec() }).await
+        let chosen_leader = *core.look.chosen.lock();
+        client.probe(ProbeRequest { indexes: indexes.to_vec(), chosen_leader }).await
     };
     let late = |_| Err(Status::deadline_exceeded("no answer in time"));
     let reply = tokio::time::timeout(core.config.probe_wait(), asked).await.unwrap_or_else(late);
@@ -249,7 +253,7 @@ async fn judge_state(core: &Core, replies: &[&(u64, ProbeReply)], voters: usize)
 pub(crate) async fn step_aside(core: &Core) {
     if core.route.now().is_some_and(Route::is_here)
         && core.voters().len() > 1
-        && let Err(error) = members::make_room(core).await
+        && let Err(error) = members::make_room(core, None).await
     {
         tracing::warn!(%error, "leadership not transferred yet");
     }

@@ -230,7 +230,7 @@ async fn a_change_that_meets_a_transfer_is_made_by_the_next_leader() {
     let (from, to) = (member_of(replica, third), member_of(replica, leader));
     let status = replica.status();
     let mut client = caller(&status.cluster_id, from, to, &cluster.places[&leader].peer);
-    let asked = ChangeRequest { change: Some(Wire::Promote(third)) };
+    let asked = ChangeRequest { change: Some(Wire::Promote(third)), automatic: false };
     let refused = client.change(asked).await.expect_err("it does not lead");
     assert_eq!(refused.code(), Code::Aborted, "{refused}");
 }

@@ -13,6 +13,7 @@ mod joining;
 mod leadership;
 mod majority;
 mod moving;
+mod priority;
 mod regions;
 mod restore;
 mod single;

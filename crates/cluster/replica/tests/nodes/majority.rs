@@ -41,7 +41,10 @@ async fn only_the_voter_that_has_just_died_can_be_removed() {
     });
     let mut client = caller(&status.cluster_id, from, to, &cluster.places[&leader].peer);
     // A follower of an older release forwards a change without a check.
-    let forwarded = client.change(ChangeRequest { change: Some(Wire::Demote(live)) }).await.err();
+    let forwarded = client
+        .change(ChangeRequest { change: Some(Wire::Demote(live)), automatic: false })
+        .await
+        .err();
     // The live follower announces an address at which it does not answer.
     let (incarnation, peer) = (from.1.to_vec().into(), cluster.places[&leader].peer.clone());
     let moved =
