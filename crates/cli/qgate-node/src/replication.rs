@@ -90,6 +90,7 @@ pub(crate) fn replica_config(
         Profile::Regional => replica::Profile::Regional,
         Profile::Global => replica::Profile::Global,
     };
+    replica.joins_as_learner = config.cluster.join.as_ref().is_some_and(|join| join.learner);
     replica.begin = match &config.cluster.join {
         Some(join) => match join_plan(join, data_key) {
             Ok(plan) => Begin::Join(plan),
@@ -156,7 +157,7 @@ mod tests {
         let token_file = dir.path().join("join.token");
         let token = join_token::sign(&key, &"a".repeat(32), LogTime(1));
         std::fs::write(&token_file, token).unwrap();
-        let join = Join { ask: BTreeMap::new(), token_file };
+        let join = Join { ask: BTreeMap::new(), token_file, learner: false };
         assert!(join_plan(&join, &key).is_ok(), "the leader checks whether it has expired");
         let refused = join_plan(&join, &other).unwrap_err();
         assert!(refused.what.contains("data key"), "{refused}");

@@ -115,6 +115,8 @@ pub struct Config {
     pub address: NodeAddress,
     /// What it does if its data directory is empty.
     pub begin: Begin,
+    /// If it joins, it stays a learner until an operator promotes it.
+    pub joins_as_learner: bool,
     /// Nodes that are asked before this one creates a cluster, by id, with their addresses for
     /// peers: it creates none if one of them answers.
     pub ask_first: BTreeMap<u64, String>,
@@ -169,6 +171,7 @@ impl Config {
             node,
             address,
             begin: Begin::Cluster,
+            joins_as_learner: false,
             ask_first: BTreeMap::new(),
             data_key,
             identity: None,

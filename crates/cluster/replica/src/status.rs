@@ -8,7 +8,7 @@ use types::{LogIndex, NodeId};
 
 use crate::config::VERSION;
 use crate::health::{lag, strain};
-use crate::membership::priority;
+use crate::membership::{priority, regions};
 use crate::shared::Core;
 
 pub(crate) fn of(core: &Core) -> Status {
@@ -63,6 +63,7 @@ pub(crate) fn of(core: &Core) -> Status {
     warnings.extend(core.clock_warnings());
     warnings.extend(lag::warnings(core));
     warnings.extend(priority::warnings(core));
+    warnings.extend(regions::warnings(&status.members));
     warnings.extend(core.backup_warnings());
     Status { healthy, own: Some(own), backup: core.backup_status(), warnings, ..status }
 }

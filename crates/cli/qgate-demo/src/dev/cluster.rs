@@ -77,7 +77,7 @@ impl DevCluster {
         let token = join_token::sign(&self.key, &self.id, LogTime(until));
         let token_file = home.join("join.token");
         write(&token_file, &format!("{token}\n"), Readable::Owner)?;
-        Ok(Join { ask, token_file })
+        Ok(Join { ask, token_file, learner: false })
     }
 }
 

@@ -451,7 +451,7 @@ mod tests {
         let file = |name: &str| dir.path().join(name);
         let tls = PeerTls { ca: file("ca"), certificate: file("c"), key: file("k\"") };
         let ask = [(1, "127.0.0.1:4002".to_owned()), (3, "h:1".to_owned())].into();
-        let join = Some(Join { ask, token_file: file("token") });
+        let join = Some(Join { ask, token_file: file("token"), learner: false });
         let common = Common { tls, join, data_key_file: file("data.key") };
         let config = ports.config(2, file("da \"ta"), &set, common);
         write_config(&path, &config).unwrap();

@@ -218,6 +218,10 @@ pub struct Join {
     pub ask: BTreeMap<u64, String>,
     /// The file with the join token from `qgate cluster token`.
     pub token_file: PathBuf,
+    /// Whether the node stays a learner, which has no Raft vote, until you promote it. Otherwise it
+    /// becomes a voter once it has caught up.
+    #[serde(default)]
+    pub learner: bool,
 }
 
 /// How far apart the nodes are.

@@ -44,9 +44,10 @@ impl Config {
         if !ask_first.is_empty() {
             text.push_str(&format!("  ask_first: {{{}}}\n", nodes(ask_first)));
         }
-        if let Some(Join { ask, token_file }) = join {
+        if let Some(Join { ask, token_file, learner }) = join {
             let (ask, token) = (nodes(ask), quoted(token_file));
-            text.push_str(&format!("  join: {{ask: {{{ask}}}, token_file: {token}}}\n"));
+            let learner = if *learner { ", learner: true" } else { "" };
+            text.push_str(&format!("  join: {{ask: {{{ask}}}, token_file: {token}{learner}}}\n"));
         }
         for (name, number) in [
             ("snapshot_bytes_per_second", self.cluster.snapshot_bytes_per_second),

@@ -74,8 +74,7 @@ pub(crate) async fn run(core: Arc<Core>, plan: JoinPlan, was_there: bool) {
                     break;
                 }
                 Err(status) if is_final(status.code()) => {
-                    let why = format!("the cluster refused to admit it: {}", status.message());
-                    return core.fail(why);
+                    return core.fail(refusal(&core, &status));
                 }
                 Err(status) => {
                     let text = format!("node {node} at {peer}: {}", status.message());
@@ -136,6 +135,18 @@ async fn tell(core: &Core) -> bool {
     false
 }
 
+/// Why this node cannot join.
+fn refusal(core: &Core, status: &Status) -> String {
+    // This node has checked the format of its token, so the leader has not seen the token.
+    let is_unknown = status.message().starts_with("this is not a join token");
+    let why = if core.config.joins_as_learner && is_unknown {
+        "the leader runs a release without `cluster.join.learner`; upgrade the cluster first"
+    } else {
+        status.message()
+    };
+    format!("the cluster refused to admit it: {why}")
+}
+
 /// Whether a retry would get the same answer.
 fn is_final(code: Code) -> bool {
     matches!(code, Code::PermissionDenied | Code::AlreadyExists | Code::InvalidArgument)
@@ -152,8 +163,11 @@ async fn ask(core: &Core, at: At<'_>, token: &str) -> Result<Reply, Status> {
 /// The details of this node.
 fn request(core: &Core, token: &str) -> JoinRequest {
     let NodeAddress { http, peer, region, priority, incarnation, .. } = core.config.address.clone();
-    let (incarnation, token) = (incarnation.to_vec().into(), token.to_owned());
-    JoinRequest { incarnation, http, peer, region, priority, token }
+    let incarnation = incarnation.to_vec().into();
+    let (token, learner_token) =
+        if core.config.joins_as_learner { ("", token) } else { (token, "") };
+    let (token, learner_token) = (token.to_owned(), learner_token.to_owned());
+    JoinRequest { incarnation, http, peer, region, priority, token, learner_token }
 }
 
 /// Admits a node, if this one leads.
@@ -172,12 +186,14 @@ pub(crate) async fn take_in(
         incarnation.map_err(|_| Status::invalid_argument("no incarnation"))?;
     // A member needs no token any more.
     let is_in = core.address_of(node).is_some_and(|known| known.incarnation == incarnation);
+    let shall_vote = request.learner_token.is_empty();
     if !is_in {
-        join_token::check(&core.config.data_key, &core.cluster_id, &request.token, now)
+        let token = if shall_vote { &request.token } else { &request.learner_token };
+        join_token::check(&core.config.data_key, &core.cluster_id, token, now)
             .map_err(|error| Status::permission_denied(error.to_string()))?;
     }
     let JoinRequest { http, peer, region, priority, .. } = request;
-    let wanted = NodeAddress { http, peer, region, priority, incarnation, shall_vote: true };
+    let wanted = NodeAddress { http, peer, region, priority, incarnation, shall_vote };
     let _one = core.changing.lock().await;
     match core.address_of(node) {
         Some(known) if known.incarnation != incarnation => {

@@ -6,5 +6,6 @@ pub(crate) mod join;
 pub(crate) mod majority;
 pub(crate) mod members;
 pub(crate) mod priority;
+pub(crate) mod regions;
 pub(crate) mod rehearsal;
 pub(crate) mod restore;

@@ -1,14 +1,15 @@
-//! Nodes in several regions: long round trips, and links that fail in one direction.
+//! Nodes in several regions: long round trips, links that fail in one direction, and where the
+//! voters are.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cluster_log::{Log as _, Status};
+use cluster_log::{Change, Log as _, Status};
 use futures::future::join_all;
 use replica::{Config, Profile};
 use types::NodeId;
 
-use crate::common::cluster::Cluster;
+use crate::common::cluster::{Cluster, is_voter};
 use crate::common::create_namespace;
 use crate::common::entrance::{Conditions, Entrance};
 
@@ -84,4 +85,32 @@ async fn a_leader_stays_if_the_only_other_live_voter_cannot_call_it() {
     let member = status.members.iter().find(|member| member.node.0 == live).expect("a member");
     assert_eq!(member.seen.as_ref().map(|seen| seen.may_lead), Some(false));
     assert_eq!(cluster.propose(leader, create_namespace(2)).await.term, status.term);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_learner_votes_only_once_it_is_promoted_and_then_counts_for_its_region() {
+    let place = |config: &mut Config| {
+        let (region, is_learner) = match config.node.0 {
+            1 => ("a", false),
+            2 => ("b", false),
+            3 => ("a", true),
+            _ => ("c", false),
+        };
+        (config.address.region, config.joins_as_learner) = (region.into(), is_learner);
+    };
+    let mut cluster = Cluster::configured(2, place).await;
+    cluster.add_with(3, place).await;
+    cluster.propose(3, create_namespace(2)).await;
+    // The leader would have promoted node 3 before it promotes the later node.
+    cluster.add_with(4, place).await;
+    cluster.until(1, |status| is_voter(status, 4) && !status.changing).await;
+    let status = cluster.running[&1].status();
+    assert!(!is_voter(&status, 3) && warnings(&status, "region_critical").is_empty(), "{status:?}");
+
+    cluster.running[&1].change(Change::Promote(NodeId(3))).await.expect("promoted");
+    cluster.until(1, |status| is_voter(status, 3) && !status.changing).await;
+    let found = warnings(&cluster.running[&1].status(), "region_critical");
+    assert!(found.len() == 1 && found[0].starts_with("region a has 2 of 4 voters"), "{found:?}");
+    cluster.running[&1].change(Change::Demote(NodeId(3))).await.expect("demoted");
+    cluster.until(1, |status| warnings(status, "region_critical").is_empty()).await;
 }
