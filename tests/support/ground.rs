@@ -125,6 +125,11 @@ impl Host {
         }
     }
 
+    /// Drops the connections of other hosts to one of its ports. Its own connections still work.
+    pub fn close_port(&self, port: u16) {
+        self.must(&format!("iptables -w -A INPUT -i eth0 -p tcp --dport {port} -j DROP"));
+    }
+
     /// Drops everything that it sends and receives.
     pub fn isolate(&self) {
         self.must("iptables -w -A INPUT -i eth0 -j DROP");

@@ -31,6 +31,7 @@ use crate::archiving::Archive;
 use crate::backup::Backup;
 use crate::clock::{Clocks, Drift};
 use crate::moves::Moves;
+use crate::one_way::Firewalls;
 use crate::outage::Outage;
 
 /// The ids of the nodes.
@@ -80,6 +81,8 @@ pub(crate) struct Cluster {
     pub(crate) has_budgets: bool,
     pub(crate) moves: Moves,
     pub(crate) outage: Outage,
+    /// In the runs whose links also fail in one direction.
+    pub(crate) firewalls: Option<Firewalls>,
     pub(crate) backup: Option<Backup>,
     pub(crate) archive: Option<Archive>,
 }
@@ -112,7 +115,9 @@ pub(crate) struct Counts {
     /// Injected faults.
     pub(crate) faults: u64,
     pub(crate) kills: u64,
+    /// Partitions, and those of them in one direction.
     pub(crate) cuts: u64,
+    pub(crate) one_way_cuts: u64,
     /// Nodes whose messages were delayed.
     pub(crate) delays: u64,
     /// Nodes that lost power, and those of them whose disks lost data.
@@ -164,7 +169,8 @@ impl fmt::Display for Counts {
         let Self { answers, accepted, reads, faults, kills, cuts, power_losses, torn, .. } = self;
         write!(f, "{answers} answers, {accepted} accepted, {reads} reads, {faults} faults, ")?;
         write!(f, "{kills} kills, ")?;
-        write!(f, "{cuts} cuts, {power_losses} power-losses, {torn} torn, ")?;
+        write!(f, "{cuts} cuts, {} one-way-cuts, ", self.one_way_cuts)?;
+        write!(f, "{power_losses} power-losses, {torn} torn, ")?;
         let Self { delays, full_disks, failed_syncs, installs, clock_jumps, .. } = self;
         write!(f, "{delays} delays, {full_disks} full-disks, {failed_syncs} failed-syncs, ")?;
         write!(f, "{installs} installs, {} moves, ", self.moves)?;
@@ -267,6 +273,7 @@ impl Cluster {
             has_budgets,
             moves,
             outage: Outage::default(),
+            firewalls: None,
             backup: None,
             archive: None,
         }

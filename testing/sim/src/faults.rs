@@ -45,12 +45,24 @@ const KINDS: [Kind; 20] = [
     Kind::ClockJumped,
 ];
 
+/// What a partition may be in a run with firewalls.
+const CUTS: [Kind; 4] = [Kind::CutOff, Kind::Deaf, Kind::Mute, Kind::Firewalled];
+
+/// How much longer a firewall stays closed, so that a leader behind it often hands over meanwhile.
+const FIREWALL_LASTS: Duration = Duration::from_secs(4);
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     /// The process is killed; what it wrote is kept.
     Killed,
     /// Network partition: no message arrives or leaves.
     CutOff,
+    /// No message of another node arrives, but its own leave.
+    Deaf,
+    /// No message leaves for another node, but theirs arrive.
+    Mute,
+    /// Other nodes cannot call it, but it can call them.
+    Firewalled,
     /// All messages from and to it are held, those of clients too, and delivered at once in the
     /// end: like a suspended process.
     Delayed,
@@ -121,8 +133,9 @@ pub(crate) fn drive(
             let until = now + Duration::from_millis(plan.random_range(schedule.length_ms.clone()));
             let kind = match flips_at.take_if(|at| *at <= now) {
                 Some(_) => Kind::BitFlipped,
-                None => KINDS[plan.random_range(0..KINDS.len())],
+                None => drawn(cluster, plan),
             };
+            let until = if kind == Kind::Firewalled { until + FIREWALL_LASTS } else { until };
             let nodes = match (kind, &cluster.archive) {
                 (Kind::Blackout, _) => NODES.collect(),
                 (_, Some(archive)) if plan.random_bool(0.75) => vec![archive.leader()],
@@ -132,8 +145,9 @@ pub(crate) fn drive(
             let one_jumps = under_way.iter().any(|fault| fault.kind == Kind::ClockJumped);
             let is_second_clock =
                 kind == Kind::ClockJumped && (cluster.has_other_fault() || one_jumps);
-            // A partition and a delay of one link cannot be ended independently.
-            let is_of_ways = |kind: Kind| matches!(kind, Kind::CutOff | Kind::Delayed);
+            // Faults of different kinds on one link cannot be ended independently.
+            let is_of_ways =
+                |kind: Kind| matches!(kind, Kind::CutOff | Kind::Deaf | Kind::Mute | Kind::Delayed);
             let is_mixed = is_of_ways(kind)
                 && under_way.iter().any(|fault| is_of_ways(fault.kind) && fault.kind != kind);
             let is_left_out = is_second_clock || is_mixed || nodes.iter().any(is_hit);
@@ -146,6 +160,13 @@ pub(crate) fn drive(
                 under_way.push(fault);
             }
         }
+    }
+}
+
+fn drawn(cluster: &Cluster, plan: &mut StdRng) -> Kind {
+    match KINDS[plan.random_range(0..KINDS.len())] {
+        Kind::CutOff if cluster.firewalls.is_some() => CUTS[plan.random_range(0..CUTS.len())],
+        kind => kind,
     }
 }
 
@@ -180,6 +201,13 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
             Kind::CutOff => {
                 others(node).for_each(|other| sim.partition(name(node), name(other)));
                 cluster.count(|counts| counts.cuts += 1);
+            }
+            Kind::Deaf | Kind::Mute | Kind::Firewalled => {
+                cut_one_way(sim, cluster, fault.kind, node);
+                cluster.count(|counts| {
+                    counts.cuts += 1;
+                    counts.one_way_cuts += 1;
+                });
             }
             Kind::Delayed => {
                 others(node).for_each(|other| sim.hold(name(node), name(other)));
@@ -221,6 +249,14 @@ fn begin(sim: &mut Sim<'_>, cluster: &Cluster, plan: &mut StdRng, fault: &Fault)
     }
 }
 
+fn cut_one_way(sim: &Sim<'_>, cluster: &Cluster, kind: Kind, node: u64) {
+    match kind {
+        Kind::Deaf => others(node).for_each(|other| sim.partition_oneway(name(other), name(node))),
+        Kind::Mute => others(node).for_each(|other| sim.partition_oneway(name(node), name(other))),
+        _ => cluster.firewalls.iter().for_each(|firewalls| firewalls.close(node)),
+    }
+}
+
 fn end(sim: &mut Sim<'_>, cluster: &Cluster, fault: &Fault, others_under_way: &[Fault]) {
     for node in fault.nodes.iter().copied() {
         tracing::info!(node, kind = ?fault.kind, "a fault ends");
@@ -241,6 +277,9 @@ fn end(sim: &mut Sim<'_>, cluster: &Cluster, fault: &Fault, others_under_way: &[
                     }
                 }
             }
+            Kind::Deaf => others(node).for_each(|other| sim.repair_oneway(name(other), name(node))),
+            Kind::Mute => others(node).for_each(|other| sim.repair_oneway(name(node), name(other))),
+            Kind::Firewalled => cluster.firewalls.iter().for_each(|firewalls| firewalls.open(node)),
             Kind::ClockJumped => cluster.clocks.correct(node),
             Kind::BitFlipped => {}
             Kind::DiskFull | Kind::SyncFailed => {

@@ -24,6 +24,7 @@ mod mistakes;
 mod moves;
 mod node;
 mod notes;
+mod one_way;
 mod outage;
 mod refunds;
 mod shorten;
@@ -138,6 +139,7 @@ fn run_ordinary(sim: &mut turmoil::Sim<'_>, plan: &mut StdRng, args: &Args, most
     let moves = Moves::of(args.seed, is_to_be_damaged);
     let mut cluster = Cluster::new(plan, drift, is_to_be_damaged, has_budgets, moves);
     cluster.backup = backup::Backup::for_seed(args.seed);
+    cluster.firewalls = one_way::Firewalls::for_seed(args.seed);
     let cluster = Rc::new(cluster);
     node::start_all(sim, &cluster, Operator::of(args.seed));
     workload::start(sim, &cluster, args.seed);

@@ -26,7 +26,10 @@ pub(crate) fn start_all(sim: &mut turmoil::Sim<'_>, cluster: &Rc<Cluster>, opera
 
 /// Runs until the process is killed or the node cannot continue.
 pub(crate) async fn run(id: u64, cluster: Rc<Cluster>, operator: Operator) -> turmoil::Result {
-    let peers = TcpListener::bind(("0.0.0.0", cluster.moves.peer_port(id))).await?;
+    let mut peers = TcpListener::bind(("0.0.0.0", cluster.moves.peer_port(id))).await?;
+    if let Some(firewalls) = &cluster.firewalls {
+        peers = firewalls.guard(id, peers).await?;
+    }
     let listener = TcpListener::bind(("0.0.0.0", HTTP_PORT)).await?;
     let config = cluster.config(id).await;
     let replica = match Replica::start(config, Some(peers)).await {

@@ -16,7 +16,7 @@ pub(crate) use crate::cluster::now;
 use crate::cluster::{Cluster, NODES, TARGET, TARGET_PORT};
 use crate::encryption::Operator;
 use crate::http::{self, AGAIN, SimResponse};
-use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, refunds};
+use crate::{changes, freezing, guarded, jobs, judge, mistakes, notes, one_way, refunds};
 
 /// The host of all clients.
 pub(crate) const CLIENTS: &str = "clients";
@@ -126,6 +126,7 @@ async fn run_clients(cluster: Rc<Cluster>, seed: u64) -> turmoil::Result {
     }
     judge::judge(&cluster).await;
     judge::judge_backup(&cluster).await;
+    one_way::check_hand_over(&cluster).await;
     Ok(())
 }
 

@@ -7,6 +7,7 @@ use faulty_disk::{Operation, Point, When};
 use rand::RngExt as _;
 use rustix::process::Signal;
 
+use crate::machine::PEER_PORT;
 use crate::support::ground::Lost;
 use crate::support::node::eventually;
 use crate::support::until;
@@ -110,6 +111,7 @@ impl Nemesis<'_> {
             Fault::Pause => self.pause().await,
             Fault::Partition => self.partition().await,
             Fault::OneWay => self.one_way().await,
+            Fault::Firewall => self.firewall().await,
             Fault::Bridge => self.bridge().await,
             Fault::PowerLost => {
                 let id = self.any();
@@ -207,6 +209,19 @@ impl Nemesis<'_> {
             self.lose(one, other, way);
         }
         self.stands_cut(&[one]).await;
+    }
+
+    /// The others must serve again while the firewall is still closed.
+    async fn firewall(&mut self) {
+        self.world.all_ready(&self.world.ids()).await;
+        let leader = self.world.leader().await;
+        self.world.machine(leader).host.close_port(PEER_PORT);
+        for other in self.others(leader) {
+            let client = self.world.client(other, &self.world.keys.admin);
+            let read = || async { client.get(&["v1", "audit", "checkpoint"]).await.ok() };
+            eventually(&format!("node {other} reads without calling node {leader}"), read).await;
+        }
+        self.stands_cut(&[leader]).await;
     }
 
     async fn bridge(&mut self) {

@@ -18,6 +18,8 @@ pub(crate) enum Fault {
     Partition,
     /// A partition in one direction: a node sends and does not receive, or the other way round.
     OneWay,
+    /// No node can call the leader, whose own connections still work.
+    Firewall,
     /// A partition between two nodes that both reach the others.
     Bridge,
     PowerLost,
@@ -48,6 +50,7 @@ impl Fault {
             (Self::Pause, 52),
             (Self::Partition, 60),
             (Self::OneWay, 30),
+            (Self::Firewall, 30),
             (Self::Bridge, 30),
             (Self::PowerLost, 50),
             (Self::Blackout, 52),
@@ -71,6 +74,7 @@ impl Fault {
             Self::Pause => "pause",
             Self::Partition => "partition",
             Self::OneWay => "one-way",
+            Self::Firewall => "firewall",
             Self::Bridge => "bridge",
             Self::PowerLost => "power-lost",
             Self::Blackout => "blackout",
