@@ -19,6 +19,7 @@ use types::limits::{
 use crate::backup::settings::BackupSettings;
 use crate::clock::{MachineTime, TimeSource};
 use crate::health::disk::DiskLimits;
+use crate::peers::distance;
 use crate::raft::types::NodeAddress;
 
 /// The version of this build.
@@ -36,6 +37,12 @@ const INSTALL_SNAPSHOT_MS: u64 = 60_000;
 
 /// The shortest time-out for a connection.
 const CONNECT_MS_MIN: u64 = 500;
+
+/// The shortest time-out for a probe, and for a leader's answer to a read.
+const ANSWER_WAIT_MIN: Duration = Duration::from_secs(1);
+
+/// What [`Config::call_wait`] adds to the lease: several rounds of probes.
+const CALL_WAIT_MIN: Duration = Duration::from_secs(5);
 
 /// Entries in one message to a follower; their bytes are limited by the log's reader.
 const PAYLOAD_ENTRIES_MAX: u64 = 1_024;
@@ -108,6 +115,8 @@ pub struct Config {
     pub address: NodeAddress,
     /// What it does if its data directory is empty.
     pub begin: Begin,
+    /// If it joins, it stays a learner until an operator promotes it.
+    pub joins_as_learner: bool,
     /// Nodes that are asked before this one creates a cluster, by id, with their addresses for
     /// peers: it creates none if one of them answers.
     pub ask_first: BTreeMap<u64, String>,
@@ -162,6 +171,7 @@ impl Config {
             node,
             address,
             begin: Begin::Cluster,
+            joins_as_learner: false,
             ask_first: BTreeMap::new(),
             data_key,
             identity: None,
@@ -200,6 +210,22 @@ impl Config {
     /// How long a node may lack an entry or a leader: longer than an election takes.
     pub(crate) fn allowed_lag(&self) -> Duration {
         self.behind_after.max(3 * self.lease())
+    }
+
+    /// How long a voter may answer this node without calling it: long enough to find a detour.
+    pub(crate) fn call_wait(&self) -> Duration {
+        CALL_WAIT_MIN + self.lease()
+    }
+
+    /// Time-out for a probe. It takes two round trips through a relay, and more if it connects.
+    pub(crate) fn probe_wait(&self) -> Duration {
+        (5 * distance::longest(self.profile)).max(ANSWER_WAIT_MIN)
+    }
+
+    /// Time-out for a leader's answer to a read. It takes up to five round trips: one to the
+    /// leader, and two rounds there, each of which may wait for an earlier heartbeat.
+    pub(crate) fn read_index_wait(&self) -> Duration {
+        (10 * distance::longest(self.profile)).max(ANSWER_WAIT_MIN)
     }
 
     /// Time-out for a connection.

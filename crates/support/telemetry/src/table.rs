@@ -140,7 +140,7 @@ table! {
     /// Counts the changes of leader that this node has seen, including the elections that it won.
     LEADER_CHANGES: Counter in Count, "gate_leader_changes_total" [];
     /// Counts the times that this node tried to hand over leadership because of a problem with its
-    /// disk, even if no other node took over.
+    /// disk or its links, even if no other node took over.
     LEAD_GIVEN_AWAY: Counter in Count, "gate_lead_given_away_total" ["why"];
     /// Reports the number of other voters whose round-trip time is too long for the timeouts of
     /// this node's `profile` setting.
@@ -204,6 +204,9 @@ table! {
     /// The value is 1 if the peer is reachable, but has been missing log entries or has had no
     /// leader for at least ten seconds.
     PEER_IS_BEHIND: Gauge in Count, "gate_peer_is_behind" ["peer"];
+    /// The value is 1 if this node reaches the peer only through a third node, because the direct
+    /// link is broken.
+    PEER_IS_RELAYED: Gauge in Count, "gate_peer_is_relayed" ["peer"];
     /// Reports the time since the peer last answered this node, which probes it twice a second. If
     /// the peer has never answered, the time is measured from the first probe.
     PEER_CONTACT_AGE_SECONDS: Gauge in Seconds, "gate_peer_contact_age_seconds" ["peer"];

@@ -1,15 +1,15 @@
 //! Nodes under stress: a disk that is slow, hangs or is full, and latencies too high for the
-//! profile. A leader with such a disk transfers leadership.
+//! profile. A leader with such a disk transfers leadership, as does one that no majority can call.
 //!
-//! Promise: it does so at most once in five minutes, and to a voter with a better disk. A disk that
-//! hangs is another case: its node takes no part until the sync ends. Invariant: nothing here waits
-//! for this node's own disk.
+//! Promise: a disk causes at most one transfer in five minutes, to a voter with a better one. A
+//! disk that hangs is another case: its node takes no part until the sync ends. Invariant: nothing
+//! here waits for this node's own disk.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use cluster_log::{Change, PeerStatus, Warning};
+use cluster_log::{PeerStatus, Warning};
 use tokio::task::JoinSet;
 use types::NodeId;
 
@@ -19,6 +19,7 @@ use crate::health::syncs;
 use crate::health::syncs::is_better;
 use crate::membership::hand_over::ask_to_lead;
 use crate::membership::members;
+use crate::peers::callers;
 use crate::peers::detours;
 use crate::peers::distance;
 use crate::route::Route;
@@ -37,24 +38,27 @@ const HANGS_FOR_EVER: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Voter {
     node: u64,
-    priority: u32,
+    priority: Option<u32>,
     has_caught_up: bool,
     seen: Option<PeerStatus>,
 }
 
-/// The new leader: a voter that has caught up, has disk space, and a better disk.
+/// The new leader: a voter that has caught up, and whose disk is good enough for the reason.
 fn instead(why: TransferReason, own_us: Option<u64>, voters: &[Voter]) -> Option<u64> {
     let fit = voters.iter().filter_map(|voter| {
         let seen = voter.seen.as_ref()?;
-        let is_fit = voter.has_caught_up && seen.may_lead && seen.has_room && !seen.slow_disk;
+        let has_good_disk = seen.has_room && !seen.slow_disk;
         let is_better = match why {
-            TransferReason::SlowDisk => is_better(seen.sync_us?, own_us?),
-            TransferReason::StuckDisk | TransferReason::FullDisk | TransferReason::DiskEnd => true,
+            TransferReason::SlowDisk => has_good_disk && is_better(seen.sync_us?, own_us?),
+            TransferReason::StuckDisk | TransferReason::FullDisk | TransferReason::DiskEnd => {
+                has_good_disk
+            }
+            TransferReason::Unreachable => true,
         };
-        (is_fit && is_better).then_some((voter, seen))
+        let rank = (has_good_disk, voter.priority, seen.applied);
+        (voter.has_caught_up && seen.may_lead && is_better).then_some((voter.node, rank))
     });
-    let best = fit.max_by_key(|(voter, seen)| (voter.priority, seen.applied));
-    best.map(|(voter, _)| voter.node)
+    fit.max_by_key(|(_, rank)| *rank).map(|(node, _)| node)
 }
 
 /// Whether so many voters' disks are full that the rest is no majority. Voters that do not answer
@@ -122,10 +126,15 @@ pub(crate) async fn run(core: Arc<Core>) {
 /// Why this node should transfer leadership, if it leads, and to whom.
 fn should_give_away(core: &Core, voters: &[Voter]) -> Option<(TransferReason, u64)> {
     let strain = &core.strain;
-    if !leads(core) || strain.is_resting() {
+    if !leads(core) {
         return None;
     }
+    // The next leader cannot ask this node for its vote, and older releases do not check that.
+    let answering = voters.iter().filter(|voter| voter.seen.is_some()).count();
+    let others_can_elect = answering > voters.len().div_ceil(2);
     let why = match (strain.is_slow(), core.disk.has_room()) {
+        _ if others_can_elect && core.is_unreachable() => TransferReason::Unreachable,
+        _ if strain.is_resting() => return None,
         (true, _) => TransferReason::SlowDisk,
         (false, false) => TransferReason::FullDisk,
         (false, true) => return None,
@@ -142,7 +151,7 @@ fn other_voters(core: &Core) -> Vec<Voter> {
     let others = core.voters().into_iter().filter(|node| *node != own);
     let voter = |node| Voter {
         node,
-        priority: core.address_of(node).map_or(0, |address| address.priority),
+        priority: core.priority(node),
         has_caught_up: core.has_caught_up(node),
         seen: core.look.of(node),
     };
@@ -196,8 +205,8 @@ fn look_at_ways(core: &Core, voters: &[Voter]) {
 async fn give_away(core: Arc<Core>, why: TransferReason, to: u64) {
     tracing::warn!(to, why = why.name(), "transferring leadership");
     core.strain.gives_away(why, Some(to));
-    match members::change(&core, Change::TransferLeader(Some(NodeId(to)))).await {
-        Ok(_) => tracing::info!(to, "leadership transferred"),
+    match members::make_room(&core, Some(to)).await {
+        Ok(()) => tracing::info!(to, "leadership transferred"),
         Err(error) => tracing::warn!(to, %error, "leadership not transferred"),
     }
 }
@@ -249,9 +258,9 @@ pub(crate) async fn stop_without_room(core: &Core) {
     if leads(core) && !voters.is_empty() {
         let to = instead(TransferReason::DiskEnd, None, &voters);
         core.strain.gives_away(TransferReason::DiskEnd, to);
-        let given = members::change(core, Change::TransferLeader(to.map(NodeId)));
+        let given = members::make_room(core, to);
         match tokio::time::timeout(HAND_OVER_WAIT, given).await {
-            Ok(Ok(_)) => tracing::info!("leadership transferred"),
+            Ok(Ok(())) => tracing::info!("leadership transferred"),
             Ok(Err(error)) => tracing::warn!(%error, "stopping as the leader"),
             Err(_) => tracing::warn!("leadership transfer timed out; stopping as the leader"),
         }
@@ -301,6 +310,7 @@ pub(crate) fn warnings(core: &Core) -> Vec<Warning> {
         }
     }
     all.extend(detours::warnings(core));
+    all.extend(callers::warnings(core));
     let misfit = strain.distances.lock().misfit().clone();
     warn_of_ways(core.config.profile, &misfit, &mut all);
     all
@@ -358,7 +368,7 @@ mod tests {
     }
 
     fn voter(node: u64, seen: Option<PeerStatus>) -> Voter {
-        Voter { node, priority: 0, has_caught_up: true, seen }
+        Voter { node, priority: Some(0), has_caught_up: true, seen }
     }
 
     #[test]
@@ -366,7 +376,7 @@ mod tests {
         let own = Some(200_000);
         let good = voter(3, seen(Some(50_000), true, false));
         let behind = Voter { has_caught_up: false, ..good.clone() };
-        let preferred = Voter { node: 4, priority: 1, ..good.clone() };
+        let preferred = Voter { node: 4, priority: Some(1), ..good.clone() };
         let unwell = seen(Some(1), true, false).map(|seen| PeerStatus { may_lead: false, ..seen });
         let cases = [
             (TransferReason::SlowDisk, good.clone(), Some(3)),
@@ -379,6 +389,8 @@ mod tests {
             (TransferReason::SlowDisk, behind.clone(), None),
             (TransferReason::FullDisk, voter(3, seen(None, true, false)), Some(3)),
             (TransferReason::FullDisk, voter(3, seen(None, false, false)), None),
+            (TransferReason::Unreachable, voter(3, seen(None, false, true)), Some(3)),
+            (TransferReason::Unreachable, behind.clone(), None),
             (TransferReason::StuckDisk, behind, None),
         ];
         for (why, voter, expected) in cases {

@@ -5,5 +5,7 @@ pub(crate) mod hand_over;
 pub(crate) mod join;
 pub(crate) mod majority;
 pub(crate) mod members;
+pub(crate) mod priority;
+pub(crate) mod regions;
 pub(crate) mod rehearsal;
 pub(crate) mod restore;

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use cluster_log::PeerStatus;
 use parking_lot::Mutex;
+use proto::peer::ChosenLeader;
 
 use crate::clock::Reading;
 use crate::health::unfit::StateFault;
@@ -15,6 +16,8 @@ use crate::health::unfit::StateFault;
 pub(crate) struct PeerView {
     pub(crate) contacts: Mutex<BTreeMap<u64, Contact>>,
     pub(crate) bars: Mutex<ElectionBlocks>,
+    /// The latest transfer of leadership that an operator asked for.
+    pub(crate) chosen: Mutex<Option<ChosenLeader>>,
     /// The round trip within which a majority of the voters answers at best, in microseconds.
     majority_us: AtomicU64,
 }
@@ -34,6 +37,8 @@ pub(crate) struct Contact {
     pub(crate) uptime: Option<Duration>,
     /// It has no leader, and cannot elect one.
     pub(crate) is_cut_off: bool,
+    /// When it last probed this node, or last failed to answer.
+    pub(crate) called_at: Instant,
 }
 
 /// Why this node does not campaign.
@@ -80,8 +85,10 @@ impl PeerView {
     /// Records an answer.
     pub(crate) fn answered(&self, node: u64, mut contact: Contact) {
         let mut contacts = self.contacts.lock();
-        let before = contacts.get(&node).and_then(|before| before.shortest);
-        contact.shortest = contact.shortest.into_iter().chain(before).min();
+        if let Some(before) = contacts.get(&node) {
+            contact.shortest = contact.shortest.into_iter().chain(before.shortest).min();
+            contact.called_at = before.called_at;
+        }
         contacts.insert(node, contact);
     }
 
@@ -89,7 +96,22 @@ impl PeerView {
     pub(crate) fn failed(&self, node: u64, why: String) {
         if let Some(contact) = self.contacts.lock().get_mut(&node) {
             (contact.failure, contact.shortest, contact.is_cut_off) = (Some(why), None, false);
+            // A node that comes back gets the full time for its first call.
+            contact.called_at = Instant::now();
         }
+    }
+
+    /// Records that a node has probed this one.
+    pub(crate) fn called_by(&self, node: u64) {
+        if let Some(contact) = self.contacts.lock().get_mut(&node) {
+            contact.called_at = Instant::now();
+        }
+    }
+
+    /// For how long a node has been answering without calling.
+    pub(crate) fn answers_without_calling(&self, node: u64) -> Duration {
+        let lasted = |contact: &Contact| contact.at.saturating_duration_since(contact.called_at);
+        self.contacts.lock().get(&node).map_or(Duration::ZERO, lasted)
     }
 
     /// Whether the last probe of a node got no answer.
@@ -149,6 +171,7 @@ impl PeerView {
                 shortest: None,
                 uptime: None,
                 is_cut_off: false,
+                called_at: Instant::now(),
             });
         }
     }

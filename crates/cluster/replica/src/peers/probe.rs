@@ -31,9 +31,6 @@ use crate::shared::Core;
 /// How often every other node is probed.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 
-/// Time-out for a probe.
-const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-
 /// The interval without a leader, and until this node knows the log time.
 const LOOK_SOON: Duration = Duration::from_millis(100);
 
@@ -47,7 +44,11 @@ impl Core {
     }
 
     /// The answer to another node's probe.
-    pub(crate) fn probed(&self, request: &ProbeRequest) -> ProbeReply {
+    pub(crate) fn probed(&self, from: u64, request: &ProbeRequest) -> ProbeReply {
+        self.look.called_by(from);
+        if let Some(chosen) = request.chosen_leader {
+            self.heard_of_choice(chosen);
+        }
         // A node that cannot call the others still learns here how far they are.
         if let Some(newest) = request.indexes.first() {
             self.lag.saw_applied(*newest, Instant::now());
@@ -157,10 +158,11 @@ pub(super) async fn look(
     let (began, before) = (Instant::now(), core.config.time.read());
     let asked = async {
         let mut client = core.peers.client(At::member(node, address), Purpose::Urgent)?;
-        client.probe(ProbeRequest { indexes: indexes.to_vec() }).await
+        let chosen_leader = *core.look.chosen.lock();
+        client.probe(ProbeRequest { indexes: indexes.to_vec(), chosen_leader }).await
     };
     let late = |_| Err(Status::deadline_exceeded("no answer in time"));
-    let reply = tokio::time::timeout(ANSWER_WITHIN, asked).await.unwrap_or_else(late);
+    let reply = tokio::time::timeout(core.config.probe_wait(), asked).await.unwrap_or_else(late);
     let reply = reply.map_err(|status| core.look.failed(node, cause(&status))).ok()?.into_inner();
     let round_trip = began.elapsed();
     if let Some(time_us) = reply.log_time_us {
@@ -199,6 +201,7 @@ pub(super) async fn look(
         shortest: Some(round_trip),
         uptime: reply.uptime_ms.map(Duration::from_millis),
         is_cut_off: reply.cut_off,
+        called_at: Instant::now(),
     };
     core.look.answered(node, contact);
     Some((node, reply))
@@ -250,7 +253,7 @@ async fn judge_state(core: &Core, replies: &[&(u64, ProbeReply)], voters: usize)
 pub(crate) async fn step_aside(core: &Core) {
     if core.route.now().is_some_and(Route::is_here)
         && core.voters().len() > 1
-        && let Err(error) = members::make_room(core).await
+        && let Err(error) = members::make_room(core, None).await
     {
         tracing::warn!(%error, "leadership not transferred yet");
     }
