@@ -82,7 +82,7 @@ class Lease:
         """Members that are added to the result of its report."""
         self._api = api
         self._seconds = seconds
-        self.patience = api.transport.settings.timeout
+        self.patience = api.transport.settings.timeout_max
         """How long a caller waits for its report."""
         # Most writes end before their first heartbeat, and a timer costs less than a task.
         self._heartbeats: asyncio.TimerHandle | asyncio.Task[None] = (

@@ -14,6 +14,9 @@ from ._http import Endpoint
 from .errors import Misconfigured
 
 DEFAULT_ENDPOINT = "http://127.0.0.1:4000"
+_TIMEOUT_SECONDS = 15
+# With the profile `global`, an election takes up to 20 seconds, and each split vote 10 more.
+_ELECTION_TIMEOUT_SECONDS = 45
 KEY_SECONDS = 86_400
 """How long a key lasts after its call has ended, unless the call asks for longer."""
 KEY_SECONDS_MAX = 90 * KEY_SECONDS
@@ -31,7 +34,7 @@ _SECONDS = {
 class Settings:
     endpoints: tuple[Endpoint, ...]
     api_key: str = field(repr=False)
-    timeout: float
+    timeout: float | None
     max_outage: float
     ssl_context: ssl.SSLContext | None
     trust_env: bool = False
@@ -39,6 +42,15 @@ class Settings:
     requires_scope: bool = False
     key_digest: str = ""
     """In a worker process, it identifies the key that the client had before it was pickled."""
+
+    @property
+    def timeout_min(self) -> float:
+        return self.timeout or _TIMEOUT_SECONDS
+
+    @property
+    def timeout_max(self) -> float:
+        """The timeout while the cluster may be electing a leader."""
+        return self.timeout or _ELECTION_TIMEOUT_SECONDS
 
 
 def read_endpoints(given: str | Sequence[str] | None) -> tuple[Endpoint, ...]:

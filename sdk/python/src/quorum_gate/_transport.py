@@ -8,8 +8,9 @@ from __future__ import annotations
 import asyncio
 import hashlib
 import json
+import logging
+import math
 import os
-import random
 import re
 import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
@@ -20,20 +21,21 @@ from urllib.parse import urlencode
 
 from . import _io
 from ._calls import tracing
+from ._failover import PROBE_SECONDS, SLOW_SECONDS, Health, Node, Nodes, Schedule
 from ._http import ANSWER_BYTES_MAX, NO_ANSWER, Connection, Endpoint, Malformed, Proxy
 from ._settings import Settings, default_context
 from .errors import KeyReused, Misconfigured, Refused, Unavailable, Unencodable, _ArchiveUnavailable
 
 T = TypeVar("T")
 
+log = logging.getLogger("quorum_gate")
+
 BODY_BYTES_MAX = 16 * 1024 * 1024
 CONNECTIONS_MAX = 8
 URGENT_CONNECTIONS_MAX = 4
 _IDLE_SECONDS = 5.0
-_ATTEMPT_SECONDS = 5.0
-# The gate reads look-ups for up to five seconds before it commits.
-_LOOKUP_ATTEMPT_SECONDS = 6.5
-_BACKOFF_SECONDS_MAX = 2.0
+_WARNING_PAUSE_SECONDS = 60.0
+_USER_AGENT = {"User-Agent": "quorum-gate-sdk"}
 # The gate sends an event at least every five seconds.
 _STREAM_SILENCE_SECONDS = 15.0
 
@@ -143,7 +145,8 @@ class Transport:
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
         self._tls = settings.ssl_context
-        self._preferred = 0
+        self._nodes = Nodes(settings.endpoints, self._probe)
+        self._warned_at = -math.inf
         self._answered_at = 0.0
         self._slots = asyncio.Semaphore(CONNECTIONS_MAX)
         self._urgent_slots = asyncio.Semaphore(URGENT_CONNECTIONS_MAX)
@@ -152,20 +155,20 @@ class Transport:
     @property
     def endpoint(self) -> str:
         """The node that is asked first."""
-        return self.settings.endpoints[self._preferred].url
+        return self._nodes.best.endpoint.url
 
     async def send(self, request: Request, read: Callable[[Response], T]) -> T:
         """What `read` makes of the first usable answer; it raises `Malformed` for others."""
         if request.body is not None and len(request.body) > BODY_BYTES_MAX:
             raise Unencodable(f"{len(request.body):,} bytes are more than a request's 16 MiB")
 
-        async def attempt(endpoint: Endpoint) -> T:
-            response = await self._exchange(endpoint, request)
+        async def attempt(node: Node, connection: Connection) -> T:
+            response = await self._exchange(connection, request)
             try:
                 return read(_checked(response))
             except Refused as error:
                 is_submit = request.path.partition("?")[0] == "/v1/intents"
-                if error.status == 404 and endpoint.prefix and is_submit:
+                if error.status == 404 and node.endpoint.prefix and is_submit:
                     error.detail += "; the endpoint has a path, which only a proxy needs"
                 raise
 
@@ -176,27 +179,26 @@ class Transport:
                     self._urgent_slots if request.urgent else self._slots
                 )
             # Time in the queue counts only while the gate answers nobody.
-            deadline = max(started, self._answered_at) + self.settings.timeout + request.wait
-            return await self._fail_over(attempt, deadline, request)
+            return await self._fail_over(attempt, max(started, self._answered_at), request)
 
     async def events(self, request: Request) -> AsyncGenerator[dict[str, str], None]:
-        """Server-sent events by field name, until the node ends the stream or falls silent."""
+        """Server-sent events by field name, until the stream ends or another node is better."""
 
-        async def attempt(endpoint: Endpoint) -> tuple[Connection, dict[str, str]]:
-            connection = await self._connect(endpoint)
+        async def attempt(
+            node: Node, connection: Connection
+        ) -> tuple[Node, Connection, dict[str, str]]:
             try:
                 status, headers = await self._ask(connection, request)
                 if status == 200 and "text/event-stream" in headers.get("content-type", ""):
-                    return connection, headers
+                    return node, connection, headers
                 content = await connection.body(status, headers)
-                _checked(Response(status, headers, content, endpoint.url))
+                _checked(Response(status, headers, content, node.endpoint.url))
                 raise Malformed("the answer is no event stream")
             except BaseException:
                 connection.close()
                 raise
 
-        deadline = time.monotonic() + self.settings.timeout
-        connection, headers = await self._fail_over(attempt, deadline, request)
+        node, connection, headers = await self._fail_over(attempt, time.monotonic(), request)
         pieces, pending = connection.pieces(headers), b""
         try:
             while len(pending) <= ANSWER_BYTES_MAX:
@@ -206,8 +208,11 @@ class Transport:
                     lines = event.decode(errors="replace").split("\n")
                     fields = (line.partition(":") for line in lines)
                     yield {name: value.removeprefix(" ") for name, _, value in fields}
+                self._nodes.probe_failed()
+                if complete and self._nodes.best is not node:
+                    return
         except (*NO_ANSWER, StopAsyncIteration):
-            self._pass_over(connection.endpoint)
+            node.failed(Health.SILENT)
         finally:
             connection.close()
 
@@ -216,36 +221,68 @@ class Transport:
             self._take(connection).close()
 
     async def _fail_over(
-        self, attempt: Callable[[Endpoint], Awaitable[T]], deadline: float, request: Request
+        self, use: Callable[[Node, Connection], Awaitable[T]], started: float, request: Request
     ) -> T:
-        endpoints = self.settings.endpoints
+        schedule = Schedule(self.settings, started, request.wait, request.may_look_up)
         failures: dict[str, str] = {}
-        patience, wait, backoff = self._patience(request), request.wait, 0.05
-        while time.monotonic() < deadline:
-            pause = backoff * random.uniform(0.5, 1)
-            for endpoint in endpoints[self._preferred :] + endpoints[: self._preferred]:
-                left = deadline - time.monotonic()
-                if left <= 0:
+        found = ""
+
+        async def attempt(node: Node) -> T:
+            connection = await self._connect(node.endpoint, schedule.connect_seconds)
+            schedule.connected()
+            return await use(node, connection)
+
+        while schedule.left > 0:
+            retry_after = 0
+            for node in self._nodes.round():
+                if schedule.left <= 0:
                     break
+                slow = asyncio.get_running_loop().call_later(
+                    request.wait + SLOW_SECONDS, self._nodes.probe_others, node
+                )
                 try:
-                    answer = await _io.within(min(left, patience + wait), attempt(endpoint))
+                    answer = await _io.within(schedule.attempt_seconds, attempt(node))
                 except Refused:
-                    self._answered_at = time.monotonic()
+                    self._answered(node)
                     raise
                 except (*NO_ANSWER, _Busy) as error:
-                    failures[endpoint.url] = _describe(error) + self._proxy_note(endpoint, error)
-                    self._pass_over(endpoint)
+                    note = self._proxy_note(node.endpoint, error)
+                    failures[node.endpoint.url] = _describe(error) + note
+                    schedule.failed()
+                    node.failed(Health.BUSY if isinstance(error, _Busy) else Health.SILENT)
                     if isinstance(error, _Busy):
-                        pause = max(pause, error.retry_after)
+                        retry_after = max(retry_after, error.retry_after)
                 else:
-                    self._answered_at = time.monotonic()
+                    self._answered(node)
                     return answer
-            await asyncio.sleep(min(pause, deadline - time.monotonic()))
-            patience, backoff = patience * 2, min(backoff * 2, _BACKOFF_SECONDS_MAX)
-        found = "; ".join(f"{url}: {failure}" for url, failure in failures.items())
+                finally:
+                    slow.cancel()
+            found = "; ".join(f"{url}: {failure}" for url, failure in failures.items())
+            pause = schedule.next_round(retry_after)
+            if pause > 0 and time.monotonic() + pause > started + SLOW_SECONDS:
+                self._warn(found)
+            await asyncio.sleep(pause)
         if "status 503 archive_unavailable" in found:
             raise _ArchiveUnavailable(found)
         raise Unavailable(found or "no answer in time, also to earlier requests")
+
+    def _answered(self, node: Node) -> None:
+        node.answered()
+        self._answered_at = time.monotonic()
+
+    def _warn(self, failures: str) -> None:
+        if time.monotonic() - self._warned_at >= _WARNING_PAUSE_SECONDS:
+            self._warned_at = time.monotonic()
+            log.warning("The gate is unavailable (%s). Retrying.", failures)
+
+    async def _probe(self, endpoint: Endpoint) -> Health:
+        connection = await self._connect(endpoint, PROBE_SECONDS)
+        try:
+            status, _ = await connection.ask("GET", "/readyz", _USER_AGENT, None)
+        finally:
+            connection.close()
+        # A proxy in front of the node may refuse this route, and still pass requests on.
+        return Health.BUSY if is_temporary(status) else Health.UP
 
     def _proxy_note(self, endpoint: Endpoint, error: Exception) -> str:
         variable = Proxy.variable_for(endpoint)
@@ -256,21 +293,7 @@ class Transport:
         ignored = f" ({variable} is set but was ignored; pass trust_env=True to use that proxy)"
         return "" if isinstance(error, _Busy) else ignored
 
-    def _patience(self, request: Request) -> float:
-        """Seconds for a node in the first round. A slow one gets more in each further round."""
-        # One silent node must leave time for the others.
-        timeout, nodes = self.settings.timeout, len(self.settings.endpoints)
-        if request.may_look_up and timeout >= _LOOKUP_ATTEMPT_SECONDS * min(nodes, 2):
-            return _LOOKUP_ATTEMPT_SECONDS
-        return min(_ATTEMPT_SECONDS, timeout / nodes)
-
-    def _pass_over(self, endpoint: Endpoint) -> None:
-        endpoints = self.settings.endpoints
-        if endpoints[self._preferred] == endpoint:
-            self._preferred = (self._preferred + 1) % len(endpoints)
-
-    async def _exchange(self, endpoint: Endpoint, request: Request) -> Response:
-        connection = await self._connect(endpoint)
+    async def _exchange(self, connection: Connection, request: Request) -> Response:
         try:
             status, headers = await self._ask(connection, request)
             content = await connection.body(status, headers)
@@ -283,12 +306,12 @@ class Transport:
             )
         else:
             connection.close()
-        return Response(status, headers, content, endpoint.url)
+        return Response(status, headers, content, connection.endpoint.url)
 
     async def _ask(self, connection: Connection, request: Request) -> tuple[int, dict[str, str]]:
         headers = {
             "Authorization": f"Bearer {request.token or self.settings.api_key}",
-            "User-Agent": "quorum-gate-sdk",
+            **_USER_AGENT,
             **request.headers,
         }
         if traceparent := tracing.traceparent.get():
@@ -303,7 +326,7 @@ class Transport:
         target = f"{request.path}?{urlencode(query)}" if query else request.path
         return await connection.ask(request.method, target, headers, request.body)
 
-    async def _connect(self, endpoint: Endpoint) -> Connection:
+    async def _connect(self, endpoint: Endpoint, seconds: float) -> Connection:
         for idle in [idle for idle in reversed(self._idle) if idle.endpoint == endpoint]:
             if self._take(idle).is_reusable:
                 return idle
@@ -313,8 +336,7 @@ class Transport:
         variable = Proxy.variable_for(endpoint) if self.settings.trust_env else None
         proxy = Proxy.from_variable(variable) if variable else None
         opening = Connection.open(endpoint, self._tls if endpoint.tls else None, proxy)
-        # A long poll's patience is for the answer, not for a node that is gone.
-        return await _io.within(_ATTEMPT_SECONDS, opening)
+        return await _io.within(seconds, opening)
 
     def _take(self, connection: Connection) -> Connection:
         self._idle.pop(connection).cancel()

@@ -71,13 +71,13 @@ class BaseGate:
     It can be pickled for a worker process if its API key is the one in `QGATE_API_KEY`.
 
     Args:
-        endpoint: nodes, as a list or separated by commas; the first that answers is used.
+        endpoint: nodes, as a list or separated by commas; earlier ones are preferred.
             Default: `QGATE_ENDPOINT`, else `http://127.0.0.1:4000`.
         api_key: default: `QGATE_API_KEY`. If that is not set yet, the environment is read again
             at the first request.
         require_scope: whether every guard and adapter must state its `scope`, if its function is a
             method or a closure, or gets more than its payload. Then no scope is inferred.
-        timeout: seconds for one request, with all its retries. Look-ups can take five of them.
+        timeout: seconds for one request, with all its retries. Default: 15, or 45 in an election.
         max_outage: seconds for which calls keep waiting for a decision while no node answers.
         ssl_context: for https. Default: trusts the CAs in `QGATE_CA_FILE`, else the system's.
         trust_env: whether to use the proxy that `HTTP_PROXY`, `HTTPS_PROXY` and `NO_PROXY` name.
@@ -95,7 +95,7 @@ class BaseGate:
         api_key: str | None = None,
         *,
         require_scope: bool = False,
-        timeout: float = 15,
+        timeout: float | None = None,
         max_outage: float = 300,
         ssl_context: ssl.SSLContext | None = None,
         trust_env: bool = False,
@@ -110,7 +110,7 @@ class BaseGate:
         self._settings = Settings(
             read_endpoints(endpoint),
             read_api_key(api_key),
-            check_seconds("timeout", timeout, 0.001),
+            None if timeout is None else check_seconds("timeout", timeout, 0.001),
             check_seconds("max_outage", max_outage),
             ssl_context,
             trust_env,

@@ -83,9 +83,9 @@ export class Lease {
 
   /** Reports, once. If the gate is slow, the report continues after this has returned. */
   async finish(report: Report): Promise<void> {
-    const { timeoutMs, logger } = this.#client.transport;
+    const { timeoutMsMax, logger } = this.#client.transport;
     this.#reporting ??= this.#report(report).finally(() => this.#reported.abort());
-    if (await endsWithin(this.#reporting, timeoutMs)) return;
+    if (await endsWithin(this.#reporting, timeoutMsMax)) return;
     logger.warn(
       `${this.order.intentId} ${report.status}, but the gate has not confirmed the report. It is ` +
         "retried while this process runs; without it the intent is in doubt.",

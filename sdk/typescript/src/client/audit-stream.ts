@@ -1,12 +1,11 @@
 // Follows the audit log across nodes, without gaps or repeats.
 
-import type { IncomingMessage } from "node:http";
 import { GateError, Unavailable } from "../errors.js";
 import { onAbort, sleep } from "../waiting.js";
 import type { AuditEntry } from "../wire/index.js";
 import { readObject } from "./answers.js";
 import { ANSWER_BYTES_MAX } from "./exchange.js";
-import type { Query, Transport } from "./transport.js";
+import type { Query, Request, Transport } from "./transport.js";
 
 /** The gate sends an event at least every five seconds. */
 const SILENCE_MS = 15_000;
@@ -34,8 +33,8 @@ export async function* followAudit(
     try {
       const request = { method: "GET", path: "/v1/audit/stream", query: { ...filters, after } };
       const headers = seenHeaders(seenIndex);
-      const stream = await transport.openStream({ ...request, headers, signal });
-      for await (const { id = "", event, data = "" } of readEvents(stream, signal)) {
+      const events = readEvents(transport, { ...request, headers, signal });
+      for await (const { id = "", event, data = "" } of events) {
         if (!/^\d{1,15}$/.test(id)) continue;
         const body = readObject(data);
         seenIndex = typeof body.index === "number" ? body.index : undefined;
@@ -47,15 +46,15 @@ export async function* followAudit(
       if (error instanceof GateError && !(error instanceof Unavailable)) throw error;
     }
     await sleep(100, signal);
-    transport.passOver(transport.endpoint);
   }
   const position = `after: ${String(after)}, seenIndex: ${String(seenIndex)}`;
   throw new Unavailable(`no node streams the audit log; continue with ${position}`);
 }
 
-/** Server-sent events by field name, until the node ends the stream or falls silent. */
-async function* readEvents(stream: IncomingMessage, signal: AbortSignal | undefined) {
-  const forget = onAbort(signal, () => stream.destroy());
+/** Server-sent events by field name, until the stream ends or another node is better. */
+async function* readEvents(transport: Transport, request: Request) {
+  const { stream, node } = await transport.openStream(request);
+  const forget = onAbort(request.signal, () => stream.destroy());
   stream.setEncoding("utf8").setTimeout(SILENCE_MS, () => stream.destroy());
   let pending = "";
   try {
@@ -67,7 +66,12 @@ async function* readEvents(stream: IncomingMessage, signal: AbortSignal | undefi
         const fields = event.split("\n").map((line) => /^(\w*):? ?(.*)$/s.exec(line) ?? []);
         yield Object.fromEntries(fields.map(([, name = "", value]) => [name, value]));
       }
+      transport.nodes.probeFailed();
+      if (events.length > 0 && transport.nodes.best !== node) return;
     }
+    node.failed("silent");
+  } catch {
+    if (!request.signal?.aborted) node.failed("silent");
   } finally {
     forget();
     stream.destroy();

@@ -2,13 +2,12 @@
 
 import http, { type IncomingMessage } from "node:http";
 import https from "node:https";
+import { TLSSocket } from "node:tls";
 import { onAbort } from "../waiting.js";
 import { Malformed } from "./answers.js";
 
 export const ANSWER_BYTES_MAX = 64 * 1024 * 1024;
 const IDLE_MS = 5_000;
-/** A long poll's time is for the answer, not for a node that is gone. */
-const CONNECT_MS = 5_000;
 
 export interface Exchange {
   url: string;
@@ -18,6 +17,9 @@ export interface Exchange {
   ca: string | Buffer | undefined;
   /** Destroys the connection, also while the answer is being read. */
   signal: AbortSignal;
+  /** The time for a new connection, with its TLS handshake. */
+  connectMs: number;
+  onConnect?: () => void;
   /** Whether the process may exit during the request. */
   isBackground: boolean;
 }
@@ -33,7 +35,7 @@ export class Connections {
   }
 
   /** Resolves when the head of the answer has arrived. */
-  open({ url, method, headers, body, ca, signal, isBackground }: Exchange) {
+  open({ url, method, headers, body, ca, signal, connectMs, onConnect, isBackground }: Exchange) {
     const isSecure = url.startsWith("https:");
     const agent = this.#custom ?? (isSecure ? this.#secure : this.#plain);
     return new Promise<IncomingMessage>((resolve, reject) => {
@@ -43,9 +45,13 @@ export class Connections {
       request.on("close", () => reject(new Error("the connection closed without an answer")));
       request.on("socket", (socket) => {
         if (isBackground) socket.unref();
-        if (!socket.connecting) return;
-        const timer = setTimeout(giveUp, CONNECT_MS, "no connection in time").unref();
-        socket.once("connect", () => clearTimeout(timer)).once("close", () => clearTimeout(timer));
+        if (!socket.connecting) return onConnect?.();
+        const timer = setTimeout(giveUp, connectMs, "no connection in time").unref();
+        socket.once("close", () => clearTimeout(timer));
+        socket.once(socket instanceof TLSSocket ? "secureConnect" : "connect", () => {
+          clearTimeout(timer);
+          onConnect?.();
+        });
       });
       request.end(body);
       const forget = onAbort(signal, () => giveUp("no answer in time"));

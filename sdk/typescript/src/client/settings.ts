@@ -13,13 +13,13 @@ export interface Logger {
 
 export interface ClientOptions {
   /**
-   * The nodes, as a list or separated by commas. The first that answers is used. The default is
+   * The nodes, as a list or separated by commas. Earlier ones are preferred. The default is
    * `QGATE_ENDPOINT`, or else `http://127.0.0.1:4000`.
    */
   endpoint?: string | readonly string[];
   /** The default is `QGATE_API_KEY`. The environment is read at the first request. */
   apiKey?: string;
-  /** The time for one request with all its retries. The default is 15 seconds. */
+  /** The time for one request with all its retries. The default is 15 s, or 45 s in an election. */
   timeoutMs?: number;
   /** How long calls keep waiting while no node answers. The default is five minutes. */
   maxOutageMs?: number;

@@ -9,17 +9,19 @@ import { activeTraceparent } from "../tracing.js";
 import { type Abortable, abortable, onAbort, sleep } from "../waiting.js";
 import { type Body, firstText, isTemporary, Malformed, readObject, refusal } from "./answers.js";
 import { Connections, readText } from "./exchange.js";
+import { type Health, type Node, Nodes, PROBE_MS, Schedule, SLOW_MS } from "./failover.js";
 import { type Access, checkMs, type ClientOptions, type Logger, readAccess } from "./settings.js";
 import { Slots } from "./slots.js";
 
 const BODY_BYTES_MAX = 16 * 1024 * 1024;
 const CONNECTIONS_MAX = 8;
 const URGENT_CONNECTIONS_MAX = 4;
+const TIMEOUT_MS = 15_000;
+/** With the profile `global`, an election takes up to 20 seconds, and each split vote 10 more. */
+const ELECTION_TIMEOUT_MS = 45_000;
 const TIMEOUT_MS_MAX = 24 * 3600 * 1000;
-const ATTEMPT_MS = 5_000;
-/** The gate reads look-ups for up to five seconds before it commits. */
-const LOOKUP_ATTEMPT_MS = 6_500;
-const BACKOFF_MS_MAX = 2_000;
+const WARNING_PAUSE_MS = 60_000;
+const USER_AGENT = { "user-agent": "quorum-gate-sdk" };
 
 export type Query = Readonly<Record<string, string | number | boolean | undefined>>;
 
@@ -83,6 +85,8 @@ export function headerKey(key: string): string {
 
 export class Transport {
   readonly timeoutMs: number;
+  /** The timeout while the cluster may be electing a leader. */
+  readonly timeoutMsMax: number;
   readonly maxOutageMs: number;
   readonly logger: Logger;
   readonly connections: Connections;
@@ -90,12 +94,14 @@ export class Transport {
   readonly #slots = new Slots(CONNECTIONS_MAX);
   readonly #urgentSlots = new Slots(URGENT_CONNECTIONS_MAX);
   #access: Access | undefined;
-  #preferred = 0;
+  #nodes: Nodes | undefined;
+  #warnedAt = -Infinity;
   #answeredAt = 0;
 
   constructor(options: ClientOptions) {
     this.#options = { ...options };
-    this.timeoutMs = checkMs("timeoutMs", options.timeoutMs ?? 15_000, 1, TIMEOUT_MS_MAX);
+    this.timeoutMs = checkMs("timeoutMs", options.timeoutMs ?? TIMEOUT_MS, 1, TIMEOUT_MS_MAX);
+    this.timeoutMsMax = options.timeoutMs ?? ELECTION_TIMEOUT_MS;
     this.maxOutageMs = checkMs("maxOutageMs", options.maxOutageMs ?? 300_000);
     this.logger = options.logger ?? console;
     this.connections = new Connections(options.httpAgent);
@@ -106,9 +112,13 @@ export class Transport {
     return (this.#access ??= readAccess(this.#options));
   }
 
+  get nodes(): Nodes {
+    return (this.#nodes ??= new Nodes(this.access.endpoints, (endpoint) => this.#probe(endpoint)));
+  }
+
   /** The node that is asked first. */
   get endpoint(): string {
-    return this.access.endpoints[this.#preferred] as string;
+    return this.nodes.best.endpoint;
   }
 
   /** What `read` makes of the first usable answer. It throws `Malformed` for other answers. */
@@ -116,8 +126,8 @@ export class Transport {
     const started = performance.now();
     const send = () =>
       // Time in the queue counts only while the gate answers nobody.
-      this.#failOver(request, Math.max(started, this.#answeredAt), async (answer, endpoint) =>
-        read(await checked(answer, endpoint)),
+      this.#failOver(request, Math.max(started, this.#answeredAt), async (answer, node) =>
+        read(await checked(answer, node.endpoint)),
       );
     if (request.waitMs) return send();
     const slots = request.isUrgent ? this.#urgentSlots : this.#slots;
@@ -125,70 +135,99 @@ export class Transport {
   }
 
   /** Opens a stream of server-sent events. The caller has to destroy it. */
-  openStream(request: Request): Promise<IncomingMessage> {
-    return this.#failOver(request, performance.now(), async (answer, endpoint) => {
+  openStream(request: Request): Promise<{ stream: IncomingMessage; node: Node }> {
+    return this.#failOver(request, performance.now(), async (answer, node) => {
       const isStream = answer.headers["content-type"]?.includes("text/event-stream");
-      if (answer.statusCode === 200 && isStream) return answer;
-      await checked(answer, endpoint);
+      if (answer.statusCode === 200 && isStream) return { stream: answer, node };
+      await checked(answer, node.endpoint);
       throw new Malformed("the answer is no event stream");
     });
-  }
-
-  /** Makes the next node the first to be asked, if `endpoint` still is. */
-  passOver(endpoint: string): void {
-    if (endpoint !== this.endpoint) return;
-    this.#preferred = (this.#preferred + 1) % this.access.endpoints.length;
   }
 
   async #failOver<T>(
     request: Request,
     started: number,
-    read: (answer: IncomingMessage, endpoint: string) => Promise<T>,
+    read: (answer: IncomingMessage, node: Node) => Promise<T>,
   ): Promise<T> {
+    const { timeoutMs, timeoutMsMax } = this;
     const { endpoints, ca } = this.access;
-    const { method, signal, waitMs = 0, isBackground = false } = request;
+    const { method, signal, waitMs = 0, isBackground = false, mayLookUp = false } = request;
     const { target, headers, body } = await this.#prepare(request);
-    const left = () => started + this.timeoutMs + waitMs - performance.now();
-    let lacksArchive = false;
+    const nodes = endpoints.length;
+    const schedule = new Schedule({ started, timeoutMs, timeoutMsMax, nodes, waitMs, mayLookUp });
+    const onConnect = () => schedule.connected();
     const failures = new Map<string, string>();
-    for (let round = 0; left() > 0; round++) {
-      let pauseMs = Math.min(50 * 2 ** round, BACKOFF_MS_MAX) * (0.5 + Math.random() / 2);
-      const first = this.#preferred;
-      for (const endpoint of [...endpoints.slice(first), ...endpoints.slice(0, first)]) {
+    let [found, lacksArchive] = ["", false];
+    while (schedule.leftMs > 0) {
+      let retryAfterMs = 0;
+      for (const node of this.nodes.round()) {
         signal?.throwIfAborted();
-        if (left() <= 0) break;
+        if (schedule.leftMs <= 0) break;
         request.beforeAttempt?.();
         const attempt = new AbortController();
-        const patienceMs = Math.min(left(), this.#patienceMs(request) * 2 ** round + waitMs);
-        const timer = setTimeout(() => attempt.abort(), patienceMs).unref();
+        const timer = setTimeout(() => attempt.abort(), schedule.attemptMs).unref();
+        const slow = setTimeout(() => this.nodes.probeOthers(node), waitMs + SLOW_MS).unref();
         const forget = onAbort(signal, () => attempt.abort());
         try {
-          const exchange = { url: endpoint + target, method, headers, body, ca, isBackground };
-          const answer = await this.connections.open({ ...exchange, signal: attempt.signal });
-          const result = await read(answer, endpoint);
-          this.#answeredAt = performance.now();
+          const exchange = { url: node.endpoint + target, method, headers, body, ca, isBackground };
+          const limits = { signal: attempt.signal, connectMs: schedule.connectMs, onConnect };
+          const result = await read(await this.connections.open({ ...exchange, ...limits }), node);
+          this.#answered(node);
           return result;
         } catch (error) {
           if (error instanceof Refused) {
-            this.#answeredAt = performance.now();
+            this.#answered(node);
             throw error;
           }
           signal?.throwIfAborted();
           lacksArchive ||= error instanceof Busy && error.message.endsWith(" archive_unavailable");
-          if (error instanceof Busy) pauseMs = Math.max(pauseMs, error.retryAfterMs);
+          if (error instanceof Busy) retryAfterMs = Math.max(retryAfterMs, error.retryAfterMs);
           const { message, code } = error as NodeJS.ErrnoException;
-          failures.set(endpoint, firstText(message, code));
-          this.passOver(endpoint);
+          failures.set(node.endpoint, firstText(message, code));
+          schedule.failed();
+          node.failed(error instanceof Busy ? "busy" : "silent");
         } finally {
           clearTimeout(timer);
+          clearTimeout(slow);
           forget();
         }
       }
-      await sleep(Math.min(pauseMs, Math.ceil(left())), signal, isBackground);
+      found = [...failures].map(([endpoint, failure]) => `${endpoint}: ${failure}`).join("; ");
+      const pauseMs = schedule.nextRound(retryAfterMs);
+      if (pauseMs > 0 && performance.now() + pauseMs > started + SLOW_MS) this.#warn(found);
+      await sleep(pauseMs, signal, isBackground);
     }
-    const found = [...failures].map(([endpoint, failure]) => `${endpoint}: ${failure}`);
-    const detail = found.join("; ") || "no answer in time, also to earlier requests";
+    const detail = found || "no answer in time, also to earlier requests";
     throw lacksArchive ? new ArchiveUnavailable(detail) : new Unavailable(detail);
+  }
+
+  #answered(node: Node): void {
+    node.answered();
+    this.#answeredAt = performance.now();
+  }
+
+  #warn(failures: string): void {
+    if (performance.now() - this.#warnedAt < WARNING_PAUSE_MS) return;
+    this.#warnedAt = performance.now();
+    this.logger.warn(`The gate is unavailable (${failures}). Retrying.`);
+  }
+
+  async #probe(endpoint: string): Promise<Health> {
+    const probe = new AbortController();
+    setTimeout(() => probe.abort(), PROBE_MS).unref();
+    const answer = await this.connections.open({
+      url: `${endpoint}/readyz`,
+      method: "GET",
+      headers: USER_AGENT,
+      body: undefined,
+      ca: this.access.ca,
+      signal: probe.signal,
+      connectMs: PROBE_MS,
+      isBackground: true,
+    });
+    answer.destroy();
+    // A proxy in front of the node may refuse this route, and still pass requests on.
+    return isTemporary(answer.statusCode ?? 0) ? "busy" : "up";
   }
 
   async #prepare(request: Request) {
@@ -199,7 +238,7 @@ export class Transport {
     const traceparent = request.isShared ? undefined : await activeTraceparent();
     const headers = {
       authorization: `Bearer ${request.token ?? this.access.apiKey}`,
-      "user-agent": "quorum-gate-sdk",
+      ...USER_AGENT,
       ...(body && { "content-type": "application/json", "content-length": `${body.length}` }),
       ...(request.key && { "idempotency-key": request.key }),
       ...(traceparent && { traceparent }),
@@ -211,13 +250,6 @@ export class Transport {
     }
     const target = query.size > 0 ? `${request.path}?${query.toString()}` : request.path;
     return { target, headers, body };
-  }
-
-  /** A node's time in the first round. One silent node must leave time for the others. */
-  #patienceMs({ mayLookUp }: Request): number {
-    const nodes = this.access.endpoints.length;
-    const hasTime = this.timeoutMs >= LOOKUP_ATTEMPT_MS * Math.min(nodes, 2);
-    return mayLookUp && hasTime ? LOOKUP_ATTEMPT_MS : Math.min(ATTEMPT_MS, this.timeoutMs / nodes);
   }
 }
 

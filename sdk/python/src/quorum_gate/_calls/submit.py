@@ -67,7 +67,7 @@ async def submit(api: Api, call: Call, claim: Claim | None = None) -> Submitted:
     if call.origin.intent_id is not None:
         return Submitted(await api.intent(call.origin.intent_id), call.arguments)
     settings, key = api.transport.settings, call.idempotency_key or call_name(call)
-    await background.wait_for_equal(call, settings.timeout)
+    await background.wait_for_equal(call, settings.timeout_max)
     await altered.refuse_retry_of_doubt(api, call)
     await renamed.refuse_known_key(api, call)
     ended = await ended_under_older_key(api, call) if call.origin.may_have_older_key else None
