@@ -344,6 +344,6 @@ impl Drop for Cluster {
 
 fn client_of(key: &str, endpoints: Vec<Endpoint>, deadline: Duration) -> Client {
     let mut settings = Settings::new(endpoints).with_key(key);
-    settings.deadline = deadline;
+    settings.deadline = Some(deadline);
     Client::new(settings).expect("a client")
 }

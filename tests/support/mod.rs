@@ -130,7 +130,7 @@ impl Dev {
 
 /// The settings of a client that waits until [`DEADLINE`].
 pub fn client_settings(endpoints: Vec<Endpoint>) -> Settings {
-    Settings { deadline: DEADLINE, ..Settings::new(endpoints) }
+    Settings { deadline: Some(DEADLINE), ..Settings::new(endpoints) }
 }
 
 /// Submits an intent that may take long, because it is large or one of very many.

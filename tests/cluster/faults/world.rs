@@ -386,7 +386,7 @@ fn role(status: &Value, id: u64) -> Option<&str> {
 pub(crate) fn client_of(clients: &[String], key: &str, patience: Duration) -> Client {
     let endpoints = clients.iter().map(|endpoint| endpoint.parse().expect("an address")).collect();
     let mut settings = Settings::new(endpoints).with_key(key);
-    settings.deadline = patience;
+    settings.deadline = Some(patience);
     Client::new(settings).expect("a client")
 }
 

@@ -99,6 +99,7 @@ impl Global {
     /// # Errors
     /// As [`Global::client`].
     pub fn client_within(&self, deadline: Duration) -> Result<Client, Failure> {
+        let deadline = Some(deadline);
         Ok(Client::new(Settings { deadline, ..self.settings(self.endpoints()?)? })?)
     }
 

@@ -1,9 +1,10 @@
 //! Server-sent events, with reconnects and fail-over between endpoints.
 //!
 //! Promise: events with an id arrive exactly once and in order, whichever endpoint sends them:
-//! after a disconnect the next endpoint resumes after the last event that was received.
+//! after a disconnect, or once a better endpoint is back, it resumes after the last event.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -13,7 +14,9 @@ use tokio::time::{Instant, timeout};
 use crate::answer::ApiResponse;
 use crate::backoff::Backoff;
 use crate::error::{Error, FailedAttempt, Refusal};
+use crate::nodes::{Health, Node};
 use crate::request::{Request, fresh_key};
+use crate::schedule::Schedule;
 use crate::send::{Client, innermost};
 
 /// A gate sends a keep-alive every five seconds.
@@ -39,12 +42,10 @@ pub struct Events {
     last: Option<String>,
     /// The log index that came with `last`.
     seen_index: Option<u64>,
-    open: Option<reqwest::Response>,
+    open: Option<(Arc<Node>, reqwest::Response)>,
     decoder: sse::Decoder,
     /// Complete events that the caller has not taken yet.
     received: VecDeque<sse::Event>,
-    /// The endpoint for the next connection.
-    endpoint: usize,
 }
 
 impl Client {
@@ -59,7 +60,6 @@ impl Client {
             open: None,
             decoder: sse::Decoder::new(EVENT_BYTES_MAX),
             received: VecDeque::new(),
-            endpoint: 0,
         }
     }
 }
@@ -84,21 +84,25 @@ impl Events {
                 }
                 return Ok(event);
             }
-            let Some(response) = &mut self.open else {
+            let Some((node, response)) = &mut self.open else {
                 self.connect().await?;
                 continue;
             };
+            // A stream without an id could not resume at the better node.
+            let best = self.last.as_ref().and_then(|_| self.client.nodes.round().next());
+            if best.is_some_and(|best| !Arc::ptr_eq(&best, node)) {
+                self.open = None;
+                continue;
+            }
             let decoded = match timeout(SILENCE_MAX, response.chunk()).await {
                 Ok(Ok(Some(chunk))) => self.decoder.push(&chunk).ok(),
                 _ => None,
             };
             match decoded {
                 Some(events) => self.received.extend(events),
-                // An incomplete event is requested again.
                 None => {
+                    node.failed(Health::Silent);
                     self.open = None;
-                    self.decoder = sse::Decoder::new(EVENT_BYTES_MAX);
-                    self.endpoint += 1;
                 }
             }
         }
@@ -106,45 +110,59 @@ impl Events {
 
     /// The log index at which the open stream began.
     fn opened_at(&self) -> Option<u64> {
-        self.open.as_ref()?.headers().get("gate-index")?.to_str().ok()?.parse().ok()
+        self.open.as_ref()?.1.headers().get("gate-index")?.to_str().ok()?.parse().ok()
     }
 
     async fn connect(&mut self) -> Result<(), Error> {
         if self.last.is_some() {
             self.request = self.request.clone().seen_index(self.seen_index);
         }
-        let ends = Instant::now() + self.client.deadline;
+        // An incomplete event is requested again.
+        self.decoder = sse::Decoder::new(EVENT_BYTES_MAX);
+        let nodes = &self.client.nodes;
+        let mut schedule = Schedule::new(self.client.deadline, Duration::ZERO, nodes.count());
         let mut backoff = Backoff::default();
         let mut silent: Vec<FailedAttempt> = Vec::new();
         let mut unavailable = None;
         loop {
-            let count = self.client.endpoints.len();
-            for _ in 0..count {
-                let endpoint = self.client.endpoints[self.endpoint % count].clone();
-                let mut built = self.client.build(&endpoint, &self.request, &fresh_key());
+            let mut was_answered = false;
+            for node in nodes.round() {
+                let Some(within) = schedule.attempt() else { break };
+                let (endpoint, began) = (&node.endpoint, Instant::now());
+                let mut built = self.client.build(endpoint, &self.request, &fresh_key());
                 if let Some(last) = &self.last {
                     built = built.header("Last-Event-ID", last);
                 }
-                let what = match timeout(SILENCE_MAX, built.send()).await {
+                let attempt = nodes.watch(&node, Duration::ZERO, built.send());
+                let (health, what) = match timeout(within, attempt).await {
                     Ok(Ok(response)) if response.status().is_success() => {
-                        self.open = Some(response);
+                        node.answered();
+                        self.open = Some((node, response));
                         return Ok(());
                     }
-                    Ok(Ok(response)) if response.status().as_u16() != 503 => {
-                        return Err(Error::Refused(refusal(endpoint.to_string(), response).await));
-                    }
-                    Ok(Ok(response)) => {
-                        unavailable.insert(refusal(endpoint.to_string(), response).await).summary()
-                    }
-                    Ok(Err(error)) => innermost(&error),
-                    Err(_) => "timed out".to_owned(),
+                    Ok(Ok(response)) => match response.status().as_u16() {
+                        status @ (502 | 504) => (Health::Silent, format!("status {status}")),
+                        503 => {
+                            let refusal = refusal(endpoint.to_string(), response).await;
+                            (Health::Busy, unavailable.insert(refusal).summary())
+                        }
+                        _ => {
+                            let refusal = refusal(endpoint.to_string(), response).await;
+                            return Err(Error::Refused(refusal));
+                        }
+                    },
+                    Ok(Err(error)) => (Health::Silent, innermost(&error)),
+                    Err(_) => (Health::Silent, "timed out".to_owned()),
                 };
+                node.failed(health);
+                schedule.failed(began.elapsed());
+                was_answered |= health == Health::Busy;
                 silent.retain(|trouble| trouble.endpoint != endpoint.to_string());
-                silent.push(FailedAttempt::at(&endpoint, what));
-                self.endpoint += 1;
+                silent.push(FailedAttempt::at(endpoint, what));
             }
             let pause = backoff.pause();
-            if Instant::now() + pause >= ends {
+            schedule.end_round(was_answered, pause);
+            if Instant::now() + pause >= schedule.ends {
                 return Err(unavailable.map_or(Error::Unreachable(silent), Error::NoQuorum));
             }
             silent.iter().for_each(self.client.on_retry);
@@ -158,7 +176,7 @@ impl Events {
             // Comments are keep-alives.
             let Some(data) = &event.data else { continue };
             let data = serde_json::from_str(data).map_err(|_| Error::NotAGate {
-                endpoint: self.client.endpoints[0].to_string(),
+                endpoint: self.client.first_endpoint().to_string(),
                 what: "an event that is not JSON".to_owned(),
             })?;
             let name = event.field("event").unwrap_or("message").to_owned();

@@ -1,11 +1,12 @@
 //! Sending: fail-over from endpoint to endpoint, within one deadline.
 //!
-//! After a connection error, an incomplete response or a 503 the next endpoint is tried; any other
-//! response is final. After a round over all endpoints the client backs off with jitter.
+//! After a connection error, an incomplete response or a 502, 503 or 504 the next endpoint is
+//! tried; any other response is final. After a round over all endpoints the client backs off.
 //! Invariant: every request ends by its deadline, whatever the endpoints do.
 //!
 //! The futures are boxed so that the retry loop is compiled here, and not in each calling crate.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -19,12 +20,12 @@ use crate::answer::{ApiResponse, TypedBody};
 use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
+use crate::nodes::{Health, Nodes, SLOW};
 use crate::request::{Body, Method, Request, fresh_key};
+use crate::schedule::{DEADLINE, Schedule};
 use crate::settings::Settings;
 use crate::tls;
 
-/// Initial time-out of one attempt while there are other endpoints.
-const TRY: Duration = Duration::from_secs(5);
 /// Time-out for connecting.
 const CONNECT: Duration = Duration::from_secs(2);
 /// Rounds without any response after which the request fails.
@@ -34,6 +35,7 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 /// Maximum size of a response.
 const ANSWER_BYTES_MAX: usize = 64 * 1024 * 1024;
 
+const NOT_TRIED: &str = "not tried: the deadline had passed";
 /// The media type of newline-delimited JSON.
 const NDJSON: &str = "application/x-ndjson";
 
@@ -41,9 +43,9 @@ const NDJSON: &str = "application/x-ndjson";
 #[derive(Clone)]
 pub struct Client {
     http: reqwest::Client,
-    pub(crate) endpoints: Vec<Endpoint>,
+    pub(crate) nodes: Arc<Nodes>,
     authorization: Option<HeaderValue>,
-    pub(crate) deadline: Duration,
+    pub(crate) deadline: Option<Duration>,
     idempotency_key: Option<String>,
     channel: Option<&'static str>,
     pub(crate) on_retry: fn(&FailedAttempt),
@@ -68,9 +70,10 @@ impl Client {
             return Err(crate::EndpointError::Empty.into());
         }
         let authorization = settings.key.as_deref().map(bearer).transpose()?;
+        let http = transport(&settings)?;
         Ok(Self {
-            http: transport(&settings)?,
-            endpoints: settings.endpoints,
+            nodes: Arc::new(Nodes::new(settings.endpoints, http.clone())),
+            http,
             authorization,
             deadline: settings.deadline,
             idempotency_key: settings.idempotency_key,
@@ -87,10 +90,10 @@ impl Client {
         Ok(Self { authorization: Some(bearer(key)?), ..self.clone() })
     }
 
-    /// The endpoint that it tries first.
+    /// The endpoint that it prefers.
     #[must_use]
     pub fn first_endpoint(&self) -> &Endpoint {
-        &self.endpoints[0]
+        self.nodes.first()
     }
 
     /// Whether it has credentials.
@@ -173,15 +176,13 @@ impl Client {
     /// 2xx and for a body that is not UTF-8.
     pub fn text<'a>(&'a self, segments: &'a [&'a str]) -> BoxFuture<'a, Result<String, Error>> {
         Box::pin(async move {
-            let Some(endpoint) = self.endpoints.first() else {
-                return Err(crate::EndpointError::Empty.into());
-            };
+            let (endpoint, deadline) = (self.first_endpoint(), self.deadline.unwrap_or(DEADLINE));
             let name = endpoint.to_string();
             let silent = |error: &reqwest::Error| {
                 Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(error))])
             };
             let request = Request::get(segments).anonymous();
-            let built = self.build(endpoint, &request, &fresh_key()).timeout(self.deadline);
+            let built = self.build(endpoint, &request, &fresh_key()).timeout(deadline);
             let response = built.send().await.map_err(|error| silent(&error))?;
             let status = response.status();
             let bytes = body_of(response).await.map_err(|error| silent(&error))?;
@@ -202,11 +203,12 @@ impl Client {
     /// [`Error::Unreachable`] if it did not answer, or the certificate is not trusted.
     pub fn certificate(&self) -> BoxFuture<'_, Result<Option<Vec<u8>>, Error>> {
         Box::pin(async move {
-            let Some(endpoint) = self.endpoints.first().filter(|first| first.is_https()) else {
+            let (endpoint, deadline) = (self.first_endpoint(), self.deadline.unwrap_or(DEADLINE));
+            if !endpoint.is_https() {
                 return Ok(None);
-            };
+            }
             let request = self.build(endpoint, &Request::get(&["livez"]).anonymous(), &fresh_key());
-            let response = request.timeout(self.deadline).send().await.map_err(|error| {
+            let response = request.timeout(deadline).send().await.map_err(|error| {
                 Error::Unreachable(vec![FailedAttempt::at(endpoint, innermost(&error))])
             })?;
             let shown = response.extensions().get::<reqwest::tls::TlsInfo>();
@@ -244,31 +246,28 @@ impl Client {
         request: &Request,
         may_have_happened: &mut bool,
     ) -> Result<ApiResponse, Error> {
-        let ends = Instant::now() + self.deadline + request.patience;
-        let request_id = fresh_key();
+        let (count, request_id) = (self.nodes.count(), fresh_key());
+        let mut schedule = Schedule::new(self.deadline, request.patience, count);
         let mut backoff = Backoff::default();
         let mut unavailable: Option<Refusal> = None;
         // A failure is reported only once it is certain that another attempt follows.
         let mut unreported: Option<FailedAttempt> = None;
-        let mut limit = TRY + request.patience;
         loop {
-            let began = Instant::now();
-            let mut silent = Vec::with_capacity(self.endpoints.len());
-            let (mut asked_to_wait, mut unfit) = (Duration::ZERO, 0);
-            for endpoint in &self.endpoints {
-                let left = ends.saturating_duration_since(Instant::now());
-                if left.is_zero() {
-                    let what = "not tried: the deadline had passed".to_owned();
-                    silent.push(FailedAttempt::at(endpoint, what));
+            let (mut silent, mut asked_to_wait, mut unfit) = (Vec::new(), Duration::ZERO, 0);
+            for node in self.nodes.round() {
+                let (endpoint, began) = (&node.endpoint, Instant::now());
+                let Some(within) = schedule.attempt() else {
+                    silent.push(FailedAttempt::at(endpoint, NOT_TRIED.to_owned()));
                     continue;
-                }
+                };
                 unreported.take().inspect(self.on_retry);
-                let within = if self.endpoints.len() > 1 { left.min(limit) } else { left };
-                match self.try_one(endpoint, request, &request_id, within).await? {
+                let attempt = self.try_one(endpoint, request, &request_id, within);
+                match self.nodes.watch(&node, request.patience, attempt).await? {
                     // A limit refuses before the key is read: an earlier attempt is still open.
                     AttemptResult::Answered(answer)
                         if answer.status == 503 || (answer.status == 429 && *may_have_happened) =>
                     {
+                        node.failed(Health::Busy);
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         let refusal = Refusal::of(&answer);
                         *may_have_happened |= refusal.details().outcome != Some(api::Effect::None);
@@ -276,20 +275,29 @@ impl Client {
                         unfit += usize::from(refusal.code.as_deref() == Some("out_of_service"));
                         unavailable = Some(refusal);
                     }
-                    AttemptResult::Answered(answer) => return Ok(answer),
-                    AttemptResult::Unsent(trouble) => silent.push(trouble),
+                    AttemptResult::Answered(answer) => {
+                        node.answered();
+                        return Ok(answer);
+                    }
+                    AttemptResult::Unsent(trouble) => {
+                        node.failed(Health::Silent);
+                        unreported = (began.elapsed() >= SLOW).then(|| trouble.clone());
+                        silent.push(trouble);
+                    }
                     AttemptResult::Silent(trouble) => {
+                        node.failed(Health::Silent);
                         *may_have_happened = true;
                         unreported = Some(trouble.clone());
                         silent.push(trouble);
                     }
                 }
+                schedule.failed(began.elapsed());
             }
-            limit = next_limit(limit, began.elapsed(), silent.len() < self.endpoints.len());
             let pause = backoff.pause().max(asked_to_wait);
+            schedule.end_round(silent.len() < count, pause);
             // Patience is for a node that works on the request, unlike one that is out of service.
-            let ends = if unfit == self.endpoints.len() { ends - request.patience } else { ends };
-            let over = Instant::now() + pause >= ends;
+            let unused = if unfit == count { request.patience } else { Duration::ZERO };
+            let over = Instant::now() + pause + unused >= schedule.ends;
             match unavailable {
                 Some(refusal) if over => return Err(Error::NoQuorum(Box::new(refusal))),
                 None if over || backoff.rounds() >= SILENT_ROUNDS_MAX => {
@@ -297,11 +305,9 @@ impl Client {
                     let marked = |attempt| FailedAttempt { may_have_changed, ..attempt };
                     return Err(Error::Unreachable(silent.into_iter().map(marked).collect()));
                 }
-                _ => {
-                    unreported.take().inspect(self.on_retry);
-                    tokio::time::sleep(pause).await;
-                }
-            }
+                _ => unreported.take().inspect(self.on_retry),
+            };
+            tokio::time::sleep(pause).await;
         }
     }
 
@@ -330,9 +336,15 @@ impl Client {
             // The request may have been processed; a retry with the same key finds out.
             Err(error) => return Ok(AttemptResult::Silent(failed(error))),
         };
-        let endpoint = endpoint.to_string();
         let is_lines = headers.get(CONTENT_TYPE).is_some_and(|kind| kind == NDJSON);
-        let Some(body) = parsed(&bytes, is_lines) else {
+        let body = parsed(&bytes, is_lines);
+        // A load balancer answers like this for a node that it cannot reach.
+        if matches!((status, &body), (502 | 504, _) | (503, None)) {
+            let what = format!("status {status}");
+            return Ok(AttemptResult::Silent(FailedAttempt::at(endpoint, what)));
+        }
+        let endpoint = endpoint.to_string();
+        let Some(body) = body else {
             let what = format!("status {status} and a body that is not JSON");
             return Err(Error::NotAGate { endpoint, what });
         };
@@ -378,12 +390,6 @@ impl Client {
             Body::Lines(bytes) => builder.header(CONTENT_TYPE, NDJSON).body(bytes.clone()),
         }
     }
-}
-
-/// The time-out of the attempts after a round that `took` this long. If time ran out and no
-/// endpoint answered, the request itself may be slow. Otherwise fail-over must stay quick.
-fn next_limit(limit: Duration, took: Duration, was_answered: bool) -> Duration {
-    if was_answered || took < limit { limit } else { limit.saturating_mul(3) }
 }
 
 /// The body as JSON; lines become a list. `None` if it is something else.
@@ -447,16 +453,4 @@ pub(crate) fn innermost(error: &reqwest::Error) -> String {
         innermost = source;
     }
     innermost.to_string()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn attempts_get_longer_only_after_a_slow_round_without_answers() {
-        assert_eq!(next_limit(TRY, TRY, false), TRY * 3);
-        assert_eq!(next_limit(TRY, TRY, true), TRY);
-        assert_eq!(next_limit(TRY, Duration::ZERO, false), TRY);
-    }
 }

@@ -6,18 +6,16 @@ use crate::endpoint::Endpoint;
 use crate::error::FailedAttempt;
 use crate::tls::TlsFiles;
 
-/// Deadline of a request with all retries, without its patience.
-const DEADLINE: Duration = Duration::from_secs(15);
-
 /// Endpoints, credentials and deadline.
 #[derive(Clone)]
 pub struct Settings {
-    /// In the order in which they are tried.
+    /// In the order of preference.
     pub endpoints: Vec<Endpoint>,
     /// The API key.
     pub key: Option<String>,
-    /// Deadline of a request with all retries, without its patience.
-    pub deadline: Duration,
+    /// Deadline of a request with all retries, without its patience. The default is 15 seconds,
+    /// or 45 while the cluster may be electing a leader.
+    pub deadline: Option<Duration>,
     /// For `https` endpoints.
     pub tls: TlsFiles,
     /// The `Idempotency-Key` of requests that name none, in place of a new one for each: for a
@@ -36,7 +34,7 @@ impl Settings {
         Self {
             endpoints,
             key: None,
-            deadline: DEADLINE,
+            deadline: None,
             tls: TlsFiles::default(),
             idempotency_key: None,
             channel: None,

@@ -106,7 +106,7 @@ async fn dead() -> Endpoint {
 
 fn client(endpoints: Vec<Endpoint>, deadline_ms: u64) -> Client {
     let mut settings = Settings::new(endpoints).with_key("gate_sk_secret");
-    settings.deadline = Duration::from_millis(deadline_ms);
+    settings.deadline = Some(Duration::from_millis(deadline_ms));
     Client::new(settings).unwrap()
 }
 

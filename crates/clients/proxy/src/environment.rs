@@ -54,7 +54,7 @@ impl Run {
         let address = address.map_or_else(|| config.listen.to_string(), str::to_owned);
         let endpoints = Endpoint::list(&format!("http://{address}"));
         let endpoints = endpoints.map_err(|error| format!("--address: {error}"))?;
-        let settings = Settings { deadline: ANSWER_WAIT, ..Settings::new(endpoints) };
+        let settings = Settings { deadline: Some(ANSWER_WAIT), ..Settings::new(endpoints) };
         let proxy = Client::new(settings.with_key(&token)).map_err(|error| error.to_string())?;
         let (name, client) = (name.to_owned(), client.to_owned());
         Ok(Self { name, client, token, address, attempt: None, cursor: None, proxy })

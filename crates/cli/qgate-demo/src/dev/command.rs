@@ -319,7 +319,7 @@ pub(crate) async fn set_up(
 
 async fn wait_until_ready(node: Settings, nodes: &mut Nodes) -> Result<(), Failure> {
     let endpoint = node.endpoints[0].to_string();
-    let client = Client::new(Settings { deadline: ASK_FOR, ..node })?;
+    let client = Client::new(Settings { deadline: Some(ASK_FOR), ..node })?;
     let ends = Instant::now() + START_WITHIN;
     loop {
         nodes.check_run()?;
