@@ -153,6 +153,7 @@ nav:
       - reference/configuration.md
       - reference/proxy.md
       - reference/typescript.md
+      - reference/failover.md
       - reference/mcp.md
       - reference/destinations.md
       - errors/README.md
