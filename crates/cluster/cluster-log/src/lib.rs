@@ -395,4 +395,9 @@ pub trait Log: Send + Sync + 'static {
     fn has_room(&self) -> bool {
         true
     }
+
+    /// How long a readiness check waits for a read index.
+    fn ready_wait(&self) -> Duration {
+        Duration::from_millis(types::limits::READY_WAIT_MS_MAX)
+    }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::time::Duration;
 
 use cluster_log::{
     Backup, CacheVersion, Change, ChangeError, Consistency, Log, Progress, ProposeError, Reach,
@@ -133,5 +134,9 @@ impl Log for Replica {
 
     fn has_room(&self) -> bool {
         strain::has_room(&self.core)
+    }
+
+    fn ready_wait(&self) -> Duration {
+        self.core.config.probe_wait()
     }
 }

@@ -1,11 +1,9 @@
 //! Readiness, and counts of intents.
 
-use std::time::Duration;
-
 use cluster_log::Consistency;
 use http::StatusCode;
 use ledger::query;
-use types::limits::{PAGE_LOOKS_MAX, READY_WAIT_MS_MAX};
+use types::limits::PAGE_LOOKS_MAX;
 use types::{LogIndex, Phase};
 
 use crate::access::permission::Permission;
@@ -37,7 +35,7 @@ async fn ready(call: Principal) -> Answered<api::Readiness> {
     };
     let log = call.app.gate.log();
     let status = log.status();
-    let limit = Duration::from_millis(READY_WAIT_MS_MAX);
+    let limit = log.ready_wait();
     let fresh = log.read_point(Consistency::Linearizable, LogIndex(0));
     let fresh = tokio::time::timeout(limit, fresh).await.is_ok_and(|point| point.is_ok());
     let checks = [

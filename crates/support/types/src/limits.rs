@@ -257,7 +257,7 @@ pub const LINGER_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub const LINGER_MS_MAX: u64 = 5_000;
 /// How long requests may take to finish during a graceful shutdown, in milliseconds.
 pub const DRAIN_MS_MAX: u64 = 10_000;
-/// How long a readiness check waits for a read index, in milliseconds.
+/// How long a readiness check waits for a read index, in milliseconds, unless nodes are far apart.
 pub const READY_WAIT_MS_MAX: u64 = 1_000;
 /// Policy versions that one page of a document's history reads.
 pub const POLICY_VERSIONS_PAGE_MAX: usize = 100;
