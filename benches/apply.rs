@@ -192,6 +192,7 @@ impl Node {
             trace: None,
             labels: None,
             identity: None,
+            address: None,
             context: None,
         };
         let mut envelope = self.envelope(Some(KEY), Command::Submit(Box::new(submit)));

@@ -72,6 +72,8 @@ def test_a_sink_gets_the_same_entries_and_they_verify(gate, tmp_path):
         qgate(gate, "audit", "export", "--out", tmp_path / "signed.txt")
     file = gate.directory / "audit.ndjson"
     lines = {line.get("sequence"): line for line in map(json.loads, file.read_text().splitlines())}
+    # Nothing could erase the address from a sink.
+    assert [entry.pop("submitted_from") for entry in own] == 3 * ["127.0.0.1"]
     for entry in [*own, expected[-1]]:
         line = lines[entry["sequence"]]
         assert line == entry | {"leaf_hash": line["leaf_hash"]}

@@ -16,6 +16,7 @@ mod membership;
 mod moments;
 mod observed;
 mod operated;
+mod origins;
 mod outsider;
 mod rehearsed;
 mod restored;

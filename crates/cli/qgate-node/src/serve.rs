@@ -370,6 +370,7 @@ impl Node {
         let old_uploads = OldUploads { gate: self.gate.clone(), config: config.clone() };
         let outside = http_api::Outside {
             issuers: self.issuers.clone(),
+            proxies: config.proxies().expect("the configuration was checked"),
             channels: Some(self.outward.channels()),
             old_cluster: Some(Arc::new(old_uploads)),
         };

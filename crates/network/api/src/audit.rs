@@ -77,6 +77,20 @@ pub struct AuditEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     pub submitted_at: Option<String>,
+    /// The id of the API key that submitted the intent. The entry of a join or a refused duplicate
+    /// has the key of its own submit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub submitted_with: Option<String>,
+    /// The IP address from which that submit came, until it is erased. Only admins and auditors
+    /// get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub submitted_from: Option<String>,
+    /// If the event is about the gate's attempt to carry out the write, the node that made it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub node_id: Option<u64>,
     /// The revision that has the intent's payload as it was at this event.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]

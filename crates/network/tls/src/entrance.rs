@@ -4,6 +4,7 @@
 //! with their cause, at most one line in ten seconds, so that a scanner cannot fill the log.
 
 use std::io;
+use std::net::IpAddr;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -57,9 +58,18 @@ pub struct Connection {
     first: Vec<u8>,
     /// The client speaks HTTP/2.
     pub is_http2: bool,
-    /// From the client's certificate, if it showed one.
-    pub client: Option<ClientName>,
+    /// Its other end.
+    pub peer: Peer,
     shown: Option<Shown>,
+}
+
+/// What a connection says about its client, which may be a proxy.
+#[derive(Debug, Clone, Default)]
+pub struct Peer {
+    /// Its IP address.
+    pub address: Option<IpAddr>,
+    /// From its certificate, if it showed one.
+    pub name: Option<ClientName>,
 }
 
 impl Entrance {
@@ -86,12 +96,15 @@ impl Entrance {
         if let Err(error) = tcp.set_nodelay(true) {
             tracing::debug!(%error, "cannot set TCP_NODELAY");
         }
-        if matches!(self.protocol, Protocol::Http1) {
-            return Some(Connection::of(tcp, None));
-        }
         let peer = tcp.peer_addr().ok()?;
-        let taken = timeout(within, self.negotiate(tcp)).await.ok()?;
-        taken.map_err(|fault| fault.map(|fault| self.log(peer.to_string(), fault))).ok()
+        let mut connection = if matches!(self.protocol, Protocol::Http1) {
+            Connection::of(tcp, None)
+        } else {
+            let taken = timeout(within, self.negotiate(tcp)).await.ok()?;
+            taken.map_err(|fault| fault.map(|fault| self.log(peer.to_string(), fault))).ok()?
+        };
+        connection.peer.address = Some(peer.ip());
+        Some(connection)
     }
 
     /// The error is `None` where nobody needs to know.
@@ -152,8 +165,9 @@ async fn discard(tcp: &mut TcpStream) -> io::Result<()> {
 
 impl Connection {
     fn of(stream: impl Stream + 'static, shown: Option<Shown>) -> Self {
-        let client = shown.as_ref().and_then(|shown| shown.name.clone());
-        Self { stream: Box::new(stream), first: Vec::new(), is_http2: false, client, shown }
+        let peer =
+            Peer { address: None, name: shown.as_ref().and_then(|shown| shown.name.clone()) };
+        Self { stream: Box::new(stream), first: Vec::new(), is_http2: false, peer, shown }
     }
 
     /// Reads until the first bytes are the preface of HTTP/2, or cannot be.

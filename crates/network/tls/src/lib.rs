@@ -21,7 +21,7 @@ mod watch;
 
 pub use certificate::{expiry_of, node_name_in};
 pub use credentials::Files;
-pub use entrance::{Connection, Entrance};
+pub use entrance::{Connection, Entrance, Peer};
 pub use error::TlsError;
 pub use identity::Identity;
 pub use listener::{ClientName, ListenerFiles, ListenerTls};

@@ -17,7 +17,7 @@ use hyper::server::conn::http2;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo};
 use platform::{ConnectionSlot, EXCESS_LIFETIME, LimitedListener, OpenFiles};
-use tls::{ClientName, Connection, Entrance};
+use tls::{Connection, Entrance, Peer};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Notify;
@@ -95,10 +95,10 @@ pub(crate) struct Arrived {
 }
 
 impl Connected for Arrived {
-    type ConnectInfo = Option<ClientName>;
+    type ConnectInfo = Peer;
 
-    fn connect_info(&self) -> Option<ClientName> {
-        self.stream.client.clone()
+    fn connect_info(&self) -> Peer {
+        self.stream.peer.clone()
     }
 }
 

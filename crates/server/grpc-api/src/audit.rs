@@ -139,5 +139,8 @@ pub(crate) fn entry_message(entry: api::AuditEntry) -> Result<AuditEntry, Status
         previous: entry.previous.map(|previous| previous.get().to_owned()).unwrap_or_default(),
         approver_ids: entry.approver_ids,
         names: entry.names.into_iter().collect(),
+        submitted_with: entry.submitted_with.unwrap_or_default(),
+        submitted_from: entry.submitted_from.unwrap_or_default(),
+        node_id: entry.node_id,
     })
 }

@@ -10,7 +10,7 @@ use hyper::{HeaderMap, Method, Request};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use proto::gate::{Freshness, LeafFilter, ReadConsistency};
 use serde::Serialize;
-use tls::ClientName;
+use tls::{ClientName, Peer};
 use tonic::Status;
 use tonic::body::Body;
 
@@ -20,11 +20,18 @@ use crate::refusal::unreadable;
 /// part of what an `Idempotency-Key` is bound to.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'_').remove(b'-');
 /// Metadata that is forwarded as headers.
-const FORWARDED: [&str; 5] =
-    ["authorization", "gate-seen-index", "idempotency-key", "x-request-id", "traceparent"];
+const FORWARDED: [&str; 6] = [
+    "authorization",
+    "gate-seen-index",
+    "idempotency-key",
+    "x-request-id",
+    "traceparent",
+    "x-forwarded-for",
+];
 
 /// See [`note_client`].
 const CLIENT: &str = "gate-client-certificate";
+const ADDRESS: &str = "gate-client-address";
 
 /// A request before it is sent.
 pub(crate) struct Question {
@@ -99,6 +106,9 @@ impl Question {
             .with("actor", &filter.actor)
             .with("intent", &filter.intent)
             .with_number("min_records", filter.min_records)
+            .with("key_id", &filter.key_id)
+            .with("address", &filter.address)
+            .with_number("node", filter.node)
     }
 
     /// The request, with the caller's headers.
@@ -114,22 +124,28 @@ impl Question {
     }
 }
 
-/// Puts the name in the connection's client certificate into the metadata of a call, which is all
-/// that services pass on, in place of whatever the caller wrote there.
+/// Puts the connection's address and the name in its client certificate into the metadata of a
+/// call, which is all that services pass on, in place of whatever the caller wrote there.
 pub(crate) fn note_client(call: &mut Request<Body>) {
-    let client = call.extensions().get::<Option<ClientName>>().cloned().flatten();
-    match client.and_then(|ClientName(name)| HeaderValue::from_str(&name).ok()) {
-        Some(name) => call.headers_mut().insert(CLIENT, name),
-        None => call.headers_mut().remove(CLIENT),
-    };
+    let Peer { address, name } = call.extensions().get().cloned().unwrap_or_default();
+    let name = name.and_then(|ClientName(name)| HeaderValue::from_str(&name).ok());
+    let address = address.and_then(|address| HeaderValue::try_from(address.to_string()).ok());
+    for (header, value) in [(CLIENT, name), (ADDRESS, address)] {
+        match value {
+            Some(value) => call.headers_mut().insert(header, value),
+            None => call.headers_mut().remove(header),
+        };
+    }
 }
 
 /// Gives a request to the HTTP API the headers and the client of a call.
 pub(crate) fn forward(caller: &HeaderMap, request: &mut Request<Body>) {
     *request.headers_mut() = picked(caller, &FORWARDED);
-    if let Some(name) = caller.get(CLIENT).and_then(|name| name.to_str().ok()) {
-        request.extensions_mut().insert(ClientName(name.into()));
-    }
+    let noted = |header: &str| caller.get(header)?.to_str().ok();
+    request.extensions_mut().insert(Peer {
+        address: noted(ADDRESS).and_then(|address| address.parse().ok()),
+        name: noted(CLIENT).map(|name| ClientName(name.into())),
+    });
 }
 
 /// All values of the headers with these names.

@@ -14,8 +14,8 @@ use gate::Gate;
 
 pub use routes::table::operations;
 pub use server::exporter::{Exporter, Sampler, Samplers};
-pub use service::{Config as HttpConfig, OldCluster, Outside};
-pub use tls::Entrance;
+pub use service::{Config as HttpConfig, OldCluster, Outside, TrustedProxies};
+pub use tls::{Entrance, Peer};
 
 /// The HTTP API of one node. Requests from its listener and from this process share the limits for
 /// requests in flight and for buffered bodies.

@@ -36,6 +36,7 @@ pub use request::attempt::Attempt;
 pub use request::body::{BodyFormat, NDJSON, too_large};
 pub use request::call::{Authed, Call, RequestHead};
 pub use request::id::{RequestId, X_REQUEST_ID};
+pub use request::proxies::TrustedProxies;
 pub use response::answer::{Answer, AnswerBody, Answered, Encoded, json_bytes};
 pub use response::problem::{Problem, no_such_route};
 pub use selection::sums::Sums;

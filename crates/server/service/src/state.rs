@@ -14,6 +14,7 @@ use types::limits::IN_FLIGHT_PER_KEY_MAX;
 use crate::admin::take_over::OldCluster;
 use crate::intents::diff::cache::DiffCache;
 use crate::intents::undo::tallies::StepTallies;
+use crate::request::proxies::TrustedProxies;
 use crate::sign_in::sessions::FirstUses;
 
 /// The API's part of the node's configuration.
@@ -30,6 +31,8 @@ pub struct Config {
 pub struct Outside {
     /// The identity provider and the issuers for workloads, as far as they are configured.
     pub issuers: Arc<oidc::Issuers>,
+    /// The proxies in front of the listeners.
+    pub proxies: TrustedProxies,
     /// What answering the buttons of channels needs.
     pub channels: Option<Arc<notifier::Context>>,
     /// The cluster that this one was restored from, as far as its backup shows it.

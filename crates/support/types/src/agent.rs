@@ -71,6 +71,12 @@ impl Role {
         matches!(self, Self::Auditor | Self::Admin)
     }
 
+    /// Sees the addresses from which submits came, and may search by them.
+    #[must_use]
+    pub fn sees_addresses(self) -> bool {
+        matches!(self, Self::Auditor | Self::Admin)
+    }
+
     /// May freeze and unfreeze the execution of allowed intents.
     #[must_use]
     pub fn may_freeze(self) -> bool {

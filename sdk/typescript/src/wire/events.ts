@@ -22,6 +22,7 @@ interface components {
                 [key: string]: string;
             };
             namespace: number;
+            node_id?: number;
             preview_number?: number;
             previous?: Record<string, unknown>;
             reason: string | null;
@@ -31,6 +32,8 @@ interface components {
             revision?: number;
             sequence: number;
             submitted_at?: string;
+            submitted_from?: string;
+            submitted_with?: string;
             title?: string;
             trace_id?: string;
         };

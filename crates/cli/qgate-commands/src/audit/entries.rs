@@ -15,9 +15,9 @@ use crate::audit::words;
 
 /// The columns of [`row`].
 #[rustfmt::skip]
-const COLUMNS: [&str; 13] = [
+const COLUMNS: [&str; 16] = [
     "leaf", "time", "event", "actor", "actor_id", "intent", "agent", "agent_id", "resource",
-    "records", "reason", "details", "previous",
+    "records", "reason", "details", "previous", "key_id", "address", "node_id",
 ];
 
 /// The pages of one search. All of them show the log as it was at the first one.
@@ -95,12 +95,12 @@ impl<'c> Pages<'c> {
 }
 
 /// A sheet for the rows of entries.
-pub(super) fn sheet(output: Output, zone: &TimeZone) -> Sheet<13> {
+pub(super) fn sheet(output: Output, zone: &TimeZone) -> Sheet<16> {
     Sheet::new(output, zone, COLUMNS)
 }
 
 /// The row of an entry, with names in place of the ids in its details.
-pub(super) fn row(entry: api::AuditEntry, output: Output) -> Result<[Cell; 13], Failure> {
+pub(super) fn row(entry: api::AuditEntry, output: Output) -> Result<[Cell; 16], Failure> {
     let words = is_plain(output).then(|| words::details(&entry.event_type, &entry.metadata));
     let details = words.flatten().unwrap_or_else(|| with_names(&entry.metadata, &entry, output));
     let previous = entry.previous.as_deref().map(|previous| with_names(previous, &entry, output));
@@ -118,6 +118,9 @@ pub(super) fn row(entry: api::AuditEntry, output: Output) -> Result<[Cell; 13], 
         entry.reason.into(),
         details.into(),
         previous.into(),
+        entry.submitted_with.into(),
+        entry.submitted_from.into(),
+        entry.node_id.into(),
     ])
 }
 

@@ -1,6 +1,8 @@
 //! `qgate audit query` and `qgate audit tail`: the audit log by what its leaves are about, as it is
 //! and as it grows.
 
+use std::net::IpAddr;
+
 use api::field;
 use clap::Args;
 use client::{Client, Request, TypedBody};
@@ -8,6 +10,7 @@ use qgate_terminal::failure::Failure;
 use qgate_terminal::names::{self, Names};
 use qgate_terminal::output::{Output, harmless, json, json_line, line, note};
 use serde_json::Value;
+use types::KeyId;
 use types::limits::{PAGE_ROWS_DEFAULT, PAGE_ROWS_MAX};
 
 use crate::audit::entries::{self, Pages};
@@ -50,6 +53,17 @@ pub(crate) struct Filters {
     /// Show only entries about this intent, e.g. int_2c2846cac3071a90
     #[arg(long, value_name = "INTENT")]
     intent: Option<String>,
+    /// Show only entries about what was submitted with the API key that has this id,
+    /// e.g. key_5f0c6b1a9d3e7c42
+    #[arg(long, value_name = "ID", value_parser = key_id)]
+    key_id: Option<KeyId>,
+    /// Show only entries about what was submitted from this IP address. It needs the key of an
+    /// admin or an auditor, e.g. 192.0.2.7
+    #[arg(long, value_name = "IP")]
+    address: Option<IpAddr>,
+    /// Show only entries about the attempts of this node to carry out a write, e.g. 2
+    #[arg(long, value_name = "NODE")]
+    node: Option<u64>,
 }
 
 impl IntentFilters {
@@ -88,8 +102,15 @@ impl Filters {
             .query_if("phase", self.phase)
             .query_if("kind", (!self.kind.is_empty()).then(|| self.kind.join(",")))
             .query_if("actor", self.actor)
-            .query_if("intent", self.intent))
+            .query_if("intent", self.intent)
+            .query_if("key_id", self.key_id.map(|id| id.to_string()))
+            .query_if("address", self.address.map(|address| address.to_string()))
+            .query_if("node", self.node.map(|node| node.to_string())))
     }
+}
+
+fn key_id(text: &str) -> Result<KeyId, &'static str> {
+    text.parse().map_err(|_| "see the ids of keys with `qgate audit query --output wide`")
 }
 
 /// Search the audit log. Its entries (leaves) cover intents and changes to policies, destinations,

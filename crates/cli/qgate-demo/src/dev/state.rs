@@ -226,6 +226,7 @@ impl Ports {
             data_dir,
             http: http(0),
             grpc: Some(http(1)),
+            trusted_proxies: Vec::new(),
             peer: Some(Peer { listen: self.address(2), advertise: None, tls: Some(tls) }),
             metrics: Some(plain(3)),
             cluster: Cluster { initialise, join, ..Cluster::default() },

@@ -98,6 +98,11 @@ pub struct Config {
     pub http: Http,
     /// The listener for the gRPC API, which is off by default.
     pub grpc: Option<Http>,
+    /// The IP addresses or networks, such as `10.0.0.0/24`, of the proxies in front of `http` and
+    /// `grpc`. The audit log takes a caller's address from `X-Forwarded-For` only if one of them
+    /// sent the header.
+    #[serde(default)]
+    pub trusted_proxies: Vec<String>,
     /// The listener for Prometheus metrics, which is off by default.
     pub metrics: Option<Http>,
     /// The listener for other nodes. A cluster of several nodes requires it.
@@ -366,9 +371,18 @@ impl Config {
         if let Some(found) = self.erasure_delay_seconds.filter(|delay| *delay > delay_max) {
             return Err(format!("erasure_delay_seconds is {found}; at most {delay_max}"));
         }
+        self.proxies()?;
         disk_limits::check(self)?;
         sign_in::check(self)?;
         self.check_addresses()
+    }
+
+    pub(crate) fn proxies(&self) -> Result<http_api::TrustedProxies, String> {
+        http_api::TrustedProxies::new(&self.trusted_proxies).map_err(|text| {
+            format!(
+                "trusted_proxies has `{text}`; write an IP address, or a network as 10.0.0.0/24"
+            )
+        })
     }
 
     /// The listeners for callers.

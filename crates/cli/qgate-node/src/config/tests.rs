@@ -20,6 +20,8 @@ fn faults_are_named_with_their_line() {
           cluster: {initialise: true, ask_first: {2: \"b:1\"}}\n", "ok"),
         ("registration: {open: true}\n",                  "ok"),
         ("audit: {witnesses: [{key: k, url: u}]}\n",       "ok"),
+        ("trusted_proxies: [10.0.0.0/8, \"::1\"]\n",      "ok"),
+        ("trusted_proxies: [proxy.example]\n",            " trusted_proxies has `proxy.example`"),
         ("audit: {public: true}\n",                       "ok"),
         ("audit: {publik: true}\n",                       "4:9: unknown field `publik`"),
         ("cluster: {snapshot_entries: 99}\n",             " cluster.snapshot_entries is 99;"),

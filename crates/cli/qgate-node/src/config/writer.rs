@@ -23,6 +23,10 @@ impl Config {
         for (name, listener) in self.listeners() {
             text.push_str(&format!("{name}: {}\n", listener.to_yaml()));
         }
+        if !self.trusted_proxies.is_empty() {
+            let proxies = serde_json::json!(self.trusted_proxies);
+            text.push_str(&format!("trusted_proxies: {proxies}\n"));
+        }
         if let Some(Peer { listen, advertise, tls }) = &self.peer {
             text.push_str(&format!("peer:\n  listen: \"{listen}\"\n"));
             if let Some(advertise) = advertise {

@@ -26,11 +26,12 @@ pub(crate) mod trial;
 pub(crate) mod undo;
 
 pub use self::access::{is_nonce_used, live_key};
+pub use self::audit::addresses::{AddressUse, address_use};
 pub use self::audit::checkpoints::{
     audit_keys, checkpoint, cosigned, head_with, key_of, shown_head,
 };
 pub use self::audit::feed::{FeedPage, PhaseChange, feed};
-pub use self::audit::joins::{JoinedFields, JoinedIntent, join};
+pub use self::audit::joins::{JoinedFields, JoinedIntent, JoinedOrigin, join};
 pub use self::audit::leaf_times::first_leaf_since;
 pub use self::audit::leaves::{
     FoundLeaves, LeafSearch, intents_changed, leaves_in, search, search_among, search_any,

@@ -116,6 +116,7 @@ impl Candidate {
             trace,
             labels,
             identity: (identity != SubmitIdentity::default()).then(|| Box::new(identity)),
+            address: caller.address.filter(|_| in_force.keeps_addresses),
         };
         let envelope = Envelope {
             request: random(),

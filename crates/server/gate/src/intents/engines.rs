@@ -39,6 +39,8 @@ pub(crate) struct InForce {
     has_freezes: bool,
     /// Whether the cluster stores the labels of an intent.
     pub(crate) keeps_labels: bool,
+    /// Whether it stores the address of a submit.
+    pub(crate) keeps_addresses: bool,
     /// The standing approvals of each agent that had not ended when this was read.
     standing: Arc<BTreeMap<AgentId, Vec<StandingCondition>>>,
 }
@@ -88,6 +90,7 @@ impl InForce {
             destinations,
             has_freezes: false,
             keeps_labels: false,
+            keeps_addresses: false,
             standing: Arc::default(),
         })
     }
@@ -295,7 +298,8 @@ fn look_up(
         None => engine_of(state, namespace, version)?,
     };
     let keeps_labels = Feature::Selection.is_on_at(level);
-    Ok(InForce { engine, destinations, has_freezes, keeps_labels, standing: Arc::new(standing) })
+    let (keeps_addresses, standing) = (Feature::Origins.is_on_at(level), Arc::new(standing));
+    Ok(InForce { engine, destinations, has_freezes, keeps_labels, keeps_addresses, standing })
 }
 
 fn engine_of(

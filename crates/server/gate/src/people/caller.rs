@@ -5,6 +5,7 @@ use std::sync::Arc;
 use cluster_log::{Committed, ProposeError};
 use ledger::forms::Reply;
 use ledger::forms::access::AgentRow;
+use ledger::forms::intents::CallerAddress;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use types::{AgentId, KeyId, LogIndex, NamespaceId, Quota, QuotaSubject, Role};
@@ -24,6 +25,8 @@ pub struct Caller {
     pub key: KeyId,
     /// The quotas that limit it.
     pub quotas: Arc<[(QuotaSubject, Quota)]>,
+    /// Where its request came from, if it came over the network.
+    pub address: Option<CallerAddress>,
 }
 
 impl Caller {

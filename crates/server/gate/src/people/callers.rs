@@ -62,7 +62,8 @@ impl Callers {
                 let (namespace, key) = (row.namespace, row.id);
                 let policy = query::policy_set(state, namespace)?;
                 let quotas = query::quotas_of(state, namespace, &policy, &agent)?.into();
-                let caller = Caller { namespace, agent: Arc::new(agent), key, quotas };
+                let caller =
+                    Caller { namespace, agent: Arc::new(agent), key, quotas, address: None };
                 let known = CachedCaller { caller, expires_at: row.expires_at };
                 known.clone().unless_expired(log)?;
                 Ok(known)

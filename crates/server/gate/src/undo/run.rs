@@ -215,8 +215,13 @@ impl Gate {
             return Ok(UndoAction::Skip);
         };
         request.body_bytes = request.body_bytes.max(step.bytes());
-        let starter =
-            Caller { namespace, agent: agent.into(), key: undo.credential, quotas: Arc::default() };
+        let starter = Caller {
+            namespace,
+            agent: agent.into(),
+            key: undo.credential,
+            quotas: Arc::default(),
+            address: None,
+        };
         let now = self.known_time().await?;
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         let (id, from, bytes) = (IntentId(self.ids.next()), starter.clone(), request.body_bytes);

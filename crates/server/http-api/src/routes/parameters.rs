@@ -231,6 +231,13 @@ fn filter(name: &str, operation: &str) -> Meaning {
             u64::schema(),
             "Only events about intents that had at least this many records, or an unknown number.",
         ),
+        ("key_id", _) => (String::schema(), "Only entries whose `submitted_with` is this key id."),
+        ("address", _) => (
+            String::schema(),
+            "Only entries whose `submitted_from` is this IP address. Only admins and auditors can \
+             use this filter.",
+        ),
+        ("node", _) => (u64::schema(), "Only entries whose `node_id` is this node."),
         ("intent", _) => (String::schema(), "Only events of the intent with this id."),
         ("approver", _) => {
             (String::schema(), "Only intents that the reviewer with this name or id approved.")

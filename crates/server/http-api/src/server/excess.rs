@@ -63,7 +63,7 @@ pub(crate) async fn answer_once(
 ) -> hyper::Result<()> {
     let Some(connection) = entrance.take(tcp, EXCESS_LIFETIME).await else { return Ok(()) };
     let is_http2 = connection.is_http2;
-    let (stream, service) = lingering(connection, router, None);
+    let (stream, service) = lingering(connection, router, tls::Peer::default());
     let stream = TokioIo::new(stream);
     if !is_http2 {
         return http1::Builder::new().keep_alive(false).serve_connection(stream, service).await;

@@ -19,7 +19,7 @@ use futures::FutureExt;
 use futures::future::{BoxFuture, Map};
 use hyper::body::{Frame, Incoming, SizeHint};
 use hyper::service::Service;
-use tls::ClientName;
+use tls::Peer;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 use types::limits::{LINGER_BYTES_MAX, LINGER_MS_MAX};
@@ -45,7 +45,7 @@ pub(crate) struct Lingering<S> {
 pub(crate) struct TrackedService {
     router: Router,
     is_unread: IsUnread,
-    client: Option<ClientName>,
+    peer: Peer,
     was_called: Arc<AtomicBool>,
 }
 
@@ -66,11 +66,11 @@ impl TrackedService {
 pub(crate) fn lingering<S>(
     stream: S,
     router: Router,
-    client: Option<ClientName>,
+    peer: Peer,
 ) -> (Lingering<S>, TrackedService) {
     let is_unread = IsUnread::default();
     let noting =
-        TrackedService { router, is_unread: is_unread.clone(), client, was_called: Arc::default() };
+        TrackedService { router, is_unread: is_unread.clone(), peer, was_called: Arc::default() };
     (Lingering { stream, is_unread, until: None, dropped: 0 }, noting)
 }
 
@@ -80,9 +80,7 @@ impl Service<Request<Incoming>> for TrackedService {
     type Future = Map<BoxFuture<'static, Response>, fn(Response) -> Result<Response, Infallible>>;
 
     fn call(&self, mut request: Request<Incoming>) -> Self::Future {
-        if let Some(client) = &self.client {
-            request.extensions_mut().insert(client.clone());
-        }
+        request.extensions_mut().insert(self.peer.clone());
         self.was_called.store(true, Ordering::Relaxed);
         self.is_unread.0.store(false, Ordering::Relaxed);
         let is_unread = self.is_unread.clone();

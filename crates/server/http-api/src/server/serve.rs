@@ -136,8 +136,8 @@ impl Served {
             _ = closing.changed() => None,
         };
         let Some(connection) = taken else { return Ok(()) };
-        let (is_http2, client) = (connection.is_http2, connection.client.clone());
-        let (stream, service) = lingering(connection, self.router, client);
+        let (is_http2, peer) = (connection.is_http2, connection.peer.clone());
+        let (stream, service) = lingering(connection, self.router, peer);
         let stream = TokioIo::new(stream);
         if is_http2 {
             let mut builder = http2::Builder::new(TokioExecutor::new());

@@ -7,7 +7,7 @@ use axum::http::{HeaderMap, HeaderValue};
 use axum::response::Response;
 use service::sign_in::SessionCookie;
 use service::{App, Problem, RequestHead};
-use tls::ClientName;
+use tls::{ClientName, Peer};
 
 use crate::server::bodies::Bodies;
 use crate::server::body::PendingBody;
@@ -38,19 +38,28 @@ impl State {
     fn split(&self, incoming: Incoming) -> Result<(RequestHead, PendingBody), Problem> {
         let Incoming { request, attempt, room, path } = incoming;
         let parameters = path.ok_or_else(|| Problem::field("path", "not percent-encoded UTF-8"))?;
-        let (parts, body) = request.into_parts();
+        let (mut parts, body) = request.into_parts();
+        let Peer { address: peer, name } = parts.extensions.remove().unwrap_or_default();
         let (uri, headers, mut session, mut certified) = (parts.uri, parts.headers, None, None);
         if !headers.contains_key(AUTHORIZATION) {
             session = self.session(&headers);
             // A browser also shows its certificate for the requests of other sites.
             let is_browser =
                 headers.contains_key("origin") || headers.contains_key("sec-fetch-site");
-            let name = parts.extensions.get().filter(|_| !is_browser && session.is_none());
-            certified = name.map(|ClientName(name)| name.clone());
+            let name = name.filter(|_| !is_browser && session.is_none());
+            certified = name.map(|ClientName(name)| name);
         }
         let reservation = room.handle();
-        let head =
-            RequestHead { uri, headers, parameters, certified, session, attempt, reservation };
+        let head = RequestHead {
+            uri,
+            headers,
+            parameters,
+            peer,
+            certified,
+            session,
+            attempt,
+            reservation,
+        };
         Ok((head, PendingBody { body, bodies: self.bodies.clone(), room }))
     }
 

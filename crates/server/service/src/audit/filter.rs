@@ -9,13 +9,14 @@ use std::ops::Range;
 use ledger::forms::Fault;
 use ledger::forms::audit::Term;
 use ledger::query::{
-    self, Direction, FoundLeaves, JoinedFields, LeafEntry, LeafSearch, Read, archive,
+    self, AddressUse, Direction, FoundLeaves, JoinedFields, LeafEntry, LeafSearch, Read, archive,
 };
 use types::limits::PAGE_LOOKS_MAX;
 use types::{IntentId, NamespaceId};
 
 use crate::access::reader::Reader;
 use crate::audit::kinds::EventName;
+use crate::audit::origins::OriginFilter;
 use crate::request::call::Call;
 use crate::response::problem::Problem;
 use crate::selection::values::{phase, principal, text, unknown};
@@ -39,6 +40,7 @@ pub(crate) struct Filter {
     /// A leaf must have one of these names, if there are any.
     events: Vec<EventName>,
     records_min: Option<u64>,
+    origin: OriginFilter,
     /// The part of the selection that the terms do not cover.
     selection: Option<Selection>,
 }
@@ -80,15 +82,17 @@ impl RequestedFilter {
             events.clear();
         }
         let (intent, records_min) = (call.query_id("intent")?, call.query_number("min_records")?);
+        let origin = OriginFilter::from_call(call)?;
         Ok(Self {
             agent,
             actor: text(call, "actor")?.map(Into::into),
-            rest: Filter { terms, intent, events, records_min, selection },
+            rest: Filter { terms, intent, events, records_min, origin, selection },
         })
     }
 
     /// Looks up the agent and the actor, if they are given by name.
     pub(crate) fn resolve(&self, state: &dyn Read, reader: &Reader) -> Result<Filter, Problem> {
+        self.rest.origin.check_role(reader)?;
         if let Some(selection) = &self.rest.selection {
             // A stream cannot refuse a filter once it has begun.
             Matcher::new(state, reader, selection)?;
@@ -121,9 +125,11 @@ impl Filter {
         order: Direction,
         wanted: usize,
     ) -> Result<Matches, Problem> {
+        self.origin.check_role(reader)?;
         let sealed_to = archive::state(state)?.sealed_to;
         let spans_both = leaves.start < sealed_to && sealed_to < leaves.end;
-        if !spans_both || self.selection.is_none() || wanted == 0 {
+        let has_labels = self.selection.is_some() || self.origin.address.is_some();
+        if !spans_both || !has_labels || wanted == 0 {
             return self.search_part(state, reader, leaves, order, wanted);
         }
         // Only the live part has an index of labels, so the page ends between the two parts.
@@ -139,22 +145,30 @@ impl Filter {
         &self,
         state: &dyn Read,
         reader: &Reader,
-        Range { start: from, end: to }: Range<u64>,
+        Range { start: mut from, end: to }: Range<u64>,
         order: Direction,
         wanted: usize,
     ) -> Result<Matches, Problem> {
         let (viewer, namespaces) = (reader.viewer(state)?, &query::shown_to(reader.namespace));
         let is_indexed = !viewer.is_limited()
             && self.records_min.is_none()
+            && self.origin.is_empty()
             && self.events.iter().all(|event| event.only.is_none());
         let matcher = self.selection.as_ref().map(|one| Matcher::new(state, reader, one));
         let matcher = matcher.transpose()?;
-        let among = match &matcher {
-            Some(_) if from < archive::state(state)?.sealed_to => None,
-            Some(one) if to.saturating_sub(from) > EXAMINED_MIN as u64 => one.indexed_matches()?,
+        let uses_labels = to.saturating_sub(from) > EXAMINED_MIN as u64
+            && from >= archive::state(state)?.sealed_to;
+        let mut among = match &matcher {
+            Some(one) if uses_labels => one.indexed_matches()?,
             _ => None,
         };
         let matcher = matcher.filter(|_| among.is_none());
+        if let Some(address) = self.origin.address.filter(|_| uses_labels && among.is_none()) {
+            match query::address_use(state, reader.namespace, address, to)? {
+                AddressUse::Intents(heads) => among = Some(heads),
+                AddressUse::Since(first) => from = from.max(first),
+            }
+        }
         let limit = match wanted {
             1.. if matcher.is_some() => PAGE_LOOKS_MAX,
             1.. if !is_indexed => wanted.max(EXAMINED_MIN),
@@ -162,9 +176,7 @@ impl Filter {
         };
         let (terms, intent) = (self.terms.as_slice(), self.intent);
         let search = LeafSearch { namespaces, terms, intent, from, to, order, limit };
-        let kinds = self.events.iter().flat_map(|event| event.kinds).map(|kind| Term::kind(kind));
-        let kinds: Vec<Term> = kinds.collect();
-        let mut found = query::search_among(state, search, &kinds, among.as_deref())?;
+        let mut found = query::search_among(state, search, &self.any_of(state)?, among.as_deref())?;
         found.entries.retain(|entry| {
             self.events.is_empty() || self.events.iter().any(|one| one.matches(&entry.leaf.body))
         });
@@ -180,6 +192,7 @@ impl Filter {
         }
         let joined = query::join(state, &found.entries.iter().collect::<Vec<_>>())?;
         let mut entries: Vec<_> = found.entries.into_iter().zip(joined).collect();
+        self.origin.apply(reader, &mut entries);
         if let Some(least) = self.records_min {
             // Records that the gate could not count may be any number.
             entries.retain(|(_, joined)| {
@@ -193,14 +206,23 @@ impl Filter {
         Ok(Matches { entries, next: found.next })
     }
 
+    /// Terms of which every match has one, if there are any.
+    fn any_of(&self, state: &dyn Read) -> Result<Vec<Term>, Fault> {
+        if self.events.is_empty() {
+            return self.origin.owner_terms(state);
+        }
+        Ok(self.events.iter().flat_map(|event| event.kinds).map(|kind| Term::kind(kind)).collect())
+    }
+
     /// The text to which a cursor is bound. For the filters that older builds know, it is the text
     /// that they use, so that a query can continue at any node during an upgrade.
     pub(crate) fn fingerprint(&self, period: &str) -> String {
-        let Self { terms, intent, events, records_min, selection } = self;
+        let Self { terms, intent, events, records_min, origin, selection } = self;
         let mut text = format!("({terms:?}, {intent:?}, {period})");
         text.extend(events.iter().map(|event| format!(" {}", event.name)));
         text.extend(records_min.map(|least| format!(" {least}")));
         text.extend(selection.iter().map(|selection| format!(" {selection:?}")));
+        text.extend((!origin.is_empty()).then(|| format!(" {origin:?}")));
         text
     }
 }

@@ -24,7 +24,7 @@ use crate::response::times::iso;
 #[rustfmt::skip]
 const ENTRIES: &[&str] = crate::selection::query![
     "limit", "after", "cursor", "order", "destination", "gate", "phase", "kind", "actor", "intent",
-    "min_records", "titles", "consistency", "min_index",
+    "min_records", "key_id", "address", "node", "titles", "consistency", "min_index",
 ];
 
 /// Query parameters of the trail of one intent.

@@ -7,6 +7,7 @@ pub(crate) mod filter;
 mod kinds;
 pub(crate) mod legal_holds;
 pub(crate) mod log;
+mod origins;
 pub(crate) mod position;
 pub(crate) mod proofs;
 pub(crate) mod query;

@@ -33,7 +33,7 @@ const LAST_EVENT_ID: HeaderName = HeaderName::from_static("last-event-id");
 
 const STREAM: &[&str] = crate::selection::query![
     without times: "from", "after", "destination", "gate", "phase", "kind", "actor", "intent",
-    "min_records",
+    "min_records", "key_id", "address", "node",
 ];
 
 pub(crate) fn operations() -> Vec<Operation> {

@@ -82,5 +82,6 @@ fn empty_content(head: &Head, resource: String) -> Content {
         place: None,
         resembles: Vec::new(),
         target_key: None,
+        address: None,
     }
 }

@@ -3,6 +3,7 @@
 //! Invariant: this check is only a filter. Before a caller is refused, its key, role and status are
 //! read again linearizably, since another node may have changed them; and again in every read.
 
+use std::net::IpAddr;
 use std::ops::Deref;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -40,6 +41,8 @@ pub struct RequestHead {
     pub headers: HeaderMap,
     /// The decoded parameters of the path, by their names in the operation's template.
     pub parameters: Vec<(&'static str, String)>,
+    /// The other end of the connection, which may be a proxy.
+    pub peer: Option<IpAddr>,
     /// The common name of a client certificate that stands in for a key.
     pub certified: Option<Arc<str>>,
     /// The session cookie that stands in for a key.
@@ -238,7 +241,7 @@ impl Call {
     /// Authenticates the caller.
     pub async fn authenticate(self: Box<Self>) -> Result<Authed, Problem> {
         // Boxed, so that the futures of requests with API keys stay small.
-        let (key_hash, caller) = match (&self.session, self.access_token()) {
+        let (key_hash, mut caller) = match (&self.session, self.access_token()) {
             (Some(cookie), _) => {
                 let hash = match cookie {
                     SessionCookie::Provider(hash) => *hash,
@@ -252,6 +255,8 @@ impl Call {
             }
             (None, None) => self.caller_of_key().await?,
         };
+        let proxies = &self.app.outside.proxies;
+        caller.address = self.peer.map(|peer| proxies.caller(peer, &self.headers).into());
         self.attempt.comes_from(&caller);
         let place = self.app.enter(caller.key).ok_or_else(too_many_in_flight)?;
         Ok(Authed { call: self, key_hash, caller, place })

@@ -8,6 +8,7 @@ pub(crate) mod fields;
 pub(crate) mod id;
 pub(crate) mod members;
 pub(crate) mod money;
+pub(crate) mod proxies;
 pub(crate) mod query_names;
 pub(crate) mod request_key;
 pub(crate) mod spans;

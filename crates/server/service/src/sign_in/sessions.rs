@@ -110,7 +110,7 @@ pub(super) async fn holder_of_session(app: &App, hash: &Digest) -> Result<Caller
         let Some(key) = query::key_by_hash(state, hash)? else { return Ok(None) };
         let (namespace, quotas) = (key.namespace, Arc::default());
         let agent = query::agent(state, namespace, key.agent)?.map(Arc::new);
-        Ok(agent.map(|agent| Caller { namespace, agent, key: key.id, quotas }))
+        Ok(agent.map(|agent| Caller { namespace, agent, key: key.id, quotas, address: None }))
     });
     bounded(read).await?.0.ok_or_else(session_ended)
 }

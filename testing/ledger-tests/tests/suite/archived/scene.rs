@@ -100,6 +100,7 @@ impl Scene {
         let request = json!({ "resource": resource, "payload": payload, "expires_in_ms": expiry });
         let mut submit = self.node.submission(&request);
         let fingerprints = vec![Label::Run(WORD).fingerprint()];
+        submit.address = Some(std::net::IpAddr::from([192, 0, 2, 7]).into());
         submit.labels = Some(Box::new(Labels { fingerprints, run: Some(WORD.into()) }));
         self.node.envelope(Some(self.agent), Command::Submit(Box::new(submit)))
     }

@@ -2,9 +2,11 @@
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use ledger::forms::execution::{AttemptEnd, Claim, ReportAttempt};
+use ledger::forms::intents::Submit;
 use ledger::forms::rules::PolicySet;
 use ledger::forms::table::Table;
 use ledger::forms::{Command, Envelope, Fault, RequestKey};
@@ -63,13 +65,24 @@ fn the_cost_of_an_executed_write_does_not_grow() {
     let busy = Cost { entries: 107, reads: 3_751, writes: 3_646, pages: 512 };
     let two_days_ms = 2 * limits::REQUEST_KEY_KEPT_MS;
     assert_eq!(
-        [measure(two_days_ms, Entries::Separate), measure(7, Entries::Shared)],
+        [measure(two_days_ms, Entries::Separate, |_| {}), measure(7, Entries::Shared, |_| {})],
         [alone, busy]
     );
 }
 
+#[test]
+fn an_address_adds_only_to_the_shared_rows_of_the_index() {
+    let without = measure(7, Entries::Shared, |submit| submit.labels = Some(Box::default()));
+    let with = measure(7, Entries::Shared, |submit| {
+        submit.labels = Some(Box::default());
+        submit.address = Some(IpAddr::from([192, 0, 2, 7]).into());
+    });
+    assert_eq!(with.pages, without.pages);
+    assert!(with.writes <= without.writes + 20, "{with:?}, {without:?}");
+}
+
 /// Makes a write every `gap_ms`, and counts all that happens until the last deadline has passed.
-fn measure(gap_ms: u64, entries: Entries) -> Cost {
+fn measure(gap_ms: u64, entries: Entries, change: fn(&mut Submit)) -> Cost {
     let mut node = Node::new();
     node.send(Some(ADMIN), Command::RaiseFeatureLevel(FEATURE_LEVEL));
     node.apply_policies(&[("gates.yaml", GATES)]);
@@ -80,7 +93,7 @@ fn measure(gap_ms: u64, entries: Entries) -> Cost {
     let (first, mut waiting_report) = (node.entries.len(), None);
     for number in 0..WRITES {
         let next = node.now.plus_ms(gap_ms);
-        let [submit, claim, report] = commands(&mut node, agent, epoch, number);
+        let [submit, claim, report] = commands(&mut node, agent, epoch, number, change);
         match entries {
             Entries::Separate => {
                 for command in [submit, claim, report] {
@@ -105,9 +118,16 @@ fn measure(gap_ms: u64, entries: Entries) -> Cost {
     cost(&node.entries, first)
 }
 
-fn commands(node: &mut Node, agent: KeyId, epoch: LogIndex, number: usize) -> [Envelope; 3] {
+fn commands(
+    node: &mut Node,
+    agent: KeyId,
+    epoch: LogIndex,
+    number: usize,
+    change: fn(&mut Submit),
+) -> [Envelope; 3] {
     let payload = json!({ "lead": number, "customer": format!("c{number}"), "cost": 1 });
     let mut submit = node.submission(&json!({ "resource": "phone", "payload": payload }));
+    change(&mut submit);
     // Intents of different milliseconds share no page.
     submit.intent = IntentId(ids::compose(node.now.0, NodeId(1), 0));
     let (intent, execution) = (submit.intent, ExecutionId(node.draw()));

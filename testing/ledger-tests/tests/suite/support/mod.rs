@@ -11,6 +11,7 @@ mod settings;
 pub mod worker;
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use ledger::forms::access::{RegisterAgent, SetAgentStatus};
@@ -221,6 +222,7 @@ impl Node {
             continues: None,
             labels: None,
             identity: None,
+            address: request["address"].as_str().map(|text| text.parse::<IpAddr>().unwrap().into()),
             repeats: None,
             context: request.get("context").map(Value::to_string),
             trace: request["traceparent"].as_str().and_then(TraceContext::parse),

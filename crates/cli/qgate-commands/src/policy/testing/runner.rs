@@ -195,6 +195,7 @@ impl<'a> Runner<'a> {
             trace: None,
             labels: None,
             identity: None,
+            address: None,
             context: sent.request.context.as_ref().map(payloads::json::canonical),
         }));
         let reply = self.sandbox.send(Some(sent.agent.id), command)?;

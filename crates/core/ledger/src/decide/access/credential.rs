@@ -5,7 +5,7 @@
 
 use alloc::rc::Rc;
 
-use types::{AgentStatus, LogIndex, LogTime, Role};
+use types::{AgentStatus, LogIndex, LogTime, NodeId, Role};
 
 use crate::forms::access::{AgentRow, KeyRow};
 use crate::forms::table::inline;
@@ -68,9 +68,10 @@ pub(crate) fn require_role(
     }
 }
 
-pub(crate) fn current(ledger: &impl Read, epoch: LogIndex) -> Result<(), Stop> {
+/// The node of the executor with this epoch. Refused if another one has taken over.
+pub(crate) fn current(ledger: &impl Read, epoch: LogIndex) -> Result<NodeId, Stop> {
     match outward::executor(ledger)? {
-        Some(row) if row.epoch == epoch => Ok(()),
+        Some(row) if row.epoch == epoch => Ok(row.node),
         _ => Err(Refusal::EpochOver.into()),
     }
 }

@@ -105,6 +105,9 @@ impl Indexes<'_> {
             for fingerprint in fingerprints(intent) {
                 add(Term::label(index, fingerprint), head.first_leaf);
             }
+            for (leaf, address) in &intent.addresses {
+                add(Term::address(index, *address), *leaf);
+            }
         }
         for leaves in terms.values_mut() {
             leaves.sort_unstable();

@@ -15,7 +15,8 @@ use alloc::vec::Vec;
 use failpoints::Bug;
 use types::limits::{ORDER_MS, TAKE_OVER_ROWS_MAX};
 use types::{
-    Digest, Effect as Done, ExecutionId, Feature, LogIndex, LogTime, NamespaceId, Phase, Stamp,
+    Digest, Effect as Done, ExecutionId, Feature, LogIndex, LogTime, NamespaceId, NodeId, Phase,
+    Stamp,
 };
 
 use crate::decide::access::credential::current;
@@ -107,10 +108,10 @@ pub(crate) fn claim(
     command: &Claim,
 ) -> Result<Transition, Stop> {
     let (namespace, id) = (envelope.namespace, command.intent);
-    current(ledger, command.epoch)?;
+    let node = claiming_node(ledger, command.epoch)?;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     if head.phase == Phase::Claimed && head.execution == Some(command.execution) {
-        return begin(ledger, stamp, namespace, &head, command);
+        return begin(ledger, stamp, namespace, &head, command, node);
     }
     let again = head.phase == Phase::InDoubt;
     if !again && (head.phase != Phase::Allowed || head.runs_by.is_none()) {
@@ -161,7 +162,7 @@ pub(crate) fn claim(
     if state::find_order(ledger, command.execution)?.is_some() {
         return Ok(Transition::reply(Reply::IdTaken));
     }
-    let mut order = order(stamp, &head, command.execution, command.epoch, &destination);
+    let mut order = order(stamp, &head, command.execution, command.epoch, node, &destination);
     if let Some(last) = head.execution.filter(|_| again) {
         continue_from(&mut order, state::order(ledger, namespace, last)?, &destination);
     }
@@ -174,6 +175,12 @@ pub(crate) fn claim(
         events: judged.into_iter().chain([issued]).collect(),
         effects: alloc::vec![Effect::PhaseChanged(id)],
     })
+}
+
+/// The node of the present executor, if the cluster records it.
+fn claiming_node(ledger: &impl Read, epoch: LogIndex) -> Result<Option<NodeId>, Stop> {
+    let node = current(ledger, epoch)?;
+    Ok(state::has_feature(ledger, Feature::Origins)?.then_some(node))
 }
 
 /// Lets an attempt continue from what the last one reported.
@@ -194,6 +201,7 @@ fn begin(
     namespace: NamespaceId,
     head: &Head,
     command: &Claim,
+    node: Option<NodeId>,
 ) -> Result<Transition, Stop> {
     let not_now = Refusal::NotAllowed { id: head.id, phase: head.phase };
     let order = state::order(ledger, namespace, command.execution)?;
@@ -241,7 +249,7 @@ fn begin(
     }
     let begun = OrderRow {
         expires_at: stamp.time.plus_ms(ORDER_MS),
-        executor: Some(by_executor(command.epoch, &destination)),
+        executor: Some(by_executor(command.epoch, node, &destination)),
         ..order
     };
     let event = Event::Order(OrderEvent::ExecutionClaimed { order: Box::new(begun.clone()) });
@@ -286,6 +294,7 @@ pub(crate) fn order(
     head: &Head,
     id: ExecutionId,
     epoch: LogIndex,
+    node: Option<NodeId>,
     destination: &Serving,
 ) -> OrderRow {
     OrderRow {
@@ -301,7 +310,7 @@ pub(crate) fn order(
         expires_at: stamp.time.plus_ms(ORDER_MS),
         status: OrderStatus::Scheduled,
         report: None,
-        executor: Some(by_executor(epoch, destination)),
+        executor: Some(by_executor(epoch, node, destination)),
         lease: None,
         account: None,
         late: None,
@@ -311,9 +320,9 @@ pub(crate) fn order(
     }
 }
 
-fn by_executor(epoch: LogIndex, destination: &Serving) -> ExecutorClaim {
+fn by_executor(epoch: LogIndex, node: Option<NodeId>, destination: &Serving) -> ExecutorClaim {
     let version = Some(destination.version);
-    ExecutorClaim { epoch, destination: destination.digest, waits_since: None, version }
+    ExecutorClaim { epoch, destination: destination.digest, waits_since: None, version, node }
 }
 
 /// Records the executor's report on an attempt, also on one that is in doubt by now. A later

@@ -109,7 +109,8 @@ pub(crate) fn hand_out(
             return Err(Refusal::RunByGate { id: command.execution }.into());
         }
         Some((executor, destination)) => {
-            let order = claim::order(stamp, head, command.execution, executor.epoch, &destination);
+            let order =
+                claim::order(stamp, head, command.execution, executor.epoch, None, &destination);
             claim::waiting(order, stamp)
         }
         None => worker_order(stamp, command, head, caller.id, lease),

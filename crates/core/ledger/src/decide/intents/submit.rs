@@ -138,7 +138,7 @@ fn judge_new(
     let new = Proposed { sent: submission, serving, key_lifetime_ms };
     let mut judged = judge(context, policy, facts, Occasion::Submit(new))?;
     if judged.outcome == Outcome::Duplicate
-        && let Some(done) = window_open(ledger, namespace, command, agent, &judged)?
+        && let Some(done) = window_open(ledger, namespace, submission, &judged)?
     {
         return Ok(done);
     }
@@ -265,6 +265,7 @@ pub(crate) fn content(command: &Submit, decision: Decision) -> Content {
         place: None,
         resembles: command.facts.resembles.clone(),
         target_key: None,
+        address: command.address,
     }
 }
 

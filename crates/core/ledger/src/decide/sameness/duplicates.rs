@@ -11,8 +11,7 @@ use crate::decide::intents::judge::Judged;
 use crate::decide::release::context::Context;
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
-use crate::forms::access::AgentRow;
-use crate::forms::intents::{DuplicateRefused, RefusedBy, Submit};
+use crate::forms::intents::{DuplicateRefused, RefusedBy};
 use crate::forms::sameness::IdempotencyKeyRow;
 use crate::forms::{Duplicate, Event, Reply, Stop, table};
 use crate::query::{Read, state};
@@ -50,14 +49,13 @@ pub(crate) fn key_used(
         rule: "idempotency_key".into(),
         window_ends_at: Some(row.bound_until),
     };
-    Ok(Some(refused(command, agent, duplicate, RefusedBy::Key { digest })))
+    Ok(Some(refused(submission, duplicate, RefusedBy::Key { digest })))
 }
 
 pub(crate) fn window_open(
     ledger: &impl Read,
     namespace: NamespaceId,
-    command: &Submit,
-    agent: &AgentRow,
+    submission: &Submission<'_>,
     judged: &Judged,
 ) -> Result<Option<Transition>, Stop> {
     let Some(of) = &judged.duplicate else { return Ok(None) };
@@ -72,15 +70,15 @@ pub(crate) fn window_open(
         window_ends_at: of.window_ends_at,
     };
     let by = RefusedBy::Window { gate: of.gate.clone(), fingerprint: of.fingerprint };
-    Ok(Some(refused(command, agent, duplicate, by)))
+    Ok(Some(refused(submission, duplicate, by)))
 }
 
 pub(crate) fn refused(
-    command: &Submit,
-    agent: &AgentRow,
+    submission: &Submission<'_>,
     duplicate: Duplicate,
     by: RefusedBy,
 ) -> Transition {
+    let Submission { command, agent, credential, .. } = *submission;
     let event = Event::DuplicateRefused(DuplicateRefused {
         first: duplicate.first,
         agent: agent.id,
@@ -90,6 +88,8 @@ pub(crate) fn refused(
             .payload_digest
             .map(|digest| command.salt.commit(&digest.0)),
         salt: command.salt,
+        credential,
+        address: command.address,
         by,
     });
     Transition {

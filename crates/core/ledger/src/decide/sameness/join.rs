@@ -53,10 +53,14 @@ pub(crate) fn join(
     context: &Context<'_, impl Read>,
     submission: &Submission<'_>,
 ) -> Result<Option<Transition>, Fault> {
-    let credential = submission.credential;
+    let (credential, address) = (submission.credential, submission.command.address);
     Ok(joinable(context, submission)?.map(|head| Transition {
         reply: Reply::Joined(OpenIntent::of(&head)),
-        events: alloc::vec![Event::Open(OpenEvent::Joined { intent: head.id, credential })],
+        events: alloc::vec![Event::Open(OpenEvent::Joined {
+            intent: head.id,
+            credential,
+            address
+        })],
         effects: Vec::new(),
     }))
 }

@@ -61,7 +61,7 @@ fn refusal_by(
         rule: "repeat_window".into(),
         window_ends_at: Some(ends_at),
     };
-    Ok(Some(refused(submission.command, submission.agent, duplicate, RefusedBy::Key { digest })))
+    Ok(Some(refused(submission, duplicate, RefusedBy::Key { digest })))
 }
 
 /// Binds a submit to the intent that it has created, if it asks to refuse its repeats.

@@ -11,6 +11,7 @@ use types::{
 
 use crate::forms::audit::body::LeafBody;
 use crate::forms::execution::commands::AttemptEnd;
+use crate::forms::intents::address::CallerAddress;
 use crate::forms::previews::readings::DiffCounts;
 use crate::forms::retention::{LegalScope, Redaction};
 
@@ -346,14 +347,20 @@ pub struct LeafDetail {
     /// The number of the preview that a decision had in view; from feature level 13 on.
     #[n(5)]
     pub preview: Option<u32>,
+    /// The key of a refused duplicate; from feature level 18 on.
+    #[n(6)]
+    pub credential: Option<KeyId>,
+    /// Where a join or a refused duplicate came from; from feature level 18 on.
+    #[n(7)]
+    pub address: Option<CallerAddress>,
 }
 
 impl LeafDetail {
     /// The same decision without its texts.
     pub(crate) fn without_words(&self, redaction: Redaction) -> Self {
-        if self.reason.is_none() && self.salt.is_none() {
+        if self.reason.is_none() && self.salt.is_none() && self.address.is_none() {
             return self.clone();
         }
-        Self { reason: None, salt: None, redacted: Some(redaction), ..self.clone() }
+        Self { reason: None, salt: None, address: None, redacted: Some(redaction), ..self.clone() }
     }
 }

@@ -13,7 +13,8 @@ use minicbor::bytes::ByteArray;
 use minicbor::{Decode, Encode};
 use types::{AgentId, Digest, NamespaceId, Phase};
 
-use crate::forms::intents::labels::LabelIndex;
+use crate::forms::intents::address::CallerAddress;
+use crate::forms::intents::labels::{Label, LabelIndex};
 use crate::forms::table::{self, phase_byte};
 
 /// Leaves of one row at most.
@@ -87,6 +88,11 @@ impl Term {
     pub fn label(index: &LabelIndex, fingerprint: u64) -> Self {
         let parts = [index.secret.0.as_slice(), &fingerprint.to_be_bytes()].concat();
         Self::hashed(Facet::Label, &parts)
+    }
+
+    /// The leaf of a submit that came from this address.
+    pub(crate) fn address(index: &LabelIndex, address: CallerAddress) -> Self {
+        Self::label(index, Label::Address(address).fingerprint())
     }
 
     pub(crate) fn is_label(&self) -> bool {

@@ -125,6 +125,9 @@ pub struct ExecutorClaim {
     /// The version of the namespace's destinations that has the document.
     #[n(3)]
     pub version: Option<u64>,
+    /// The node whose executor has begun it; from feature level 18 on.
+    #[n(4)]
+    pub node: Option<NodeId>,
 }
 
 impl OrderRow {

@@ -10,6 +10,7 @@ use types::limits::REVISIONS_MAX;
 use types::{Digest, IntentId, LogTime, PayloadKind, Proposal, Salt, TraceContext};
 
 use crate::forms::execution::commands::SubmitClaim;
+use crate::forms::intents::address::CallerAddress;
 use crate::forms::intents::labels::Labels;
 use crate::forms::intents::votes::{Identities, VoteChannel};
 
@@ -106,6 +107,9 @@ pub struct Submit {
     /// Absent if it would be empty.
     #[n(16)]
     pub identity: Option<Box<SubmitIdentity>>,
+    /// Where the request came from; from feature level 18 on.
+    #[n(17)]
+    pub address: Option<CallerAddress>,
 }
 
 /// See [`crate::forms::Command::Approve`].

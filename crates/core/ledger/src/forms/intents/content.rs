@@ -12,6 +12,7 @@ use minicbor::{Decode, Encode, Encoder};
 use types::{Digest, IntentId, LogTime, Proposal, Risk, Salt, TraceContext};
 
 use crate::forms::cluster::restore::TargetKey;
+use crate::forms::intents::address::CallerAddress;
 use crate::forms::intents::head::Decision;
 use crate::forms::intents::labels::Labels;
 use crate::forms::retention::Redaction;
@@ -66,6 +67,9 @@ pub struct Content {
     /// Present if its destination derives keys; from feature level 17 on.
     #[n(14)]
     pub target_key: Option<TargetKey>,
+    /// Where its submit came from; from feature level 18 on.
+    #[n(15)]
+    pub address: Option<CallerAddress>,
 }
 
 impl Content {
@@ -161,6 +165,8 @@ pub(crate) struct NewContent<'c> {
     resembles: &'c [String],
     #[n(14)]
     target_key: Option<&'c TargetKey>,
+    #[n(15)]
+    address: Option<CallerAddress>,
 }
 
 /// Bytes that are copied to the output as they are.
@@ -186,6 +192,7 @@ impl<'c> NewContent<'c> {
             place,
             resembles,
             target_key,
+            address,
         } = content;
         Self {
             proposal: Encoded(proposal),
@@ -203,6 +210,7 @@ impl<'c> NewContent<'c> {
             place: place.as_ref(),
             resembles,
             target_key: target_key.as_ref(),
+            address: *address,
         }
     }
 }
@@ -235,7 +243,7 @@ mod tests {
         let decision = (Outcome::Allow, [0_u8; 0], 1, none, digest, at);
         let decision: Decision = decode(&encode(&decision), "decision").unwrap();
         let trace = TraceContext { trace_id: [3; 16], span_id: [4; 8], is_sampled: true };
-        for present in 0..1_u16 << 11 {
+        for present in 0..1_u16 << 12 {
             let has = |field: u8| present & (1_u16 << field) != 0;
             let content = Content {
                 proposal: proposal.clone(),
@@ -253,6 +261,7 @@ mod tests {
                 place: has(8).then_some(digest),
                 resembles: Vec::from_iter(has(9).then(|| String::from("CRM"))),
                 target_key: has(10).then_some(TargetKey { digest, in_use_since: None }),
+                address: has(11).then_some(core::net::IpAddr::from([192, 0, 2, 7]).into()),
             };
             let encoded = encode(&NewContent::new(&content, &encode(&proposal)));
             assert_eq!(encoded, encode(&content));

@@ -7,6 +7,7 @@ use alloc::vec::Vec;
 use policy::WindowToOpen;
 use types::{AgentId, Digest, IntentId, KeyId, LogTime, Phase, Salt};
 
+use crate::forms::intents::address::CallerAddress;
 use crate::forms::intents::content::Content;
 use crate::forms::intents::head::{ApprovalState, Decided, Decision, Head};
 use crate::forms::intents::votes::Vote;
@@ -48,6 +49,10 @@ pub struct DuplicateRefused {
     pub payload_commitment: Option<Digest>,
     /// The duplicate's own salt, stored with the leaf.
     pub salt: Salt,
+    /// The key that was used.
+    pub credential: KeyId,
+    /// Where the duplicate came from.
+    pub address: Option<CallerAddress>,
     /// What refused it.
     pub by: RefusedBy,
 }
@@ -120,6 +125,8 @@ pub enum OpenEvent {
         intent: IntentId,
         /// With which key.
         credential: KeyId,
+        /// From where.
+        address: Option<CallerAddress>,
     },
     /// A person replaced the payload of a held intent.
     Revised(Box<Revision>),

@@ -1,4 +1,4 @@
-//! The labels by which intents are found: their run, their subjects and their record ids.
+//! The labels by which intents are found: their run, subjects, record ids and callers' addresses.
 //!
 //! The keys of rows are not encrypted, so the index has a label only as a hash under a secret.
 //! That secret and the unkeyed fingerprints are in the values of encrypted tables.
@@ -8,6 +8,8 @@ use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
 use types::Digest;
+
+use crate::forms::intents::address::CallerAddress;
 
 /// Something that an intent is found by.
 #[derive(Debug, Clone, Copy)]
@@ -22,6 +24,8 @@ pub enum Label<'t> {
     UnlistedSubjects,
     /// The same for its record ids.
     UnlistedRecords,
+    /// The address of a submit. The leaves of joins and refused duplicates have this label too.
+    Address(CallerAddress),
 }
 
 /// The labels of one intent. They are no part of its identity.
@@ -49,14 +53,15 @@ impl Label<'_> {
     /// A short hash. Different labels may share it, so a search checks each intent that it finds.
     #[must_use]
     pub fn fingerprint(self) -> u64 {
-        let (kind, text): (u8, &str) = match self {
-            Self::Run(run) => (1, run),
-            Self::Subject(id) => (2, id),
-            Self::Record(id) => (3, id),
-            Self::UnlistedSubjects => (4, ""),
-            Self::UnlistedRecords => (5, ""),
+        let hash = |kind: u8, value: &[u8]| Digest::of_parts(&[&[kind], value]);
+        let digest = match self {
+            Self::Run(run) => hash(1, run.as_bytes()),
+            Self::Subject(id) => hash(2, id.as_bytes()),
+            Self::Record(id) => hash(3, id.as_bytes()),
+            Self::UnlistedSubjects => hash(4, &[]),
+            Self::UnlistedRecords => hash(5, &[]),
+            Self::Address(address) => address.with_bytes(|bytes| hash(6, bytes)),
         };
-        let digest = Digest::of_parts(&[&[kind], text.as_bytes()]);
         u64::from_be_bytes(core::array::from_fn(|at| digest.0[at]))
     }
 }

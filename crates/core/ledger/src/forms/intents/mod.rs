@@ -1,5 +1,6 @@
 //! Intents, from their submit to their decision.
 
+pub(crate) mod address;
 pub(crate) mod commands;
 pub(crate) mod content;
 pub(crate) mod events;
@@ -10,5 +11,6 @@ pub(crate) mod votes;
 pub(crate) mod waiting;
 
 pub use self::{
-    commands::*, content::*, events::*, head::*, labels::*, links::*, votes::*, waiting::*,
+    address::*, commands::*, content::*, events::*, head::*, labels::*, links::*, votes::*,
+    waiting::*,
 };

@@ -10,8 +10,8 @@ use types::{Digest, ExecutionId, IntentId, LogTime, NamespaceId, Phase};
 
 use crate::forms::Fault;
 use crate::forms::archive::Bundle;
-use crate::forms::audit::{Leaf, LeafBody};
-use crate::forms::intents::{Content, Head};
+use crate::forms::audit::{Leaf, LeafBody, LeafDetail};
+use crate::forms::intents::{CallerAddress, Content, Head};
 use crate::forms::table::{self, Table};
 use crate::query::archive::sorted_rows::{between, find, visit_all};
 use crate::query::cluster::payloads_stay_until;
@@ -28,6 +28,8 @@ pub(crate) struct Intent {
     pub(crate) trail: Vec<Leaf>,
     /// Its rollbacks, and the undos whose plans have it.
     pub(crate) undone_by: Vec<IntentId>,
+    /// The leaves of its submit, joins and refused duplicates, with their addresses.
+    pub(crate) addresses: Vec<(u64, CallerAddress)>,
 }
 
 /// A digest that shows whether bundles have changed since the leader read them. Every node hashes
@@ -129,7 +131,12 @@ impl Intent {
         });
         let undos = bundle.rows_in(Table::UndosOfWrites).filter_map(|row| table::last_u64(row.0));
         let undone_by = rollbacks.chain(undos.map(IntentId)).collect();
-        Ok(Self { head, content, trail, undone_by })
+        let mut addresses = Vec::from_iter(Some(head.first_leaf).zip(content.address));
+        for (key, row) in bundle.rows_in(Table::LeafDetails) {
+            let detail: LeafDetail = decode(row, "audit detail")?;
+            addresses.extend(table::last_u64(key).zip(detail.address));
+        }
+        Ok(Self { head, content, trail, undone_by, addresses })
     }
 
     pub(crate) fn orders(&self) -> BTreeSet<ExecutionId> {

@@ -1,5 +1,5 @@
 //! What readers of the audit log get in addition to a leaf: names, the intent's resource and record
-//! count, and the value that a change replaced.
+//! count, its origin, and the value that a change replaced.
 //!
 //! Leaves are permanent, so these are joined when reading, and no proof covers them.
 //! Invariant: nothing from a payload is joined, and a name that was erased does not come back.
@@ -9,13 +9,14 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::{
-    AgentId, AgentStatus, IntentId, LogTime, NamespaceId, QuotaSubject, Role, TraceContext,
+    AgentId, AgentStatus, IntentId, KeyId, LogTime, NamespaceId, NodeId, QuotaSubject, Role,
+    TraceContext,
 };
 
 use crate::forms::Fault;
 use crate::forms::access::LeafAccess;
 use crate::forms::audit::{Leaf, LeafBody, LeafRetention};
-use crate::forms::intents::Head;
+use crate::forms::intents::{CallerAddress, Head};
 use crate::forms::people::LeafPeople;
 use crate::query::audit::earlier::{EarlierSearch, Subject, is_standing_vote};
 use crate::query::audit::trail::LeafEntry;
@@ -29,6 +30,8 @@ pub struct JoinedFields {
     pub actor: Option<String>,
     /// The leaf's intent, as it was at that leaf.
     pub intent: Option<JoinedIntent>,
+    /// Where its submit came from, and which node carried it out.
+    pub origin: JoinedOrigin,
     /// If the leaf changes a role, a group or configuration, a body that has the earlier value.
     pub previous: Option<LeafBody>,
     /// If a standing approval allowed the intent, everyone who had approved that by then.
@@ -52,6 +55,18 @@ pub struct JoinedIntent {
     pub records: Option<u64>,
     /// The span of its submit.
     pub trace: Option<TraceContext>,
+}
+
+/// The origin of a leaf. A join and a refused duplicate are submits of their own. Every other leaf
+/// about an intent has the key and the address of the submit that created it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct JoinedOrigin {
+    /// The key of the submit.
+    pub key: Option<KeyId>,
+    /// The address of the submit, unless it is erased. It is only for admins and auditors.
+    pub address: Option<CallerAddress>,
+    /// If the leaf is about an attempt of the executor, the node that made it.
+    pub node: Option<NodeId>,
 }
 
 /// Returns the joined fields of each entry, in the same order.
@@ -162,7 +177,7 @@ fn people(body: &LeafBody) -> Option<&LeafPeople> {
 struct Rows<'l, R: ?Sized> {
     ledger: &'l R,
     heads: BTreeMap<(NamespaceId, IntentId), Option<Head>>,
-    intents: BTreeMap<(NamespaceId, IntentId, u32), JoinedIntent>,
+    intents: BTreeMap<(NamespaceId, IntentId, u32), (JoinedIntent, JoinedOrigin)>,
     names: BTreeMap<(NamespaceId, AgentId), Option<String>>,
 }
 
@@ -174,7 +189,9 @@ impl<R: Read + ?Sized> Rows<'_, R> {
             let actor = detail.actor_name.clone();
             return Ok(JoinedFields { actor, ..JoinedFields::default() });
         }
-        let (intent, previous) = (self.intent(leaf, earlier)?, previous(leaf, earlier));
+        let (intent, first) = self.intent(leaf, earlier)?.unzip();
+        let origin = self.origin(entry, first.unwrap_or_default())?;
+        let previous = previous(leaf, earlier);
         let mut approvers = Vec::new();
         for voter in earlier.iter().filter(|one| is_standing_vote(one)).filter_map(|one| one.actor)
         {
@@ -205,11 +222,18 @@ impl<R: Read + ?Sized> Rows<'_, R> {
         for id in others.chain(intent.as_ref().map(|intent| intent.agent)) {
             names.extend(self.name(leaf.namespace, id)?.map(|name| (id, name)));
         }
-        Ok(JoinedFields { actor, intent, previous, approvers, names })
+        Ok(JoinedFields { actor, intent, origin, previous, approvers, names })
     }
 
-    fn intent(&mut self, leaf: &Leaf, earlier: &[Leaf]) -> Result<Option<JoinedIntent>, Fault> {
-        let Some(&Head { id, agent, submitted_at, .. }) = self.head(leaf)? else { return Ok(None) };
+    /// The intent of a leaf, and the origin of the submit that created it.
+    fn intent(
+        &mut self,
+        leaf: &Leaf,
+        earlier: &[Leaf],
+    ) -> Result<Option<(JoinedIntent, JoinedOrigin)>, Fault> {
+        let Some(&Head { id, agent, credential, submitted_at, .. }) = self.head(leaf)? else {
+            return Ok(None);
+        };
         let revised = earlier.iter().chain([leaf]).filter_map(|leaf| match &leaf.body {
             LeafBody::Revised(revised) => Some(revised.revision),
             _ => None,
@@ -221,9 +245,31 @@ impl<R: Read + ?Sized> Rows<'_, R> {
             let records = content.record_count.max(content.proposal.record_count_claim);
             let (resource, trace) = (content.proposal.destination, content.trace);
             let joined = JoinedIntent { resource, agent, submitted_at, revision, records, trace };
-            self.intents.insert(key, joined);
+            let origin =
+                JoinedOrigin { key: Some(credential), address: content.address, node: None };
+            self.intents.insert(key, (joined, origin));
         }
         Ok(self.intents.get(&key).cloned())
+    }
+
+    fn origin(&self, entry: &LeafEntry, first: JoinedOrigin) -> Result<JoinedOrigin, Fault> {
+        let LeafEntry { leaf, detail, .. } = entry;
+        let own = |key| JoinedOrigin { key, address: detail.address, node: None };
+        let execution = match &leaf.body {
+            LeafBody::Joined(key) => return Ok(own(Some(*key))),
+            LeafBody::DuplicateRefused { .. } => return Ok(own(detail.credential)),
+            // An order that somebody has requested gets its node with a later leaf.
+            LeafBody::OrderIssued { execution, .. } if leaf.actor.is_none() => *execution,
+            LeafBody::ExecutionClaimed { execution, .. }
+            | LeafBody::Reported { execution, .. }
+            | LeafBody::DoubtBegan { execution, .. }
+            | LeafBody::GivenBack { execution, .. }
+            | LeafBody::Drifted(execution, _) => *execution,
+            LeafBody::ReportedLate(late) => late.execution,
+            _ => return Ok(first),
+        };
+        let order = state::order(self.ledger, leaf.namespace, execution)?;
+        Ok(JoinedOrigin { node: order.and_then(|order| order.executor?.node), ..first })
     }
 
     /// Who reported an outcome with the token of an order, which leaves no actor in the leaf.

@@ -1,5 +1,6 @@
 //! Queries on the audit log: its leaves, its tree and its search index.
 
+pub(crate) mod addresses;
 pub(crate) mod bisect;
 pub(crate) mod checkpoints;
 mod earlier;

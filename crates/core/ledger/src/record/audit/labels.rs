@@ -9,7 +9,7 @@ use types::{Digest, IntentId, NamespaceId};
 
 use crate::forms::Fault;
 use crate::forms::audit::{Term, leaves_of};
-use crate::forms::intents::{Content, Head, Label, LabelIndex};
+use crate::forms::intents::{CallerAddress, Content, Head, Label, LabelIndex};
 use crate::forms::table::{self, Table};
 use crate::query::audit::recent_terms::index_recent_terms;
 use crate::query::intents::submits::label_index;
@@ -25,16 +25,24 @@ impl<R: Read> Recorder<R> {
         content: &Content,
     ) -> Result<(), Fault> {
         let Some(labels) = &content.labels else { return self.mark_unlisted(namespace, head) };
-        let index = label_index(&self.ledger, namespace)?.unwrap_or_else(|| {
-            // Both are random. A receipt may disclose the salt, but never the request's digest.
-            let secret = Digest::of_parts(&[b"labels", &content.salt.0, &head.request_digest.0]);
-            let index = LabelIndex { secret, first_leaf: head.first_leaf };
-            self.ledger.put_encoded(table::prefix(namespace, Table::LabelIndexes), &index);
-            index
-        });
+        let index = self.open_index(namespace, head, content)?;
         for fingerprint in &labels.fingerprints {
             self.postings.add(namespace, Term::label(&index, *fingerprint), head.first_leaf);
         }
+        Ok(())
+    }
+
+    /// Lists the next leaf, which is about this intent, under the address of its submit.
+    pub(crate) fn index_address(
+        &mut self,
+        namespace: NamespaceId,
+        head: &Head,
+        content: &Content,
+        address: Option<CallerAddress>,
+    ) -> Result<(), Fault> {
+        let Some(address) = address else { return Ok(()) };
+        let (index, leaf) = (self.open_index(namespace, head, content)?, self.next_leaf());
+        self.postings.add(namespace, Term::address(&index, address), leaf);
         Ok(())
     }
 
@@ -80,10 +88,39 @@ impl<R: Read> Recorder<R> {
         head: &Head,
     ) -> Result<(), Fault> {
         let Some(index) = label_index(&self.ledger, namespace)? else { return Ok(()) };
-        for fingerprint in self.content(namespace, head)?.labels.unwrap_or_default().fingerprints {
+        let Content { labels, address, .. } = self.content(namespace, head)?;
+        for fingerprint in labels.unwrap_or_default().fingerprints {
             self.set_term(namespace, Term::label(&index, fingerprint), head.first_leaf, false)?;
         }
-        Ok(())
+        self.erase_address(namespace, head.first_leaf, address)
+    }
+
+    pub(crate) fn erase_address(
+        &mut self,
+        namespace: NamespaceId,
+        leaf: u64,
+        address: Option<CallerAddress>,
+    ) -> Result<(), Fault> {
+        let Some(address) = address else { return Ok(()) };
+        let Some(index) = label_index(&self.ledger, namespace)? else { return Ok(()) };
+        self.set_term(namespace, Term::address(&index, address), leaf, false)
+    }
+
+    /// The index of a namespace. If there is none yet, it begins with the next leaf.
+    fn open_index(
+        &mut self,
+        namespace: NamespaceId,
+        head: &Head,
+        content: &Content,
+    ) -> Result<LabelIndex, Fault> {
+        if let Some(index) = label_index(&self.ledger, namespace)? {
+            return Ok(index);
+        }
+        // Both are random. A receipt may disclose the salt, but never the request's digest.
+        let secret = Digest::of_parts(&[b"labels", &content.salt.0, &head.request_digest.0]);
+        let index = LabelIndex { secret, first_leaf: self.next_leaf() };
+        self.ledger.put_encoded(table::prefix(namespace, Table::LabelIndexes), &index);
+        Ok(index)
     }
 
     /// Adds a term to an earlier leaf or removes it, by replacing the row that spans the leaf.

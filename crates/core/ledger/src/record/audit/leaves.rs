@@ -56,7 +56,10 @@ impl<R: Read> Recorder<R> {
         let with_preview = preview.map(|_| LeafDetail { preview, ..detail.clone() });
         let detail = with_preview.as_ref().unwrap_or(detail);
         match content.redacted {
-            None => self.append(stamp, namespace, actor, Some(about), body, detail),
+            None => {
+                self.index_address(namespace, &head, &content, detail.address)?;
+                self.append(stamp, namespace, actor, Some(about), body, detail)
+            }
             // Texts that arrive after a redaction get into no row, but they are in the log.
             Some(redaction) => {
                 self.ledger.chores().erasure = true;

@@ -31,10 +31,10 @@ impl<R: Read> Recorder<R> {
         event: &OpenEvent,
     ) -> Result<(), Fault> {
         match event {
-            OpenEvent::Joined { intent, credential } => {
+            OpenEvent::Joined { intent, credential, address } => {
                 let agent = state::expect_head(&self.ledger, namespace, *intent)?.agent;
                 let actor_name = state::agent(&self.ledger, namespace, agent)?.map(|row| row.name);
-                let detail = LeafDetail { actor_name, ..LeafDetail::default() };
+                let detail = LeafDetail { actor_name, address: *address, ..LeafDetail::default() };
                 let body = LeafBody::Joined(*credential);
                 self.leaf(stamp, namespace, Some(agent), Some(*intent), body, &detail)
             }

@@ -163,7 +163,7 @@ impl<R: Read> Recorder<R> {
         namespace: NamespaceId,
         event: &DuplicateRefused,
     ) -> Result<(), Fault> {
-        let DuplicateRefused { first, agent, name, payload_commitment, salt, by } = event;
+        let DuplicateRefused { first, agent, name, payload_commitment, salt, by, .. } = event;
         let head = state::expect_head(&self.ledger, namespace, *first)?;
         let content = self.content(namespace, &head)?;
         let (gate, fingerprint) = match by {
@@ -175,9 +175,12 @@ impl<R: Read> Recorder<R> {
             fingerprint: content.salt.commit(&fingerprint.0),
             payload: *payload_commitment,
         };
+        let has_origins = state::has_feature(&self.ledger, Feature::Origins)?;
         let detail = LeafDetail {
             actor_name: Some(name.clone()),
             salt: Some(*salt),
+            credential: has_origins.then_some(event.credential),
+            address: event.address,
             ..LeafDetail::default()
         };
         self.leaf(stamp, namespace, Some(*agent), Some(*first), body, &detail)?;

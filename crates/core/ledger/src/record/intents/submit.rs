@@ -75,6 +75,7 @@ impl<R: Read> Recorder<R> {
         }
         self.ledger.put(listed, []);
         self.count_phase(namespace, head.phase, 1)?;
+        self.index_address(namespace, &head, content, content.address)?;
         self.index_labels(namespace, &head, content)?;
         let asks_people = head.phase == Phase::Held;
         match rows {

@@ -209,6 +209,7 @@ impl<R: Read> Recorder<R> {
             return Ok(());
         }
         let (namespace, sequence) = (leaf.namespace, leaf.sequence);
+        self.erase_address(namespace, sequence, detail.address)?;
         let who = detail.without_words(redaction);
         if who != *detail {
             self.ledger.put(table::leaf_detail(namespace, sequence), encode(&who));
@@ -308,6 +309,7 @@ pub(crate) fn content_without_words(content: Content, redaction: Redaction) -> C
         place: None,
         resembles: Vec::new(),
         target_key: None,
+        address: None,
     }
 }
 

@@ -2,7 +2,8 @@
 
 use serde_json::json;
 
-use super::history::{Archiving, History};
+use super::history::{Archiving, History, payment};
+use crate::audit::origins::{THIEF, call_from, indexed, kinds};
 use crate::intents::search::find;
 
 async fn archived_history() -> (Archiving, History) {
@@ -45,6 +46,28 @@ async fn erasure_finds_and_redacts_archived_text_unless_a_hold_protects_it() {
         assert!(search(&gate, "iban-77").await.is_empty());
         gate.archive().await;
     }
+}
+
+#[tokio::test]
+async fn addresses_move_to_the_archive_and_are_erased_there() {
+    let mut gate = Archiving::new().await;
+    call_from(&mut gate.api, THIEF);
+    let mut payment = payment(1);
+    payment["join"] = true.into();
+    let id = gate.api.submit(payment.clone()).await;
+    gate.api.submit(payment).await;
+    gate.act(&id, "cancel", &gate.api.agent).await.is(200);
+    call_from(&mut gate.api, "192.0.2.1");
+    gate.fill_segment().await;
+    gate.archive().await;
+    assert_eq!((gate.is_live(&id), indexed(&gate.api, THIEF)), (false, 0));
+    let filter = format!("address={THIEF}");
+    assert_eq!(kinds(&gate.api, &filter).await, ["intent_submitted", "intent_joined", "cancelled"]);
+
+    gate.act(&id, "redact", &gate.api.admin).await.is(200);
+    assert_eq!(indexed(&gate.api, THIEF), 0);
+    gate.archive().await;
+    assert!(kinds(&gate.api, &filter).await.is_empty());
 }
 
 #[tokio::test]

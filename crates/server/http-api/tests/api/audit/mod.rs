@@ -1,6 +1,7 @@
 //! The audit log, its proofs and retention.
 
 pub(crate) mod legal_holds;
+pub(crate) mod origins;
 pub(crate) mod proofs;
 pub(crate) mod redactions;
 pub(crate) mod refused_actions;
