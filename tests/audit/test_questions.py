@@ -195,8 +195,7 @@ def test_kinds_select_what_trails_show_under_the_same_name(history):
             shown.setdefault(event["event_type"], set()).add(event["sequence"])
     sample = {one.id for one in history.intents[::7]}
     assert shown.keys() >= {"proposed", "policy_checked", "approval_state_changed", "rejected"}
-    # A trail also shows a submit that policy allowed as `approved`, which is an older kind.
-    for name in shown.keys() - {"approved"}:
+    for name in shown:
         found = query(history, "--kind", name, "--all")
         assert {e["sequence"] for e in found if e["intent_id"] in sample} == shown[name], name
     blocked = {one.id for one in history.intents if one.phase == "blocked"}

@@ -124,5 +124,13 @@ async fn each_write_names_its_node() {
     assert_eq!(query(&cluster, survivor, "--kind executed", "node_id"), [first, second]);
     let kinds = query(&cluster, survivor, &format!("--node {first}"), "event_type");
     assert_eq!(kinds, ["execution_requested", "execution_succeeded"]);
+    let id = &query(&cluster, survivor, "--kind executed", "intent_id")[0];
+    let id = id.as_str().unwrap();
+    let trail = run(&cluster, survivor, &format!("audit show {id} --json"));
+    for event in serde_json::from_str::<Value>(&trail).unwrap()["events"].as_array().unwrap() {
+        let options = format!("--intent {id} --kind {}", event["event_type"].as_str().unwrap());
+        let found = query(&cluster, survivor, &options, "sequence");
+        assert_eq!(found, [event["sequence"].clone()], "{options}");
+    }
     cluster.stop(&[survivor]);
 }

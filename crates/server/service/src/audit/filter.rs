@@ -178,7 +178,7 @@ impl Filter {
         let search = LeafSearch { namespaces, terms, intent, from, to, order, limit };
         let mut found = query::search_among(state, search, &self.any_of(state)?, among.as_deref())?;
         found.entries.retain(|entry| {
-            self.events.is_empty() || self.events.iter().any(|one| one.matches(&entry.leaf.body))
+            self.events.is_empty() || self.events.iter().any(|one| one.matches(&entry.leaf))
         });
         let mut visible = Vec::with_capacity(found.entries.len());
         for entry in found.entries {

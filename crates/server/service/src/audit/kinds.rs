@@ -2,8 +2,9 @@
 //! trails and notifications show the same events.
 //!
 //! Invariant: a kind of leaf selects exactly the leaves of that kind, whatever else uses its name.
+//! Programs rely on that, so the other events of such a name are in [`api::TRAIL_KINDS`].
 
-use ledger::forms::audit::LeafBody;
+use ledger::forms::audit::{Leaf, LeafBody};
 use types::Phase;
 
 /// A name for some events.
@@ -13,25 +14,36 @@ pub(super) struct EventName {
     /// The kinds of their leaves.
     pub(super) kinds: &'static [&'static str],
     /// The test for leaves of those kinds, if the name does not apply to all of them.
-    pub(super) only: Option<fn(&LeafBody) -> bool>,
+    pub(super) only: Option<fn(&Leaf) -> bool>,
 }
 
 const SUBMITTED: &str = "intent_submitted";
 const VOTE: &str = "approval_vote_recorded";
+const CONFIRMATION: &str = "confirmation_recorded";
 const RESOLVED: &str = "execution_resolved";
 
 static KINDS: [&str; LeafBody::KINDS.len()] = LeafBody::KINDS;
 
-const ALIASES: [EventName; 11] = [
+const ALIASES: [EventName; 13] = [
     EventName { name: "proposed", kinds: &[SUBMITTED], only: None },
     EventName { name: "policy_checked", kinds: &[SUBMITTED], only: None },
     EventName { name: "approval_cancelled", kinds: &["cancelled"], only: None },
     EventName { name: "escalated", kinds: &["approval_escalated"], only: None },
     EventName { name: "in_doubt", kinds: &["execution_in_doubt"], only: None },
     EventName {
+        name: "auto_approved",
+        kinds: &[SUBMITTED],
+        only: Some(|leaf| leaf.body.phase() == Some(Phase::Allowed)),
+    },
+    EventName {
+        name: "auto_claimed",
+        kinds: &["execution_requested"],
+        only: Some(|leaf| leaf.actor.is_none()),
+    },
+    EventName {
         name: "blocked",
         kinds: &[SUBMITTED, "intent_blocked"],
-        only: Some(|body| body.phase() == Some(Phase::Blocked)),
+        only: Some(|leaf| leaf.body.phase() == Some(Phase::Blocked)),
     },
     EventName {
         name: "held",
@@ -43,30 +55,30 @@ const ALIASES: [EventName; 11] = [
             "preview_failed",
             LeafBody::REVISED,
         ],
-        only: Some(LeafBody::holds_for_review),
+        only: Some(|leaf| leaf.body.holds_for_review()),
     },
     EventName {
         name: "executed",
         kinds: &["execution_succeeded", RESOLVED],
-        only: Some(|body| body.phase() == Some(Phase::Succeeded)),
+        only: Some(|leaf| leaf.body.phase() == Some(Phase::Succeeded)),
     },
     EventName {
         name: "failed",
         kinds: &["execution_failed", RESOLVED],
-        only: Some(|body| body.phase() == Some(Phase::Failed)),
+        only: Some(|leaf| leaf.body.phase() == Some(Phase::Failed)),
     },
     EventName {
         name: "approval_quorum_reached",
-        kinds: &[VOTE],
-        only: Some(|body| {
-            matches!(body, LeafBody::Approved { votes, required, .. }
+        kinds: &[VOTE, CONFIRMATION],
+        only: Some(|leaf| {
+            matches!(&leaf.body, LeafBody::Approved { votes, required, .. }
                 if votes >= required && *required > 1)
         }),
     },
     EventName {
         name: "approval_state_changed",
-        kinds: &[SUBMITTED, VOTE, "confirmation_recorded", "rejected", "cancelled"],
-        only: Some(|body| match body {
+        kinds: &[SUBMITTED, VOTE, CONFIRMATION, "rejected", "cancelled"],
+        only: Some(|leaf| match &leaf.body {
             LeafBody::Submitted { phase, .. } => *phase == Phase::Held,
             LeafBody::Approved { votes, required, .. } => votes >= required,
             _ => true,
@@ -84,20 +96,10 @@ impl EventName {
         KINDS.iter().map(own).chain(ALIASES)
     }
 
-    pub(super) fn matches(&self, body: &LeafBody) -> bool {
-        self.kinds.contains(&body.kind()) && self.only.is_none_or(|test| test(body))
+    pub(super) fn matches(&self, leaf: &Leaf) -> bool {
+        self.kinds.contains(&leaf.body.kind()) && self.only.is_none_or(|test| test(leaf))
     }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn aliases_are_new_names_for_known_kinds() {
-        for alias in ALIASES {
-            assert!(!KINDS.contains(&alias.name), "{}", alias.name);
-            assert!(alias.kinds.iter().all(|kind| KINDS.contains(kind)), "{}", alias.name);
-        }
-    }
-}
+mod tests;

@@ -387,11 +387,10 @@ fn temporary(expires_at: Option<LogTime>) -> LeafBody {
     LeafBody::Temporary(Box::new(LeafTemporary { id, name: name(), expires_at }))
 }
 
-#[test]
-fn every_leaf_has_room_at_its_longest() {
+/// A leaf of every kind. The test of the filter `kind` uses them too.
+pub(super) fn leaves() -> Vec<Leaf> {
     let decided = of_decisions().into_iter().chain(of_orders()).chain(of_targets());
     let set = of_settings().into_iter().chain(of_what_is_stopped()).chain(of_the_cluster());
-    let mut kinds = BTreeSet::new();
     let evidence = LeafEvidence { reads: u32::MAX, lookups: SOME, context: SOME };
     // One leaf has room for 48 KiB of reasons.
     let reason = LeafReason {
@@ -402,22 +401,27 @@ fn every_leaf_has_room_at_its_longest() {
     };
     let shadow = LeafShadow { outcome: Outcome::Block, reasons: vec![reason] };
     let of_rules = [LeafBody::Evidence(evidence.into()), LeafBody::Shadow(shadow.into())];
-    for body in decided.chain(set).chain(of_people()).chain(of_rules) {
-        let kind = body.kind();
+    let leaf = |body| Leaf {
+        version: u8::MAX,
+        sequence: u64::MAX,
+        index: INDEX,
+        position: u32::MAX,
+        time: TIME,
+        namespace: NamespaceId(u32::MAX),
+        actor: Some(AGENT),
+        intent: Some(INTENT),
+        body,
+        previous: Some(u64::MAX),
+    };
+    decided.chain(set).chain(of_people()).chain(of_rules).map(leaf).collect()
+}
+
+#[test]
+fn every_leaf_has_room_at_its_longest() {
+    let mut kinds = BTreeSet::new();
+    for leaf in leaves() {
+        let (kind, length) = (leaf.body.kind(), encode(&leaf).len());
         kinds.insert(kind);
-        let leaf = Leaf {
-            version: u8::MAX,
-            sequence: u64::MAX,
-            index: INDEX,
-            position: u32::MAX,
-            time: TIME,
-            namespace: NamespaceId(u32::MAX),
-            actor: Some(AGENT),
-            intent: Some(INTENT),
-            body,
-            previous: Some(u64::MAX),
-        };
-        let length = encode(&leaf).len();
         assert!(length <= LEAF_BYTES_MAX, "{kind} has {length} bytes");
     }
     assert_eq!(kinds, BTreeSet::from(LeafBody::KINDS), "a kind of leaf is missing here");
