@@ -2,6 +2,7 @@
 //!
 //! Invariant: every POST has an `Idempotency-Key` from its creation on, or each of its lines has.
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
@@ -183,6 +184,15 @@ impl Request {
     pub fn anonymous(mut self) -> Self {
         self.anonymous = true;
         self
+    }
+
+    /// The query, with a client's consistency if this is a read.
+    pub(crate) fn query_at(&self, consistency: Option<&str>) -> Cow<'_, [(String, String)]> {
+        let mut query = Cow::Borrowed(self.query.as_slice());
+        if let Some(level) = consistency.filter(|_| self.method == Method::Get) {
+            query.to_mut().push(("consistency".into(), level.into()));
+        }
+        query
     }
 }
 

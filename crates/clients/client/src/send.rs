@@ -46,6 +46,7 @@ pub struct Client {
     pub(crate) deadline: Duration,
     idempotency_key: Option<String>,
     channel: Option<&'static str>,
+    consistency: Option<&'static str>,
     pub(crate) on_retry: fn(&FailedAttempt),
 }
 
@@ -75,6 +76,7 @@ impl Client {
             deadline: settings.deadline,
             idempotency_key: settings.idempotency_key,
             channel: settings.channel,
+            consistency: settings.consistency,
             on_retry: settings.on_retry,
         })
     }
@@ -353,7 +355,7 @@ impl Client {
         };
         let mut builder = self
             .http
-            .request(method, endpoint.url(&request.segments, &request.query))
+            .request(method, endpoint.url(&request.segments, &request.query_at(self.consistency)))
             .header("X-Request-Id", request_id);
         if let Some(value) = self.authorization.as_ref().filter(|_| !request.anonymous) {
             builder = builder.header(AUTHORIZATION, value);

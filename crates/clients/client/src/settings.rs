@@ -25,6 +25,8 @@ pub struct Settings {
     pub idempotency_key: Option<String>,
     /// The `Qgate-Channel` header, which the gate records with approvals and rejections.
     pub channel: Option<&'static str>,
+    /// The `consistency` of every GET, in place of the gate's default.
+    pub consistency: Option<&'static str>,
     /// Called before a retry, with the reason why a node could not answer.
     pub on_retry: fn(&FailedAttempt),
 }
@@ -40,6 +42,7 @@ impl Settings {
             tls: TlsFiles::default(),
             idempotency_key: None,
             channel: None,
+            consistency: None,
             on_retry: |_| {},
         }
     }
