@@ -1,5 +1,5 @@
 //! Investigating a leak on a real cluster: every entrance records its caller, and every write its
-//! node.
+//! node. The last node of a cluster still answers.
 
 use std::fs;
 use std::path::Path;
@@ -106,7 +106,7 @@ async fn followers_record_the_caller_and_believe_only_trusted_proxies() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_write_names_its_node() {
+async fn each_write_names_its_node_and_a_survivor_can_be_read() {
     let (home, mut target) = (TempDir::new().unwrap(), Target::start().await);
     let mut cluster = start(home.path());
     cluster.use_long_timeouts().await;
@@ -131,6 +131,20 @@ async fn each_write_names_its_node() {
         let options = format!("--intent {id} --kind {}", event["event_type"].as_str().unwrap());
         let found = query(&cluster, survivor, &options, "sequence");
         assert_eq!(found, [event["sequence"].clone()], "{options}");
+    }
+
+    let others = cluster.ids().into_iter().filter(|node| ![first, survivor].contains(node));
+    cluster.stop(&Vec::from_iter(others));
+    for read in ["audit query --agent dev-agent", "audit query --newest", "intent list"] {
+        assert!(run(&cluster, survivor, &format!("{read} --consistency stale")).contains(id));
+    }
+    for read in [&format!("audit show {id}"), "audit keys", "audit report access", "whoami"] {
+        run(&cluster, survivor, &format!("--consistency stale {read}"));
+    }
+    for refused in [["audit", "tail"].as_slice(), &["verify"]] {
+        let done = qgate().args(refused).args(["--consistency", "stale"]).output().unwrap();
+        assert_eq!(done.status.code(), Some(2), "{done:?}");
+        assert!(String::from_utf8_lossy(&done.stderr).contains("--consistency"), "{done:?}");
     }
     cluster.stop(&[survivor]);
 }

@@ -192,6 +192,11 @@ fn next_without_quorum(refusal: &Refusal) -> String {
     if refusal.details().outcome == Some(api::Effect::Unknown) {
         return RUN_AGAIN.into();
     }
+    if refusal.message.contains(api::STALE_READ_ADVICE) {
+        return "add `--consistency stale`, or see which nodes are unreachable with \
+                `qgate cluster status`"
+            .into();
+    }
     "see which nodes are unreachable with `qgate cluster status`, then run the command again".into()
 }
 
@@ -281,6 +286,16 @@ mod tests {
         assert_eq!(failure.exit, Exit::Refused);
         assert_eq!(failure.what, "why (503 archive_unavailable)");
         assert!(failure.next.unwrap().ends_with("http://a:1; the request id is req-7"));
+    }
+
+    #[test]
+    fn only_a_read_without_a_majority_is_offered_stale_data() {
+        for (message, is_offered) in [(api::STALE_READ_ADVICE, true), ("no leader", false)] {
+            let mut refusal = refusal(503, "no_quorum", json!({}));
+            refusal.message = message.into();
+            let next = Failure::from(Error::NoQuorum(refusal)).next.unwrap();
+            assert_eq!(next.contains("--consistency stale"), is_offered, "{next}");
+        }
     }
 
     #[test]

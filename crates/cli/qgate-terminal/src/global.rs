@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use client::{Client, Endpoint, FailedAttempt, Settings, TlsFiles};
 
 use crate::connection::{Connection, ConnectionOptions};
@@ -24,6 +24,18 @@ pub enum Caller {
     Agent,
 }
 
+/// How current the answer to a read must be.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
+pub enum Consistency {
+    /// A majority confirms that it has every earlier write
+    #[default]
+    Linearizable,
+    /// The leader's clock stands in for that confirmation
+    Lease,
+    /// The node answers from its own copy, which may be out of date
+    Stale,
+}
+
 /// The global options.
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Global options")]
@@ -35,6 +47,10 @@ pub struct Global {
     /// string takes effect only once, e.g. import-2026-11-22
     #[arg(long, global = true, value_name = "KEY", value_parser = header_text)]
     pub idempotency_key: Option<String>,
+    /// How current the data that a command reads must be, e.g. stale to read without a majority of
+    /// the nodes
+    #[arg(long, global = true, value_name = "LEVEL", default_value = "linearizable")]
+    pub consistency: Consistency,
     /// Output format, e.g. json
     #[arg(short, long, global = true, value_name = "FORMAT", default_value = "table")]
     output: Format,
@@ -122,6 +138,15 @@ impl Global {
         settings.idempotency_key.clone_from(&self.idempotency_key);
         settings.tls = self.tls()?;
         settings.channel = Some("cli");
+        settings.consistency = match self.consistency {
+            Consistency::Linearizable => None,
+            _ if self.caller != Caller::User => {
+                return Err(Failure::usage("this command must not rely on old data")
+                    .next("leave out --consistency"));
+            }
+            Consistency::Lease => Some("lease"),
+            Consistency::Stale => Some("stale"),
+        };
         if self.caller == Caller::User && !self.output().is_json() {
             settings.on_retry = report_retry;
         }

@@ -6,6 +6,10 @@ use utoipa::ToSchema;
 use crate::enums::{AgentStatus, Effect, Phase};
 use crate::legacy::members::LegacyProblem;
 
+/// Ends the message of `no_quorum` for a read that could ask for less.
+pub const STALE_READ_ADVICE: &str =
+    "a read with `consistency=stale` gets this node's own copy, which may be out of date";
+
 /// An empty JSON object.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, ToSchema)]
 pub struct Empty {}

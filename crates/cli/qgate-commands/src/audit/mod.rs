@@ -12,8 +12,8 @@ mod words;
 use api::field;
 use clap::Subcommand;
 use client::{Client, Error, Request, TypedBody, decode};
-use qgate_terminal::failure::{Exit, Outcome};
-use qgate_terminal::global::{Global, IntentRef};
+use qgate_terminal::failure::{Exit, Failure, Outcome};
+use qgate_terminal::global::{Consistency, Global, IntentRef};
 use qgate_terminal::output::{Column, cell};
 use serde_json::Value;
 use types::limits::PAGE_ROWS_MAX;
@@ -79,6 +79,11 @@ pub(crate) async fn run(global: &Global, command: AuditCommand) -> Outcome {
         }
         AuditCommand::Query(args) => query::query(&client, output, *args).await?,
         AuditCommand::Report(args) => reports::run(&client, output, *args).await?,
+        // The gate would end the stream again and again, since it cannot confirm it.
+        AuditCommand::Tail(_) if global.consistency == Consistency::Stale => {
+            return Err(Failure::usage("following the audit log needs a majority of the nodes")
+                .next("read a node's copy with `qgate audit query --consistency stale --newest`"));
+        }
         AuditCommand::Tail(args) => query::tail(&client, output, *args).await?,
         AuditCommand::Checkpoint => {
             let request = Request::get(&["v1", "audit", "checkpoint"]);

@@ -215,7 +215,7 @@ impl Call {
     ) -> Result<T, Problem> {
         let _place = enter_without_key(&self.app)?;
         let found = self.app.gate.read(self.freshness()?, move |state, _| Ok(read(state)));
-        Ok(self.read_result(bounded(found).await)?.0)
+        Ok(self.read_result(bounded(found).await.map_err(|problem| self.with_advice(problem)))?.0)
     }
 
     /// The result of a read. Damage is reported here, because a stream ends without a problem.
@@ -235,7 +235,17 @@ impl Call {
     /// Waits until this node's state is fresh enough. Unlike the reads, it is compiled only once.
     pub(crate) async fn read_point(&self, freshness: Freshness) -> Result<ReadPoint, Problem> {
         let fresh = self.app.gate.log().read_point(freshness.consistency, freshness.min_index);
-        bounded(async { Ok(fresh.await?) }).await
+        bounded(async { Ok(fresh.await?) }).await.map_err(|problem| self.with_advice(problem))
+    }
+
+    /// Changes read too, but cannot do without a majority.
+    fn with_advice(&self, problem: Problem) -> Problem {
+        let is_stale = matches!(self.query("consistency"), Ok(Some("stale")));
+        if self.attempt.method().is_safe() && !is_stale {
+            problem.offering_stale_read()
+        } else {
+            problem
+        }
     }
 
     /// Authenticates the caller.

@@ -224,6 +224,14 @@ impl Problem {
         Self::unavailable(ErrorCode::NoQuorum, ProposeError::NoLeader.to_string(), Effect::None)
     }
 
+    /// Adds to `no_quorum` how to read without a majority.
+    pub(crate) fn offering_stale_read(mut self) -> Self {
+        if self.0.code == ErrorCode::NoQuorum {
+            self.0.message = format!("{}; {}", self.0.message, api::STALE_READ_ADVICE);
+        }
+        self
+    }
+
     /// Whether it is a 401: the credential is missing or unknown.
     pub(crate) fn is_unauthorized(&self) -> bool {
         self.0.status == StatusCode::UNAUTHORIZED

@@ -79,6 +79,22 @@ async fn a_quorum_and_a_duplicate_leave_their_rows() {
 }
 
 #[tokio::test]
+async fn a_read_without_a_majority_is_told_how_to_get_a_stale_answer() {
+    let api = TestApi::policed(&[("basic", BASIC)]).await;
+    let id = api.submit(basic(5)).await;
+    api.log.alone.store(true, std::sync::atomic::Ordering::SeqCst);
+    let intent = format!("/v1/intents/{id}");
+    for path in [&intent, &format!("{intent}/audit"), "/v1/audit/entries", "/v1/agents"] {
+        let refused = api.get(path, &api.admin).await.is(503);
+        assert_eq!(refused.text("error"), "no_quorum");
+        assert!(refused.text("message").contains("`consistency=stale`"), "{path}");
+        api.get(&format!("{path}?consistency=stale"), &api.admin).await.is(200);
+    }
+    let change = api.post(&format!("{intent}/execute"), &api.agent, json!({})).await.is(503);
+    assert!(!change.text("message").contains("stale"));
+}
+
+#[tokio::test]
 async fn rows_have_ids_places_and_metadata() {
     let api = TestApi::policed(&[("basic", BASIC)]).await;
     let mut body = basic(500);
