@@ -48,6 +48,7 @@ pub struct Client {
     pub(crate) deadline: Option<Duration>,
     idempotency_key: Option<String>,
     channel: Option<&'static str>,
+    consistency: Option<&'static str>,
     pub(crate) on_retry: fn(&FailedAttempt),
 }
 
@@ -78,6 +79,7 @@ impl Client {
             deadline: settings.deadline,
             idempotency_key: settings.idempotency_key,
             channel: settings.channel,
+            consistency: settings.consistency,
             on_retry: settings.on_retry,
         })
     }
@@ -365,7 +367,7 @@ impl Client {
         };
         let mut builder = self
             .http
-            .request(method, endpoint.url(&request.segments, &request.query))
+            .request(method, endpoint.url(&request.segments, &request.query_at(self.consistency)))
             .header("X-Request-Id", request_id);
         if let Some(value) = self.authorization.as_ref().filter(|_| !request.anonymous) {
             builder = builder.header(AUTHORIZATION, value);

@@ -6,6 +6,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+/// The kinds whose names a trail also gives to other events, each with the value of the filter
+/// `kind` that selects those events.
+pub const TRAIL_KINDS: [(&str, &str); 2] =
+    [("approved", "auto_approved"), ("execution_claimed", "auto_claimed")];
+
+/// The values of the filter `kind` that together select all that trails show under a name.
+pub fn kinds_shown_as(name: &str) -> impl Iterator<Item = &str> {
+    let others = TRAIL_KINDS.iter().filter(move |(shown, _)| *shown == name);
+    std::iter::once(name).chain(others.map(|(_, other)| *other))
+}
+
 /// A page of the audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditEntries {
@@ -77,6 +88,20 @@ pub struct AuditEntry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false, format = DateTime)]
     pub submitted_at: Option<String>,
+    /// The id of the API key that submitted the intent. The entry of a join or a refused duplicate
+    /// has the key of its own submit.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub submitted_with: Option<String>,
+    /// The IP address from which that submit came, until it is erased. Only admins and auditors
+    /// get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub submitted_from: Option<String>,
+    /// If the event is about the gate's attempt to carry out the write, the node that made it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub node_id: Option<u64>,
     /// The revision that has the intent's payload as it was at this event.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
