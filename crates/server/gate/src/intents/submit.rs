@@ -20,6 +20,7 @@ use crate::intents::open_intent::Answers;
 use crate::intents::stored::History;
 use crate::people::caller::{Caller, CommandReply, Queued};
 use crate::people::nominees::Nominator;
+use crate::read::Freshness;
 
 /// A submit after one attempt.
 pub(crate) enum Turn<T> {
@@ -47,6 +48,9 @@ pub struct DecideRequest {
     pub channel: ledger::forms::intents::VoteChannel,
     /// A rejection asks the agent for changes.
     pub requests_changes: bool,
+    /// How fresh the people and intents must be that the command describes. [`Freshness::LOCAL`] is
+    /// only for a request that has already made a linearizable read.
+    pub freshness: Freshness,
 }
 
 /// The members of a submit that need a feature, each with that feature.
@@ -267,8 +271,8 @@ impl Gate {
         intent: IntentId,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        let who =
-            self.who_acts(caller.acting(request.on_behalf_of.as_deref()), Some(intent)).await?;
+        let acting = caller.acting(request.on_behalf_of.as_deref());
+        let who = self.who_acts(acting, Some(intent), request.freshness).await?;
         let channel = self.stated_channel(request.channel).await?;
         let send = |facts| {
             let command = Command::Approve(Box::new(Approve {

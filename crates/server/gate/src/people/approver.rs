@@ -301,7 +301,8 @@ impl Gate {
         key: KeyId,
         intent: Option<IntentId>,
     ) -> Result<Option<Identities>, GateError> {
-        self.who_acts(Acting { namespace, person, key, delegator: None }, intent).await
+        let acting = Acting { namespace, person, key, delegator: None };
+        self.who_acts(acting, intent, Freshness::default()).await
     }
 
     /// The same, for a person who may act for a delegator.
@@ -309,8 +310,9 @@ impl Gate {
         &self,
         acting: Acting,
         intent: Option<IntentId>,
+        freshness: Freshness,
     ) -> Result<Option<Identities>, GateError> {
-        self.before_deciding(|state| {
+        self.before_deciding_at(freshness, |state| {
             if !query::has_feature(state, Feature::ApproverChecks)? {
                 return Ok(None);
             }
@@ -324,7 +326,16 @@ impl Gate {
         &self,
         read: impl Fn(&dyn Read) -> Result<T, GateError>,
     ) -> Result<T, GateError> {
-        let read = self.read(Freshness::default(), move |state, _| read(state));
+        self.before_deciding_at(Freshness::default(), read).await
+    }
+
+    /// The same with this freshness.
+    pub(crate) async fn before_deciding_at<T>(
+        &self,
+        freshness: Freshness,
+        read: impl Fn(&dyn Read) -> Result<T, GateError>,
+    ) -> Result<T, GateError> {
+        let read = self.read(freshness, move |state, _| read(state));
         match tokio::time::timeout(Duration::from_millis(READ_WAIT_MS_MAX), read).await {
             Ok(Ok((found, _))) => Ok(found),
             // Nothing was sent to the log yet, so the outcome is known: nothing happened.

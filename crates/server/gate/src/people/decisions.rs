@@ -15,6 +15,7 @@ use crate::intents::open_intent::Answers;
 use crate::intents::submit::DecideRequest;
 use crate::people::approver::Relation;
 use crate::people::caller::{Acting, Caller, CommandReply};
+use crate::read::Freshness;
 
 impl Gate {
     /// Approves or rejects exactly these intents, each with the digest that the person saw, or none
@@ -32,9 +33,9 @@ impl Gate {
         self.need_feature(Feature::People, "a decision on many intents").await?;
         let (channel, requests_changes) =
             (self.stated_channel(request.channel).await?, self.requests_changes(&request).await?);
-        let DecideRequest { reason, on_behalf_of, request_key, .. } = request;
+        let DecideRequest { reason, on_behalf_of, request_key, freshness, .. } = request;
         let acting = caller.acting(on_behalf_of.as_deref());
-        let (same, intents) = self.selected(acting, intents).await?;
+        let (same, intents) = self.selected(acting, intents, freshness).await?;
         let mut many =
             DecideMany { approves, intents, reason, on_behalf_of, same, channel, requests_changes };
         let mut attempts = Attempts::default();
@@ -70,7 +71,8 @@ impl Gate {
         let acting = Acting { namespace, person, key: NO_KEY, delegator: None };
         // A button without a digest matches none.
         let digest = request.digest.unwrap_or(Digest([0; 32]));
-        let (same, mut selected) = self.selected(acting, &[(intent, digest)]).await?;
+        let (same, mut selected) =
+            self.selected(acting, &[(intent, digest)], request.freshness).await?;
         let mut attempts = Attempts::default();
         loop {
             let (selected_one, reason, same) =
@@ -90,9 +92,11 @@ impl Gate {
         &self,
         acting: Acting,
         intents: &[(IntentId, Digest)],
+        freshness: Freshness,
     ) -> Result<(Vec<AgentId>, Vec<Selected>), GateError> {
         let ids: Vec<IntentId> = intents.iter().map(|(id, _)| *id).collect();
-        let (same, all) = self.before_deciding(|state| acting.identities(state, &ids)).await?;
+        let (same, all) =
+            self.before_deciding_at(freshness, |state| acting.identities(state, &ids)).await?;
         let selected = |(&(intent, digest), Relation { asked, may_confirm, arranged })| Selected {
             intent,
             digest,

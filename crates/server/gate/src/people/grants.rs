@@ -15,6 +15,7 @@ use crate::intents::attempts::{Attempts, TRIES_MAX};
 use crate::intents::open_intent::Answers;
 use crate::people::caller::{Caller, CommandReply};
 use crate::people::delegates::controls_delegate;
+use crate::read::Freshness;
 
 /// What every request about a standing approval or a delegation may have.
 #[derive(Debug, Clone, Default)]
@@ -98,7 +99,8 @@ impl Gate {
         let channel = self.stated_channel(request.channel).await?;
         let mut attempts = Attempts::default();
         loop {
-            let mut like = self.selected(caller.acting(None), &[like]).await?.1.remove(0);
+            let (acting, fresh) = (caller.acting(None), Freshness::default());
+            let mut like = self.selected(acting, &[like], fresh).await?.1.remove(0);
             like.facts = self
                 .facts_again(caller.namespace, like.intent, Answers::Stored)
                 .await?
@@ -161,7 +163,8 @@ impl Gate {
             .before_deciding(|state| Ok(query::standing_approvals(state, caller.namespace, None)?));
         let like = all.await?.into_iter().find(|row| row.id == id).map(|row| row.like);
         let like = like.ok_or(GateError::NotFound("no such standing approval"))?;
-        let who = self.who_acts(caller.acting(None), Some(like)).await?.unwrap_or_default();
+        let who = self.who_acts(caller.acting(None), Some(like), Freshness::LOCAL);
+        let who = who.await?.unwrap_or_default();
         let channel = self.stated_channel(request.channel).await?;
         self.change_standing(caller, ChangeStanding::Approve(id, who, channel), &request).await
     }

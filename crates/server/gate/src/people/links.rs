@@ -15,7 +15,7 @@ use crate::handle::Gate;
 use crate::intents::open_intent::Answers;
 use crate::intents::submit::DecideRequest;
 use crate::keys;
-use crate::people::caller::{Caller, CommandReply};
+use crate::people::caller::{Acting, Caller, CommandReply};
 use crate::read::Freshness;
 
 /// Prefix of every approval link's token.
@@ -117,8 +117,9 @@ impl Gate {
         approves: bool,
         request: DecideRequest,
     ) -> Result<CommandReply, GateError> {
-        let who =
-            self.who(link.namespace, link.reviewer, link.credential, Some(link.intent)).await?;
+        let (namespace, person, key) = (link.namespace, link.reviewer, link.credential);
+        let acting = Acting { namespace, person, key, delegator: None };
+        let who = self.who_acts(acting, Some(link.intent), request.freshness).await?;
         let requests_changes = self.requests_changes(&request).await?;
         let send = |facts| {
             let command = Command::DecideByLink(Box::new(DecideByLink {

@@ -20,7 +20,7 @@ use crate::intents::view::approval_state;
 use crate::operation::{Operation, post};
 use crate::request::LOG_TARGET;
 use crate::request::body::{Json, JsonBody};
-use crate::request::call::{Authed, bounded};
+use crate::request::call::{Authed, bounded, catch_up};
 use crate::request::fields::Fields;
 use crate::request::request_key::request_key;
 use crate::response::answer::{Answer, Answered};
@@ -111,6 +111,8 @@ async fn decide(call: Authed, body: JsonBody, verb: Verb) -> Answered<api::Decid
     request.request_key = request_key;
     request.channel = call.channel();
     if verb == Verb::Approve && !repeats {
+        catch_up(&call.app).await?;
+        request.freshness = Freshness::LOCAL;
         refuse_unseen_repeat(gate, call.namespace(), id).await?;
     }
     let answer = match verb {

@@ -247,7 +247,9 @@ async fn reject(good: GoodLink, body: Json<api::DecideRequest>) -> Answered<api:
 async fn decide(good: GoodLink, body: JsonBody, verb: Verb) -> Answered<api::DecideAnswer> {
     let mut fields = Fields::of(body.value);
     let repeats = repeats(&mut fields, verb)?;
-    let request = read(&good.call.app.gate, &mut fields, verb)?;
+    let mut request = read(&good.call.app.gate, &mut fields, verb)?;
+    // The link was opened by a linearizable read.
+    request.freshness = gate::Freshness::LOCAL;
     if let Some(principal) = request.on_behalf_of {
         return Err(refused(&Refusal::NoDelegation { principal }));
     }

@@ -78,7 +78,8 @@ pub(crate) fn too_few(
     Ok((possible < needed).then_some(api::TooFewApprovers { needed, possible }))
 }
 
-/// Refuses to approve a held intent if an equal one was approved while it was held.
+/// Refuses to approve a held intent if an equal one was approved while it was held. The request
+/// must have made a linearizable read.
 ///
 /// # Errors
 /// 409 `equal_intent_approved`, which names the other.
@@ -87,7 +88,6 @@ pub(crate) async fn refuse_unseen_repeat(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<(), Problem> {
-    bounded(gate.read(Freshness::default(), |_, _| Ok(()))).await?;
     match gate.approved_equal(namespace, id).await? {
         None => Ok(()),
         Some((other, phase)) => {

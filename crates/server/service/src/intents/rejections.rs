@@ -66,13 +66,14 @@ pub(crate) fn rejected_equal(
     Ok(query::rejected_before(state, namespace, &RequestDigests::new(head.agent, &content), now)?)
 }
 
-/// Whether a held intent is equal to a rejected one, by a fresh read.
+/// Whether a held intent is equal to a rejected one, for a request that has made a linearizable
+/// read.
 pub(crate) async fn was_rejected_before(
     gate: &Gate,
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<bool, Problem> {
-    let read = gate.read(Freshness::default(), |state, progress| {
+    let read = gate.read(Freshness::LOCAL, |state, progress| {
         rejected_equal(state, namespace, progress.time, id)
     });
     Ok(bounded(read).await?.0.is_some())

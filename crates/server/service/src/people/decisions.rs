@@ -79,10 +79,13 @@ async fn decide(
     fields.nothing_else(&[])?;
     call.require_intents(&Vec::from_iter(listed.iter().map(|one| one.id))).await?;
     let seen: Vec<_> = listed.iter().map(|one| (one.id, one.digest)).collect();
+    let mut freshness = gate::Freshness::default();
     if verb == Verb::Approve {
         refuse_unseen_repeats(&call, listed).await?;
+        freshness = gate::Freshness::LOCAL;
     }
     let request = DecideRequest {
+        freshness,
         reason,
         on_behalf_of,
         request_key,

@@ -105,7 +105,9 @@ async fn decide(
              approve it on the review page to write the same again."
         ));
     }
-    let request = DecideRequest { digest: Some(click.digest), ..DecideRequest::default() };
+    // The voter was found by a linearizable read.
+    let (digest, freshness) = (Some(click.digest), Freshness::LOCAL);
+    let request = DecideRequest { digest, freshness, ..DecideRequest::default() };
     match gate.decide_in_slack(namespace, person, click.intent, click.approves, request).await {
         Ok(answer) => Ok(told(gate, namespace, click, &answer).await),
         Err(GateError::Log(ProposeError::Unknown | ProposeError::Stopping)) => {
