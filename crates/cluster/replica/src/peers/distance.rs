@@ -18,6 +18,24 @@ const LOOKS_MIN: usize = 8;
 /// An election time-out must be at least this many round trips long.
 const ROUND_TRIPS: u32 = 10;
 
+/// A probe that takes this much longer than the shortest is slow.
+const SLOWER_BY: Duration = Duration::from_millis(20);
+
+/// After so many slow probes in a row, the link itself counts as slower.
+const SLOW_PROBES_MAX: u8 = 4;
+
+/// The shortest round trip of a link after one more probe, and the slow probes in a row. A link can
+/// get a longer route without failing, and must then not pass for a near one for good.
+pub(crate) fn after_probe(shortest: Duration, slow_probes: u8, probe: Duration) -> (Duration, u8) {
+    if probe < shortest + SLOWER_BY {
+        (shortest.min(probe), 0)
+    } else if slow_probes + 1 < SLOW_PROBES_MAX {
+        (shortest, slow_probes + 1)
+    } else {
+        (probe, 0)
+    }
+}
+
 /// The longest round trip that a profile allows.
 pub(crate) fn longest(profile: Profile) -> Duration {
     let (_, election_min_ms, _) = profile.times_ms();
@@ -114,6 +132,24 @@ fn median(looks: &VecDeque<Duration>) -> Option<Duration> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_shortest_round_trip_follows_a_slower_link_but_not_a_burst() {
+        let cases: [(&[u64], u128); 4] = [
+            // probes after one of 5 ms, the shortest round trip
+            (&[9, 2, 20, 20, 20, 20], 2),
+            (&[300, 300, 300, 5, 300], 5),
+            (&[300, 300, 300, 310, 290], 290),
+            (&[300, 300, 300, 300, 6], 6),
+        ];
+        for (probes, expected) in cases {
+            let start = (Duration::from_millis(5), 0);
+            let (shortest, _) = probes.iter().fold(start, |(shortest, slow), ms| {
+                after_probe(shortest, slow, Duration::from_millis(*ms))
+            });
+            assert_eq!(shortest.as_millis(), expected, "{probes:?}");
+        }
+    }
 
     fn after(profile: Profile, looks: usize, voters: &[(u64, Option<u64>)]) -> ProfileMismatch {
         let mut distances = Distances::default();

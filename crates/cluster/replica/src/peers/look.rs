@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 
 use crate::clock::Reading;
 use crate::health::unfit::StateFault;
+use crate::peers::distance::after_probe;
 
 /// What a node knows about the others, and about itself through them.
 #[derive(Default)]
@@ -30,6 +31,8 @@ pub(crate) struct Contact {
     pub(crate) failure: Option<String>,
     /// The shortest round trip since the last failure: the network's own, without any load.
     pub(crate) shortest: Option<Duration>,
+    /// How many probes in a row have taken much longer than that.
+    pub(crate) slow_probes: u8,
     /// How long it had been running; `None` for builds that do not report it.
     pub(crate) uptime: Option<Duration>,
     /// It has no leader, and cannot elect one.
@@ -80,8 +83,12 @@ impl PeerView {
     /// Records an answer.
     pub(crate) fn answered(&self, node: u64, mut contact: Contact) {
         let mut contacts = self.contacts.lock();
-        let before = contacts.get(&node).and_then(|before| before.shortest);
-        contact.shortest = contact.shortest.into_iter().chain(before).min();
+        if let Some(before) = contacts.get(&node)
+            && let (Some(shortest), Some(probe)) = (before.shortest, contact.shortest)
+        {
+            let (shortest, slow_probes) = after_probe(shortest, before.slow_probes, probe);
+            (contact.shortest, contact.slow_probes) = (Some(shortest), slow_probes);
+        }
         contacts.insert(node, contact);
     }
 
@@ -147,6 +154,7 @@ impl PeerView {
                 clock: None,
                 failure: None,
                 shortest: None,
+                slow_probes: 0,
                 uptime: None,
                 is_cut_off: false,
             });

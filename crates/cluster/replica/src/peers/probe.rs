@@ -197,6 +197,7 @@ pub(super) async fn look(
         clock,
         failure: None,
         shortest: Some(round_trip),
+        slow_probes: 0,
         uptime: reply.uptime_ms.map(Duration::from_millis),
         is_cut_off: reply.cut_off,
     };
