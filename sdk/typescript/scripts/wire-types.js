@@ -27,6 +27,8 @@ const HEADER = `// Requests and answers of the gate, which docs/reference/http.m
 
 const dev = await DevGate.start();
 const document = await dev.agent.request("GET", "/openapi.json").finally(dev.close);
+// The SDK takes this member out of the answer, and reads it as an `Intent` and an `Order`.
+delete document.components.schemas.SubmitAnswer.properties.ended;
 
 const exports = Object.keys(FILES).map((name) => `export type * from "./${name}.js";\n`);
 await update("index", `${HEADER}\n${exports.join("")}`);

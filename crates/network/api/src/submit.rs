@@ -10,8 +10,8 @@ use crate::audit::{InclusionProof, Redaction};
 use crate::common::{Problem, present};
 use crate::decisions::Reason;
 use crate::enums::{Phase, Status};
-use crate::executions::ClaimedOrder;
-use crate::intents::EqualIntent;
+use crate::executions::{ClaimedOrder, Order};
+use crate::intents::{EqualIntent, Intent};
 use crate::legacy::members::{LegacyCreated, LegacyDuplicate, LegacyIds, LegacyIntentFields};
 
 /// An action that an agent asks to perform.
@@ -111,6 +111,11 @@ pub struct SubmitAnswer {
     /// carries the intent out by itself once it is allowed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub runs_on_approval: bool,
+    /// Present if the request has the `Gate-Wait` header, and the intent has ended in that time.
+    /// The other fields still describe the moment of the submission.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub ended: Option<Box<Ended>>,
     /// What may affect the review of an intent that was just held.
     #[serde(flatten)]
     pub notes: ReviewNotes,
@@ -119,6 +124,17 @@ pub struct SubmitAnswer {
     #[serde(default, deserialize_with = "present", skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<InclusionProof>)]
     pub audit_proof: Option<Option<InclusionProof>>,
+}
+
+/// An intent that has ended while its submission waited.
+#[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
+pub struct Ended {
+    /// The intent in its final phase.
+    pub intent: Intent,
+    /// Its last execution order, with the result, if it has been claimed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub order: Option<Order>,
 }
 
 /// The fields that a single submission and a line of a batch share.
@@ -252,6 +268,11 @@ pub struct MinimalAnswer {
     /// carries the intent out by itself once it is allowed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub runs_on_approval: bool,
+    /// Present if the request has the `Gate-Wait` header, and the intent has ended in that time.
+    /// The other fields still describe the moment of the submission.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub ended: Option<Box<Ended>>,
 }
 
 /// The response to one line of a batch with `Prefer: return=minimal`, if the intent is allowed.

@@ -4,19 +4,18 @@
 //! the time-out, when every waiter reads again.
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use cluster_log::ReadPoint;
+use cluster_log::Progress;
 use ledger::forms::Effect;
-use ledger::forms::intents::Head;
-use ledger::query;
+use ledger::forms::intents::{OwnRead, WaitingFor};
+use ledger::query::{self, Read};
 use tokio::sync::broadcast;
+use tokio::time::{Instant, timeout_at};
 use types::{AgentId, IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::intents::waiters::Watched;
-use crate::read::Freshness;
 
 /// What a long poll waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,15 +24,8 @@ pub enum Until {
     Decided,
     /// The intent has ended, or is in doubt and needs a person.
     Done,
-}
-
-impl Until {
-    fn is_reached(self, phase: Phase) -> bool {
-        match self {
-            Self::Decided => phase != Phase::Held,
-            Self::Done => phase.is_terminal() || phase == Phase::InDoubt,
-        }
-    }
+    /// The intent has ended, or waits for something else than the gate's own preview or write.
+    Idle,
 }
 
 impl Gate {
@@ -57,20 +49,21 @@ impl Gate {
         }
     }
 
-    /// Waits at most `wait` until an intent reaches a state, and returns its head from a fresh
-    /// read; `None` if it does not exist here.
+    /// Waits until an intent has reached a state on this node, or does not exist here. Returns
+    /// false if the time is up first.
+    ///
+    /// It asks no other node. A node's state only advances, so after one linearizable read or one
+    /// command of a request, all later local reads of that request are linearizable too.
     ///
     /// # Errors
-    /// As [`Gate::read`]: without confirmation by a majority it fails and returns no stale data.
+    /// As [`Gate::read`].
     pub async fn wait_for(
         &self,
         namespace: NamespaceId,
         id: IntentId,
         until: Until,
-        wait: Duration,
-        freshness: Freshness,
-    ) -> Result<(Option<Head>, ReadPoint), GateError> {
-        let ends = tokio::time::Instant::now() + wait;
+        ends: Instant,
+    ) -> Result<bool, GateError> {
         let waiter = self.waiters.join(Watched::Intent(id));
         self.command_batch.hurry(id);
         loop {
@@ -78,17 +71,33 @@ impl Gate {
             tokio::pin!(changed);
             changed.as_mut().enable();
             let read =
-                self.read(freshness, |state, _| Ok(query::head(state, namespace, id)?)).await;
-            let (head, point) = match read {
-                Ok(read) => read,
-                Err(error) => return Err(error),
-            };
-            let reached = head.as_ref().is_none_or(|head| until.is_reached(head.phase));
-            if reached || tokio::time::Instant::now() >= ends {
-                return Ok((head, point));
+                self.read_local(|state, at| self.has_reached(state, at, namespace, id, until));
+            if read.await?.0 {
+                return Ok(true);
             }
-            let _ = tokio::time::timeout_at(ends, changed).await;
+            if timeout_at(ends, changed).await.is_err() {
+                return Ok(false);
+            }
         }
+    }
+
+    fn has_reached(
+        &self,
+        state: &dyn Read,
+        progress: Progress,
+        namespace: NamespaceId,
+        id: IntentId,
+        until: Until,
+    ) -> Result<bool, GateError> {
+        let Some(head) = query::head(state, namespace, id)? else { return Ok(true) };
+        Ok(match until {
+            Until::Decided => head.phase != Phase::Held,
+            Until::Done => head.phase.is_terminal() || head.phase == Phase::InDoubt,
+            Until::Idle => !matches!(
+                self.waiting_for(state, progress, namespace, &head)?,
+                Some(WaitingFor::Read(OwnRead::Preview) | WaitingFor::Turn | WaitingFor::Target)
+            ),
+        })
     }
 
     /// Waits until this node has applied a change of an agent's intents after the leaf `after`.

@@ -12,6 +12,7 @@ use ledger::forms::intents::Head;
 use ledger::forms::undo::{AdvanceUndo, UndoAction, UndoRow};
 use ledger::forms::{Command, Refusal, Reply};
 use ledger::query::{self, Read};
+use tokio::time::Instant;
 use types::{IntentId, NamespaceId, Phase};
 
 use crate::errors::GateError;
@@ -20,7 +21,6 @@ use crate::intents::candidate::Candidate;
 use crate::intents::retry_schedule::next_pause;
 use crate::intents::watch::Until;
 use crate::people::caller::Caller;
-use crate::read::Freshness;
 use crate::undo::course::{Course, Next};
 use crate::undo::plan::{Cause, Plan, Step, Work, ids};
 
@@ -123,12 +123,13 @@ async fn run(gate: &Arc<Gate>, namespace: NamespaceId, undo: IntentId) -> Result
             Advance::Continues => pause = Duration::ZERO,
             Advance::Unread => {
                 pause = next_pause(pause);
-                gate.wait_for(namespace, undo, Until::Done, pause, Freshness::LOCAL).await?;
+                gate.wait_for(namespace, undo, Until::Done, Instant::now() + pause).await?;
             }
             Advance::Finished => break,
             Advance::Waits(id) => {
-                let wait = gate.wait_for(namespace, id, Until::Done, POLL_EVERY, Freshness::LOCAL);
-                if wait.await?.0.is_some_and(|head| head.phase == Phase::InDoubt) {
+                gate.wait_for(namespace, id, Until::Done, Instant::now() + POLL_EVERY).await?;
+                let read = gate.read_local(|state, _| Ok(query::head(state, namespace, id)?));
+                if read.await?.0.is_some_and(|head| head.phase == Phase::InDoubt) {
                     tokio::time::sleep(POLL_EVERY).await;
                 }
             }

@@ -319,6 +319,11 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             "How long a `Gate-Claim` claim lasts without a heartbeat, from `5s` to `15m`.",
         ),
         (
+            submits,
+            "Gate-Wait",
+            "How long to wait for the outcome if the gate carries the intent out, up to `60s`.",
+        ),
+        (
             matches!(route.id, "submitIntent" | "submitBatch"),
             "Prefer",
             "Send `return=minimal` to get a shorter response for an intent that is allowed.",

@@ -32,6 +32,8 @@ pub(crate) struct MemoryLog {
     pub(crate) wall: Mutex<Option<LogTime>>,
     /// No majority: no commits and no linearizable reads.
     pub(crate) alone: AtomicBool,
+    /// The number of reads that a majority has confirmed.
+    pub(crate) confirmations: AtomicU64,
     /// The queue is full.
     pub(crate) full: AtomicBool,
     /// The disk is full up to its reserve.
@@ -73,6 +75,7 @@ impl MemoryLog {
             clock_ms: AtomicU64::new(gate::ids::unix_ms()),
             wall: Mutex::default(),
             alone: AtomicBool::new(false),
+            confirmations: AtomicU64::new(0),
             full: AtomicBool::new(false),
             no_room: AtomicBool::new(false),
             deaf: AtomicBool::new(false),
@@ -211,6 +214,7 @@ impl Log for MemoryLog {
                 return Err(ProposeError::NoLeader);
             }
             if consistency != Consistency::Stale {
+                self.confirmations.fetch_add(1, Ordering::SeqCst);
                 *self.old.write() = None;
             }
             let mut progress = self.progress.subscribe();

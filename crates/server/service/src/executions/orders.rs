@@ -6,6 +6,7 @@
 
 use api::legacy::aliases::{IGNORED_IN_EXECUTIONS, OF_REPORTS};
 use api::{ExecuteRequest, Field, OrderStatus, ResolveRequest, field};
+use cluster_log::ReadPoint;
 use gate::{ErrorCode, ReportRequest};
 use ledger::decide::USUAL_MODE;
 use ledger::forms::execution::{KeptStates, Resolve, Starter};
@@ -103,9 +104,18 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
 }
 
 async fn order(call: Authed) -> Answered<api::Order> {
-    let id = execution_id(&call)?;
+    let (view, point) = read_order(&call, execution_id(&call)?, call.freshness()?).await?;
+    Ok(Answer::ok(&view).at(point))
+}
+
+/// An order as this caller may see it.
+pub(crate) async fn read_order(
+    call: &Authed,
+    id: ExecutionId,
+    freshness: gate::Freshness,
+) -> Result<(api::Order, ReadPoint), Problem> {
     let key = EvidenceKey::of(&call.app.gate);
-    let read = call.read(|state, reader, _| {
+    let read = call.read_at(freshness, |state, reader, _| {
         let (order, head) = reader.find_order(state, id)?.ok_or_else(unknown_order)?;
         let may_report = order.belongs_to(reader, &head);
         let content = query::content(state, reader.namespace, order.intent, head.revision)?;
@@ -122,7 +132,7 @@ async fn order(call: Authed) -> Answered<api::Order> {
     if let Some(result) = view.result.as_mut().filter(|_| !is_own) {
         payloads::text::mask::value(result);
     }
-    Ok(Answer::ok(&view).at(point))
+    Ok((view, point))
 }
 
 /// Under the order's token or an API key.

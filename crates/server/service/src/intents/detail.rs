@@ -97,6 +97,10 @@ impl Rows {
 
     /// The body of the answer.
     pub(crate) fn print(&self) -> Vec<u8> {
+        json_bytes(&self.view(), VIEW_BYTES + self.bytes())
+    }
+
+    pub(crate) fn view(&self) -> api::Intent {
         let Self { head, content, payload, trail, evidence, carried_out_by, .. } = self;
         let proposal = &content.proposal;
         let reference = reference(content, payload.as_deref());
@@ -111,7 +115,7 @@ impl Rows {
         );
         let has_fit_shape = (self.may_be_coverable || self.may_be_run_coverable)
             && outline(content, payload.as_deref().unwrap_or_default()).shape.is_coverable();
-        let view = api::Intent {
+        api::Intent {
             summary: summary(head, content, reference, |at| api::LinkTime::Text(iso(at))),
             description: description_view(&description),
             view: payload_view(description),
@@ -161,8 +165,7 @@ impl Rows {
                 manifest: None,
                 approval_interactions: interactions(head, content, evidence.as_ref()),
             },
-        };
-        json_bytes(&view, VIEW_BYTES + self.bytes())
+        }
     }
 
     fn decided(&self, decided: &ledger::forms::intents::Decided) -> api::Decided {

@@ -7,6 +7,7 @@ mod decided_by;
 pub(crate) mod decision;
 pub(crate) mod detail;
 pub(crate) mod diff;
+mod ended;
 pub(crate) mod equals;
 pub(crate) mod feed;
 mod former_numbers;

@@ -2,12 +2,14 @@
 
 use std::time::Duration;
 
+use cluster_log::ReadPoint;
 use gate::{Freshness, Until};
 use http::StatusCode;
 use ledger::decide;
 use ledger::forms::Fault;
 use ledger::forms::intents::Head;
 use ledger::query::{self, Holdup, Read};
+use tokio::time::Instant;
 use types::limits::PAGE_ROWS_MAX;
 use types::{Connector, Destination, Feature, IntentId, NamespaceId, Phase, Role};
 
@@ -22,7 +24,7 @@ use crate::intents::status::read_status;
 use crate::intents::{equals, waiting};
 use crate::operation::{Operation, get};
 use crate::people::progress as people;
-use crate::request::call::{Authed, bounded, read_problem};
+use crate::request::call::{Authed, read_problem};
 use crate::request::spans::wait_ms;
 use crate::response::answer::{Answer, Answered};
 use crate::response::problem::Problem;
@@ -75,7 +77,7 @@ pub(crate) async fn one(call: Authed) -> Answered<api::Intent> {
     }
 }
 
-/// The long poll. Returns the freshness that includes the state which ended it.
+/// The long poll. Returns the freshness with which its answer must be read.
 async fn wait_for(
     call: &Authed,
     id: IntentId,
@@ -83,18 +85,27 @@ async fn wait_for(
     wait_ms: u64,
     freshness: Freshness,
 ) -> Result<Freshness, Problem> {
-    let namespace = call.namespace();
-    call.read_at(freshness, |state, reader, _| reader.intent(state, id).map(|_| ())).await?;
-    let span = Duration::from_millis(wait_ms);
-    let waiting = call.app.gate.wait_for(namespace, id, until, span, freshness);
-    let (_, point) = tokio::select! {
-        found = waiting => found.map_err(read_problem)?,
-        () = call.app.stopped() => {
-            bounded(call.app.gate.read(freshness, |_, _| Ok(None))).await?
+    let read = call.read_at(freshness, |state, reader, _| reader.intent(state, id).map(|_| ()));
+    let ((), point) = read.await?;
+    let is_reached =
+        waited(call, id, until, Instant::now() + Duration::from_millis(wait_ms)).await?;
+    // A node that was cut off during the wait must not say that nothing has happened.
+    Ok(if is_reached { Freshness::including(point.index) } else { freshness })
+}
+
+/// As [`gate::Gate::wait_for`], but also ends when the server stops.
+pub(super) async fn waited(
+    call: &Authed,
+    id: IntentId,
+    until: Until,
+    ends: Instant,
+) -> Result<bool, Problem> {
+    tokio::select! {
+        found = call.app.gate.wait_for(call.namespace(), id, until, ends) => {
+            found.map_err(read_problem)
         }
-    };
-    // The state that ended the wait is applied here, so a local read includes it.
-    Ok(Freshness::including(point.index))
+        () = call.app.stopped() => Ok(false),
+    }
 }
 
 /// The time limit of a long poll, in milliseconds.
@@ -135,6 +146,18 @@ async fn commitments(
 }
 
 async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api::Intent> {
+    let (rows, point) = read_rows(call, id, freshness).await?;
+    let bytes = rows.bytes();
+    let body = call.print(bytes, move || rows.print()).await?;
+    Ok(Answer::bytes(StatusCode::OK, body).at(point))
+}
+
+/// What the full view of an intent shows to this caller.
+pub(super) async fn read_rows(
+    call: &Authed,
+    id: IntentId,
+    freshness: Freshness,
+) -> Result<(Box<Rows>, ReadPoint), Problem> {
     let (namespace, key) = (call.namespace(), EvidenceKey::of(&call.app.gate));
     let now = call.app.gate.now();
     let read = call.read_at(freshness, |state, reader, progress| {
@@ -212,10 +235,7 @@ async fn full(call: &Authed, id: IntentId, freshness: Freshness) -> Answered<api
             runs_on_approval,
         }))
     });
-    let (rows, point) = read.await?;
-    let bytes = rows.bytes();
-    let body = call.print(bytes, move || rows.print()).await?;
-    Ok(Answer::bytes(StatusCode::OK, body).at(point))
+    read.await
 }
 
 /// The name of who decided, where an approval link may stand in its place.

@@ -11,6 +11,7 @@ use ledger::forms::Reply;
 use payloads::Payload;
 use percent_encoding::percent_decode;
 use serde_json::Value;
+use tokio::time::Instant;
 use types::limits::{
     CONTEXT_BYTES_MAX, EXPIRES_IN_MS_DEFAULT, METADATA_BYTES_MAX, RECORD_COUNT_CLAIM_MAX,
 };
@@ -22,6 +23,7 @@ use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell_by};
 use crate::executions::submit_claim::ClaimHeaders;
 use crate::executions::work::Work;
+use crate::intents::ended::{self, Ended};
 use crate::intents::equals::notes_at;
 use crate::intents::submitted::{AnswerForm, SubmitOutcome};
 use crate::intents::told::told;
@@ -98,7 +100,7 @@ async fn submit(
     spelling: Spelling,
     span: &mut traces::Span,
 ) -> Answered<api::SubmitAnswer> {
-    let headers = ClaimHeaders::new(&call.headers)?;
+    let (headers, ends) = (ClaimHeaders::new(&call.headers)?, ended::deadline(&call.headers)?);
     let mut turn = call.app.gate.turns().single(call.caller.who(), body.len()).await;
     let (mut request, extras) = read_request(call, body, spelling).await?;
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
@@ -123,11 +125,12 @@ async fn submit(
         outcome.set_runs_on_approval(call.app.gate.runs_on_approval(call.namespace(), &resource)?);
     }
     let is_held = matches!(&answer.reply, Reply::Submitted(head, _) if head.phase == Phase::Held);
-    if work.is_none() && !is_held && !extras.wants_proof {
+    let ends = ends.filter(|_| work.is_none());
+    if work.is_none() && ends.is_none() && !is_held && !extras.wants_proof {
         return Ok(outcome.response(&answer));
     }
     // Boxed, so that the future of a submit stays small.
-    Box::pin(with_extras(call, answer, outcome, work, extras.wants_proof)).await
+    Box::pin(with_extras(call, answer, outcome, work, extras.wants_proof, ends)).await
 }
 
 /// The run in the header `Gate-Run`, for intents that name none themselves.
@@ -188,13 +191,14 @@ pub(crate) async fn read_repeats(
     }))
 }
 
-/// The response with the notes of a held intent, a proof, or an order.
+/// The response with the notes of a held intent, a proof, an order, or the intent's end.
 async fn with_extras(
     call: &Authed,
     answer: gate::CommandReply,
     mut outcome: SubmitOutcome,
     work: Option<Box<Work>>,
     wants_proof: bool,
+    waits_until: Option<Instant>,
 ) -> Answered<api::SubmitAnswer> {
     let (gate, (reply, replayed)) = (&call.app.gate, answer.unwrapped());
     if let (SubmitOutcome::Intent(body), Reply::Submitted(head, content)) = (&mut outcome, reply) {
@@ -204,6 +208,12 @@ async fn with_extras(
         if wants_proof {
             body.audit_proof = Some(Box::pin(proof_of(call, head.first_leaf)).await);
         }
+    }
+    if let Some(ends) = waits_until
+        && let Some(Ended { view, point, bytes }) = ended::wait(call, &answer, ends).await
+    {
+        let print = move || outcome.with_end(view).response(&answer).at(point);
+        return Ok(gate.pool().run(bytes, print).await?);
     }
     let Some(work) = work else { return Ok(outcome.response(&answer)) };
     // The order has the payload, which may be too large to print on this thread.

@@ -109,6 +109,16 @@ impl SubmitOutcome {
         self
     }
 
+    /// Adds the end that the request has waited for.
+    pub(crate) fn with_end(mut self, ended: Box<api::Ended>) -> Self {
+        match &mut self {
+            Self::Intent(body) => body.ended = Some(ended),
+            Self::Minimal(body) => body.ended = Some(ended),
+            Self::Duplicate(_) => {}
+        }
+        self
+    }
+
     /// Says whether the gate carries the intent out by itself.
     pub(crate) fn set_runs_on_approval(&mut self, runs: bool) {
         match self {
@@ -193,6 +203,7 @@ pub(crate) fn accepted(head: &Head, content: &Content, form: AnswerForm) -> Subm
         intent,
         order: None,
         runs_on_approval: false,
+        ended: None,
     }))
 }
 
@@ -328,6 +339,7 @@ fn answer_about(open: &OpenIntent) -> Box<api::SubmitAnswer> {
         },
         order: None,
         runs_on_approval: false,
+        ended: None,
         notes: api::ReviewNotes::default(),
         audit_proof: None,
     })

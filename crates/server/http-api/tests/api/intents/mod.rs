@@ -18,6 +18,7 @@ mod profiles;
 pub(crate) mod proposals;
 pub(crate) mod reads;
 pub(crate) mod replays;
+mod round_trips;
 pub(crate) mod rules;
 pub(crate) mod sameness;
 pub(crate) mod search;
