@@ -15,6 +15,7 @@ use tokio::net::TcpStream;
 use crate::support::crm::Crm;
 use crate::support::http::{MockRequest, MockResponse, serve};
 use crate::support::node::{LOOPBACK, Node, eventually};
+use crate::support::target::Target;
 use crate::support::{Process, log_file, qgate, until};
 
 const TOKEN: &str = "token-of-the-client";
@@ -305,6 +306,47 @@ async fn a_near_miss_keeps_the_blocks_and_freezes_of_its_route() {
     setup.review(&["freeze", "resource", "refund", "--reason", "incident"]);
     assert_eq!(post(9).await.code, "deferred");
     assert!(setup.bodies().is_empty());
+}
+
+#[tokio::test]
+async fn a_write_by_the_gate_takes_one_request_and_no_confirmed_read() {
+    let setup = Setup::start().await;
+    let target = serve(|_| (200_u16, json!({}))).await;
+    let destination = format!("kind: http\nrequest: {{url: '{target}'}}\n");
+    setup.node.put("destinations", "refund", &destination).await;
+    let counts = || {
+        let metrics = setup.node.metrics();
+        ["gate_http_requests_total{route=\"/v1/", "gate_read_round_reads_sum"].map(|name| {
+            let lines = metrics.lines().filter(|line| line.starts_with(name));
+            lines.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum::<u64>()
+        })
+    };
+    // Only a proxy's first write reads its outcome. A stalled machine can outlast a wait, so the
+    // test takes the cheapest write.
+    let mut costs = Vec::new();
+    for amount in 1..5 {
+        let before = counts();
+        assert_eq!(setup.proxies[0].post("200", amount, "").await.code, "204");
+        let after = counts();
+        costs.push([after[0] - before[0], after[1] - before[1]]);
+    }
+    assert_eq!(costs.iter().min(), Some(&[1, 0]), "{costs:?}");
+    assert!(setup.bodies().is_empty());
+}
+
+#[tokio::test]
+async fn a_submit_that_loses_its_gate_during_the_write_asks_for_no_repeat() {
+    let (mut setup, mut target) = (Setup::start().await, Target::start().await);
+    let destination = format!("kind: http\nrequest: {{url: '{}'}}\n", target.url("/"));
+    setup.node.put("destinations", "refund", &destination).await;
+    let first = tokio::spawn(setup.proxies[0].post("200", 1, ""));
+    target.next().await.answer(200, "{}").await;
+    assert_eq!(first.await.unwrap().code, "204");
+    let second = tokio::spawn(setup.proxies[0].post("200", 2, ""));
+    let _unanswered = target.next().await;
+    setup.node.kill_9();
+    let told = second.await.unwrap().body;
+    assert!(told.contains("Do not repeat"), "{told}");
 }
 
 // The CRM must answer while `qgate undo` blocks the test's thread.

@@ -12,6 +12,7 @@ use traces::{TRACEPARENT, TraceContext};
 
 use crate::intent::{self, Intent, Phase};
 use crate::json::Object;
+use crate::limits::GATE_WRITE_WAIT;
 use crate::names::{resource_of, tool_of};
 use crate::nonces::Nonces;
 use crate::order::{self, Keep, Order, Outcome};
@@ -56,6 +57,9 @@ pub struct Submission<'s> {
     pub context: Option<&'s RawValue>,
     /// Whether it starts at once if policy allows it.
     pub claims: bool,
+    /// Whether the submit waits for the outcome if the gate carries the call out. The caller then
+    /// learns the intent's id late, and so cannot withdraw the call meanwhile.
+    pub waits: bool,
     /// The verified user who makes it. An equal call must have the same.
     pub user: Option<&'s UserId>,
     /// An equal call may have another.
@@ -135,6 +139,9 @@ impl Gate {
         if let Some(digest) = &call.origin_digest {
             request = request.header("gate-call-metadata", digest);
         }
+        if call.waits {
+            request = request.header("gate-wait", seconds(GATE_WRITE_WAIT));
+        }
         if let Some(trace) = call.trace {
             request = request.header(TRACEPARENT, trace.to_string());
         }
@@ -184,7 +191,7 @@ impl Gate {
     ) -> Result<Submitted, Error> {
         let submitted = self.client.submit_request(request).await?;
         let (submission, id) = (submitted.read()?, submitted.id);
-        let answer = match submission {
+        let mut answer = match submission {
             client::Submission::Intent(answer) => *answer,
             client::Submission::Duplicate(answer) => {
                 let id = if self.may_name(&id, call.user).await { id } else { String::new() };
@@ -197,6 +204,12 @@ impl Gate {
                 return Ok((intent, None));
             }
         };
+        let index = submitted.answer.index();
+        if let Some(ended) = answer.ended.take()
+            && let Some(intent) = self.own(&id, ended.intent, index).await?
+        {
+            return Ok((Intent { is_new: true, ..intent }, None));
+        }
         let is_repeat = submitted.answer.is_replayed() || answer.intent.joined;
         let order = match answer.order.as_ref().filter(|_| call.claims) {
             Some(order) => self.granted(&id, order, is_repeat).await?,
@@ -215,7 +228,7 @@ impl Gate {
         let phase = if order.is_some() { Phase::Claimed } else { phase(&answer.intent.phase)? };
         let mut intent = Intent::from_submit(call.tool.into(), phase, answer);
         (intent.is_new, intent.origin) = (true, call.origin.clone());
-        intent.user = call.user.cloned();
+        (intent.user, intent.index) = (call.user.cloned(), index);
         Ok((self.without_other_users(intent).await, order))
     }
 
@@ -230,6 +243,40 @@ impl Gate {
         if intent.phase != Phase::Held && !wait.is_zero() {
             request = request.query("until", "done");
         }
+        self.read_again(intent, request).await
+    }
+
+    /// Reads an intent again after the feed has announced a change. If the feed is ahead of the
+    /// earlier reading, that needs no confirmation by a majority.
+    pub async fn changed(&self, intent: &Intent, cursor: Option<Cursor>) -> Result<Intent, Error> {
+        let index = cursor.and_then(|cursor| cursor.seen_index);
+        if intent.index.is_some() && index >= intent.index {
+            let request = as_of(Request::get(&["v1", "intents", &intent.id]), index);
+            // A restored cluster may never reach that index.
+            if let Ok(now) = self.read_again(intent, request).await {
+                return Ok(now);
+            }
+        }
+        self.follow(intent, Duration::ZERO).await
+    }
+
+    /// Gives the gate a moment to carry out an intent that it starts by itself, which saves a claim
+    /// that would be refused. If the intent is still allowed afterwards, a claim tells why.
+    pub async fn carried_out(&self, intent: Intent) -> Intent {
+        if !intent.runs_on_approval || intent.phase != Phase::Allowed || intent.held_back.is_some()
+        {
+            return intent;
+        }
+        match self.follow(&intent, GATE_WRITE_WAIT).await {
+            Ok(now) => Intent { joined_in: intent.joined_in, ..now },
+            Err(error) => {
+                tracing::warn!(intent = intent.id, %error, "cannot read the intent");
+                intent
+            }
+        }
+    }
+
+    async fn read_again(&self, intent: &Intent, request: Request) -> Result<Intent, Error> {
         let what = || format!("{} is no longer known", intent.id);
         let gone = || Error::NotAGate { endpoint: "the gate".into(), what: what() };
         let mut now = self.fetch(&intent.id, request).await?.ok_or_else(gone)?;
@@ -245,7 +292,7 @@ impl Gate {
         }
         let read = async {
             let found = self.client.previewed(&intent.id, patience).await?;
-            self.own(&intent.id, found.data).await
+            self.own(&intent.id, found.data, None).await
         };
         match tokio::time::timeout(patience, read).await {
             Ok(Ok(Some(mut now))) => {
@@ -306,7 +353,8 @@ impl Gate {
     /// What was reported for an intent that has ended.
     pub async fn result(&self, intent: &Intent) -> Result<Value, Error> {
         let Some(id) = &intent.execution else { return Ok(Value::Null) };
-        let request = Request::get(&["v1", "executions", id]);
+        let index = intent.index.filter(|_| !intent.phase.is_open());
+        let request = as_of(Request::get(&["v1", "executions", id]), index);
         let order: api::Order = self.client.fetch(request).await?.data;
         Ok(order::unpacked(order.result.unwrap_or_default()))
     }
@@ -345,23 +393,29 @@ impl Gate {
     }
 
     async fn fetch(&self, id: &str, request: Request) -> Result<Option<Intent>, Error> {
-        match self.client.whole(request).await {
+        match self.client.whole_with_index(request).await {
             Err(Error::Refused(refusal)) if refusal.status == 404 || refusal.is("forbidden") => {
                 Ok(None)
             }
-            answer => self.own(id, answer?.data).await,
+            Err(error) => Err(error),
+            Ok((intent, index)) => self.own(id, intent, index).await,
         }
     }
 
     /// The call that an intent stands for, if it is one of the caller's.
-    async fn own(&self, id: &str, intent: api::Intent) -> Result<Option<Intent>, Error> {
+    async fn own(
+        &self,
+        id: &str,
+        intent: api::Intent,
+        index: Option<u64>,
+    ) -> Result<Option<Intent>, Error> {
         if intent.summary.id != id.to_ascii_lowercase() {
             return Err(not_a_gate("another intent than the one that was requested"));
         }
         let origin = parse(&intent.metadata)?;
         let Some(tool) = self.tool_in(&intent.summary, &origin) else { return Ok(None) };
         let intent = Intent::from_read(tool, phase(&intent.summary.phase)?, intent, origin);
-        Ok(Some(self.without_other_users(intent).await))
+        Ok(Some(self.without_other_users(Intent { index, ..intent }).await))
     }
 
     /// The gate reports the rejection of an equal call whoever made it.
@@ -402,6 +456,14 @@ fn identified(mut request: Request, run: Option<&str>, repeats: Option<Repeats<'
         request = request.run(run);
     }
     request
+}
+
+/// Lets a node answer by itself once it has applied the log up to an index, if there is one.
+fn as_of(request: Request, index: Option<u64>) -> Request {
+    match index {
+        Some(index) => request.query("consistency", "stale").query("min_index", index.to_string()),
+        None => request,
+    }
 }
 
 fn waiting(request: Request, wait: Duration) -> Request {

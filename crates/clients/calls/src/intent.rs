@@ -130,6 +130,8 @@ pub struct Intent {
     /// For a duplicate, whether its own repeat window refused it, and not a rule of the policy.
     pub is_in_repeat_window: bool,
     pub(crate) execution: Option<String>,
+    /// The log index at which it was read, if that is known.
+    pub(crate) index: Option<u64>,
     pub(crate) expires_at: String,
     /// The reasons why it was held or refused.
     pub rules: String,
@@ -170,6 +172,7 @@ impl Intent {
             was_requested: false,
             is_in_repeat_window: false,
             execution: None,
+            index: None,
             expires_at: String::new(),
             rules,
             remark: String::new(),

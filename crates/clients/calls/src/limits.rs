@@ -12,5 +12,7 @@ pub const TOOL_NAME_BYTES_MAX: usize = 256;
 pub const CALLS_MAX: usize = 1_024;
 /// Open calls that are remembered, and allowed intents that are watched.
 pub const WATCHED_MAX: usize = 10_000;
+/// How long a caller waits for the gate's own write before it asks why that has not started.
+pub const GATE_WRITE_WAIT: Duration = Duration::from_secs(2);
 /// How long an order lasts at the gate.
 pub const ORDER_LIFE: Duration = Duration::from_secs(15 * 60);

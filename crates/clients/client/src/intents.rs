@@ -188,6 +188,18 @@ impl Client {
         Ok(TypedBody { data: read_intent(&answer)?, body: answer.body })
     }
 
+    /// As [`Client::whole`], with the log index that the answer reflects.
+    ///
+    /// # Errors
+    /// As [`Client::send`].
+    pub async fn whole_with_index(
+        &self,
+        request: Request,
+    ) -> Result<(api::Intent, Option<u64>), Error> {
+        let answer = self.send(request).await?;
+        Ok((read_intent(&answer)?, answer.index()))
+    }
+
     /// Approves an intent.
     ///
     /// # Errors

@@ -178,6 +178,7 @@ impl Checks {
             origin: &origin,
             origin_digest: None,
             context: context.as_deref(),
+            waits: false,
             claims: true,
             user: None,
             trace: None,
@@ -230,6 +231,10 @@ impl Checks {
                 }
                 () = caller.answer.closed() => break,
             }
+        }
+        tokio::select! {
+            now = self.gate.carried_out(intent.clone()) => intent = now,
+            () = caller.answer.closed() => {}
         }
         if caller.answer.is_closed() {
             if intent.phase.is_waiting() && !self.is_stopping.load(Ordering::Relaxed) {

@@ -51,6 +51,7 @@ async fn in_turn(state: Arc<State>, mut caller: Caller, turn: Option<Turn>) {
         Ok((_, Some(order))) => run::carry_out(&state, *order, &tool, caller).await,
         Ok((intent, None)) => {
             let intent = previewed(&state, &caller, intent).await;
+            let intent = carried_out(&state, &caller, intent).await;
             decided(&state, caller, intent).await;
         }
         Err(NotSubmitted::Refused(why)) => caller.result(results::failure(&why)).await,
@@ -65,6 +66,17 @@ async fn previewed(state: &State, caller: &Caller, intent: Intent) -> Intent {
     }
     tokio::select! {
         now = state.gate.previewed(intent.clone(), RUNNING_WAIT) => now,
+        () = state.reached(Stage::Draining) => intent,
+    }
+}
+
+async fn carried_out(state: &State, caller: &Caller, intent: Intent) -> Intent {
+    if !intent.runs_on_approval || caller.is_cancelled() {
+        return intent;
+    }
+    tokio::select! {
+        now = state.gate.carried_out(intent.clone()) => now,
+        () = caller.cancellation() => intent,
         () = state.reached(Stage::Draining) => intent,
     }
 }

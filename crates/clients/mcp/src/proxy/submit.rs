@@ -302,6 +302,8 @@ impl<'c> Call<'c> {
             origin_digest: Some(self.state.identity.unkeyed(&self.source)),
             context: self.meta.raw(META_CONTEXT),
             claims: !self.caller.is_cancelled(),
+            // The client may cancel it, and the client's next call waits for this submit.
+            waits: false,
             user: self.caller.peer.user_id(),
             trace: self.caller.trace(),
             run: Some(&self.run),

@@ -74,7 +74,8 @@ impl Call {
             if let Some(run) = &self.caller.run {
                 self.caller.agent.attempts.check_is_newest(run, self.caller.attempt.as_deref())?;
             }
-            let write = &self.write;
+            let (write, agent) = (&self.write, &self.caller.agent);
+            let waits = agent.waits_for(&write.resource);
             let submission = Submission {
                 tool: &write.resource,
                 arguments: &write.payload,
@@ -83,16 +84,19 @@ impl Call {
                 origin_digest: None,
                 context: None,
                 claims: true,
+                waits,
                 user: None,
                 trace: None,
                 run: self.caller.run.as_deref(),
                 action: Some(&write.action),
                 repeats: Some(write.repeats()),
             };
-            let was_granted = &self.caller.agent.was_granted;
+            let was_granted = &agent.was_granted;
             let connecting = was_granted.load(Relaxed).then(|| self.upstream.clone().connect());
-            let (intent, order) = Box::pin(self.caller.agent.gate.submit(submission)).await?;
+            let submitted = Box::pin(agent.gate.submit(submission)).await;
+            let (intent, order) = submitted.map_err(|error| unanswered(error, waits))?;
             drop(turn);
+            agent.note_writer(&write.resource, &intent);
             was_granted.store(order.is_some(), Relaxed);
             if let Some(order) = order {
                 return Ok(Next::Send(order, connecting.unwrap_or_default()));
@@ -115,7 +119,7 @@ impl Call {
         let is_own = joined_in.is_none_or(Phase::is_waiting);
         let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
         let (submitted_at, mut running_since) = (Instant::now(), None);
-        let (mut has_started, mut is_announced) = (false, false);
+        let (mut has_started, mut is_announced, mut has_waited) = (false, false, false);
         while !self.reply.is_closed() && !*self.stopping.borrow() {
             let left = held_until.saturating_duration_since(Instant::now());
             let wait = match intent.phase {
@@ -130,6 +134,11 @@ impl Call {
                         self.caller.notify("held", &intent.described(), Some(&intent.id));
                     }
                     left.min(LONG_POLL)
+                }
+                Phase::Allowed if intent.runs_on_approval && !has_waited => {
+                    intent = Box::pin(agent.gate.carried_out(intent)).await;
+                    has_waited = true;
+                    continue;
                 }
                 Phase::Allowed | Phase::Claimed => {
                     if running_since.get_or_insert_with(Instant::now).elapsed() > patience {
@@ -330,6 +339,18 @@ impl From<client::Error> for Refusal {
                        same request later; do not work around the gate.";
         Self::new("gate_unavailable", message)
     }
+}
+
+/// The gate may have made the write while a submit waited for its outcome.
+fn unanswered(error: client::Error, has_waited: bool) -> Refusal {
+    let may_be_written = has_waited && error.open_key().is_some();
+    let mut refusal = Refusal::from(error);
+    if may_be_written {
+        refusal.message = "Quorum Gate did not answer, and may make the write by itself or have \
+                           made it. Do not repeat the request; tell the user."
+            .into();
+    }
+    refusal
 }
 
 fn deferred(intent: &Intent, why: &str) -> Refusal {
