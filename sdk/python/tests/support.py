@@ -117,7 +117,8 @@ class Seen:
         Without `claims`, a submit claims nothing and is answered in full, as at an older gate.
         """
         if not claims:
-            del self.headers["Gate-Claim"], self.headers["Gate-Lease"], self.headers["Prefer"]
+            for name in ("Gate-Claim", "Gate-Lease", "Gate-Wait", "Prefer"):
+                del self.headers[name]
         connection = http.client.HTTPConnection(gate.endpoints[0].removeprefix("http://"))
         try:
             connection.request(self.method, self.path, self.body or None, dict(self.headers))
@@ -125,11 +126,12 @@ class Seen:
             body = answer.read()
         finally:
             connection.close()
-        replayed = "Idempotency-Replayed: true\r\n" * ("Idempotency-Replayed" in answer.headers)
+        passed = [name for name in ("Idempotency-Replayed", "Gate-Index") if name in answer.headers]
+        headers = "".join(f"{name}: {answer.headers[name]}\r\n" for name in passed)
         if change:
             body = json.loads(body)
             (body if "/execute" in self.path else body.get("order", {})).update(change)
-        return http_answer(answer.status, body, replayed)
+        return http_answer(answer.status, body, headers)
 
 
 def rotate_key(dev, agent, **options):

@@ -49,6 +49,12 @@ export function adviseOfGatesWrite(error: GateError): void {
   advise(error, stateOf(error), WAIT);
 }
 
+/** For a submit that got no answer while it waited for the gate's write. */
+export function adviseOfLostOutcome(error: GateError): void {
+  const nextForModel = `The gate may have made the write by itself. ${NO_REPEAT} ${FOR_MODEL}`;
+  error.reword({ nextForModel });
+}
+
 function stateOf(error: GateError): string {
   if (error instanceof Held && error.reasons.some(({ rule }) => rule === BLOCK_UNCHECKED)) {
     return (

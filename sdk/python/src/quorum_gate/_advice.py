@@ -82,6 +82,11 @@ def advise_of_gates_write(error: GateError) -> None:
     _advise(error, state, _WAIT)
 
 
+def advise_of_lost_outcome(error: GateError) -> None:
+    """For a submit that got no answer while it waited for the gate's write."""
+    error._next_for_model = f"The gate may have made the write by itself. {_NO_REPEAT} {_FOR_MODEL}"
+
+
 def _drop_retry_advice(error: GateError) -> None:
     """The gate's message ends with advice for a caller that makes the write."""
     error.detail = error.detail.rpartition("; retry once")[0] or error.detail

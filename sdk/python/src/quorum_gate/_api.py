@@ -22,6 +22,7 @@ from ._bodies import (
     user_members,
 )
 from ._calls.claims import Claim, Claims
+from ._calls.gate_writes import GateWrites
 from ._http import Malformed
 from ._json import dump, encode
 from ._recent import Recent
@@ -49,6 +50,7 @@ from .models import (
     identifier,
     intent_url,
     member,
+    read_execution,
     read_intent,
     read_order,
     read_simulation,
@@ -60,9 +62,10 @@ _POLL_SECONDS = 20
 class Api:
     def __init__(self, settings: Settings) -> None:
         self.transport = Transport(settings)
-        self.watcher = Watcher(self.transport, self.intent)
+        self.watcher = Watcher(self.transport, self.read_intent)
         self.twins = Twins(self.intents, self.intent)
         self.claims = Claims()
+        self.gate_writes = GateWrites(self)
         self.queues: Recent[str, asyncio.Lock] = Recent()
         """By intent: the calls that waited for it, and now take turns to make their own writes."""
         self.receivers: Recent[str, str] = Recent()
@@ -119,9 +122,9 @@ class Api:
         def read(response: Response) -> tuple[Intent, bool, bool]:
             answer = response.json()
             # The order has a token, which must not stay in `Intent.raw`.
-            order = answer.pop("order", None)
-            intent = read_intent(answer, response.endpoint)
-            has_order = claim is not None and claim.answered(intent, order)
+            order, ended = answer.pop("order", None), answer.pop("ended", None)
+            intent = read_intent(answer, response.endpoint, response.index)
+            has_order = claim is not None and claim.answered(intent, order, ended, response)
             has_joined = bool(answer.get("joined"))
             return intent, not has_order and (response.is_replay or has_joined), has_joined
 
@@ -361,15 +364,8 @@ class Api:
 
     async def execution(self, execution_id: str) -> dict[str, Any]:
         """An order as the gate has it now, with its `status` and `result`."""
-
-        def read(response: Response) -> dict[str, Any]:
-            body = response.json()
-            if identifier(body, "execution_id") != execution_id:
-                raise Malformed("the answer is about another order")
-            return body
-
-        path = f"/v1/executions/{segment(execution_id)}"
-        return await self.transport.send(Request("GET", path), read)
+        request = Request("GET", f"/v1/executions/{segment(execution_id)}")
+        return await self.transport.send(request, lambda a: read_execution(a.json(), execution_id))
 
     async def changes(
         self, *, after: int | None = None, seen_index: int | None = None
@@ -442,7 +438,7 @@ class Api:
 
     async def read_intent(self, request: Request, intent_id: str) -> Intent:
         def read(response: Response) -> Intent:
-            intent = read_intent(response.json(), response.endpoint)
+            intent = read_intent(response.json(), response.endpoint, response.index)
             if intent.id != intent_id:
                 raise Malformed("the answer is about another intent")
             return intent

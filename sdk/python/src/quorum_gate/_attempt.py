@@ -11,7 +11,7 @@ import math
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from dataclasses import dataclass
 from typing import Any
 
@@ -19,6 +19,7 @@ from . import _io
 from ._api import Api
 from ._calls import kept, ownership, previews
 from ._calls.claims import Claim
+from ._calls.gate_writes import order_of
 from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
@@ -198,12 +199,18 @@ class Attempt:
 
     async def _submit(self, api: Api, claim: Claim) -> Lease | None:
         """None unless the submit has claimed the intent."""
+        resource, writes = self._call.resource, api.gate_writes
+        # To withdraw a call, its framework needs the intent's id at once.
+        may_wait = self._cancellation is None
         try:
-            found = await submit(api, self._call, claim)
+            with writes.in_submit(resource, claim, self._left()) if may_wait else nullcontext():
+                found = await submit(api, self._call, claim)
         except Unavailable:
             api.claims.keep_unanswered(self._call, claim)
             raise
-        self.intent, self.submitted, self.phase = found.intent, found.payload, found.intent.phase
+        writes.note_writer(resource, found.intent)
+        self.intent = claim.ended or found.intent
+        self.submitted, self.phase = found.payload, self.intent.phase
         self._has_joined, self._advice = found.has_joined, found.advice
         self.is_earlier, self.was_held = found.is_earlier, False
         own = self._call.origin.uncompared
@@ -232,6 +239,11 @@ class Attempt:
                 assert isinstance(held, Held), "the phase is held"
                 log.warning("%s Waiting for a decision at %s", held.summary, intent.url)
                 intent = await self._wait_while(api, intent, "held")
+            if intent.phase != "held":
+                intent = await self._after_gates_write(api, intent)
+                if intent.phase == "held":
+                    intent = await self._after_preview(api, intent)
+                    continue
             if intent.phase != "allowed" and not (
                 intent.phase == "claimed" and kept.is_kept(intent.id)
             ):
@@ -265,6 +277,15 @@ class Attempt:
                     return await self._outcome(api, intent)
             intent = await self._after_preview(api, intent)
         raise Unavailable("it shows the intent as allowed, but refuses to hand it out")
+
+    async def _after_gates_write(self, api: Api, intent: Intent) -> Intent:
+        self.phase = intent.phase
+        with _as_doubt(intent):
+            try:
+                return await api.gate_writes.wait(intent, self._left())
+            except Unavailable:
+                # The feed outlasts an outage.
+                return await self._wait_while(api, intent, "allowed", "claimed")
 
     async def _after_lookup(self, api: Api, intent: Intent, refusal: Refused) -> Intent:
         """Waits while the gate retries a look-up. A call that may not wait raises the refusal."""
@@ -319,8 +340,7 @@ class Attempt:
         if error is None and (rollback := intent.undone_by):
             raise intent.explain(Undone, f"{rollback} has undone some or all of it, or may have")
         try:
-            order_id = intent.raw.get("execution_id")
-            order = await api.execution(order_id) if order_id else {}
+            order = await order_of(api, intent)
         except Unavailable as unavailable:
             raise error or self._already_done(
                 intent, "its result cannot be read now"

@@ -50,6 +50,11 @@ def duration(seconds: float) -> str:
     return f"{math.ceil(check_seconds('a duration', seconds) * 1000)}ms"
 
 
+def as_of(index: int | None) -> dict[str, object]:
+    """The query with which a node answers by itself once it has applied this log index, if any."""
+    return {} if index is None else {"consistency": "stale", "min_index": index}
+
+
 def intent_path(intent_id: str, rest: str = "") -> str:
     return f"/v1/intents/{segment(intent_id)}{rest}"
 

@@ -1,7 +1,8 @@
 """One long poll on `/v1/changes` for all intents that a client waits for.
 
 Invariant: a waiter reads its intent only after the feed has a cursor, so no change is missed. The
-feed permits nothing: what follows a wake-up is a linearizable read, or a claim.
+feed permits nothing: what follows a wake-up is a claim, or a read of a state that is no older than
+the waiter's first reading. A majority has confirmed that one, so the wait is linearizable.
 """
 
 from __future__ import annotations
@@ -15,6 +16,7 @@ from typing import Any
 
 from . import _io
 from ._audit_stream import Cursor
+from ._bodies import as_of, intent_path
 from ._calls import tracing
 from ._transport import Request, Response, Transport
 from .errors import Refused, Unavailable
@@ -34,7 +36,9 @@ class _Waiter:
 class Watcher:
     """Lives on the I/O thread, and polls only while somebody waits."""
 
-    def __init__(self, transport: Transport, read: Callable[[str], Awaitable[Intent]]) -> None:
+    def __init__(
+        self, transport: Transport, read: Callable[[Request, str], Awaitable[Intent]]
+    ) -> None:
         self._transport = transport
         self._read = read
         self._waiters: dict[str, set[_Waiter]] = {}
@@ -79,8 +83,11 @@ class Watcher:
                 if claims and waiter.announced == "allowed":
                     return replace(intent, phase="allowed")
                 waiter.changed.clear()
+                # A restored cluster may never reach the feed's index.
+                query = as_of(None if failing_since else self._index_after(intent))
                 try:
-                    intent, failing_since = await self._read(intent.id), None
+                    request = Request("GET", intent_path(intent.id), None, query)
+                    intent, failing_since = await self._read(request, intent.id), None
                 except Unavailable:
                     failing_since = failing_since or time.monotonic()
                     if self._is_too_long(failing_since):
@@ -143,6 +150,11 @@ class Watcher:
                 if change["phase"] not in waiter.pending:
                     waiter.announced = change["phase"]
                     waiter.changed.set()
+
+    def _index_after(self, intent: Intent) -> int | None:
+        """The log index that the feed has reached, unless the intent was read at a later one."""
+        index = self._cursor.seen_index if self._cursor else None
+        return None if index is None or intent._index is None or index < intent._index else index
 
     def _all(self) -> list[_Waiter]:
         return [waiter for waiters in self._waiters.values() for waiter in waiters]

@@ -41,6 +41,10 @@ class Intent:
     approval_digest: str | None
     reasons: tuple[Reason, ...]
     raw: Mapping[str, Any] = field(repr=False, compare=False)
+    _index: int | None = field(default=None, repr=False, compare=False)
+    """The log index at which it was read."""
+    _order: dict[str, Any] | None = field(default=None, repr=False, compare=False)
+    """Its last order, if that came with it."""
 
     @property
     def payload(self) -> Any:
@@ -207,7 +211,7 @@ def intent_url(endpoint: str, intent_id: str) -> str:
     return f"{endpoint}/#/intent/{intent_id}"
 
 
-def read_intent(body: Any, endpoint: str) -> Intent:
+def read_intent(body: Any, endpoint: str, index: int | None = None) -> Intent:
     intent_id = identifier(body, "intentId", "id", "intent_id")
     phase = member(body, "phase", str)
     if phase not in PHASES:
@@ -220,7 +224,14 @@ def read_intent(body: Any, endpoint: str) -> Intent:
         approval_digest=body.get("approval_digest"),
         reasons=_read_reasons(body),
         raw=body,
+        _index=index,
     )
+
+
+def read_execution(body: dict[str, Any], execution_id: object) -> dict[str, Any]:
+    if identifier(body, "execution_id") != execution_id:
+        raise Malformed("the answer is about another order")
+    return body
 
 
 def read_order(body: Any) -> Order:

@@ -24,6 +24,7 @@ import { isPlainObject, same } from "../json.js";
 import { inRun } from "../runs.js";
 import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
+import { isUnderWay, orderOf, waitAfterSubmit } from "./gate-writes.js";
 import { ARGUMENTS_CHANGED, declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
 import { revisionNote } from "./outcome.js";
@@ -114,16 +115,17 @@ export class Attempt {
   async #submit(): Progress {
     this.intent = undefined;
     const [askedAt, { task, isStep, options }] = [performance.now(), this.#call];
-    const { intent, order, isRepeat, hasJoined, isEarlier } = await noteSubmit(
+    const { intent, order, ended, isRepeat, hasJoined, isEarlier } = await noteSubmit(
       this.#call,
       submitAndClaim(this.#client, this.#memory, this.#call),
     );
-    this.intent = intent;
+    this.intent = ended ?? intent;
     this.#hasJoined = hasJoined;
     this.#cameWithSubmit = order !== undefined;
     if (task && isStep && !options.replay && isEarlier && intent.phase === "succeeded") {
       await refuseIfReversed(this.#client, task, intent);
     }
+    if (ended) return this.#outcome(ended);
     if (!order) return this.#proceed(isEarlier ? await this.#withdrawIfDenied(intent) : intent);
     try {
       return await this.#lease(intent, order, isRepeat ? -Infinity : askedAt);
@@ -158,7 +160,11 @@ export class Attempt {
         // Changed look-ups hold an intent again, as often as people approve it.
         claims = 0;
       }
-      if (intent.phase !== "allowed" && intent.phase !== "claimed") return this.#outcome(intent);
+      if (isUnderWay(intent)) {
+        intent = await asDoubt(intent, this.#afterGatesWrite(intent));
+        if (intent.phase === "held") continue;
+      }
+      if (!isUnderWay(intent)) return this.#outcome(intent);
       this.#signal?.throwIfAborted();
       this.#isClaiming = true;
       if (intent.phase === "claimed") return this.#takeOver(intent);
@@ -179,13 +185,21 @@ export class Attempt {
       }
       if (order.runBy === "caller") return this.#lease(intent, order, askedAt);
       this.#isClaiming = false;
-      intent = await asDoubt(
-        intent,
-        this.#wait(intent, ({ phase }) => phase === "allowed" || phase === "claimed"),
-      );
+      intent = await asDoubt(intent, this.#wait(intent, isUnderWay));
       if (intent.phase !== "held") return this.#outcome(intent);
     }
     throw new Unavailable("it shows the intent as allowed, but refuses to hand it out");
+  }
+
+  async #afterGatesWrite(intent: Intent): Promise<Intent> {
+    try {
+      this.intent = await waitAfterSubmit(this.#client, this.#memory, this.#call, intent);
+      return this.intent;
+    } catch (error) {
+      if (!(error instanceof Unavailable)) throw error;
+      // The feed outlasts an outage.
+      return this.#wait(intent, isUnderWay);
+    }
   }
 
   /** Waits while the gate retries a look-up. A call that may not wait throws the refusal. */
@@ -241,7 +255,7 @@ export class Attempt {
 
   async #outcome(seen: Intent): Promise<Recorded | undefined> {
     const intent = await asDoubt(seen, this.#settled(seen));
-    if (intent.phase === "allowed" || intent.phase === "claimed") {
+    if (isUnderWay(intent)) {
       const advice = intent.runsOnApproval ? "" : "; a repeat waits for that";
       throw intent.explain(InDoubt, `it is still being carried out${advice}`);
     }
@@ -257,7 +271,8 @@ export class Attempt {
     if (!error && rollback) {
       throw intent.explain(Undone, undoneBy(rollback));
     }
-    const order = await this.#order(intent).catch((cause: unknown) => {
+    const reading = orderOf(this.#client, intent, { signal: this.#signal });
+    const order = await reading.catch((cause: unknown) => {
       if (!(cause instanceof Unavailable)) throw cause;
       throw error ?? this.#alreadyDone(intent, "its result cannot be read now", { cause });
     });
@@ -294,12 +309,6 @@ export class Attempt {
       error.addForModel(revisionNote(asked, intent.payload));
     }
     return error;
-  }
-
-  async #order({ raw: { execution_id } }: Intent) {
-    return execution_id
-      ? this.#client.execution(execution_id, { signal: this.#signal })
-      : undefined;
   }
 
   /** The intent after its running write, and after the retries that the gate is about to make. */

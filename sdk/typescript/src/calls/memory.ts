@@ -31,6 +31,10 @@ export class Memory {
   readonly doubts = new Recent<string>();
   /** By resource, trigger and action: the function that is guarded under them without a scope. */
   readonly unscoped = new Recent<unknown>();
+  /** By resource: whether the gate was to carry out its last intent by itself. */
+  readonly isWrittenByGate = new Recent<boolean>();
+  /** The requests that are waiting for a write of the gate. */
+  waits = 0;
   /** Until when the gate is not asked for twins, because it was too old for that. */
   gateIsOldUntil = -Infinity;
 }

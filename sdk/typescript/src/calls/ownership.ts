@@ -9,6 +9,7 @@ import type { Intent } from "../client/models.js";
 import { randomKey } from "../client/transport.js";
 import { Duplicate } from "../errors.js";
 import type { AnyCall } from "./call.js";
+import { orderOf } from "./gate-writes.js";
 import type { Memory } from "./memory.js";
 
 /** The member of a result that names the call that wrote, if it did not create the intent. */
@@ -34,8 +35,8 @@ export async function belongsToAnother(
   const { effect, execution_id } = intent.raw;
   const hasEnded = intent.phase === "succeeded" || effect === "none";
   if (call.options.join !== undefined || call.hasOwnKey || !hasEnded || !execution_id) return false;
-  const order = await client.execution(execution_id);
-  if (order.status === "in_doubt") return false;
+  const order = await orderOf(client, intent);
+  if (!order || order.status === "in_doubt") return false;
   const [result, { callId }] = [order.result ?? {}, call];
   const isOfACall = order.run_by === "caller" && order.mode === CALLER_MODE;
   if (isOfACall && ["value", "omitted", "error"].some((name) => name in result)) {

@@ -10,6 +10,7 @@ import { randomKey, type Request } from "../client/transport.js";
 import { GateError, KeyReused, Unavailable } from "../errors.js";
 import { digest, isPlainObject } from "../json.js";
 import type { AnyCall } from "./call.js";
+import { waitInSubmit } from "./gate-writes.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
 import { resumedIntent } from "./paused.js";
@@ -22,6 +23,8 @@ const NONCES_MAX = 100;
 export interface Submitted {
   intent: Intent;
   order?: Order | undefined;
+  /** The intent in its final phase, if the submit has waited for that. */
+  ended?: Intent | undefined;
   hasJoined: boolean;
   /** Whether the gate answered with an intent that it had before this submit. */
   isEarlier?: boolean;
@@ -72,10 +75,12 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
   };
   try {
     // An abort does not cut off a claim that is on its way, or that claim would become a doubt.
-    const submitted = await submit(client, memory, call, {
-      headers,
-      beforeAttempt: () => signal?.throwIfAborted(),
-    });
+    const submitted = await waitInSubmit(client, memory, call, (wait) =>
+      submit(client, memory, call, {
+        headers: { ...headers, ...wait },
+        beforeAttempt: () => signal?.throwIfAborted(),
+      }),
+    );
     return { ...submitted, isRepeat: earlier !== undefined };
   } catch (error) {
     if (error instanceof Unavailable || !(error instanceof GateError)) {

@@ -40,6 +40,7 @@ import {
   OPEN_PHASES,
   Order,
   type Phase,
+  readExecution,
   readSimulation,
   type Simulation,
 } from "./models.js";
@@ -72,7 +73,7 @@ export class Client {
 
   constructor(options: ClientOptions = {}) {
     this.transport = new Transport(options);
-    this.watcher = new Watcher(this.transport, (id, wait) => this.intent(id, wait));
+    this.watcher = new Watcher(this.transport, (id, options) => this.readIntent(id, options));
   }
 
   /** Asks for a write. The intent's `phase` has the decision. A duplicate throws `Duplicate`. */
@@ -303,11 +304,7 @@ export class Client {
 
   /** An order as the gate has it now, with its `status` and `result`. */
   async execution(id: string, { signal }: Abortable = {}): Promise<wire.Order> {
-    return this.transport.send({ method: "GET", path: orderPath(id), signal }, (response) => {
-      const body = response.json();
-      identifier(body, "execution_id", id);
-      return body as wire.Order;
-    });
+    return this.readOrder(id, { signal });
   }
 
   /** The entries of the audit log that match the filters of `GET /v1/audit/entries`. */
@@ -367,14 +364,15 @@ export class Client {
   /** @internal The intent in its current phase, and its order if the request has claimed it. */
   async sendSubmit(body: wire.SubmitRequest, options: Partial<Request>) {
     const request = { ...options, method: "POST", path: "/v1/intents", mayLookUp: true };
-    const { intent, order, isEarlier, hasJoined } = await this.transport
+    const submitted = await this.transport
       .send({ ...request, body: JSON.stringify(body) }, readSubmitted)
       .catch((error: unknown) => this.#throwSpecific(error));
-    if (order || !isEarlier) return { intent, order, hasJoined, isEarlier };
+    const { intent, order, isEarlier } = submitted;
+    if (order || !isEarlier) return submitted;
     const current = await this.intent(intent.id, { signal: options.signal }).catch(
       (error: unknown) => intent.rethrow(error),
     );
-    return { intent: current, order, hasJoined, isEarlier };
+    return { ...submitted, intent: current };
   }
 
   /** @internal Needs no key: the gate answers a repeated heartbeat or report like the first. */
@@ -395,10 +393,16 @@ export class Client {
   /** @internal */
   readIntent(id: string, options: Partial<Request>): Promise<Intent> {
     return this.transport.send({ ...options, method: "GET", path: intentPath(id) }, (response) => {
-      const intent = new Intent(response.json(), response.endpoint);
+      const intent = new Intent(response.json(), response.endpoint, { index: response.index });
       if (intent.id !== id) throw new Malformed("the answer is about another intent");
       return intent;
     });
+  }
+
+  /** @internal */
+  readOrder(id: string, options: Partial<Request>): Promise<wire.Order> {
+    const request = { ...options, method: "GET", path: orderPath(id) };
+    return this.transport.send(request, ({ json }) => readExecution(json(), id));
   }
 
   async #act(id: string, verb: string, body: object, signal: AbortSignal | undefined) {
@@ -448,12 +452,21 @@ export class Client {
 
 function readSubmitted(response: Response) {
   // The order has a token, which must not stay in `Intent.raw`.
-  const { order: claimed, ...answer } = response.json();
-  const intent = new Intent(answer, response.endpoint);
+  const { order: claimed, ended: end, ...answer } = response.json();
+  const intent = new Intent(answer, response.endpoint, { index: response.index });
   const order = claimed ? new Order(claimed, intent.id) : undefined;
   if (order?.runBy === "gate") throw new Malformed("the order is not for the caller");
   const hasJoined = answer.joined === true;
-  return { intent, order, isEarlier: response.isReplay || hasJoined, hasJoined };
+  const ended = end ? readEnded(end as Body, intent.id, response) : undefined;
+  return { intent, order, ended, isEarlier: response.isReplay || hasJoined, hasJoined };
+}
+
+function readEnded(ended: Body, id: string, { endpoint, index }: Response): Intent {
+  const orderId = ended.order ? identifier(ended.intent, "execution_id") : undefined;
+  const order = orderId ? readExecution(ended.order, orderId) : undefined;
+  const intent = new Intent(ended.intent, endpoint, { index, order });
+  if (intent.id !== id) throw new Malformed("the outcome is that of another intent");
+  return intent;
 }
 
 function stringify(body: unknown): string {

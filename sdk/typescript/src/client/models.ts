@@ -27,6 +27,14 @@ export type Phase = (typeof OPEN_PHASES)[number] | (typeof ENDED_PHASES)[number]
 /** Lists and the answer to a submit have only some members of an intent. */
 export type RawIntent = Partial<wire.Intent & Omit<wire.SubmitAnswer, keyof wire.Intent>>;
 
+/** What the answer with an intent has said besides. */
+export interface Source {
+  /** The log index at which the intent was read. */
+  index?: number | undefined;
+  /** Its last order. */
+  order?: wire.Order | undefined;
+}
+
 type ErrorKind = new (detail: string, details: errors.ErrorDetails) => errors.GateError;
 
 /** A write that was asked for, in the phase that it had when the gate answered. */
@@ -39,9 +47,10 @@ export class Intent {
   readonly approvalDigest: string | undefined;
   readonly reasons: readonly wire.Reason[];
   readonly raw: RawIntent;
+  readonly #source: Source;
 
   /** @internal */
-  constructor(body: unknown, endpoint: string) {
+  constructor(body: unknown, endpoint: string, source: Source = {}) {
     const phase = member(body, "phase", "string");
     if (!PHASES.includes(phase)) throw new Malformed("the answer has an unknown `phase`");
     this.raw = body as RawIntent;
@@ -51,6 +60,12 @@ export class Intent {
     this.revision = member(body, "revision", "number");
     this.approvalDigest = this.raw.approval_digest ?? undefined;
     this.reasons = readReasons(body as Body);
+    this.#source = source;
+  }
+
+  /** @internal */
+  get source(): Source {
+    return this.#source;
   }
 
   /** The current payload. Answers of `submit` and `intents` may lack it: use `intent`. */
@@ -193,6 +208,16 @@ export interface Simulation {
 export function readSimulation(body: Body): Simulation {
   const outcome = member(body, "outcome", "string");
   return { outcome, reasons: readReasons(body), raw: body as wire.Simulation };
+}
+
+/** The query with which a node answers by itself once it has applied this log index, if any. */
+export function asOf(index: number | undefined): { consistency?: string; min_index?: number } {
+  return index === undefined ? {} : { consistency: "stale", min_index: index };
+}
+
+export function readExecution(body: unknown, id: string | undefined): wire.Order {
+  identifier(body, "execution_id", id);
+  return body as wire.Order;
 }
 
 export function intentUrl(endpoint: string, intentId: string): string {

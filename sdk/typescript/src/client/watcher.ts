@@ -1,16 +1,17 @@
 // One long poll on `/v1/changes` for all intents that a client waits for.
 //
 // Invariant: a waiter reads its intent after the feed has a cursor, so no change is missed. The
-// feed permits nothing: it only tells a waiter to read its intent again.
+// feed permits nothing: it only tells a waiter to read its intent again, in a state that is no
+// older than its first reading. A majority has confirmed that one, so the wait is linearizable.
 
 import { GateError, Refused, Unavailable } from "../errors.js";
 import { type Abortable, abortable, endsWithin, sleep } from "../waiting.js";
 import type { Change } from "../wire/index.js";
 import { member } from "./answers.js";
 import { type Cursor, seenHeaders } from "./audit-stream.js";
-import type { Intent } from "./models.js";
+import { asOf, type Intent } from "./models.js";
 import { duration } from "./settings.js";
-import type { Transport } from "./transport.js";
+import type { Request, Transport } from "./transport.js";
 
 export const POLL_MS = 20_000;
 
@@ -20,6 +21,8 @@ export interface Wait extends Abortable {
   /** On the clock of `performance.now`. */
   deadline: number;
 }
+
+type Read = (id: string, options: Partial<Request>) => Promise<Intent>;
 
 class Waiter {
   error: Error | undefined;
@@ -38,11 +41,11 @@ class Waiter {
 /** Polls only while somebody waits. */
 export class Watcher {
   readonly #transport: Transport;
-  readonly #read: (id: string, options: Abortable) => Promise<Intent>;
+  readonly #read: Read;
   readonly #waiters = new Map<string, Set<Waiter>>();
   #feed: { stop: AbortController; cursor?: Cursor } | undefined;
 
-  constructor(transport: Transport, read: (id: string, options: Abortable) => Promise<Intent>) {
+  constructor(transport: Transport, read: Read) {
     this.#transport = transport;
     this.#read = read;
   }
@@ -57,8 +60,10 @@ export class Watcher {
         if (!(await endsWithin(changed, deadline - performance.now()))) continue;
         if (waiter.error) throw waiter.error;
         waiter.reset();
+        // A restored cluster may never reach the feed's index.
+        const query = asOf(failingSince === undefined ? this.#indexAfter(intent) : undefined);
         try {
-          intent = await this.#read(intent.id, { signal });
+          intent = await this.#read(intent.id, { query, signal });
           failingSince = undefined;
         } catch (error) {
           failingSince ??= performance.now();
@@ -89,6 +94,12 @@ export class Watcher {
     // A node that is shutting down, or a proxy, may answer long polls at once.
     if (waitMs && page.changes.length === 0) await sleep(100, signal);
     return page;
+  }
+
+  /** The log index that the feed has reached, unless the intent was read at a later one. */
+  #indexAfter({ source }: Intent): number | undefined {
+    const index = this.#feed?.cursor?.seenIndex;
+    return index !== undefined && index >= (source.index ?? Infinity) ? index : undefined;
   }
 
   #enter(intent: Intent): Waiter {

@@ -35,8 +35,8 @@ export async function forward(dev, { method, url, headers, body }, { claims = tr
   const outgoing = request(dev.endpoints[0] + url, { method, headers: Object.fromEntries(kept) });
   try {
     const [answer] = await once(outgoing.end(body), "response");
-    const replayed = answer.headers["idempotency-replayed"];
-    const passed = replayed ? { "idempotency-replayed": replayed } : {};
+    const isPassed = ([name]) => name === "idempotency-replayed" || name === "gate-index";
+    const passed = Object.fromEntries(Object.entries(answer.headers).filter(isPassed));
     return { status: answer.statusCode, headers: passed, body: JSON.parse(await text(answer)) };
   } catch {
     // The gate stops while long polls are still open.

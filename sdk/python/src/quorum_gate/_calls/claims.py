@@ -7,15 +7,15 @@ from __future__ import annotations
 
 import hashlib
 import time
-from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from dataclasses import dataclass, field, replace
+from typing import TYPE_CHECKING, Any
 
 from .._bodies import duration
 from .._http import Malformed
 from .._json import canonical
 from .._origin import changed
-from .._transport import Request, random_key
-from ..models import Intent, Order, read_order
+from .._transport import Request, Response, random_key
+from ..models import Intent, Order, member, read_execution, read_intent, read_order
 
 if TYPE_CHECKING:
     from ..call import Call
@@ -34,17 +34,24 @@ class Claim:
     is_wanted: bool = True
     """False once its caller is gone, after which no further submit begins."""
     made_at: float = field(default_factory=time.monotonic)
+    wait: float = 0
+    """How long the submit waits for the outcome, if the gate makes the write."""
     order: Order | None = None
+    ended: Intent | None = None
+    """The intent of the last answer, if it has ended during that wait."""
 
     def add_to(self, request: Request) -> Request:
         """An older gate ignores these headers, and answers in full and without an order."""
         headers = {"Gate-Claim": self.nonce, "Gate-Lease": duration(self.lease)}
         # The caller of a guarded function never sees the intent, and so cannot miss a member.
         headers["Prefer"] = "return=minimal"
+        if self.wait:
+            headers["Gate-Wait"] = duration(self.wait)
         return changed(request, headers={**request.headers, **headers}, on_send=self._note_sent)
 
-    def answered(self, intent: Intent, order: object) -> bool:
-        """Takes the `order` of an answer, and returns whether there was one."""
+    def answered(self, intent: Intent, order: object, ended: object, response: Response) -> bool:
+        """Takes an answer's `order` and `ended`, and returns whether there was an order."""
+        self.ended = None if ended is None else _read_ended(ended, intent.id, response)
         if order is not None:
             found = read_order(order)
             if found.intent_id != intent.id or found.run_by != "caller":
@@ -76,6 +83,15 @@ class Claims:
         if claim.order is None and (claim.is_in_flight or claim.is_repeat):
             self._unanswered.append((_digest(call), claim.nonce))
             del self._unanswered[:-_UNANSWERED_MAX]
+
+
+def _read_ended(ended: Any, intent_id: str, response: Response) -> Intent:
+    intent = read_intent(member(ended, "intent", dict), response.endpoint, response.index)
+    if intent.id != intent_id:
+        raise Malformed("the outcome is that of another intent")
+    if "order" not in ended:
+        return intent
+    return replace(intent, _order=read_execution(ended["order"], intent.raw.get("execution_id")))
 
 
 def _digest(call: Call) -> bytes:

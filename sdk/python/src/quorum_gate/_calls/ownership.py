@@ -12,6 +12,7 @@ from .._transport import random_key
 from ..call import Call
 from ..errors import Duplicate
 from ..models import Intent
+from .gate_writes import order_of
 
 WRITER = "written_by"
 """The member of a result that names the call that wrote, if it did not create the intent."""
@@ -39,7 +40,7 @@ async def belongs_to_another(api: Api, call: Call, intent: Intent, has_joined: b
     order_id = intent.raw.get("execution_id")
     if call.join is not None or call.has_own_key or not has_ended or not order_id:
         return False
-    order = await api.execution(order_id)
+    order = await order_of(api, intent)
     if order.get("status") == "in_doubt":
         return False
     result, name = order.get("result") or {}, call_name(call)

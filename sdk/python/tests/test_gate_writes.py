@@ -1,0 +1,198 @@
+"""The round trips of a write that the gate makes, and of a wait for an approval.
+
+Each log entry takes a round trip to the majority, and so does each read that is not `stale`.
+"""
+
+import json
+import re
+import threading
+import uuid
+from contextlib import contextmanager
+
+import pytest
+from support import DEADLINE, SHORT_TIMEOUT, Server, background, http_answer
+
+import quorum_gate as qg
+
+SUBMIT, READ = "POST /v1/intents", "GET /v1/intents/*"
+LOCAL_ORDER = "GET /v1/executions/* stale"
+
+
+@contextmanager
+def destination(real, prefix, answer=lambda: None):
+    """A resource that the gate writes, and the requests at its target."""
+    resource, receipt = f"{prefix}.{uuid.uuid4().hex}", http_answer(200, {"receipt": 7})
+    with Server(lambda _: answer() or receipt) as target:
+        document = {"kind": "http", "request": {"url": target.url}, "failed_without_effect": [400]}
+        real.admin.request("PUT", f"/v1/destinations/{resource}", yaml=json.dumps(document))
+        yield resource, target.requests
+
+
+def patiently(seen, real):
+    """Forwards with longer waits, so that a busy machine does not change the counts."""
+    if "Gate-Wait" in seen.headers:
+        seen.headers.replace_header("Gate-Wait", "6s")
+    seen.path = seen.path.replace("wait=2000ms", "wait=6s")
+    return seen.forward(real)
+
+
+def take_routes(proxy):
+    """The requests since the last call, without ids and without the feed of changes."""
+    requests, proxy.requests = proxy.requests, []
+    return [
+        f"{seen.method} {re.sub(r'(int|exe)_[0-9a-f]+|[?].*', _blank, seen.path)}"
+        + " stale" * ("consistency=stale" in seen.path and "min_index=" in seen.path)
+        for seen in requests
+        if "/v1/changes" not in seen.path
+    ]
+
+
+def _blank(found):
+    return "*" if found[1] else ""
+
+
+def write(client, resource, n, **options):
+    return client.run(qg.Call(resource, {"n": n}, **options), pytest.fail)
+
+
+def test_a_write_takes_three_entries_and_one_request_once_its_writer_is_known(real):
+    with (
+        destination(real, "allow") as (resource, writes),
+        Server(lambda s: patiently(s, real)) as proxy,
+    ):
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        first = write(client, resource, 1)
+        # The gate confirms that read while it makes the write.
+        assert take_routes(proxy) == [SUBMIT, READ, LOCAL_ORDER, LOCAL_ORDER]
+        with qg.record_outcomes() as outcomes:
+            assert write(client, resource, 2) == first
+        assert take_routes(proxy) == [SUBMIT]
+    assert (len(writes), outcomes[0].is_replay) == (2, False)
+    entries = real.reviewer.audit(intent=outcomes[0].intent_id)
+    assert len({entry["index"] for entry in entries}) <= 3
+
+
+def test_a_failure_comes_with_the_submit_too(real):
+    refusals = [http_answer(400, {}), None]
+    with (
+        destination(real, "allow", refusals.pop) as (resource, _),
+        Server(lambda seen: patiently(seen, real)) as proxy,
+    ):
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        write(client, resource, 1)
+        take_routes(proxy)
+        with pytest.raises(qg.NotDone, match="400"):
+            write(client, resource, 2)
+        assert take_routes(proxy) == [SUBMIT]
+
+
+@pytest.mark.parametrize("claims", [True, False])
+def test_an_older_gate_that_does_not_wait_gives_the_same_results(real, claims):
+    def older(seen):
+        del seen.headers["Gate-Wait"]
+        return seen.forward(real, claims=claims)
+
+    with destination(real, "allow") as (resource, writes), Server(older) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        assert write(client, resource, 1) == write(client, resource, 2)
+    assert len(writes) == 2
+
+
+def test_a_released_sdk_gets_the_result_too(real, released):
+    with destination(real, "allow") as (resource, writes):
+        client = released.Gate(real.endpoints, real.keys["agent"])
+        result = client.run(released.Call(resource, {"n": 1}), pytest.fail)
+        assert result == write(real.agent, resource, 2)
+    assert len(writes) == 2
+
+
+def test_more_calls_than_may_wait_get_their_results_from_a_slow_target(real):
+    release = threading.Event()
+
+    def hurried(seen):
+        if "Gate-Wait" in seen.headers:
+            seen.headers.replace_header("Gate-Wait", "1ms")
+        seen.path = seen.path.replace("wait=2000ms", "wait=1ms")
+        if "/v1/changes?after" in seen.path:
+            release.set()
+        return seen.forward(real)
+
+    def slowly():
+        release.wait(DEADLINE)
+
+    with destination(real, "allow", slowly) as (resource, writes), Server(hurried) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"])
+        first = write(client, resource, 0)
+        release.clear()
+        calls = [background(write, client, resource, n) for n in range(1, 11)]
+        assert [call.result(DEADLINE) for call in calls[:1]] == [first]
+        release.set()
+        assert [call.result(DEADLINE) for call in calls] == [first] * 10
+    assert len(writes) == 11
+
+
+def test_a_lost_outcome_tells_a_model_that_the_write_may_have_happened(real):
+    is_lost = threading.Event()
+
+    def lose_answers(seen):
+        answer = seen.forward(real)
+        return None if is_lost.is_set() else answer
+
+    with destination(real, "allow") as (resource, writes), Server(lose_answers) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT)
+        first = write(client, resource, 1)
+        is_lost.set()
+        with pytest.raises(qg.Unavailable, match="repeat the call with the same key") as lost:
+            write(client, resource, 2, key="k")
+        assert "may have made the write" in lost.value.for_model
+        is_lost.clear()
+        assert write(client, resource, 2, key="k") == first
+    assert len(writes) == 2
+
+
+@pytest.mark.parametrize("decision", ["approve", "reject"])
+def test_a_waiter_learns_of_a_decision_without_a_confirmed_read(real, decision):
+    is_waiting = threading.Event()
+
+    def forward(seen):
+        if "/v1/changes?after" in seen.path:
+            is_waiting.set()
+        return seen.forward(real)
+
+    intent = real.agent.submit("hold.notes", {"n": 1})
+    with Server(forward) as proxy:
+        waiting = background(qg.Gate(proxy.url, real.keys["agent"]).wait, intent.id)
+        is_waiting.wait(DEADLINE)
+        decided = getattr(real.reviewer, decision)(intent.id)
+        assert waiting.result(DEADLINE).phase == decided.phase
+        assert take_routes(proxy).count(READ) == 1
+
+
+def test_a_waiter_reads_again_if_no_node_reaches_the_index_of_the_feed(real):
+    is_waiting = threading.Event()
+
+    def restored(seen):
+        if "min_index" in seen.path:
+            is_waiting.set()
+            return http_answer(503, {"error": "no_quorum"})
+        return seen.forward(real)
+
+    intent = real.agent.submit("hold.notes", {"n": 1})
+    with Server(restored) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=2)
+        waiting = background(client.wait, intent.id)
+        is_waiting.wait(DEADLINE)
+        real.reviewer.approve(intent.id)
+        assert waiting.result(DEADLINE).phase == "allowed"
+
+
+def test_an_approved_write_is_not_claimed_by_its_caller(real):
+    with (
+        destination(real, "hold") as (resource, writes),
+        Server(lambda s: patiently(s, real)) as proxy,
+    ):
+        call = background(write, qg.Gate(proxy.url, real.keys["agent"]), resource, 1)
+        real.reviewer.approve(real.held()[0].id)
+        call.result(DEADLINE)
+        confirmed = [route for route in take_routes(proxy) if not route.endswith("stale")]
+    assert confirmed in ([SUBMIT], [SUBMIT, READ]) and len(writes) == 1
