@@ -123,6 +123,7 @@ nav:
           - guides/operate/configuration.md
           - guides/operate/outbound-proxy.md
           - guides/operate/cluster.md
+          - guides/operate/regions.md
           - guides/operate/clocks.md
           - guides/operate/operations.md
           - guides/operate/encryption.md
