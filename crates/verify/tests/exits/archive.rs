@@ -85,9 +85,7 @@ fn state(steps: &[Step]) -> MapState {
     let signature = note.signatures[0].bytes.clone().try_into().unwrap();
     let (key, at) = (NODE.verifier().public, LogTime(0));
     let head = CheckpointRow { size, root: Digest(root), key, signature, at };
-    let id = "c0".into();
-    let cluster =
-        ClusterRow { id, created_at: at, unknown_until: None, has_ended_precaution: false };
+    let cluster = ClusterRow::new("c0".into(), at);
     let mut state = MapState((0..).map(table::leaf).zip(leaves).collect());
     state.0.insert(table::meta(Meta::Checkpoint), encode(&head));
     state.0.insert(table::meta(Meta::Cluster), encode(&cluster));

@@ -51,7 +51,7 @@ inventory! {
     excluded "it concerns authentication, and every step has a known caller":
         SignIn SignOut EndKeySession ChangeAccess RecoverAdmin;
     excluded "it delays or refuses work, and cannot release a write":
-        SetQuota SwitchBreaker Heartbeat ChangeTokens ReportSecrets;
+        SetQuota SwitchBreaker Heartbeat ChangeTokens ReportSecrets RecordSuccessor;
     excluded "it notifies others of a decision":
         ApplyChannels RegisterWebhook ReportDelivery ApplySinks ReportSink;
     excluded "it protects the record of past decisions":

@@ -127,6 +127,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::KeepCosigned(command) => witness::keep(ledger, command),
         Command::RestoreCluster(command) => restore::begin(ledger, stamp, command),
         Command::RecoverAdmin(node, admin) => bootstrap::recover_admin(ledger, stamp, *node, admin),
+        Command::RecordSuccessor(command) => restore::record_successor(ledger, stamp, command),
         Command::DoubtAll => restore::doubt_all(ledger, stamp),
         Command::ApplySinks(command) => settings::apply_sinks(ledger, stamp, envelope, command),
         Command::ReportSink(command) => sinks::report(ledger, stamp, envelope, command),

@@ -22,7 +22,7 @@ use crate::decide::execution::doubt;
 use crate::decide::intents::approve::is_same_person;
 use crate::decide::transition::Transition;
 use crate::forms::access::AgentRow;
-use crate::forms::cluster::RestoreCluster;
+use crate::forms::cluster::{RecordSuccessor, RestoreCluster};
 use crate::forms::freezes::{Freeze, FreezeEnd, FreezeEvent, FreezeRow, SettleFreezes, Unfreeze};
 use crate::forms::intents::Vote;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop, elsewhere};
@@ -99,6 +99,22 @@ pub(crate) fn of_all(
     let (reason, by) = (command.reason.clone(), command.by.clone());
     let mut row = begun(ledger, stamp, NamespaceId::DEFAULT, FreezeScope::All, reason, None, by)?;
     row.settled_at = Some(stamp.time);
+    Ok(Event::Freeze(FreezeEvent::Frozen { row: Box::new(row), salt: command.salt }))
+}
+
+/// The freeze of a cluster that another one has replaced. It does not expire.
+pub(crate) fn of_replaced(
+    ledger: &impl Read,
+    stamp: Stamp,
+    command: &RecordSuccessor,
+) -> Result<Event, Stop> {
+    let reason = alloc::format!(
+        "cluster {} has replaced this one; send requests to that cluster",
+        command.successor.cluster_id
+    );
+    let by = String::from("system");
+    let mut row = begun(ledger, stamp, NamespaceId::DEFAULT, FreezeScope::All, reason, None, by)?;
+    row.settled_at = (!covers_an_open_claim(ledger, &row)?).then_some(stamp.time);
     Ok(Event::Freeze(FreezeEvent::Frozen { row: Box::new(row), salt: command.salt }))
 }
 

@@ -134,7 +134,7 @@ pub struct FreezeRow {
     /// The reason, in the words of who requested it.
     #[n(3)]
     pub reason: String,
-    /// Who requested it; `None` where a restored cluster began with it.
+    /// Who requested it; `None` for the freeze of a restored or a replaced cluster.
     #[n(4)]
     pub by: Option<AgentId>,
     /// Under which name.

@@ -1,8 +1,8 @@
-//! Queries on the cluster: its nodes, the restore that created it, whether it has taken over from
-//! the cluster that it was restored from, and data that shows whether a data key is the right one.
+//! Queries on the cluster: its nodes, the restore that created it, whether it is in production, and
+//! data that shows whether a data key is the right one.
 //!
-//! Invariant: a cluster that has taken over stays in production, because only a restore creates a
-//! freeze without a requester.
+//! Invariant: a cluster leaves production only for a successor, because only that and a restore
+//! create a freeze without a requester.
 
 use alloc::string::String;
 use alloc::vec::Vec;
@@ -36,20 +36,45 @@ pub enum ClusterMode {
     Standby,
     /// It is a restored copy that never takes over.
     Rehearsal,
+    /// Another cluster has taken over from it. It takes over again when its freeze ends.
+    Replaced,
+}
+
+impl ClusterMode {
+    /// All modes.
+    pub const ALL: [Self; 4] = [Self::Production, Self::Standby, Self::Rehearsal, Self::Replaced];
+
+    /// The name used on the wire.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Production => "production",
+            Self::Standby => "standby",
+            Self::Rehearsal => "rehearsal",
+            Self::Replaced => "replaced",
+        }
+    }
 }
 
 /// The mode of the cluster, or `None` if the state has no cluster yet.
 pub fn cluster_mode(ledger: &(impl Read + ?Sized)) -> Result<Option<ClusterMode>, Fault> {
     let Some(cluster) = state::cluster(ledger)? else { return Ok(None) };
-    Ok(Some(if cluster.unknown_until.is_none() {
+    Ok(Some(if cluster.successor.is_some() {
+        ClusterMode::Replaced
+    } else if cluster.unknown_until.is_none() {
         ClusterMode::Production
     } else if last_restore(ledger)?.is_some_and(|row| row.options.is_rehearsal) {
         ClusterMode::Rehearsal
-    } else if in_force(ledger, NamespaceId::CLUSTER)?.iter().any(|freeze| freeze.by.is_none()) {
+    } else if awaits_take_over(ledger)? {
         ClusterMode::Standby
     } else {
         ClusterMode::Production
     }))
+}
+
+/// Whether the freeze of a restored or a replaced cluster is in force.
+pub(crate) fn awaits_take_over(ledger: &(impl Read + ?Sized)) -> Result<bool, Fault> {
+    Ok(in_force(ledger, NamespaceId::CLUSTER)?.iter().any(|freeze| freeze.by.is_none()))
 }
 
 /// The ids of the clusters from which this one was restored, directly or not, oldest first.

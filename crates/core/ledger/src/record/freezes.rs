@@ -60,6 +60,9 @@ impl<R: Read> Recorder<R> {
             FreezeEvent::Unfrozen { row, by } => {
                 self.ledger.delete(table::freeze(row.home(), row.id));
                 self.ledger.delete(table::freeze_mark(row.home(), row.id));
+                if row.by.is_none() {
+                    self.take_over(stamp)?;
+                }
                 let (votes, needed) = by.as_ref().map_or((0, 0), |by| (by.votes, by.needed));
                 let reason = by.as_deref().and_then(reason);
                 let body = LeafBody::Unfrozen { freeze: row.id, votes, needed, reason };

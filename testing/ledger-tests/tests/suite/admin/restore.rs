@@ -4,20 +4,22 @@
 use std::cell::Cell;
 
 use ledger::forms::audit::{EndorseKey, LeafBody, LeafRestore, Lineage, origin};
-use ledger::forms::cluster::{ChangeCluster, CopyOf, FirstKey, NewNode, RestoreCluster};
+use ledger::forms::cluster::{
+    ChangeCluster, CopyOf, FirstKey, NewNode, RecordSuccessor, RestoreCluster, Successor,
+};
 use ledger::forms::execution::{AttemptEnd, Resolve};
 use ledger::forms::freezes::{FreezeRow, Unfreeze};
 use ledger::forms::intents::IssueLink;
 use ledger::forms::outward::RegisterWebhook;
 use ledger::forms::table::Table;
 use ledger::forms::{BatchHeader, Command, Fault, Reply, encode_batch};
-use ledger::query::{self, Direction, MapState, Read, Visit};
+use ledger::query::{self, ClusterMode, Direction, MapState, Read, Visit};
 use ledger::session::Session;
 use types::codec::{decode, encode};
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::*;
 
-use crate::support::phone::Scene;
+use crate::support::phone::{Scene, issue};
 use crate::support::{ADMIN, NS, accepted, word};
 
 /// The dedup window of the phone line.
@@ -101,6 +103,41 @@ fn what_was_released_is_in_doubt_and_nothing_runs_until_a_person_says_so() {
         Resolve { intent: allowed, succeeded: true, effect: None, reason: "it rang".into() };
     let reply = scene.node.send(Some(scene.person), Command::Resolve(resolve));
     assert_eq!(word(&reply), "succeeded");
+}
+
+fn successor(since: LogTime) -> Command {
+    let successor = Successor { cluster_id: "c1".into(), since };
+    Command::RecordSuccessor(Box::new(RecordSuccessor { successor, salt: Salt([5; 32]) }))
+}
+
+fn mode_after(scene: &mut Scene, command: Command) -> ClusterMode {
+    assert_eq!(scene.node.send(None, command), Reply::Done);
+    query::cluster_mode(&scene.node.state).unwrap().unwrap()
+}
+
+#[test]
+fn a_replaced_cluster_refuses_claims_until_it_takes_over_again() {
+    let mut scene = Scene::of(true);
+    // The successor's clock is ahead.
+    let since = scene.node.now.plus_ms(3_600_000);
+    assert_eq!(mode_after(&mut scene, successor(since)), ClusterMode::Production, "at level 1");
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Replacement.level()));
+    let allowed = scene.allowed(1);
+    for _ in 0..2 {
+        assert_eq!(mode_after(&mut scene, successor(since)), ClusterMode::Replaced);
+    }
+    assert!(only_freeze(&scene).reason.starts_with("cluster c1 has replaced this one"));
+    assert_eq!(scene.claim(allowed).unwrap_err(), "refused: Frozen");
+    assert_eq!(word(&scene.node.send(Some(scene.agent), issue(allowed))), "refused: Frozen");
+
+    let person = scene.person;
+    assert_eq!(unfreeze(&mut scene, person), "refused: Role");
+    assert_eq!(unfreeze(&mut scene, ADMIN), "ended: true");
+    assert_eq!(mode_after(&mut scene, successor(since)), ClusterMode::Production);
+    scene.claim(allowed).unwrap();
+    assert_eq!(mode_after(&mut scene, successor(since.plus_ms(2))), ClusterMode::Replaced);
+    restored_cluster(&mut scene);
+    assert_eq!(mode_after(&mut scene, successor(since.plus_ms(3))), ClusterMode::Standby);
 }
 
 #[test]
@@ -326,6 +363,7 @@ fn durable_forms_stay_as_they_are() {
             Command::RestoreCluster(Box::new(begin)),
             format!("8218328187626331{node}000961616172{}", bytes("05")),
         ),
+        (successor(LogTime(7)), format!("8218a081828262633107{}", bytes("05"))),
         (Command::DoubtAll, "82183380".to_owned()),
         (Command::RecoverAdmin(NodeId(4), admin), format!("82185a82048401616102{}", bytes("05"))),
         (Command::ChangeCluster(ChangeCluster::BackUp(NodeId(2))), "8218198182068102".to_owned()),

@@ -1,5 +1,5 @@
 //! Restores a cluster from a copy of its state: from a backup, or from the data of one node after
-//! the majority was permanently lost.
+//! the majority was permanently lost. Also freezes a cluster that such a copy has replaced.
 //!
 //! The copy lacks what happened after it was made. So whatever was allowed or claimed is in doubt,
 //! nothing runs until a person ends the freeze, and what may repeat a lost action is held for
@@ -21,8 +21,9 @@ use crate::decide::freezes;
 use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::audit::Leaf;
-use crate::forms::cluster::RestoreCluster;
+use crate::forms::cluster::{ClusterEvent, RecordSuccessor, RestoreCluster};
 use crate::forms::{Effect, Event, Fault, Refusal, Reply, Stop, elsewhere, table};
+use crate::query::cluster::ClusterMode;
 use crate::query::execution::claims::with_early_claims;
 use crate::query::{Direction, Read, cluster, state};
 
@@ -52,6 +53,29 @@ pub(crate) fn begin(
         events: alloc::vec![Event::ClusterRestored(Box::new(command.clone())), frozen],
         effects: alloc::vec![Effect::PrincipalsChanged, Effect::FreezesChanged],
     })
+}
+
+/// Freezes a cluster in production, unless it has taken over since its successor did. Ending that
+/// freeze is a take-over.
+///
+/// # Errors
+/// Faults only.
+pub(crate) fn record_successor(
+    ledger: &impl Read,
+    stamp: Stamp,
+    command: &RecordSuccessor,
+) -> Result<Transition, Stop> {
+    let mut done = Transition::reply(Reply::Done);
+    let took_over_at = cluster(ledger)?.and_then(|row| row.took_over_at);
+    if state::has_feature(ledger, Feature::Replacement)?
+        && cluster::cluster_mode(ledger)? == Some(ClusterMode::Production)
+        && took_over_at < Some(command.successor.since)
+    {
+        done.events.push(Event::Cluster(ClusterEvent::Replaced(command.successor.clone())));
+        done.events.push(freezes::of_replaced(ledger, stamp, command)?);
+        done.effects.push(Effect::FreezesChanged);
+    }
+    Ok(done)
 }
 
 /// Marks allowed and claimed intents as in doubt, and asks again about held ones, a bounded number

@@ -80,6 +80,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
         | Command::KeepCheckpoint(_)
         | Command::KeepCosigned(_)
         | Command::ChangeCluster(_)
+        | Command::RecordSuccessor(_)
         | Command::RaiseFeatureLevel(_)
         | Command::RegisterAgent(_)
         | Command::SetAgentStatus(_)

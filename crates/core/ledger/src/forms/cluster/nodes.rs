@@ -8,6 +8,7 @@ use types::{AgentId, LogTime, NodeId};
 
 use crate::forms::access::principals::{AgentRow, KeyRow};
 use crate::forms::cluster::namespaces::FirstKey;
+use crate::forms::cluster::restore::Successor;
 
 /// See [`crate::forms::Command::Bootstrap`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -161,6 +162,8 @@ pub enum ClusterEvent {
         /// By whom.
         by: AgentId,
     },
+    /// Another cluster has replaced this one. The freeze that follows has the audit entry.
+    Replaced(Successor),
 }
 
 /// The cluster got its id and its first admin.
@@ -194,6 +197,27 @@ pub struct ClusterRow {
     /// Whether an operator has ended the precaution after that restore.
     #[cbor(n(3), skip_if = "types::codec::is_false")]
     pub has_ended_precaution: bool,
+    /// When it last took over, if that was at feature level 18 or higher.
+    #[n(4)]
+    pub took_over_at: Option<LogTime>,
+    /// The cluster that has replaced it, until it takes over again.
+    #[n(5)]
+    pub successor: Option<Successor>,
+}
+
+impl ClusterRow {
+    /// The row of a cluster that was not restored.
+    #[must_use]
+    pub fn new(id: String, created_at: LogTime) -> Self {
+        Self {
+            id,
+            created_at,
+            unknown_until: None,
+            has_ended_precaution: false,
+            took_over_at: None,
+            successor: None,
+        }
+    }
 }
 
 /// A node that belongs to the cluster, or did.

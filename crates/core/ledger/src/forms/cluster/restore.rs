@@ -1,5 +1,5 @@
-//! The command that restores a cluster, what the cluster knows of its restore, and the idempotency
-//! keys that outlast one.
+//! The command that restores a cluster, what a cluster knows of its restore and of its successor,
+//! and the idempotency keys that outlast a restore.
 
 use alloc::collections::BTreeMap;
 use alloc::format;
@@ -85,6 +85,28 @@ pub struct RestoreRow {
     /// What it has lost, if that is known.
     #[n(2)]
     pub lost: Option<LostPeriod>,
+}
+
+/// See [`crate::forms::Command::RecordSuccessor`].
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct RecordSuccessor {
+    /// What the node has found.
+    #[n(0)]
+    pub successor: Successor,
+    /// For the commitment to the freeze's reason in the audit tree.
+    #[n(1)]
+    pub salt: Salt,
+}
+
+/// A cluster that has taken over from this one.
+#[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
+pub struct Successor {
+    /// Its id.
+    #[n(0)]
+    pub cluster_id: String,
+    /// When it took over, by its own log time.
+    #[n(1)]
+    pub since: LogTime,
 }
 
 /// The key under which an intent is sent to its target. A revision keeps it.

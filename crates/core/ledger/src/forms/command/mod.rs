@@ -18,7 +18,7 @@ use crate::forms::archive::catalog::ArchiveCommand;
 use crate::forms::audit::tree::{ApplySinks, CosignedRow, EndorseKey, KeepCheckpoint, ReportSink};
 use crate::forms::cluster::namespaces::{CreateNamespace, CreateTemporaryNamespace, FirstKey};
 use crate::forms::cluster::nodes::{Bootstrap, ChangeCluster};
-use crate::forms::cluster::restore::RestoreCluster;
+use crate::forms::cluster::restore::{RecordSuccessor, RestoreCluster};
 use crate::forms::execution::commands::{
     Claim, ClaimOrder, Heartbeat, IssueOrder, ReportAttempt, ReportOrder, Resolve, SwitchBreaker,
     TakeOver,
@@ -273,6 +273,9 @@ pub enum Command {
     /// The executor says whether it has the secrets of a destination; from feature level 10 on.
     #[n(71)]
     ReportSecrets(#[n(0)] Box<ReportSecrets>),
+    /// A node has found that another cluster has replaced this one; from feature level 18 on.
+    #[n(160)]
+    RecordSuccessor(#[n(0)] Box<RecordSuccessor>),
 }
 
 /// An `Idempotency-Key` header: per credential and route; same body means same canonical JSON. A

@@ -35,6 +35,7 @@ fn are_short(command: &Command) -> bool {
         Command::Bootstrap(new) => is_short(&new.cluster_id),
         Command::RecoverAdmin(_, admin) => is_short(&admin.name),
         Command::RestoreCluster(new) => is_short(&new.cluster_id),
+        Command::RecordSuccessor(found) => is_short(&found.successor.cluster_id),
         Command::CreateNamespace(new) => is_short(&new.name),
         Command::CreateTemporaryNamespace(new) => is_short(&new.name),
         Command::RemoveNamespace(name) => is_short(name),

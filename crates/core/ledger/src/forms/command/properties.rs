@@ -121,6 +121,7 @@ commands! {
     KeepCosigned       "keep_cosigned"        Leader  Continues  Never
     RestoreCluster     "begin_anew"           Client  Continues  Always
     DoubtAll           "doubt_all"            Client  Continues  Always
+    RecordSuccessor    "record_successor"     Client  Continues  Never
     RecoverAdmin       "recover_admin"        Client  Continues  Always
     ApplySinks         "apply_sinks"          Client  Waits      Always
     ReportSink         "report_sink"          Leader  Continues  Never

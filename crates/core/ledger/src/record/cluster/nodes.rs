@@ -59,15 +59,14 @@ impl<R: Read> Recorder<R> {
             ClusterEvent::JoinTokenIssued { expires_at, by } => {
                 (Some(*by), LeafBody::JoinTokenIssued(*expires_at))
             }
+            ClusterEvent::Replaced(successor) => return self.replaced(successor),
         };
         self.leaf(stamp, namespace, by, None, body, &LeafDetail::default())
     }
 
     pub(crate) fn bootstrapped(&mut self, stamp: Stamp, event: &Bootstrapped) -> Result<(), Fault> {
         let Bootstrapped { cluster_id, admin, key, node, level } = event;
-        let (id, created_at) = (cluster_id.clone(), stamp.time);
-        let cluster =
-            ClusterRow { id, created_at, unknown_until: None, has_ended_precaution: false };
+        let cluster = ClusterRow::new(cluster_id.clone(), stamp.time);
         self.ledger.put(table::meta(Meta::Cluster), encode(&cluster));
         self.ledger.put(table::meta(Meta::FeatureLevel), encode(level));
         self.put_namespace(&NamespaceRow {

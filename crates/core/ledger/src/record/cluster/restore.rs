@@ -1,4 +1,5 @@
 //! Recording a restore: the tree and state that the cluster continues, and what is in doubt.
+//! Also the take-overs of this cluster, and of its successor.
 //!
 //! Invariant: nothing that the lost cluster's nodes hold is valid in the new one: no membership,
 //! and no signing key.
@@ -8,13 +9,16 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use types::codec::{decode, encode};
-use types::{IntentId, NamespaceId, Phase, Stamp};
+use types::{Feature, IntentId, NamespaceId, Phase, Stamp};
 
 use crate::forms::audit::{AuditKeyRow, LeafBody, LeafDetail, LeafRestore, Lineage};
-use crate::forms::cluster::{ClusterRow, LostPeriod, NodeRow, RestoreCluster, RestoreRow};
+use crate::forms::cluster::{
+    ClusterRow, LostPeriod, NodeRow, RestoreCluster, RestoreRow, Successor,
+};
 use crate::forms::table::{self, Meta, Table};
 use crate::forms::{Fault, missing};
 use crate::query::audit::checkpoints::audit_keys;
+use crate::query::cluster::awaits_take_over;
 use crate::query::{Direction, Read, state};
 use crate::record::Recorder;
 use crate::record::outward::deliveries::Attribution;
@@ -50,12 +54,7 @@ impl<R: Read> Recorder<R> {
         self.remove_nodes(stamp)?;
         self.put_new_node(stamp, node)?;
         let unknown_until = Some(stamp.time);
-        let row = ClusterRow {
-            id: cluster_id.clone(),
-            created_at: stamp.time,
-            unknown_until,
-            has_ended_precaution: false,
-        };
+        let row = ClusterRow { unknown_until, ..ClusterRow::new(cluster_id.clone(), stamp.time) };
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
         let lineage = Lineage {
             cluster_id: old.id,
@@ -81,6 +80,28 @@ impl<R: Read> Recorder<R> {
     pub(crate) fn end_precaution(&mut self) -> Result<(), Fault> {
         let row = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
         let row = ClusterRow { has_ended_precaution: true, ..row };
+        self.ledger.put(table::meta(Meta::Cluster), encode(&row));
+        Ok(())
+    }
+
+    pub(crate) fn replaced(&mut self, successor: &Successor) -> Result<(), Fault> {
+        let row = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
+        let row = ClusterRow { successor: Some(successor.clone()), ..row };
+        self.ledger.put(table::meta(Meta::Cluster), encode(&row));
+        Ok(())
+    }
+
+    /// A freeze without a requester has ended. If it was the last, the cluster takes over.
+    pub(crate) fn take_over(&mut self, stamp: Stamp) -> Result<(), Fault> {
+        if !state::has_feature(&self.ledger, Feature::Replacement)?
+            || awaits_take_over(&self.ledger)?
+        {
+            return Ok(());
+        }
+        let mut row = state::cluster(&self.ledger)?.ok_or_else(|| missing("the cluster's row"))?;
+        // The successor's clock may be ahead of this cluster's.
+        let after_successor = row.successor.take().map(|successor| successor.since.plus_ms(1));
+        row.took_over_at = after_successor.max(Some(stamp.time));
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
         Ok(())
     }
