@@ -68,8 +68,8 @@ pub(crate) struct UnfreezeArgs {
     /// Only show the intents that will run or resume once it ends
     #[arg(long, conflicts_with = "reason")]
     dry_run: bool,
-    /// Let a restored cluster take over although the old cluster has uploaded its backup in the
-    /// last two minutes. Make sure that all its nodes are stopped
+    /// Take over although the cluster that this one replaces has uploaded its backup in the last
+    /// two minutes. Make sure that all its nodes are stopped
     #[arg(long, conflicts_with = "dry_run")]
     even_if_old_cluster_runs: bool,
 }

@@ -4,15 +4,16 @@
 //! configuration starts.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use ledger::forms::cluster::RestoreOptions;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
-use qgate_terminal::output::{Column, Output, cell, note};
+use qgate_terminal::output::{Column, Output, cell, harmless, note};
 use qgate_terminal::recovery::{BeginArgs, ForceNewArgs, RestoreArgs};
 use replica::{
-    BucketSource, RestoreError, RestoreReason, Restored, Source, StoreError, restore_cluster,
-    restore_from_bucket,
+    BucketSource, ListedBackup, RestoreError, RestoreReason, Restored, Source, StoreError,
+    restore_cluster, restore_from_bucket,
 };
 use serde_json::{Value, json};
 use types::Feature;
@@ -22,6 +23,9 @@ use crate::bucket_backup::{self, on_own_runtime, reporter, time_text};
 use crate::config::Config;
 use crate::keys::data_key;
 use crate::replication::{identity, replica_config};
+
+/// The loss of the other nodes may have taken the bucket too.
+const COMPARE_WITHIN: Duration = Duration::from_secs(15);
 
 const BEGUN: &[Column<Value>] = &[
     ("cluster", |row| cell(&row["cluster_id"])),
@@ -63,7 +67,13 @@ pub fn force_new(output: Output, args: ForceNewArgs) -> Outcome {
 fn from_files(output: Output, from: &Source, node: &NewNode) -> Outcome {
     let restored = restore_cluster(&node.settings, from, &node.words);
     let restored = restored.map_err(|error| failed(&error))?;
-    on_own_runtime(|| node.finish(output, &restored))
+    on_own_runtime(|| async {
+        let done = node.finish(output, &restored).await;
+        if matches!(from, Source::Node(_)) {
+            node.warn_of_newer_backup(&restored).await;
+        }
+        done
+    })
 }
 
 async fn from_bucket(output: Output, args: RestoreArgs) -> Outcome {
@@ -108,6 +118,34 @@ impl NewNode {
         self.report(output, restored);
         archive_check::warn_unless_present(&self.config, &restored.archive_objects).await;
         Ok(Exit::Done)
+    }
+
+    async fn warn_of_newer_backup(&self, restored: &Restored) {
+        let Some(url) = self.config.backup.as_ref().map(|backup| &backup.bucket.url) else {
+            return;
+        };
+        let compared = async {
+            let bucket = bucket_backup::open(&self.config, None, bucket::Retries::Brief);
+            let bucket = bucket.map_err(|failure| failure.what)?;
+            let newer = replica::newer_backup(bucket, &self.settings.data_key, restored).await;
+            newer.map_err(|error| error.to_string())
+        };
+        let compared = tokio::time::timeout(COMPARE_WITHIN, compared).await;
+        match compared.unwrap_or_else(|_| Err("the bucket does not answer".into())) {
+            Ok(None) => {}
+            Ok(Some(ListedBackup { folder, last_upload, .. })) => note(&format!(
+                "warning: the backup is newer than the surviving node, and its last upload was at \
+                 {}. To keep its changes, do not start this node: empty {}, and run `qgate cluster \
+                 restore` with `--from {url} --cluster {}`",
+                last_upload.map(time_text).unwrap_or_default(),
+                self.config.data_dir.display(),
+                harmless(&folder),
+            )),
+            Err(why) => note(&format!(
+                "warning: the surviving node cannot be compared with the backup at {url}, which \
+                 may have more changes: {why}"
+            )),
+        }
     }
 
     fn report(&self, output: Output, restored: &Restored) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use ledger::forms::{Effect, Fault, Reply};
-use ledger::query::Read;
+use ledger::query::{ClusterMode, Read};
 use tokio::sync::{broadcast, oneshot, watch};
 use types::{Digest, LogIndex, LogTime, NodeId};
 
@@ -61,6 +61,9 @@ pub enum ProposeError {
          new is accepted; decisions, reports and reads continue; ask an operator to free space"
     )]
     DiskFull,
+    /// Nothing happened: the cluster is replaced, and its feature level is too low to record that.
+    #[error("another cluster has replaced this one; send requests to that cluster")]
+    Replaced,
 }
 
 /// Which nodes may propose a command.
@@ -379,6 +382,24 @@ pub trait Log: Send + Sync + 'static {
     /// this node cannot tell, and `None` if the cluster has no such backup.
     fn oldest_backup(&self) -> Option<LogIndex> {
         None
+    }
+
+    /// The cluster's mode, which is `Replaced` as soon as this node has found a successor. `None`
+    /// if it is unknown.
+    fn cluster_mode(&self) -> Option<ClusterMode> {
+        None
+    }
+
+    /// Whether the cluster is replaced, or this node has yet to look for a successor after an
+    /// outage. The node must send nothing to other systems then.
+    fn may_be_replaced(&self) -> bool {
+        false
+    }
+
+    /// Waits a few seconds at most, until the cluster is not [replaced](Self::may_be_replaced), or
+    /// the ledger says that it is. Only then may a claim be proposed.
+    fn wait_for_successor_check(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(std::future::ready(Ok(())))
     }
 
     /// A fatal fault: this node gives up leadership and exits with this reason.

@@ -9,7 +9,7 @@ use cluster_log::{
 };
 use futures::future::BoxFuture;
 use ledger::forms::{Effect, Fault};
-use ledger::query::Read;
+use ledger::query::{ClusterMode, Read};
 use tokio::sync::{broadcast, watch};
 use types::{LogIndex, LogTime, NodeId};
 
@@ -125,6 +125,18 @@ impl Log for Replica {
         // Uploads of other nodes reveal a backup that this node's configuration lacks.
         let exists = self.core.config.backup.is_some() || self.core.backup.uploaded() > 0;
         exists.then(|| LogIndex(self.core.backup.oldest_base.load(Ordering::Relaxed)))
+    }
+
+    fn cluster_mode(&self) -> Option<ClusterMode> {
+        self.core.cluster_mode()
+    }
+
+    fn may_be_replaced(&self) -> bool {
+        self.core.may_be_replaced()
+    }
+
+    fn wait_for_successor_check(&self) -> BoxFuture<'_, Result<(), ProposeError>> {
+        Box::pin(self.core.wait_for_successor_check())
     }
 
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {

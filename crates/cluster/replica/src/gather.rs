@@ -63,9 +63,10 @@ impl ReplySlot {
                 ProposeError::NoLeader | ProposeError::Stopping | ProposeError::OutOfService => {
                     ForwardError::NotLeader
                 }
-                ProposeError::Unknown | ProposeError::Behind | ProposeError::DiskFull => {
-                    ForwardError::Unknown
-                }
+                ProposeError::Unknown
+                | ProposeError::Behind
+                | ProposeError::DiskFull
+                | ProposeError::Replaced => ForwardError::Unknown,
             } as i32),
         });
     }

@@ -32,6 +32,7 @@ mod status;
 pub use backup::archive_objects::ArchiveObjects;
 pub use backup::error::{BackupError, BackupKind, ListedBackup};
 pub use backup::histories::running_predecessor;
+pub use backup::newer::newer_backup;
 pub use backup::read::{BucketSource, CheckedBackup, ReadProgress, check_backup};
 pub use backup::settings::BackupSettings;
 pub use config::JoinPlan;

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use ledger::query::ClusterMode;
 use openraft::Instant as _;
 use openraft::async_runtime::watch::WatchReceiver as _;
 use telemetry::{Counter, Gauge, Histogram, number};
@@ -68,6 +69,7 @@ pub(crate) struct ReplicaMeters {
     erasure_pending: Gauge,
     backup_age: Gauge,
     backup_maintenance_failing: Gauge,
+    modes: [(ClusterMode, Gauge); ClusterMode::ALL.len()],
 }
 
 impl Default for ReplicaMeters {
@@ -101,6 +103,8 @@ impl Default for ReplicaMeters {
             erasure_pending: telemetry::ERASURE_PENDING_SECONDS.gauge(&[]),
             backup_age: telemetry::BACKUP_AGE_SECONDS.gauge(&[]),
             backup_maintenance_failing: telemetry::BACKUP_MAINTENANCE_FAILING.gauge(&[]),
+            modes: ClusterMode::ALL
+                .map(|mode| (mode, telemetry::CLUSTER_MODE.gauge(&[mode.name()]))),
         }
     }
 }
@@ -173,6 +177,10 @@ impl ReplicaMeters {
         self.erasure_pending.set(pending.unwrap_or_default().as_secs_f64());
         self.backup_age.set(core.backup_age().map_or(f64::NAN, |age| age.as_secs_f64()));
         self.backup_maintenance_failing.set(u8::from(core.is_backup_maintenance_failing()));
+        let current = core.cluster_mode();
+        for (mode, gauge) in &self.modes {
+            gauge.set(u8::from(current == Some(*mode)));
+        }
     }
 }
 

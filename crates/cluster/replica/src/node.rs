@@ -23,7 +23,7 @@ use tokio::task::JoinHandle;
 use types::NodeId;
 
 use crate::backup::shared::BackupState;
-use crate::backup::upload;
+use crate::backup::{successor, upload};
 use crate::config::{Begin, Config};
 use crate::health::degradation::Degradation;
 use crate::health::disk;
@@ -222,6 +222,7 @@ impl Replica {
             tasks.push(tokio::spawn(join::run(core.clone(), plan, is_known)));
         }
         if let Some(settings) = core.config.backup.clone() {
+            tasks.push(tokio::spawn(successor::run(core.clone(), settings.clone())));
             tasks.push(tokio::spawn(upload::run(core.clone(), settings)));
         }
         let peer_server = Mutex::new(None);

@@ -112,12 +112,13 @@ impl Archiver {
 
     async fn lead(&self) {
         let (log, patience) = (self.node.gate.log(), self.node.settings.after.min(DAY));
+        let working_term = || log.leading_term().filter(|_| !log.may_be_replaced());
         loop {
             sleep(POLL_EVERY).await;
-            let Some(term) = log.leading_term().filter(|_| log.knows_time()) else { continue };
+            let Some(term) = working_term().filter(|_| log.knows_time()) else { continue };
             let Ok(Some(leader)) = Leader::new(&self.node, patience) else { continue };
             let deposed = async {
-                while log.leading_term() == Some(term) {
+                while working_term() == Some(term) {
                     sleep(POLL_EVERY).await;
                 }
             };

@@ -234,6 +234,9 @@ impl Gate {
 
     /// Sends an envelope and waits for its answer. If it names archived intents, recalls them.
     pub(crate) async fn send(&self, mut envelope: Envelope) -> Result<CommandReply, GateError> {
+        if matches!(envelope.command, Command::IssueOrder(_) | Command::ClaimOrder(_)) {
+            self.log.wait_for_successor_check().await?;
+        }
         for _ in 0..RECALL_TRIES_MAX {
             let answer = self.answer(self.queue(&envelope, || encode_command(&envelope))).await?;
             let (namespace, key) = (envelope.namespace, envelope.credential);

@@ -131,7 +131,8 @@ impl Round {
     }
 
     fn try_begin_due(&mut self) -> Result<Duration, GateError> {
-        let Some(now) = self.gate.leader_time() else { return Ok(REST_MAX) };
+        let now = self.gate.leader_time().filter(|_| !self.gate.may_be_replaced());
+        let Some(now) = now else { return Ok(REST_MAX) };
         self.rests.retain(|_, until| *until > Instant::now());
         // How many are on their way to each receiver, and how many may be.
         let mut shares: HashMap<ReceiverKey, (usize, usize)> = HashMap::new();

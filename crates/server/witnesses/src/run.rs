@@ -134,7 +134,7 @@ impl Round {
 
     /// Asks all that have not cosigned the newest head yet, once the previous round is over.
     fn look(&mut self) {
-        if self.places.iter().any(WitnessState::is_waited_for) {
+        if self.places.iter().any(WitnessState::is_waited_for) || self.gate.may_be_replaced() {
             return;
         }
         let newest = match self.gate.newest_head() {

@@ -330,6 +330,9 @@ table! {
     BACKUP_AGE_SECONDS: Gauge in Seconds, "gate_backup_age_seconds" [];
     /// Is 1 on the leader if its last attempt to take a base backup or to expire old ones failed.
     BACKUP_MAINTENANCE_FAILING: Gauge in Count, "gate_backup_maintenance_failing" [];
+    /// Is 1 for the cluster's `mode`, and 0 for the others: `production`, `standby` (a restored
+    /// copy that has not taken over), `rehearsal` or `replaced`.
+    CLUSTER_MODE: Gauge in Count, "gate_cluster_mode" ["mode"];
     /// Is 1 if the node cannot read the archive, or if it leads and cannot maintain it.
     ARCHIVE_FAILING: Gauge in Count, "gate_archive_failing" [];
     /// Reports how many intents have moved to the archive.

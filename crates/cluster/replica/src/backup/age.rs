@@ -24,7 +24,7 @@ const POLL_EVERY: Duration = Duration::from_millis(20);
 
 impl Core {
     fn backup_settings(&self) -> Option<&BackupSettings> {
-        self.config.backup.as_ref().filter(|_| !self.backup.is_rehearsal.load(Ordering::Relaxed))
+        self.config.backup.as_ref().filter(|_| self.is_backed_up())
     }
 
     /// `None` if continuous backup is off.
@@ -45,7 +45,7 @@ impl Core {
 
     pub(crate) fn backup_warnings(&self) -> Vec<Warning> {
         let warning = |code, message| Warning { code, is_only_advice: false, node: None, message };
-        let mut warnings = Vec::new();
+        let mut warnings = Vec::from_iter(self.successor_warning());
         if let Some(age) = self.backup_age().filter(|age| *age > STALE_AFTER) {
             let message = format!(
                 "the backup has not been up to date for {} s: see the leader's log, and check \

@@ -65,13 +65,7 @@ impl Chain {
             Ok((query::cluster(view)?, query::ancestors(view)?))
         };
         let (cluster, ancestors) = core.state.with_view(read).ok()?.ok()?;
-        let cluster = cluster?;
-        let folder = Folder {
-            bucket: settings.bucket.clone(),
-            key: core.config.master_key(),
-            cluster_id: cluster.id,
-            created_at: cluster.created_at,
-        };
+        let folder = Folder::new(settings.bucket.clone(), core.config.master_key(), &cluster?);
         Some(Self {
             core: core.clone(),
             settings: settings.clone(),
@@ -186,25 +180,31 @@ impl Chain {
     }
 
     async fn status(&self, previous: Option<Status>) -> Result<Option<Status>, BackupError> {
-        if matches!(previous, Some(Status::Production { .. })) {
+        let read = |view: &dyn Read, _| -> Result<_, Fault> {
+            Ok((query::cluster_mode(view)?, query::cluster(view)?, query::last_restore(view)?))
+        };
+        let (mode, cluster, restore) =
+            self.core.state.with_view(read)?.map_err(BackupError::other)?;
+        let was_in_production =
+            matches!(mode, Some(ClusterMode::Production | ClusterMode::Replaced));
+        let cluster = cluster.filter(|_| was_in_production);
+        let took_over_at = cluster.as_ref().and_then(|row| row.took_over_at);
+        if let Some(Status::Production { take_overs, .. }) = &previous
+            && take_overs.last() >= took_over_at.as_ref()
+        {
             return Ok(previous);
         }
-        let read = |view: &dyn Read, _| -> Result<_, Fault> {
-            let is_restored = query::cluster(view)?.is_some_and(|row| row.unknown_until.is_some());
-            Ok((query::cluster_mode(view)?, is_restored, query::last_restore(view)?))
-        };
-        let (mode, is_restored, restore) =
-            self.core.state.with_view(read)?.map_err(BackupError::other)?;
-        Ok(if mode != Some(ClusterMode::Production) {
-            Some(Status::Copy)
-        } else if !is_restored {
-            Some(Status::Production { since: LogTime(0), replaced: Vec::new() })
-        } else if restore.is_some() || previous.is_some() {
-            Some(histories::take_over(&self.folder, &self.ancestors, self.core.now()).await?)
-        } else {
+        let Some(cluster) = cluster else { return Ok(Some(Status::Copy)) };
+        if took_over_at.is_none() && cluster.unknown_until.is_none() {
+            let (replaced, take_overs) = (Vec::new(), Vec::new());
+            return Ok(Some(Status::Production { since: LogTime(0), replaced, take_overs }));
+        }
+        if took_over_at.is_none() && restore.is_none() && previous.is_none() {
             // In `ed34ae8`, rehearsals ended their freezes too.
-            None
-        })
+            return Ok(None);
+        }
+        let others = histories::relatives(&self.folder, &self.ancestors).await?;
+        Ok(Some(histories::take_over(&cluster, previous, &others, self.core.now())))
     }
 }
 

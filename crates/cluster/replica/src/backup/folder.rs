@@ -13,6 +13,7 @@ use bucket::Bucket;
 use bytes::Bytes;
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
+use ledger::forms::cluster::ClusterRow;
 use store::MasterKey;
 use types::LogTime;
 use types::codec::{decode, encode_into};
@@ -47,6 +48,10 @@ pub(super) struct Folder {
 }
 
 impl Folder {
+    pub(super) fn new(bucket: Arc<dyn Bucket>, key: MasterKey, cluster: &ClusterRow) -> Self {
+        Self { bucket, key, cluster_id: cluster.id.clone(), created_at: cluster.created_at }
+    }
+
     /// The folders of all clusters in a bucket, oldest first.
     pub(super) async fn all(
         bucket: &Arc<dyn Bucket>,
@@ -66,7 +71,7 @@ impl Folder {
     }
 
     pub(super) fn name(&self) -> String {
-        format!("{}-{}", self.cluster_id, self.created_at.0)
+        folder_name(&self.cluster_id, self.created_at)
     }
 
     pub(super) fn object(&self, kind: &str, number: u64) -> String {
@@ -166,7 +171,16 @@ impl Folder {
 
     /// The newest catalog that can be read, from segment `last` backwards.
     pub(super) async fn catalog(&self, last: u64) -> Result<Option<Catalog>, BackupError> {
-        for number in (1..=last).rev().take(SKIPPED_SEGMENTS_MAX) {
+        self.catalog_among(last, SKIPPED_SEGMENTS_MAX).await
+    }
+
+    /// The same, among this many segments.
+    pub(super) async fn catalog_among(
+        &self,
+        last: u64,
+        segments: usize,
+    ) -> Result<Option<Catalog>, BackupError> {
+        for number in (1..=last).rev().take(segments) {
             match self.segment(number).await {
                 Ok(segment) => return Ok(Some(segment.catalog)),
                 Err(error) if error.is_damage() => {}
@@ -212,6 +226,10 @@ impl Folder {
         }
         Ok(())
     }
+}
+
+pub(super) fn folder_name(cluster_id: &str, created_at: LogTime) -> String {
+    format!("{cluster_id}-{}", created_at.0)
 }
 
 /// Keeps work on large objects away from the threads that serve requests.

@@ -191,9 +191,11 @@ async fn sort_out_relatives(
     catalog: &Catalog,
     cutoff: LogTime,
 ) -> Result<Vec<History>, BackupError> {
-    let Some(Status::Production { since, replaced }) = &catalog.status else {
+    if !matches!(catalog.status, Some(Status::Production { .. })) {
         return Ok(Vec::new());
-    };
+    }
+    let folder = chain.folder.clone();
+    let own = History { folder, last: catalog.number, catalog: catalog.clone() };
     let all = histories::relatives(&chain.folder, &chain.ancestors).await?;
     let (unexpiring, mut others): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|other| other.is_copy_at(None) || other.is_ambiguous());
@@ -201,8 +203,10 @@ async fn sort_out_relatives(
         unexpiring.iter().map(|other| other.folder.name()).collect();
     others.retain(|other| {
         let retention = Duration::from_secs(other.catalog.retention_seconds.unwrap_or(0));
-        let has_expired = other.catalog.time.max(*since) <= cutoff.min(ago(chain, retention));
-        has_expired && replaced.contains(&other.folder.name())
+        let last_in_use = other.catalog.time.max(own.began(None));
+        last_in_use <= cutoff.min(ago(chain, retention))
+            && catalog.replaced().contains(&other.folder.name())
+            && own.replaces(other, None)
     });
     Ok(others)
 }

@@ -65,12 +65,16 @@ pub(super) enum Status {
     Copy,
     #[n(1)]
     Production {
-        /// When it took over, or 0 if it was never restored.
+        /// When it first took over, or 0 if it was never restored.
         #[n(0)]
         since: LogTime,
-        /// The folders of the clusters that it replaced then.
+        /// The folders of the clusters that it has replaced at any time, directly or not.
         #[n(1)]
         replaced: Vec<String>,
+        /// The times of all its take-overs, oldest first. Releases up to `f03a59e` leave them out,
+        /// and their records stop no cluster.
+        #[cbor(n(2), skip_if = "Vec::is_empty")]
+        take_overs: Vec<LogTime>,
     },
 }
 
@@ -112,6 +116,14 @@ impl Catalog {
         }
     }
 
+    /// The take-overs that stop the clusters which this one has replaced.
+    pub(super) fn take_overs(&self) -> &[LogTime] {
+        match &self.status {
+            Some(Status::Production { take_overs, .. }) => take_overs,
+            _ => &[],
+        }
+    }
+
     /// The base from which a restore to this time starts.
     pub(super) fn base_at(&self, time: LogTime) -> Option<Base> {
         self.bases.iter().rfind(|base| base.time <= time).copied()
@@ -120,7 +132,7 @@ impl Catalog {
 
 #[cfg(test)]
 mod tests {
-    use types::codec::encode;
+    use types::codec::{decode, encode};
 
     use super::*;
 
@@ -139,9 +151,31 @@ mod tests {
         };
         let mut segment = Segment { catalog, entries: vec![vec![0xff_u8].into()] };
         assert_eq!(types::hex(&encode(&segment)), "8288010203f604818505060708098161610a8141ff");
-        let replaced = vec!["b".into()];
-        segment.catalog.status = Some(Status::Production { since: LogTime(11), replaced });
-        let expected = "8289010203f604818505060708098161610a8201820b8161628141ff";
-        assert_eq!(types::hex(&encode(&segment)), expected);
+        let production = |take_overs| Status::Production {
+            since: LogTime(11),
+            replaced: vec!["b".into()],
+            take_overs,
+        };
+        for (take_overs, expected) in [
+            (vec![], "8289010203f604818505060708098161610a8201820b8161628141ff"),
+            (vec![LogTime(12)], "8289010203f604818505060708098161610a8201830b816162810c8141ff"),
+        ] {
+            segment.catalog.status = Some(production(take_overs));
+            assert_eq!(types::hex(&encode(&segment)), expected);
+            assert_eq!(decode::<Segment>(&encode(&segment), "segment").unwrap(), segment);
+        }
+    }
+
+    #[test]
+    fn older_releases_read_a_record_with_take_overs() {
+        #[derive(Debug, PartialEq, Decode)]
+        enum Released {
+            #[n(1)]
+            Production(#[n(0)] LogTime, #[n(1)] Vec<String>),
+        }
+        let (since, replaced) = (LogTime(1), vec!["b".to_owned()]);
+        let expected = Released::Production(since, replaced.clone());
+        let record = encode(&Status::Production { since, replaced, take_overs: vec![since] });
+        assert_eq!(decode::<Released>(&record, "status").unwrap(), expected);
     }
 }

@@ -4,6 +4,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use types::LogTime;
 
+use crate::backup::mode::Succession;
+
 #[derive(Default)]
 pub(crate) struct BackupState {
     uploaded: AtomicU64,
@@ -12,8 +14,7 @@ pub(crate) struct BackupState {
     pub(crate) oldest_base: AtomicU64,
     /// This node leads, and its last base backup or expiry has failed.
     pub(crate) is_maintenance_failing: AtomicBool,
-    /// The cluster is a rehearsal, which uploads nothing.
-    pub(crate) is_rehearsal: AtomicBool,
+    pub(super) succession: parking_lot::Mutex<Succession>,
     /// While this node leads: the folders of copies at the backup's URL, which nobody deletes.
     pub(crate) unexpiring_folders: parking_lot::Mutex<Vec<String>>,
     /// Held while a base backup keeps the files of a snapshot.

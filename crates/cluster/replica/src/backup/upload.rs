@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use ledger::query::{self, ClusterMode};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::backup::chain::{Chain, End};
@@ -23,9 +22,6 @@ const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Runs until it is aborted.
 pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
-    if cluster_mode(&core).await == ClusterMode::Rehearsal {
-        return core.backup.is_rehearsal.store(true, Ordering::Relaxed);
-    }
     loop {
         sleep(POLL_EVERY).await;
         let Some(term) = uploading_term(&core) else { continue };
@@ -46,20 +42,10 @@ pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
     }
 }
 
-/// Waits until this node's state has a cluster.
-async fn cluster_mode(core: &Core) -> ClusterMode {
-    loop {
-        if let Ok(Ok(Some(mode))) = core.state.with_view(|view, _| query::cluster_mode(view)) {
-            return mode;
-        }
-        sleep(POLL_EVERY).await;
-    }
-}
-
 /// A leader that has lost its majority still uploads, because it may be the last node left.
 fn uploading_term(core: &Core) -> Option<u64> {
     let is_fit = core.is_in_service() && core.time.is_known() && !*core.stopping.borrow();
-    core.leading_term().filter(|_| is_fit)
+    core.leading_term().filter(|_| is_fit && core.may_upload())
 }
 
 async fn upload_log(chain: &Chain) {

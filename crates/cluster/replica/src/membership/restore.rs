@@ -74,6 +74,8 @@ pub struct Restored {
     pub cluster_id: String,
     /// The lost cluster whose state it has.
     pub old_cluster_id: String,
+    /// When that cluster was created or restored.
+    pub old_created_at: LogTime,
     /// The last entry of the lost cluster's log that it contains.
     pub last_index: LogIndex,
     /// The term of that entry: of two logs the one that ends in a higher term is newer, and only
@@ -288,6 +290,7 @@ pub(super) fn begun(
     Ok(Restored {
         cluster_id: identity.cluster_id,
         old_cluster_id: old.cluster_id,
+        old_created_at: old.created_at,
         last_index,
         last_term,
         last_time,
@@ -301,6 +304,7 @@ pub(super) fn begun(
 /// What the copy says about the lost cluster.
 struct SourceCluster {
     cluster_id: String,
+    created_at: LogTime,
     tree_size: u64,
     feature_level: u32,
     knows_node: bool,
@@ -318,8 +322,8 @@ impl SourceCluster {
         let opens = sealed
             .is_none_or(|sealed| config.data_key.unseal("", &sealed) != Err(UnsealError::OtherKey));
         let feature_level = query::feature_level(view)?;
-        let cluster_id = cluster.id;
-        Ok(Some(Self { cluster_id, tree_size, feature_level, knows_node, opens }))
+        let (cluster_id, created_at) = (cluster.id, cluster.created_at);
+        Ok(Some(Self { cluster_id, created_at, tree_size, feature_level, knows_node, opens }))
     }
 }
 

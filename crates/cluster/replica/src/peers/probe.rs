@@ -85,6 +85,7 @@ impl Core {
             other_data_key_ids: self.config.data_key.others().map(|key| key.id()).collect(),
             backup_uploaded: self.backup.uploaded(),
             backup_complete_at_ms: self.backup.complete_at().map(|time| time.0),
+            checked_for_successor: self.vouches_for_cluster(),
         }
     }
 
@@ -172,6 +173,9 @@ pub(super) async fn look(
     let clock_offset_us = reply.wall_us.cast_signed().saturating_sub(own.cast_signed());
     core.lag.saw_applied(reply.applied, Instant::now());
     core.backup.advance(reply.backup_uploaded, reply.backup_complete_at_ms.map(LogTime));
+    if reply.checked_for_successor {
+        core.note_successor_check(before);
+    }
     let seen = PeerStatus {
         round_trip,
         clock_offset_us,

@@ -41,15 +41,16 @@ struct GateReader {
 
 impl GateReader {
     /// The gate, if it may read destinations.
-    fn gate(&self) -> Result<Arc<Gate>, &'static str> {
+    async fn gate(&self) -> Result<Arc<Gate>, String> {
         let gate = self.gate.upgrade().ok_or("this node is stopping")?;
-        let is_copy =
-            "this cluster is a restored copy, and reads no destination until it takes over";
-        gate.is_in_production().then_some(gate).ok_or(is_copy)
+        gate.log().wait_for_successor_check().await.map_err(|error| error.to_string())?;
+        let is_silent = "this cluster is a restored copy or was replaced, and reads no destination \
+                         until it takes over";
+        gate.is_in_production().then_some(gate).ok_or_else(|| is_silent.to_owned())
     }
 
-    fn namespace_name(&self, namespace: NamespaceId) -> Result<String, String> {
-        self.gate()?.namespace_name(namespace).map_err(|error| error.to_string())
+    async fn namespace_name(&self, namespace: NamespaceId) -> Result<String, String> {
+        self.gate().await?.namespace_name(namespace).map_err(|error| error.to_string())
     }
 }
 
@@ -62,7 +63,7 @@ impl LookupReader for GateReader {
         asker: Asker<'a>,
     ) -> BoxFuture<'a, LookupRead> {
         Box::pin(async move {
-            match self.namespace_name(namespace) {
+            match self.namespace_name(namespace).await {
                 Ok(name) => self.lookups.read(&name, destination, request, asker).await,
                 Err(why) => LookupRead::PassingFault(why),
             }
@@ -76,7 +77,7 @@ impl LookupReader for GateReader {
         records: RecordsToRead<'a>,
     ) -> BoxFuture<'a, CurrentRows> {
         Box::pin(async move {
-            let gate = self.gate()?;
+            let gate = self.gate().await?;
             let work = gate.work(namespace, records.intent).map_err(|error| error.to_string())?;
             let work = work.ok_or("the intent that wrote it is not stored any more")?;
             let intent = material(&work).intent;
@@ -90,7 +91,7 @@ impl LookupReader for GateReader {
         table: &'a types::PostgresTarget,
     ) -> BoxFuture<'a, Option<TableFacts>> {
         Box::pin(async move {
-            let name = self.namespace_name(namespace).ok()?;
+            let name = self.namespace_name(namespace).await.ok()?;
             self.lookups.table_facts(&name, table).await
         })
     }

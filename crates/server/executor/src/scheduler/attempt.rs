@@ -108,7 +108,9 @@ impl LeaderTerm {
 
     /// It is not over.
     pub(crate) fn is_current(&self) -> bool {
-        !self.over.load(Ordering::Acquire) && self.gate.leading_term() == Some(self.term)
+        !self.over.load(Ordering::Acquire)
+            && self.gate.leading_term() == Some(self.term)
+            && !self.gate.may_be_replaced()
     }
 
     /// It still starts claims and calls.

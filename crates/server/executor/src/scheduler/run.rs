@@ -66,7 +66,7 @@ async fn begin(
 ) -> Arc<LeaderTerm> {
     let mut wakeups = gate.wakeups(PAUSE);
     loop {
-        let Some(term) = gate.leading_term() else {
+        let Some(term) = gate.leading_term().filter(|_| !gate.may_be_replaced()) else {
             wakeups.after_entry().await;
             continue;
         };

@@ -116,11 +116,17 @@ impl Gate {
         self.command(caller, request_key, command).await
     }
 
-    /// Whether this node knows that its cluster is not a restored copy, or has taken over.
+    /// Whether this node knows that its cluster is neither a restored copy nor replaced.
     #[must_use]
     pub fn is_in_production(&self) -> bool {
         let mode = self.look(|state, _| Ok(query::cluster_mode(state)?));
-        matches!(mode, Ok((Some(query::ClusterMode::Production), _)))
+        matches!(mode, Ok((Some(query::ClusterMode::Production), _))) && !self.may_be_replaced()
+    }
+
+    /// Whether this node must send nothing, because its cluster is replaced or it has yet to check.
+    #[must_use]
+    pub fn may_be_replaced(&self) -> bool {
+        self.log.may_be_replaced()
     }
 
     /// All active freezes in all namespaces, and whether each is settled.

@@ -26,7 +26,8 @@ pub struct SubmitOrder {
 }
 
 impl Gate {
-    /// The claim for a submit; `None` while the cluster's feature level is too low for it.
+    /// The claim for a submit; `None` while the cluster's feature level is too low for it, or the
+    /// cluster may be replaced. The caller then asks for the order.
     ///
     /// # Errors
     /// [`GateError::Fault`].
@@ -35,7 +36,7 @@ impl Gate {
         nonce: Digest,
         lease_ms: Option<u64>,
     ) -> Result<Option<Box<SubmitClaim>>, GateError> {
-        if !self.has_feature(Feature::Claim)? {
+        if !self.has_feature(Feature::Claim)? || self.may_be_replaced() {
             return Ok(None);
         }
         let execution = ExecutionId(self.ids.next());

@@ -91,6 +91,10 @@ async fn run_until_stopped(
     round.tasks.shutdown().await;
 }
 
+fn may_send(gate: &Gate) -> bool {
+    gate.holds_lease() && !gate.may_be_replaced()
+}
+
 /// The result of a task.
 enum SinkTaskResult {
     /// A part was accepted up to a leaf, or there was none.
@@ -128,7 +132,7 @@ impl Round {
     fn go_on(&mut self) -> Result<(), GateError> {
         // A node that wrongly believes that it leads would repeat what another one sent long ago,
         // and no receiver could distinguish such a repeat from a change.
-        if !self.gate.holds_lease() {
+        if !may_send(&self.gate) {
             (self.is_listed, self.other_led) = (false, true);
             return Ok(());
         }
@@ -271,7 +275,7 @@ async fn attempt(
     };
     let Some(part) = made.map_err(unread)? else { return Ok(None) };
     let kind = part.sink.target.kind();
-    match send::send(context, &part, &|| gate.holds_lease()).await {
+    match send::send(context, &part, &|| may_send(gate)).await {
         Ok(()) => Ok(Some((kind, part.next))),
         Err(why) => Err(Failure { kind: Some(kind), why }),
     }

@@ -1,4 +1,4 @@
-//! Checks that a restored cluster may take over, which it does when its freeze ends.
+//! Checks that a restored or a replaced cluster may take over, which it does when its freeze ends.
 
 use futures::future::BoxFuture;
 use gate::{ErrorCode, Freshness};
@@ -14,7 +14,7 @@ pub trait OldCluster: Send + Sync {
     fn sign_of_life(&self) -> BoxFuture<'_, Option<String>>;
 }
 
-/// Refuses to end the freeze of a restore in a rehearsal, or while the old cluster seems to run.
+/// Refuses a take-over in a rehearsal, or while the cluster that it replaces seems to run.
 pub(super) async fn check(call: &Authed, id: FreezeId, is_forced: bool) -> Result<(), Problem> {
     // The ledger refuses anybody else.
     let may_end =
@@ -34,10 +34,11 @@ pub(super) async fn check(call: &Authed, id: FreezeId, is_forced: bool) -> Resul
              restore again without --rehearsal"
                 .into(),
         ),
-        (Some(ClusterMode::Standby), Some(old)) if !is_forced => {
+        (Some(mode @ (ClusterMode::Standby | ClusterMode::Replaced)), Some(old)) if !is_forced => {
             let Some(sign) = old.sign_of_life().await else { return Ok(()) };
+            let which = if mode == ClusterMode::Standby { "old" } else { "other" };
             refuse(format!(
-                "the old cluster seems to be running: {sign}. Both would carry out the same \
+                "the {which} cluster seems to be running: {sign}. Both would carry out the same \
                  writes, so stop all its nodes. Then wait two minutes, or pass \
                  --even-if-old-cluster-runs"
             ))

@@ -298,7 +298,7 @@ impl From<GateError> for Problem {
                     .because(&error)
             }
             GateError::ReadsBusy => Self::overloaded(error.to_string()),
-            GateError::Log(ProposeError::OutOfService) => {
+            GateError::Log(ProposeError::OutOfService | ProposeError::Replaced) => {
                 Self::unavailable(ErrorCode::OutOfService, error.to_string(), Effect::None)
             }
             GateError::Log(ProposeError::TooLarge) => {
