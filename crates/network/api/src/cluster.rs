@@ -10,6 +10,10 @@ use crate::enums::NodeRole;
 pub struct Cluster {
     /// The id of the cluster.
     pub cluster_id: String,
+    /// `production`, `standby` for a restored copy that has not taken over, `rehearsal`, or
+    /// `replaced` if another cluster has taken over. It is absent if the node does not know.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mode: Option<String>,
     /// The id of the node that answered.
     pub node_id: u64,
     /// The id of the leader, if one is known.

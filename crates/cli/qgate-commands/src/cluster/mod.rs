@@ -24,6 +24,7 @@ mod certificates;
 
 const CLUSTER: &[Column<api::Cluster>] = &[
     ("cluster", |row| cell(&row.cluster_id)),
+    ("mode", |row| cell(&row.mode)),
     ("queried node", |row| cell(&row.node_id)),
     ("leader", |row| cell(&row.leader_id).or(Some("none".into()))),
     ("term", |row| cell(&row.term)),

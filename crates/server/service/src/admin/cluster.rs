@@ -56,6 +56,7 @@ async fn show(call: Authed) -> Answered<api::Cluster> {
     Ok(Answer::ok(&api::Cluster {
         archive,
         cluster_id: status.cluster_id.clone(),
+        mode: call.app.gate.log().cluster_mode().map(|mode| mode.name().into()),
         node_id: status.node.0,
         leader_id: status.leader.map(|NodeId(leader)| leader),
         term: status.term,
