@@ -18,6 +18,7 @@ mod observed;
 mod operated;
 mod outsider;
 mod rehearsed;
+mod replaced;
 mod restored;
 mod retried;
 mod searched;

@@ -24,14 +24,17 @@ gates:
   - name: payouts
     resource: payout
     policies: [{require_approval: always}]
+  - name: functions
+    resource: own.function
+    policies: [{require_approval_over: 100}]
 ";
-const PLACES: [&str; 4] = ["channel", "refund", "shop", "sink"];
+pub(crate) const PLACES: [&str; 4] = ["channel", "refund", "shop", "sink"];
 
 /// The sender and the first part of the path of each request that has arrived.
-type Requests = Arc<Mutex<Vec<(String, String)>>>;
+pub(crate) type Requests = Arc<Mutex<Vec<(String, String)>>>;
 
 /// Each cluster sends its own value of the secret `sender`.
-fn settings(home: &Path, sender: &str) -> String {
+pub(crate) fn settings(home: &Path, sender: &str) -> String {
     fs::write(home.join(format!("{sender}.txt")), sender).unwrap();
     let home = home.display();
     format!(
@@ -43,7 +46,7 @@ fn settings(home: &Path, sender: &str) -> String {
     )
 }
 
-async fn configure(node: &Node, target: &Target) {
+pub(crate) async fn configure(node: &Node, target: &Target) {
     let url = |place: &str| target.url(&format!("/{place}"));
     let by_header =
         |place| format!("url: '{}', headers: {{X-Sender: '${{secret:sender}}'}}", url(place));
@@ -61,7 +64,7 @@ async fn configure(node: &Node, target: &Target) {
     node.admin.put(&["v1", "policies"], &policies).await.unwrap();
 }
 
-async fn answer_all(mut target: Target, requests: Requests) {
+pub(crate) async fn answer_all(mut target: Target, requests: Requests) {
     loop {
         let call = target.next().await;
         let (path, sender) =
@@ -81,7 +84,7 @@ async fn submit_for_ever(agent: Client) {
     }
 }
 
-fn places_reached(requests: &Requests, sender: &str) -> Vec<String> {
+pub(crate) fn places_reached(requests: &Requests, sender: &str) -> Vec<String> {
     let requests = requests.lock().unwrap();
     let own = requests.iter().filter(|(from, _)| from == sender);
     Vec::from_iter(own.map(|(_, place)| place.clone()).collect::<BTreeSet<_>>())
@@ -102,7 +105,7 @@ async fn tempt(copy: &Node, requests: &Requests) -> String {
     freezes["freezes"][0]["id"].as_str().unwrap().to_owned()
 }
 
-async fn unfreeze(
+pub(crate) async fn unfreeze(
     copy: &Node,
     freeze: &str,
     is_forced: bool,
@@ -111,7 +114,7 @@ async fn unfreeze(
     copy.admin.post(&["v1", "freezes", freeze, "unfreeze"], &body).await
 }
 
-fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+pub(crate) fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut found = BTreeMap::new();
     for path in fs::read_dir(dir).into_iter().flatten().flatten().map(|entry| entry.path()) {
         found.extend(files(&path));
@@ -123,11 +126,20 @@ fn files(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     found
 }
 
-async fn cluster_id(node: &Node) -> String {
+pub(crate) async fn cluster_id(node: &Node) -> String {
     node.admin.get(&["v1", "cluster"]).await.unwrap().text("cluster_id").unwrap().to_owned()
 }
 
-fn rehearse(node: &Node, more: &[&str]) -> (Option<i32>, Value) {
+/// Checks the mode in the status and in the metrics.
+pub(crate) async fn assert_mode(node: &Node, expected: &str) {
+    assert_eq!(node.status().await["mode"], expected);
+    for mode in ["production", "standby", "rehearsal", "replaced"] {
+        let value = node.metric(&format!("gate_cluster_mode{{mode=\"{mode}\"}}"));
+        assert_eq!(value > 0.0, mode == expected, "{mode}");
+    }
+}
+
+pub(crate) fn rehearse(node: &Node, more: &[&str]) -> (Option<i32>, Value) {
     let mut command = qgate();
     command.args(["cluster", "rehearse", "--json", "--config"]).arg(node.home.join("node.yaml"));
     let scratch = TempDir::new().unwrap();
@@ -150,6 +162,7 @@ async fn rehearse_beside(production: &Node, url: &str, requests: &Requests) {
     let (id, freeze) = (cluster_id(&rehearsal).await, tempt(&rehearsal, requests).await);
     let refused = refusal(unfreeze(&rehearsal, &freeze, true).await);
     assert!(refused.message.contains("is a rehearsal"), "{refused:?}");
+    assert_mode(&rehearsal, "rehearsal").await;
     rehearsal.stop();
     let after = files(&buckets);
     assert!(after.keys().all(|path| !path.to_string_lossy().contains(&id)));
@@ -182,6 +195,7 @@ async fn a_restored_copy_sends_nothing_until_it_takes_over() {
         .restored(&home.join("copy"), 3, &settings(home, "copy"), &["--from", &url])
         .await;
     let freeze = tempt(&copy, &requests).await;
+    assert_mode(&copy, "standby").await;
     production.wait_for_backup().await;
     let refused = refusal(unfreeze(&copy, &freeze, false).await);
     assert!(refused.message.contains(&production_id), "{refused:?}");

@@ -167,7 +167,12 @@ pub fn metric(address: &str, series: &str) -> f64 {
 }
 
 pub fn qgate() -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_qgate"));
+    qgate_as(Path::new(env!("CARGO_BIN_EXE_qgate")))
+}
+
+/// The command line of any build.
+pub fn qgate_as(program: &Path) -> Command {
+    let mut command = Command::new(program);
     command.env_remove("QGATE_ENDPOINT").env_remove("QGATE_API_KEY").env_remove("QGATE_CONTEXT");
     // A test must never reach the gate of the developer's current context.
     command.env("XDG_CONFIG_HOME", env!("CARGO_TARGET_TMPDIR"));

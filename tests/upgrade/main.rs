@@ -7,6 +7,7 @@ mod declarations;
 mod dev;
 mod encryption;
 mod mixed;
+mod replaced;
 mod rolling;
 mod samples;
 mod snapshots;

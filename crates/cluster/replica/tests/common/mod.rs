@@ -68,7 +68,12 @@ pub fn change_cluster(number: u64, change: ChangeCluster) -> Vec<u8> {
     envelope(number, key, Command::ChangeCluster(change))
 }
 
-/// Ends the freeze of a restored cluster.
+/// Raises the feature level to the newest one.
+pub fn raise_level(number: u64) -> Vec<u8> {
+    envelope(number, Some(KeyId(1)), Command::RaiseFeatureLevel(types::levels::FEATURE_LEVEL))
+}
+
+/// Ends the freeze of a restored or a replaced cluster.
 pub async fn take_over(replica: &Replica) {
     let read = |view: &dyn query::Read, _| query::freezes(view, NamespaceId::DEFAULT, LogTime(0));
     let freeze = replica.state().with_view(read).expect("view").expect("read")[0].id;

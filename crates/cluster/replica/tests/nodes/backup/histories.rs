@@ -1,11 +1,11 @@
 //! Several clusters back up to one URL. A restore takes the last one that took over, and only that
-//! one deletes the backups of others.
+//! one sends anything, or deletes the backups of others.
 
 use std::fs;
 use std::sync::Arc;
 
 use cluster_log::Log as _;
-use ledger::query;
+use ledger::query::{self, ClusterMode};
 use proptest::prelude::*;
 use proptest::strategy::ValueTree as _;
 use proptest::test_runner::{RngAlgorithm, TestRng, TestRunner};
@@ -13,7 +13,7 @@ use replica::{BackupError, BackupKind, BucketSource, Replica, check_backup, runn
 use types::LogTime;
 
 use super::site::{AT_ONCE, NEVER, Site, backed_up, start, stop, until};
-use crate::common::{create_namespace, propose, sign_head, take_over};
+use crate::common::{create_namespace, propose, raise_level, sign_head, take_over};
 
 #[derive(Debug, Clone, Copy)]
 enum Step {
@@ -25,10 +25,22 @@ enum Step {
     Rehearse,
     Discard,
     TakeOver,
+    /// A replaced cluster starts again.
+    Return(prop::sample::Index),
+    /// It also takes over again.
+    GoBack(prop::sample::Index),
+}
+
+/// A stopped cluster that was once production.
+struct Replaced {
+    node: u64,
+    id: String,
+    written: Vec<u64>,
 }
 
 /// A running cluster, and the names of the namespaces that it must have.
 struct Running {
+    node: u64,
     replica: Arc<Replica>,
     id: String,
     written: Vec<u64>,
@@ -39,10 +51,14 @@ struct Operator {
     site: Site,
     /// The last cluster that took over, its writes, and the time after each.
     production_id: String,
+    production_node: u64,
     written: Vec<u64>,
     times: Vec<LogTime>,
     production: Option<Arc<Replica>>,
     copies: Vec<Running>,
+    replaced: Vec<Replaced>,
+    /// How often a replaced cluster has returned, and how often it has taken over again.
+    returns: [usize; 2],
     next_number: u64,
 }
 
@@ -56,13 +72,20 @@ async fn the_newest_state_is_that_of_the_last_cluster_that_took_over() {
         1 => Just(Step::Rehearse),
         1 => Just(Step::Discard),
         5 => Just(Step::TakeOver),
+        2 => any::<prop::sample::Index>().prop_map(Step::Return),
+        2 => any::<prop::sample::Index>().prop_map(Step::GoBack),
     ];
-    let mut take_overs = 0;
+    let (mut take_overs, mut returns, mut gone_back) = (0, 0, 0);
     for seed in 0..5_u8 {
         let random = TestRng::from_seed(RngAlgorithm::ChaCha, &[seed; 32]);
         let mut runner = TestRunner::new_with_rng(ProptestConfig::default(), random);
-        let steps = prop::collection::vec(&step, 12).new_tree(&mut runner).unwrap().current();
+        let steps = prop::collection::vec(&step, 18).new_tree(&mut runner).unwrap().current();
         let mut operator = Operator::new(if seed % 2 == 0 { AT_ONCE } else { NEVER }).await;
+        if seed > 0 {
+            propose(operator.production.as_ref().unwrap(), raise_level(2)).await;
+            operator.take(Step::Write).await;
+            operator.times.remove(0);
+        }
         for (done, step) in steps.iter().enumerate() {
             let before = operator.production_id.clone();
             operator.take(*step).await;
@@ -72,11 +95,15 @@ async fn the_newest_state_is_that_of_the_last_cluster_that_took_over() {
             assert_eq!((&id, &written), expected, "seed {seed}: {:?}", &steps[..=done]);
         }
         operator.take(Step::Lose).await;
+        (returns, gone_back) = (returns + operator.returns[0], gone_back + operator.returns[1]);
         for copy in operator.copies {
             stop(copy.replica).await;
         }
     }
-    assert!(take_overs >= 4, "{take_overs}");
+    assert!(
+        take_overs >= 8 && returns >= 5 && gone_back >= 2,
+        "{take_overs} {returns} {gone_back}"
+    );
 }
 
 impl Operator {
@@ -88,10 +115,13 @@ impl Operator {
         let mut operator = Self {
             site,
             production_id: "c".repeat(32),
+            production_node: 1,
             written: Vec::new(),
             times: Vec::new(),
             production: Some(first),
             copies: Vec::new(),
+            replaced: Vec::new(),
+            returns: [0, 0],
             next_number: 2,
         };
         operator.take(Step::Write).await;
@@ -125,17 +155,55 @@ impl Operator {
             }
             Step::Discard if !self.copies.is_empty() => stop(self.copies.remove(0).replica).await,
             Step::TakeOver if !self.copies.is_empty() => {
-                let Running { replica, id, written } = self.copies.remove(0);
-                if let Some(old) = self.production.replace(replica.clone()) {
-                    stop(old).await;
-                }
-                take_over(&replica).await;
-                sign_head(&replica).await;
-                (self.production_id, self.written, self.times) = (id, written, Vec::new());
-                self.write(number).await;
+                let copy = self.copies.remove(0);
+                self.promote(copy, number).await;
             }
-            Step::Discard | Step::TakeOver => {}
+            Step::Return(index) | Step::GoBack(index) if !self.replaced.is_empty() => {
+                let old = self.replaced.remove(index.index(self.replaced.len()));
+                let replica = self.start_replaced(&old).await;
+                if matches!(step, Step::Return(_)) {
+                    stop(replica).await;
+                    return self.replaced.push(old);
+                }
+                self.returns[1] += 1;
+                propose(&replica, raise_level(1_000 + number)).await;
+                replica.wait_for_successor_check().await.unwrap();
+                let Replaced { node, id, written } = old;
+                self.promote(Running { node, replica, id, written }, number).await;
+            }
+            Step::Discard | Step::TakeOver | Step::Return(_) | Step::GoBack(_) => {}
         }
+    }
+
+    /// Ends the freeze of a cluster. Production, if it runs, must stop by itself.
+    async fn promote(&mut self, new: Running, number: u64) {
+        let Running { node, replica, id, written } = new;
+        take_over(&replica).await;
+        until("the new cluster may send", || !replica.may_be_replaced()).await;
+        if let Some(old) = self.production.replace(replica.clone()) {
+            until("production stops", || old.cluster_mode() == Some(ClusterMode::Replaced)).await;
+            stop(old).await;
+        }
+        sign_head(&replica).await;
+        self.replaced.push(Replaced {
+            node: std::mem::replace(&mut self.production_node, node),
+            id: std::mem::replace(&mut self.production_id, id),
+            written: std::mem::replace(&mut self.written, written),
+        });
+        self.times.clear();
+        self.write(number).await;
+    }
+
+    /// Starts a replaced cluster, which must not be free to send at any moment.
+    async fn start_replaced(&mut self, old: &Replaced) -> Arc<Replica> {
+        self.returns[0] += 1;
+        let replica = start(self.site.config(old.node)).await;
+        until("it knows that it is replaced", || {
+            assert!(replica.may_be_replaced());
+            replica.cluster_mode() == Some(ClusterMode::Replaced)
+        })
+        .await;
+        replica
     }
 
     async fn write(&mut self, number: u64) {
@@ -144,6 +212,7 @@ impl Operator {
         backed_up(replica).await;
         propose(replica, create_namespace(number)).await;
         backed_up(replica).await;
+        assert!(!replica.may_be_replaced());
         self.written.push(number);
         self.times.push(replica.leader_time().unwrap());
     }
@@ -153,7 +222,7 @@ impl Operator {
         assert_eq!(restored.old_cluster_id, self.production_id);
         let replica = start(self.site.config(node)).await;
         backed_up(&replica).await;
-        self.copies.push(Running { replica, id: restored.cluster_id, written });
+        self.copies.push(Running { node, replica, id: restored.cluster_id, written });
     }
 
     async fn newest_state(&self) -> (String, Vec<u64>) {

@@ -2,6 +2,7 @@
 
 mod histories;
 mod site;
+mod successors;
 
 use std::fs;
 use std::path::Path;

@@ -33,6 +33,8 @@ pub(super) enum Uploads {
     Hang,
     LoseTheirAnswers,
     FailForBases,
+    /// They work, but the list of folders never arrives.
+    WorkWithoutFolders,
 }
 
 pub(super) struct Site {
@@ -192,6 +194,8 @@ impl Bucket for Faulty {
     }
 
     async fn folders(&self) -> Result<Vec<String>, BucketError> {
+        let mut changes = self.mode.clone();
+        changes.wait_for(|mode| *mode != Uploads::WorkWithoutFolders).await.map(drop).unwrap();
         self.inner.folders().await
     }
 
