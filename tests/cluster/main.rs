@@ -19,6 +19,7 @@ mod operated;
 mod origins;
 mod outsider;
 mod rehearsed;
+mod replaced;
 mod restored;
 mod retried;
 mod searched;
