@@ -37,7 +37,7 @@ async fn claim(node: &Node, lead: u64) -> Result<client::ApiResponse, client::Er
     let id = node.submit("phone.call", json!({ "lead_id": lead })).await;
     // The client repeats a request that gets 503 until its deadline.
     let mut settings = Settings::new(Endpoint::list(&node.http).unwrap());
-    (settings.key, settings.deadline) = (Some(node.keys[1].clone()), Duration::from_secs(5));
+    (settings.key, settings.deadline) = (Some(node.keys[1].clone()), Some(Duration::from_secs(5)));
     Client::new(settings)?.post(&["v1", "intents", &id, "execute"], &json!({})).await
 }
 
