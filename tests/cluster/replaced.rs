@@ -26,7 +26,10 @@ async fn assert_refuses_claims(old: &Node, successor: &str) -> String {
     let refused = refusal(old.agent.post(&execute, &json!({})).await);
     assert!(refused.is("frozen") && refused.message.contains(successor), "{refused:?}");
 
-    old.submit("payout", json!({})).await;
+    // Without this field, clients advise a repeat, which would write twice after a return.
+    let payout = json!({ "resource": "payout", "payload": {} });
+    let submit = Request::post(&["v1", "intents"], &payout).header("Gate-Claim", "n".repeat(32));
+    assert_eq!(old.agent.send(submit).await.unwrap().body["runs_on_approval"], true);
     let refund = old.submit("refund", json!({ "order": "of-the-old-cluster" })).await;
     let intent = old.admin.get(&["v1", "intents", &refund]).await.unwrap().body;
     assert!(intent.to_string().contains("was replaced"), "{intent}");
@@ -104,6 +107,21 @@ async fn a_replaced_cluster_sends_nothing_until_an_operator_goes_back_to_it() {
     new.start_again().await;
     assert_refuses_claims(&new, &old_id).await;
     assert_eq!(places_reached(&requests, "new"), [""; 0]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_cluster_warns_if_its_backup_has_vanished_during_an_outage() {
+    let directory = TempDir::new().unwrap();
+    let home = directory.path();
+    let mut node = Node::start(home, &settings(home, "old")).await;
+    node.wait_for_backup().await;
+    node.kill_9();
+    assert!(!node.log().contains("no backup of this cluster"));
+    fs::rename(home.join("buckets"), home.join("unmounted")).unwrap();
+    node.start_again().await;
+    node.wait_for_log("no backup of this cluster");
+    node.wait_for_backup().await;
+    node.stop();
 }
 
 /// Runs `force-new` for a new node, and returns its remarks.

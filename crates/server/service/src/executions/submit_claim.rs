@@ -50,6 +50,11 @@ impl ClaimHeaders {
         Ok(Self { nonce: Some(Digest::of(nonce)), lease_ms: lease_ms.transpose()? })
     }
 
+    /// Whether the caller has offered to make the write itself.
+    pub(crate) fn asks_for_claim(&self) -> bool {
+        self.nonce.is_some()
+    }
+
     /// The claim for the command, if one was asked for and the cluster can make it.
     pub(crate) fn claim(&self, app: &App) -> Result<Option<Box<SubmitClaim>>, Problem> {
         let Some(nonce) = self.nonce else { return Ok(None) };

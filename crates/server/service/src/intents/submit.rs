@@ -106,7 +106,7 @@ async fn submit(
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
     request.run = request.run.take().or_else(|| header_run(&call.headers));
     request.claim = headers.claim(&call.app)?;
-    let claimed_resource = request.claim.as_ref().map(|_| request.proposal.destination.clone());
+    let claimed_resource = headers.asks_for_claim().then(|| request.proposal.destination.clone());
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
         Ok(answer) => answer,
         Err(error) => {
