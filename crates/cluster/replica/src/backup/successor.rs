@@ -40,6 +40,9 @@ const FOLDERS_AT_ONCE: usize = 8;
 /// No segment of a folder with another data key can be read, so only the newest are tried.
 const SEGMENTS_TRIED_MAX: usize = 3;
 
+const MISSING: &str = "it has no backup of this cluster; unless its URL is new, check that URL, and \
+                       whether a directory is mounted";
+
 /// Runs until it is aborted.
 pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
     let checks = async {
@@ -122,9 +125,13 @@ async fn check(core: &Core, settings: &BackupSettings) -> Result<Finding, Backup
         return Ok(Finding::Nothing);
     };
     let mut folders = Folder::all(&settings.bucket, &core.config.master_key()).await?;
+    let listed = folders.len();
     folders.retain(|folder| (&folder.cluster_id, folder.created_at) != (&own.id, own.created_at));
+    // A directory that is not mounted looks like an empty bucket.
+    let age = Duration::from_millis(core.now().since_ms(own.created_at));
+    let is_missing = folders.len() == listed && age > core.started.elapsed() && !core.has_checked();
     let reads = stream::iter(folders).map(newest_record).buffered(FOLDERS_AT_ONCE).boxed();
-    let (mut others, mut failure) = (Vec::new(), None);
+    let (mut others, mut failure) = (Vec::new(), is_missing.then(|| BackupError::other(MISSING)));
     for read in reads.collect::<Vec<_>>().await {
         match read {
             Ok(other) => others.push(other),
