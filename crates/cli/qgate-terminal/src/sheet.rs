@@ -71,6 +71,8 @@ pub struct Sheet<const N: usize> {
     output: Output,
     zone: TimeZone,
     columns: [&'static str; N],
+    /// How many of the columns a CSV file has.
+    csv_columns: usize,
     rows: Vec<[Cell; N]>,
     csv: Option<csv::Writer<io::Stdout>>,
 }
@@ -78,7 +80,13 @@ pub struct Sheet<const N: usize> {
 impl<const N: usize> Sheet<N> {
     /// An empty sheet whose times are shown in this zone.
     pub fn new(output: Output, zone: &TimeZone, columns: [&'static str; N]) -> Self {
-        Self { output, zone: zone.clone(), columns, rows: Vec::new(), csv: None }
+        Self { output, zone: zone.clone(), columns, csv_columns: N, rows: Vec::new(), csv: None }
+    }
+
+    /// Limits CSV to the first columns, since its readers may find the time zone by its position.
+    #[must_use]
+    pub fn with_csv_columns(self, csv_columns: usize) -> Self {
+        Self { csv_columns, ..self }
     }
 
     /// Adds a row.
@@ -91,7 +99,8 @@ impl<const N: usize> Sheet<N> {
             return Ok(());
         }
         let zone = self.zone.iana_name().unwrap_or("UTC").to_owned();
-        let cells: Vec<String> = row.iter().map(|cell| csv_cell(cell, &self.zone)).collect();
+        let cells = row.iter().take(self.csv_columns);
+        let cells: Vec<String> = cells.map(|cell| csv_cell(cell, &self.zone)).collect();
         self.csv()?.write_record(cells.iter().chain([&zone])).map_err(unwritten)
     }
 
@@ -144,7 +153,7 @@ impl<const N: usize> Sheet<N> {
                 let mut writer =
                     csv::WriterBuilder::new().terminator(csv::Terminator::CRLF).from_writer(stdout);
                 writer
-                    .write_record(self.columns.iter().chain(&["time_zone"]))
+                    .write_record(self.columns.iter().take(self.csv_columns).chain(&["time_zone"]))
                     .map_err(unwritten)?;
                 writer
             }

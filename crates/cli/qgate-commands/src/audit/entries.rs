@@ -20,6 +20,9 @@ const COLUMNS: [&str; 16] = [
     "records", "reason", "details", "previous", "key_id", "address", "node_id",
 ];
 
+/// A CSV file lacks the columns of the origin.
+const CSV_COLUMNS: usize = 13;
+
 /// The pages of one search. All of them show the log as it was at the first one.
 pub(super) struct Pages<'c> {
     client: &'c Client,
@@ -96,7 +99,7 @@ impl<'c> Pages<'c> {
 
 /// A sheet for the rows of entries.
 pub(super) fn sheet(output: Output, zone: &TimeZone) -> Sheet<16> {
-    Sheet::new(output, zone, COLUMNS)
+    Sheet::new(output, zone, COLUMNS).with_csv_columns(CSV_COLUMNS)
 }
 
 /// The row of an entry, with names in place of the ids in its details.
