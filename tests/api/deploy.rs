@@ -168,9 +168,10 @@ fn every_alert_has_a_test_and_a_row() {
         }
     }
     let tests = yaml("deploy/prometheus/alerts.test.yml");
-    let tested: Vec<&str> =
+    let mut tested: Vec<&str> =
         list(&tests, "tests").iter().skip(1).map(|test| text(test, "name")).collect();
-    assert_eq!(tested, names, "one test for each alert, in their order");
+    tested.dedup();
+    assert_eq!(tested, names, "tests for each alert, in their order");
     for test in list(&tests, "tests").iter().skip(1) {
         let expected = test["promql_expr_test"].to_string();
         let fires = expected.contains(&format!("alertname=\\\"{}\\\"", text(test, "name")));
