@@ -52,7 +52,8 @@ node: {id: 2}
 data_dir: data
 http: {listen: "127.0.0.1:4010"}
 peer: {listen: "127.0.0.1:4012"}
-cluster: {join: {ask: {1: "localhost:4002"}, token_file: join.token}}
+cluster: {join: {ask: {1: "localhost:4002"}, token_file: join.token, learner: true}}
+trusted_proxies: [10.0.8.0/24, 10.0.9.4]
 oidc:
   issuer: https://localhost/people
   client_id: gate

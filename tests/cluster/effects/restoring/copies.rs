@@ -96,36 +96,6 @@ async fn a_recreated_row_goes_only_if_its_original_comes_back() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_last_copy_of_a_deleted_value_stays_wherever_it_was_written() {
-    let mut scene = Scene::start(&format!("{SCHEMA}; INSERT INTO archive VALUES (1, 'old')")).await;
-    let reviewer = &scene.node.reviewer;
-    let all = "SELECT id, email, state FROM users UNION SELECT id, email, '' FROM archive";
-    let before = scene.text(all).await;
-    let scripts = [
-        "UPDATE users SET state = 'mail 2' WHERE id = 1; DELETE",
-        "UPDATE archive SET email = 'mail 2'; DELETE",
-        "UPDATE users SET state = 'mail 2' WHERE id = 1; DELETE; \
-         UPDATE users SET email = 'later' WHERE id = 1",
-        "DELETE; INSERT INTO archive VALUES (2, 'mail 2')",
-    ];
-    for (number, script) in scripts.into_iter().enumerate() {
-        let (run, script) =
-            (number.to_string(), script.replace("DELETE", "DELETE FROM users WHERE id = 2"));
-        scene.agent_runs(&run, "UPDATE users SET state = 'no copy' WHERE id = 3").await;
-        scene.agent_runs(&run, &script).await;
-        scene.person_runs("ALTER TABLE users ADD CONSTRAINT retired CHECK (id <> 2)").await;
-        let result = undo_run(reviewer, &run).await;
-        let after = scene.text(all).await;
-        assert!(after.contains("mail 2") && !after.contains("no copy"), "{script}: {after}");
-        assert!(reason(&result, "kept").contains("until public.users 2 is restored"), "{result}");
-        scene.person_runs("ALTER TABLE users DROP CONSTRAINT retired").await;
-        assert_eq!(undo_run(reviewer, &run).await["complete"], true, "{script}");
-        assert_eq!(scene.text(all).await, before, "{script}");
-    }
-    scene.node.stop();
-}
-
-#[tokio::test(flavor = "multi_thread")]
 async fn a_refused_record_is_tried_again_after_others_are_restored() {
     let guard = "INSERT INTO notes VALUES (1, 1), (2, 2);
         CREATE FUNCTION guard() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN

@@ -10,7 +10,6 @@ use serde_json::Value;
 use types::{Digest, Operation};
 
 use super::account::id_text;
-use super::copies::copyable_values;
 use super::timeline::NetChange;
 use crate::intents::lookup_reader::TableFacts;
 
@@ -60,15 +59,6 @@ pub(super) struct Node {
 impl Node {
     pub(super) fn deletes(&self) -> bool {
         operation(&self.change.record) == Operation::Delete
-    }
-
-    pub(super) fn inserts(&self) -> bool {
-        operation(&self.change.record) == Operation::Insert
-    }
-
-    /// See [`copyable_values`].
-    pub(super) fn values(&self) -> Vec<Digest> {
-        self.database().map_or_else(Vec::new, |name| copyable_values(name, &self.change.record))
     }
 
     pub(super) fn database(&self) -> Option<&str> {

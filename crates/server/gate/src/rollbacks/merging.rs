@@ -2,9 +2,11 @@
 //!
 //! Changes come newest first. `single` has one for each write of a record.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use types::Digest;
+use payload_views::diff::operation;
+use types::{Digest, Operation};
 
 use super::keys::{Keys, Node};
 use super::timeline::RecordKey;
@@ -43,6 +45,54 @@ pub(super) fn detours(single: &[Node], keys: &Keys) -> BTreeSet<RecordKey> {
         let follows_another = last.insert(&key.location, key) != Some(key);
         if !seen.insert(key) && follows_another {
             found.insert(key.clone());
+        }
+    }
+    found
+}
+
+/// A staging row has no change, although its deletion may have left other rows as the last copy.
+/// So the rows that were added while it existed are deleted only where it would be, unless a change
+/// in between depends on that.
+pub(super) fn postpone_copies(merged: &mut [Node], single: &[Node]) {
+    let mut stagings = stagings(merged, single).into_iter().peekable();
+    // By database, the first and the last position of stagings that overlap.
+    let mut periods: BTreeMap<String, (usize, usize)> = BTreeMap::new();
+    let (mut needed_at, mut overlaps) = (BTreeMap::new(), BTreeSet::new());
+    for node in merged.iter_mut().rev() {
+        let position = node.change.position;
+        while let Some((start, end, database)) = stagings.next_if(|it| it.0 < position) {
+            let period = periods.entry(database).or_insert((start, end));
+            *period = if start <= period.1 { (period.0, end.max(period.1)) } else { (start, end) };
+        }
+        let is_oldest = overlaps.insert(node.change.overlap.clone());
+        let is_needed = |start| node.keys.gives.iter().any(|it| needed_at.get(it) >= Some(&start));
+        match node.database().and_then(|name| periods.get(name)) {
+            Some(&(start, end))
+                if node.deletes() && position <= end && is_oldest && !is_needed(start) =>
+            {
+                node.change.origin = start;
+            }
+            _ => needed_at.extend(node.keys.needs.iter().map(|event| (*event, position))),
+        }
+    }
+    merged.sort_by_key(|Node { change, .. }| {
+        (Reverse(change.origin), change.origin < change.position)
+    });
+}
+
+/// When each staging row was added and deleted, and its database, in ascending order.
+fn stagings(merged: &[Node], single: &[Node]) -> BTreeSet<(usize, usize, String)> {
+    let changed: BTreeSet<&RecordKey> = merged.iter().map(|node| &node.change.key).collect();
+    let (mut ends, mut found) = (BTreeMap::new(), BTreeSet::new());
+    for node in single.iter().filter(|node| !changed.contains(&node.change.key)) {
+        let change = &node.change;
+        match (operation(&change.record), node.database()) {
+            (Operation::Insert, _) => _ = ends.insert(&change.key, change.position),
+            (Operation::Delete, Some(database)) => {
+                let end = ends.remove(&change.key);
+                found.extend(end.map(|end| (change.position, end, database.to_owned())));
+            }
+            _ => {}
         }
     }
     found

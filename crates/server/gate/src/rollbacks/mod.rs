@@ -6,7 +6,6 @@
 mod account;
 mod aliases;
 mod chain;
-mod copies;
 mod current;
 mod edit;
 mod effect;
@@ -28,7 +27,6 @@ mod write;
 
 pub use crate::intents::lookup_reader::{CurrentRows, RecordsToRead, TableFacts, TableKey};
 pub(crate) use account::id_text;
-pub(crate) use copies::copyable_values;
 pub use effect::{effect_summary, statement_rows};
 pub use hints::{Hints, Reaction, is_blank, is_respelled, looks_renewed};
 pub use history::History;

@@ -3,21 +3,21 @@
 //! A change joins the last batch of its resource if it depends on no batch after that one, so many
 //! small writes still need few steps.
 //! Invariant: a row is deleted only after the batches that restore what later writes deleted or
-//! overwrote in its database, and an update follows those that restore a row with its values.
+//! overwrote in its database.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use payload_views::diff::operation;
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
 use petgraph::unionfind::UnionFind;
 use serde_json::{Value, json};
-use types::Digest;
+use types::{Digest, Operation};
 
 use super::aliases::Overlap;
-use super::copies::{postpone_copies, rewritten_copies};
 use super::hints::Hints;
 use super::keys::{KeyEvent, Keys, Node};
-use super::merging::{detours, is_tangled, linked_records};
+use super::merging::{detours, is_tangled, linked_records, postpone_copies};
 use super::net::Unmerged;
 use super::timeline::NetChange;
 
@@ -33,8 +33,6 @@ struct Schedule {
     last_giver: BTreeMap<KeyEvent, usize>,
     /// The last one that inserts or updates, by database.
     last_restoring: BTreeMap<String, usize>,
-    /// The last one that inserts a row, by the values of that row.
-    last_inserting: BTreeMap<Digest, usize>,
     /// By overlap and round.
     last_of_round: BTreeMap<(Overlap, usize), usize>,
 }
@@ -54,7 +52,6 @@ pub(super) fn in_order(
     if all.iter().any(|node| node.database().is_some()) {
         let single = nodes(&|_| true);
         let mut unmerged = detours(&single, keys);
-        unmerged.extend(rewritten_copies(&single));
         if !unmerged.is_empty() || is_tangled(&all) {
             unmerged.extend(linked_records(&single));
             all = nodes(&|record| unmerged.contains(record));
@@ -64,7 +61,8 @@ pub(super) fn in_order(
     let mut added = BTreeSet::new();
     for node in all.iter_mut().rev() {
         added.extend(node.deletes().then(|| node.change.key.clone()));
-        node.is_of_added_row = !node.inserts() && added.contains(&node.change.key);
+        node.is_of_added_row =
+            operation(&node.change.record) != Operation::Insert && added.contains(&node.change.key);
     }
     let (mut schedule, mut all) = (Schedule::default(), all.into_iter().peekable());
     while let Some(position) = all.peek().map(|node| node.change.position) {
@@ -94,15 +92,11 @@ impl Schedule {
         }
     }
 
-    fn earliest(&self, node: &Node) -> usize {
-        let Node { change, keys, .. } = node;
-        let may_be_copy = !node.inserts() && !self.last_inserting.is_empty();
-        let values = may_be_copy.then(|| node.values()).into_iter().flatten();
-        let originals = values.filter_map(|value| self.last_inserting.get(&value));
+    fn earliest(&self, Node { change, keys, .. }: &Node) -> usize {
         let givers = keys.needs.iter().filter_map(|event| self.last_giver.get(event).copied());
         let previous = change.round.checked_sub(1).map(|round| (change.overlap.clone(), round));
         let previous = previous.and_then(|round| self.last_of_round.get(&round));
-        givers.chain(originals.chain(previous).map(|batch| batch + 1)).max().unwrap_or(0)
+        givers.chain(previous.map(|batch| batch + 1)).max().unwrap_or(0)
     }
 
     fn add(&mut self, node: Node, earliest: usize) {
@@ -124,14 +118,11 @@ impl Schedule {
         if let Some(database) = node.database().filter(|_| !node.deletes()) {
             raise(&mut self.last_restoring, database.to_owned(), batch);
         }
-        if node.inserts() {
-            node.values().into_iter().for_each(|it| raise(&mut self.last_inserting, it, batch));
-        }
         self.batches[batch].push(node);
     }
 }
 
-pub(super) fn raise<K: Ord>(map: &mut BTreeMap<K, usize>, key: K, batch: usize) {
+fn raise<K: Ord>(map: &mut BTreeMap<K, usize>, key: K, batch: usize) {
     map.entry(key).and_modify(|last| *last = batch.max(*last)).or_insert(batch);
 }
 
@@ -161,7 +152,7 @@ fn sorted(nodes: Vec<Node>) -> Vec<Node> {
 /// For each change, a number that it shares with those that belong in its transaction: changes of
 /// one write that depend on each other, and that of an added row with one that takes a value
 /// over from it.
-pub(super) fn groups(nodes: &[Node]) -> Vec<usize> {
+fn groups(nodes: &[Node]) -> Vec<usize> {
     // The givers and the takers of an event, within one write or else across writes.
     let mut meetings: BTreeMap<(KeyEvent, Option<usize>), [Vec<usize>; 2]> = BTreeMap::new();
     for (at, node) in nodes.iter().enumerate() {

@@ -1,14 +1,13 @@
 //! Keeps the rows that writes have added while something later is not back. Pure.
 //!
-//! The gate cannot know which rows are copies of others, so it takes any added row for one, and any
-//! update that wrote a value of a deleted row.
+//! The gate cannot know which rows are copies of others, so it takes any added row for one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use payload_views::diff::operation;
-use types::{Digest, Operation};
+use types::Operation;
 
-use crate::rollbacks::{copyable_values, id_text};
+use crate::rollbacks::id_text;
 use crate::undo::plan::{ANY_DATABASE, Loss, Plan, Step, Work};
 
 /// What is not restored by the steps of a plan so far.
@@ -16,15 +15,13 @@ use crate::undo::plan::{ANY_DATABASE, Loss, Plan, Step, Work};
 pub struct Losses {
     /// By database.
     newest: BTreeMap<String, Loss>,
-    /// The deleted rows, by their values.
-    by_value: BTreeMap<Digest, Loss>,
     /// The database, the table and the id of each record that has not reached its planned state.
     records: BTreeSet<[String; 3]>,
 }
 
 /// Why a record is left out of its step.
 pub enum Withheld<'l> {
-    /// It would remove what may be a copy of this.
+    /// It is a row to delete, which may be a copy of this.
     Copy(&'l Loss),
     /// An earlier step was to change it, and has not.
     Behind,
@@ -34,7 +31,7 @@ impl Losses {
     /// What a plan does not try to restore.
     #[must_use]
     pub fn new(plan: &Plan) -> Self {
-        let mut losses = Self { newest: plan.losses.clone(), ..Self::default() };
+        let mut losses = Self { newest: plan.losses.clone(), records: BTreeSet::new() };
         for (step, _) in &plan.blocked {
             (0..step.records().len()).for_each(|index| losses.add(step, index));
         }
@@ -48,37 +45,23 @@ impl Losses {
             return;
         };
         self.records.extend(name(step, index));
-        let (table, record) = (&rows.table, &records[index]);
-        if operation(record) == Operation::Delete {
-            return;
+        let (table, position) = (&rows.table, rows.positions[index]);
+        if operation(&records[index]) != Operation::Delete {
+            let record = Some(format!("{} {}", table.name, id_text(&records[index]["id"])));
+            let loss = Loss { position, intent: written_by[index].clone(), record };
+            loss.note_in(&mut self.newest, &table.database);
         }
-        let loss = Loss {
-            position: rows.positions[index],
-            intent: written_by[index].clone(),
-            record: Some(format!("{} {}", table.name, id_text(&record["id"]))),
-        };
-        if operation(record) == Operation::Insert {
-            for value in copyable_values(&table.database, record) {
-                loss.note_in(&mut self.by_value, value);
-            }
-        }
-        loss.note_in(&mut self.newest, table.database.clone());
     }
 
     /// Why a step must not write its record at this index now.
     #[must_use]
     pub fn withholds(&self, step: &Step, index: usize) -> Option<Withheld<'_>> {
         let rows = step.rows.as_ref()?;
-        let (database, record) = (&rows.table.database, &step.records()[index]);
-        let originals = match operation(record) {
-            Operation::Delete => vec![self.newest.get(database), self.newest.get(ANY_DATABASE)],
-            Operation::Update if !self.by_value.is_empty() => {
-                copyable_values(database, record).iter().map(|it| self.by_value.get(it)).collect()
-            }
-            Operation::Update | Operation::Insert => Vec::new(),
-        };
-        let later =
-            originals.into_iter().flatten().find(|loss| loss.position >= rows.positions[index]);
+        let losses = [&rows.table.database, ANY_DATABASE].map(|name| self.newest.get(name));
+        let later = losses.into_iter().flatten().find(|loss| {
+            loss.position >= rows.positions[index]
+                && operation(&step.records()[index]) == Operation::Delete
+        });
         let is_behind = || {
             step.is_shared(index) && name(step, index).is_some_and(|it| self.records.contains(&it))
         };
@@ -92,7 +75,7 @@ impl Withheld<'_> {
     pub fn reason(&self, write: &str) -> String {
         match self {
             Self::Copy(Loss { record: Some(record), .. }) => format!(
-                "it stays until {record} is restored, because it may be the last copy of its values"
+                "it stays until {record} is restored, because added rows may be its last copy"
             ),
             Self::Copy(Loss { intent, .. }) if intent == write => format!(
                 "it may be the last copy of what its own write deleted; to delete it anyway, run \

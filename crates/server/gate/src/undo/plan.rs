@@ -198,7 +198,7 @@ impl Plan {
     /// Notes that no step restores something that a write has deleted or overwritten.
     pub(super) fn add_loss(&mut self, database: &str, position: usize, write: IntentId) {
         let loss = Loss { position, intent: write.to_string(), record: None };
-        loss.note_in(&mut self.losses, database.to_owned());
+        loss.note_in(&mut self.losses, database);
     }
 
     /// Its steps, including the blocked ones.
@@ -212,10 +212,10 @@ impl Plan {
 }
 
 impl Loss {
-    /// Adds it to a map that has the newest loss for each key.
-    pub(super) fn note_in<K: Ord>(&self, losses: &mut BTreeMap<K, Self>, key: K) {
-        if losses.get(&key).is_none_or(|newest| newest.position < self.position) {
-            losses.insert(key, self.clone());
+    /// Adds it to a map that has the newest loss of each database.
+    pub(super) fn note_in(self, losses: &mut BTreeMap<String, Self>, database: &str) {
+        if losses.get(database).is_none_or(|newest| newest.position < self.position) {
+            losses.insert(database.to_owned(), self);
         }
     }
 }
