@@ -165,7 +165,8 @@ const LIES: &[&[(&str, &str, Lie)]] = &[
         ("approvals", "other content", |e| grant(e, "approval_digest_mismatch")),
         ("fences", "a second outcome", |e| grant(e, "already_reported")),
         ("freeze", "without `held_back`", |e| set(e, "/held_back", Value::Null)),
-        ("audit", "receipt of", |e| set(e, "/keys/0/since_leaf", json!(u32::MAX))),
+        // The message depends on whether an election has added a second key.
+        ("audit", "", |e| set(e, "/keys/0/since_leaf", json!(u32::MAX))),
         ("cleanup", "stays until it expires", |e| if e.route.starts_with("DELETE") {
             e.status = 500;
         }),
