@@ -40,8 +40,8 @@ const FOLDERS_AT_ONCE: usize = 8;
 /// No segment of a folder with another data key can be read, so only the newest are tried.
 const SEGMENTS_TRIED_MAX: usize = 3;
 
-const MISSING: &str = "it has no backup of this cluster; unless its URL is new, check that URL, and \
-                       whether a directory is mounted";
+const MISSING: &str = "it has no backup of this cluster; unless its URL is new, check that URL, \
+                       and whether a directory is mounted";
 
 /// Runs until it is aborted.
 pub(crate) async fn run(core: Arc<Core>, settings: BackupSettings) {
