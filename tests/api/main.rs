@@ -9,6 +9,7 @@ mod demo;
 mod deploy;
 mod dev;
 mod dev_edits;
+mod doctor;
 mod dry_runs;
 mod first_steps;
 mod fleet;

@@ -138,6 +138,8 @@ def test_documents(gate: Gate, remote: Remote) -> None:
     gate.until("/v1/sinks/siem", lambda sink: sink["lag_leaves"] == 0)
     gate.get("/v1/sinks")
     gate.get("/v1/sinks/siem")
+    gate.post("/v1/doctor", {"channels": ["hook", "none"], "sinks": ["siem"], "send_test": True})
+    gate.post("/v1/doctor", {"url": remote.url}, status=400)
     gate.delete("/v1/sinks/siem")
 
 

@@ -9,7 +9,10 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("Set the rules", &["policy", "destination", "channel", "group", "budget", "quota"]),
     ("Review writes", &["intent", "queue", "standing", "delegation", "undo", "freeze", "unfreeze"]),
     ("Audit", &["audit", "sink", "legal-hold", "witness"]),
-    ("Operate", &["serve", "health", "cluster", "namespace", "verify", "inspect", "bench"]),
+    (
+        "Operate",
+        &["serve", "doctor", "health", "cluster", "namespace", "verify", "inspect", "bench"],
+    ),
 ];
 
 /// Replaces the list of commands in the help of the root command with the groups.

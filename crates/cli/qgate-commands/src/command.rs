@@ -9,9 +9,9 @@ use qgate_terminal::runtime::block_on;
 
 use crate::people::{grants, groups, queue};
 use crate::{
-    agent, audit, bench, budget, channel, cluster, completion, context, destination, execution,
-    freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota, sink,
-    undo, verify, whoami,
+    agent, audit, bench, budget, channel, cluster, completion, context, destination, doctor,
+    execution, freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota,
+    sink, undo, verify, whoami,
 };
 
 /// A parsed client command. Its options stay private to this crate.
@@ -101,6 +101,7 @@ enum Command {
     /// Manage legal holds, which prevent payloads from being erased.
     #[command(subcommand, after_help = "Example: qgate legal-hold list")]
     LegalHold(legal_hold::LegalHoldCommand),
+    Doctor(doctor::DoctorArgs),
     Verify(verify::VerifyArgs),
     /// Limit the requests, intents and bytes that agents may send, and show their current usage.
     #[command(subcommand, after_help = "Example: qgate quota list")]
@@ -203,6 +204,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Quota(command) => Box::pin(quota::run(global, command)),
         Command::Budget(command) => Box::pin(budget::run(global, command)),
         Command::LegalHold(command) => Box::pin(legal_hold::run(global, command)),
+        Command::Doctor(args) => Box::pin(doctor::run(global, args)),
         Command::Verify(args) => Box::pin(async move { verify::run(global, &args).await }),
         Command::Bench(args) => Box::pin(bench::command::run(global, args)),
     };

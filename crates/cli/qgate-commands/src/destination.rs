@@ -8,6 +8,7 @@ use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell, harmless, note};
 use yaml_reader::Problem;
 
+use crate::doctor::{Changed, warn_about_changes};
 use crate::setting;
 use crate::setting::{ChangeArgs, Kind};
 
@@ -88,7 +89,11 @@ pub(crate) async fn run(global: &Global, command: DestinationCommand) -> Outcome
         }
         DestinationCommand::Show(args) => setting::show(global, &KIND, &args.name, describe).await,
         DestinationCommand::Put(args) => {
-            setting::put(global, &KIND, &args.name, &args.file, args.change).await
+            let exit = setting::put(global, &KIND, &args.name, &args.file, args.change).await?;
+            if !args.change.dry_run {
+                warn_about_changes(&global.client()?, &[(Changed::Destination, &args.name)]).await;
+            }
+            Ok(exit)
         }
         DestinationCommand::Delete(args) => {
             setting::delete(global, &KIND, &args.name, args.change).await

@@ -14,6 +14,7 @@ mod common;
 mod completion;
 mod context;
 mod destination;
+mod doctor;
 mod execution;
 mod freeze;
 mod health;
@@ -38,6 +39,7 @@ mod whoami;
 mod witness;
 
 pub use crate::command::{ClientCommand, Program};
+pub use crate::doctor::{Changed, warn_about_changes};
 pub use crate::policy::sources::{Sources, shown};
 pub use crate::policy::{apply_set, checked};
 pub use crate::witness::{WitnessArgs, witness};

@@ -56,7 +56,7 @@ pub(crate) struct ChangeArgs {
     if_version: Option<u64>,
     /// Show the difference from the active definition, and change nothing
     #[arg(long)]
-    dry_run: bool,
+    pub(crate) dry_run: bool,
 }
 
 /// The part that the answers to all changes share.

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use clap::Args;
 use cluster_log::Log as _;
+use doctor::NodeDoctor;
 use executor::lookups::{self, Lookups};
 use gate::{Freshness, Gate, Settings};
 use http_api::HttpConfig;
@@ -215,6 +216,7 @@ struct Node {
     gate: Arc<Gate>,
     outward: Egress,
     issuers: Arc<oidc::Issuers>,
+    doctor: Arc<NodeDoctor>,
     /// Stopped after the listeners, so that effects of accepted requests still go out.
     outgoing: watch::Sender<bool>,
     /// What the executor shares with the look-ups.
@@ -229,6 +231,7 @@ impl Node {
         let outward = outward(config)?;
         let issuers = sign_in::issuers(config, &outward)?;
         let backup = backup_settings(config, &outward)?;
+        let for_doctor = outward.for_doctor(backup.as_ref().map(|backup| backup.bucket.clone()));
         let archiving = archive_settings(config, &outward)?;
         if let Some(warning) = archive_warning(config) {
             tracing::warn!(target: LOG_TARGET, "{warning}");
@@ -285,6 +288,7 @@ impl Node {
         Ok(Self {
             id: config.node.id,
             replica,
+            doctor: NodeDoctor::install(gate.clone(), id, for_doctor),
             gate,
             outward,
             issuers,
@@ -373,6 +377,7 @@ impl Node {
             proxies: config.proxies().expect("the configuration was checked"),
             channels: Some(self.outward.channels()),
             old_cluster: Some(Arc::new(old_uploads)),
+            doctor: Some(self.doctor.clone()),
         };
         let config =
             HttpConfig { version: env!("CARGO_PKG_VERSION"), audit_is_public: config.audit.public };

@@ -4,7 +4,7 @@
 //! unknown outcome is reported as unknown, never guessed.
 
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures::future::BoxFuture;
@@ -286,6 +286,21 @@ pub struct PeerStatus {
     pub has_other_data_key: bool,
 }
 
+/// Runs this node's part of `qgate doctor` for another node.
+pub trait Examiner: Send + Sync {
+    /// Takes an encoded request, and returns the encoded results or why there are none.
+    fn examine(&self, request: Vec<u8>) -> BoxFuture<'_, Result<Vec<u8>, String>>;
+}
+
+/// Why another node's [`Examiner`] gave no results.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ExamineError {
+    /// The node runs a release that has none.
+    OlderRelease,
+    /// The node is unreachable or has refused, for this reason.
+    Failed(String),
+}
+
 /// The replicated log and the state that it produces.
 pub trait Log: Send + Sync + 'static {
     /// Queues one encoded command ([`ledger::forms::Envelope`]) without waiting. The receiver gets
@@ -376,6 +391,18 @@ pub trait Log: Send + Sync + 'static {
     fn back_up(&self) -> BoxFuture<'_, Result<Backup, ChangeError>> {
         let why = "this log has no state on disk";
         Box::pin(std::future::ready(Err(ChangeError::Refused(why.into()))))
+    }
+
+    /// Sets who answers when other nodes [examine](Self::examine) this one.
+    fn set_examiner(&self, _examiner: Weak<dyn Examiner>) {}
+
+    /// Sends a request to the [`Examiner`] of another member. The caller sets a deadline.
+    fn examine(
+        &self,
+        _node: NodeId,
+        _request: Vec<u8>,
+    ) -> BoxFuture<'_, Result<Vec<u8>, ExamineError>> {
+        Box::pin(std::future::ready(Err(ExamineError::Failed("this log has no peers".into()))))
     }
 
     /// No restore from the continuous backup can give a state from before this entry. It is 0 while

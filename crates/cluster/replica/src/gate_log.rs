@@ -1,12 +1,12 @@
 //! Implements the gate's log on a replica.
 
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster_log::{
-    Backup, CacheVersion, Change, ChangeError, Consistency, Log, Progress, ProposeError, Reach,
-    ReadPoint, Status,
+    Backup, CacheVersion, Change, ChangeError, Consistency, ExamineError, Examiner, Log, Progress,
+    ProposeError, Reach, ReadPoint, Status,
 };
 use futures::future::BoxFuture;
 use ledger::forms::{Effect, Fault};
@@ -17,6 +17,7 @@ use types::{LogIndex, LogTime, NodeId};
 use crate::health::strain;
 use crate::membership::members;
 use crate::node::Replica;
+use crate::peers::examine;
 use crate::queue::Receiver;
 use crate::raft::apply::Applied;
 use crate::raft::state_machine::Listeners;
@@ -120,6 +121,18 @@ impl Log for Replica {
 
     fn check_removal(&self, node: NodeId) -> BoxFuture<'_, Result<(), ChangeError>> {
         Box::pin(members::check_removal(&self.core, node))
+    }
+
+    fn set_examiner(&self, examiner: Weak<dyn Examiner>) {
+        self.core.examiner.get_or_init(|| examiner);
+    }
+
+    fn examine(
+        &self,
+        node: NodeId,
+        request: Vec<u8>,
+    ) -> BoxFuture<'_, Result<Vec<u8>, ExamineError>> {
+        Box::pin(examine::ask(&self.core, node, request))
     }
 
     fn oldest_backup(&self) -> Option<LogIndex> {

@@ -5,8 +5,8 @@
 //! Invariant: after a fault nothing is answered any more; [`Replica::failed`] says so.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::AtomicU32;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use cluster_log::ProposeError;
@@ -198,6 +198,7 @@ impl Replica {
             strain: Degradation::default(),
             held,
             ends,
+            examiner: OnceLock::new(),
         });
         if let Some((unfit, why)) = unfit {
             core.take_out_of_service(unfit, &why);

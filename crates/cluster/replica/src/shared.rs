@@ -1,11 +1,11 @@
 //! What the replica and its tasks share.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, OnceLock, Weak};
 use std::time::Instant;
 
-use cluster_log::ProposeError;
+use cluster_log::{Examiner, ProposeError};
 use ledger::query;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::watch::WatchReceiver as _;
@@ -67,6 +67,7 @@ pub(crate) struct Core {
     pub(crate) strain: Degradation,
     pub(crate) held: HeldBytes,
     pub(crate) ends: LogEnds,
+    pub(crate) examiner: OnceLock<Weak<dyn Examiner>>,
 }
 
 impl Core {

@@ -75,6 +75,14 @@ open_enums! {
         LeftOut = "left_out",
     }
 
+    /// How a check of `qgate doctor` has ended.
+    CheckResult {
+        Ok = "ok",
+        Problem = "problem",
+        Warning = "warning",
+        NotTried = "not_tried",
+    }
+
     /// Where an intent is in its life cycle.
     Phase {
         Held = "held",

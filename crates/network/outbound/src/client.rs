@@ -148,6 +148,16 @@ impl Client {
         self
     }
 
+    /// Connects as a request to this URL would, with the proxy and TLS, and sends no request.
+    ///
+    /// # Errors
+    /// Never [`SendError::Lost`].
+    pub async fn try_connection(&self, url: &str) -> Result<(), SendError> {
+        let target = Target::parse(url).map_err(NotSent::Url)?;
+        let deadline = Instant::now() + Duration::from_millis(limits::CONNECT_MS_MAX);
+        self.connector.connect(&target, deadline).await.map(drop)
+    }
+
     /// Sends one request and waits for its answer.
     ///
     /// # Errors

@@ -319,6 +319,18 @@ impl MailSession {
         }
     }
 
+    /// Ends the session after asking whether the server accepts mail from an address. A server
+    /// that requires TLS or a login says so only then.
+    ///
+    /// # Errors
+    /// The refusal. No mail was sent in any case.
+    pub async fn quit_after_trying(mut self, sender: &lettre::Address) -> Result<(), MailError> {
+        let (line, deadline) = (format!("MAIL FROM:<{sender}>"), Instant::now() + self.timeout);
+        let asked = timeout_at(deadline, self.ask(&line, MailStep::Sender, 250)).await;
+        self.quit().await;
+        asked.unwrap_or_else(|_| Err(late())).map(drop)
+    }
+
     /// Ends the session without waiting for the answer: accepted mails stay accepted.
     pub async fn quit(mut self) {
         let deadline = connect_deadline(Instant::now() + self.timeout);

@@ -69,7 +69,7 @@ pub enum Grant {
 
 impl TokenSource {
     /// Every source that it reads itself.
-    fn sources(&self) -> impl Iterator<Item = &SecretSource> {
+    pub(crate) fn sources(&self) -> impl Iterator<Item = &SecretSource> {
         let of_grant = match &self.grant {
             Grant::ClientCredentials => None,
             Grant::RefreshToken(source) | Grant::JwtBearer { key: source, .. } => Some(source),

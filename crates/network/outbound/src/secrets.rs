@@ -6,6 +6,8 @@
 //! Invariant: no error, debug form or printed form holds a value; only [`Revealed::expose`] does,
 //! and its memory is overwritten when it is dropped.
 
+mod trial;
+
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;

@@ -3,6 +3,7 @@
 //! Facts are a pure function of payload, proposal, metadata, set and version. Patterns and regular
 //! expressions are compiled when the engine is made, never per intent.
 
+mod before_fields;
 mod hints;
 mod prepared;
 mod selection;

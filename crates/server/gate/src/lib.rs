@@ -35,6 +35,7 @@ pub use admin::checks::{
 pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
 pub use admin::recovery::RecoveryError;
+pub use admin::rule_reads::{DeclaredLookup, RuleReads};
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};
 pub use admin::warnings::lookup_warning;
 pub use archive::fetch::ArchiveSource;
@@ -97,6 +98,7 @@ pub use people::nonces::Nonce;
 pub use people::queue::{Held, Queue, Queues, Similar};
 pub use people::refused_actions::{Credentials, RefusedRequest, RequestSubject};
 pub use people::sessions::NewSession;
+pub use people::shortages::{ApproverCount, Shortage, UndoApprovers};
 pub use people::summary::{Impact, Summary, outline};
 pub use read::Freshness;
 pub use tick::run_tick;

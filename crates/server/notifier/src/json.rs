@@ -16,6 +16,7 @@ use types::{Channel, JsonChannel, Notice};
 
 use crate::context::{Context, json_request};
 use crate::message::{Message, REASON_CHARS_MAX, Style, asked_people, sample};
+use crate::test_message::TEST_EVENT;
 use crate::undelivered::{Undelivered, host_of};
 
 /// Bytes of `summary`: PagerDuty takes 1,024 characters.
@@ -116,7 +117,7 @@ fn variables(dispatch: &Dispatch, others: &[Dispatch], page: Option<&str>) -> Va
     let cleared_fields = counts.filter(|counts| !counts.is_incomplete || counts.cleared_fields > 0);
     let reason = row.reason.as_deref().unwrap_or_default();
     let mut all = json!({
-        "event": row.notice.name(),
+        "event": if dispatch.is_test { TEST_EVENT } else { row.notice.name() },
         "title": title,
         "text": lines.join("\n"),
         "summary": summary,

@@ -65,6 +65,9 @@ impl Message {
         page: Option<&str>,
         style: Style,
     ) -> Self {
+        if dispatch.is_test {
+            return Self::for_test(dispatch, page, style);
+        }
         if let Some(delegation) = &dispatch.row.delegation {
             return Self::for_delegator(dispatch, delegation, page, style);
         }
@@ -96,6 +99,18 @@ impl Message {
             next,
             link: page.map(|page| format!("{page}/")),
             command: "qgate intent list".into(),
+        }
+    }
+
+    fn for_test(dispatch: &Dispatch, page: Option<&str>, style: Style) -> Self {
+        let sender = style.name(&dispatch.row.actor);
+        Self {
+            title: "Test message from Quorum Gate".into(),
+            values: None,
+            lines: vec![format!("{sender} is testing this channel, and there is nothing to do")],
+            next: "See what awaits approval",
+            link: page.map(|page| format!("{page}/")),
+            command: "qgate queue list".into(),
         }
     }
 
@@ -345,6 +360,7 @@ pub(crate) fn sample(notice: Notice, is_full: bool) -> Dispatch {
         values: None,
         approval_needs_values: true,
         is_restricted: false,
+        is_test: false,
         addresses: None,
     }
 }

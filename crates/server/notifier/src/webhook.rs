@@ -13,10 +13,19 @@ use sha2::Sha256;
 use types::{Notice, Phase};
 
 use crate::message::asked_people;
+use crate::test_message::TEST_EVENT;
 
 /// The body of one attempt.
 pub(crate) fn body(dispatch: &Dispatch, attempt: u32) -> Vec<u8> {
     let row = &dispatch.row;
+    if dispatch.is_test {
+        let body = json!({
+            "event": TEST_EVENT, "actor": row.actor, "firedAt": iso(row.fired_at),
+            "deliveryId": row.id.to_string(), "attempt": attempt,
+            "namespace": dispatch.namespace_name,
+        });
+        return body.to_string().into_bytes();
+    }
     let mut body = Map::new();
     let mut put = |name: &str, value: Value| body.insert(name.to_owned(), value);
     put("intentId", row.intent.to_string().into());

@@ -67,6 +67,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
             admin::settings::operations,
             admin::setting_changes::operations,
             admin::deliveries::operations,
+            admin::doctor::operations,
         ],
     ),
     ("Sinks", &[admin::sinks::operations]),

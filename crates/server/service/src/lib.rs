@@ -26,6 +26,7 @@ mod state;
 mod statistics;
 
 pub use access::permission::{Credential, Permission, Scope};
+pub use admin::doctor::{Doctor, DoctorRun};
 pub use admin::take_over::OldCluster;
 pub use catalog::operations;
 pub use intents::offline::read_intent;

@@ -11,6 +11,7 @@ use tokio::sync::watch;
 use types::KeyId;
 use types::limits::IN_FLIGHT_PER_KEY_MAX;
 
+use crate::admin::doctor::Doctor;
 use crate::admin::take_over::OldCluster;
 use crate::intents::diff::cache::DiffCache;
 use crate::intents::undo::tallies::StepTallies;
@@ -37,6 +38,8 @@ pub struct Outside {
     pub channels: Option<Arc<notifier::Context>>,
     /// The cluster that this one was restored from, as far as its backup shows it.
     pub old_cluster: Option<Arc<dyn OldCluster>>,
+    /// What tries destinations, channels, sinks and the backup from each node.
+    pub doctor: Option<Arc<dyn Doctor>>,
 }
 
 /// Shared by all requests; cheap to clone.

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use bucket::Bucket;
 use executor::connectors;
 use gate::{DocumentChecks, WitnessKey};
 use outbound::{AddressRule, Client, Proxy, Roots, SecretDeclaration, Secrets};
@@ -205,6 +206,14 @@ impl Egress {
         let webhooks = Client::new(self.webhook_addresses.clone(), self.roots.clone());
         let webhooks = webhooks.with_proxy(self.webhook_proxy.clone());
         Arc::new(notifier::Context::new(client, webhooks, secrets, self.page.clone()))
+    }
+
+    /// What `qgate doctor` connects with. Its secrets cannot request an OAuth token.
+    pub(crate) fn for_doctor(&self, backup: Option<Arc<dyn Bucket>>) -> doctor::Outbound {
+        let egress = Self { secrets: self.secrets.without_tokens(), ..self.clone() };
+        let ((client, secrets), channels) = (egress.client(), egress.channels());
+        let Self { page, files: sink_files, .. } = egress;
+        doctor::Outbound { client, secrets, channels, page, sink_files, backup }
     }
 
     /// Starts the executor, the notifier, the sinks and the witness client once the cluster is in

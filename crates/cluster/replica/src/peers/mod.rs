@@ -5,6 +5,7 @@ pub(crate) mod connections;
 mod data_keys;
 pub(crate) mod detours;
 pub(crate) mod distance;
+pub(crate) mod examine;
 pub(crate) mod forward;
 pub(crate) mod held;
 pub(crate) mod look;

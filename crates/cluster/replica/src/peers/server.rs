@@ -12,9 +12,10 @@ use futures::{Stream, StreamExt as _};
 use platform::net::TcpListener;
 use proto::peer::peer_server::{Peer, PeerServer};
 use proto::peer::{
-    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
-    JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest, RelayPart,
-    SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
+    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ExamineReply, ExamineRequest,
+    ForwardReply, ForwardRequest, JoinReply, JoinRequest, ProbeReply, ProbeRequest, ReadIndexReply,
+    ReadIndexRequest, RelayPart, SnapshotPart, SnapshotReply, TransferReply, TransferRequest,
+    VoteReply, VoteRequest,
 };
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -28,8 +29,8 @@ use crate::gather;
 use crate::membership::join;
 use crate::membership::members;
 use crate::peers::connections::{ALIVE_EVERY, CLUSTER, DATA, FROM, FROM_DATA, SILENCE_MAX, TO};
-use crate::peers::relay;
 use crate::peers::transport::{Certified, arrivals};
+use crate::peers::{examine, relay};
 use crate::raft::convert;
 use crate::reads;
 use crate::shared::Core;
@@ -268,6 +269,15 @@ impl Peer for PeerService {
     async fn probe(&self, request: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
         let (core, from) = self.check(&request)?;
         Ok(Response::new(core.probed(from, request.get_ref())))
+    }
+
+    async fn examine(
+        &self,
+        request: Request<ExamineRequest>,
+    ) -> Result<Response<ExamineReply>, Status> {
+        let (core, _) = self.check(&request)?;
+        must_serve(&core)?;
+        examine::answer(core, request.into_inner()).await.map(Response::new)
     }
 
     async fn join(&self, request: Request<JoinRequest>) -> Result<Response<JoinReply>, Status> {

@@ -9,9 +9,10 @@ use proto::peer::join_reply::Reply;
 use proto::peer::peer_client::PeerClient;
 use proto::peer::peer_server::{Peer, PeerServer};
 use proto::peer::{
-    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ForwardReply, ForwardRequest,
-    JoinReply, JoinRequest, Joined, ProbeReply, ProbeRequest, ReadIndexReply, ReadIndexRequest,
-    RelayPart, SnapshotPart, SnapshotReply, TransferReply, TransferRequest, VoteReply, VoteRequest,
+    AppendReply, AppendRequest, ChangeReply, ChangeRequest, ExamineReply, ExamineRequest,
+    ForwardReply, ForwardRequest, JoinReply, JoinRequest, Joined, ProbeReply, ProbeRequest,
+    ReadIndexReply, ReadIndexRequest, RelayPart, SnapshotPart, SnapshotReply, TransferReply,
+    TransferRequest, VoteReply, VoteRequest,
 };
 use tokio::net::TcpListener;
 use tonic::codegen::InterceptedService;
@@ -133,6 +134,10 @@ impl Peer for Forgetful {
     }
 
     async fn probe(&self, _: Request<ProbeRequest>) -> Result<Response<ProbeReply>, Status> {
+        nothing()
+    }
+
+    async fn examine(&self, _: Request<ExamineRequest>) -> Result<Response<ExamineReply>, Status> {
         nothing()
     }
 

@@ -66,6 +66,11 @@ impl Expression {
         self.uses.contains(variable)
     }
 
+    /// The fields that it selects of `before`.
+    pub(crate) fn before_fields(&self) -> impl Iterator<Item = &String> {
+        self.before.iter().flat_map(|needs| &needs.fields)
+    }
+
     /// The fields that it selects of the commands in `shell`.
     pub(crate) fn command_fields(&self) -> BTreeSet<String> {
         self.program.iter().flat_map(|program| program.item_fields_of("shell")).collect()

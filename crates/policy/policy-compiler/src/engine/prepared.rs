@@ -31,6 +31,8 @@ pub(super) struct PreparedRules {
     pub(super) needs_evidence: bool,
     /// An expression uses `before`.
     pub(super) wants_rows: bool,
+    /// The fields that expressions select of `before`.
+    pub(super) before_fields: BTreeSet<String>,
 }
 
 pub(super) enum PreparedRule {
@@ -90,6 +92,11 @@ impl ListContext<'_> {
             digest_alone: digest_of(vec![digest], [false; 2]),
             needs_evidence: self.when.is_some() || rules.iter().any(Rule::needs_evidence),
             wants_rows: expressions.iter().any(|one| one.uses("before")),
+            before_fields: expressions
+                .iter()
+                .flat_map(|one| one.before_fields())
+                .cloned()
+                .collect(),
             rules: ready,
         }
     }

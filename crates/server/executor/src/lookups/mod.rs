@@ -13,7 +13,7 @@ mod pages;
 mod postgres;
 mod records;
 mod row_security;
-mod statement;
+pub(crate) mod statement;
 mod url;
 
 use std::sync::Arc;

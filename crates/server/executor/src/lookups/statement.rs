@@ -25,7 +25,10 @@ pub(super) fn as_json(query: &str, is_single: bool, style: &Style) -> String {
 }
 
 /// A query without the semicolon at its end and the comments after that.
-pub(super) fn without_terminator(query: &str) -> Result<&str, String> {
+///
+/// # Errors
+/// It has several statements.
+pub fn without_terminator(query: &str) -> Result<&str, String> {
     let (mut rest, mut end) = (query, None);
     while let Some(first) = rest.chars().next() {
         let is_comment = rest.starts_with("--") || rest.starts_with("/*");

@@ -8,5 +8,6 @@ mod history;
 pub(crate) mod recovery;
 mod redeclared;
 mod restrictions;
+pub(crate) mod rule_reads;
 pub(crate) mod settings;
 pub(crate) mod warnings;

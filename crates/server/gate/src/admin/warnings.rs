@@ -62,7 +62,7 @@ pub fn lookup_warning(
 }
 
 /// Why the destination cannot answer the look-up, if its kind shows that.
-fn unreadable(lookup: &Lookup, destination: Option<&Destination>) -> Option<String> {
+pub(super) fn unreadable(lookup: &Lookup, destination: Option<&Destination>) -> Option<String> {
     let name = &lookup.destination;
     let Some(Destination { connector, .. }) = destination else {
         return Some(format!(

@@ -52,6 +52,7 @@ pub(super) fn for_delegator(
         values: None,
         approval_needs_values: true,
         is_restricted: false,
+        is_test: false,
         addresses: is_mail.then(|| delegator.addresses()),
     })
 }

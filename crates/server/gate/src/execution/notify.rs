@@ -71,6 +71,8 @@ pub struct Dispatch {
     pub is_restricted: bool,
     /// For a channel that mails approvers, their addresses. One who has none is `None`.
     pub addresses: Option<Vec<Option<String>>>,
+    /// Whether it is a test message, which is about no intent.
+    pub is_test: bool,
 }
 
 impl Dispatch {
@@ -306,6 +308,7 @@ impl Gate {
             };
             Ok(Some(Dispatch {
                 is_restricted,
+                is_test: false,
                 addresses: mails_approvers.then(|| asked.addresses()),
                 namespace,
                 namespace_name: named.map(|row| row.name).unwrap_or_default(),

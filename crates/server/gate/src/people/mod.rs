@@ -24,4 +24,5 @@ pub(crate) mod proposed_refusals;
 pub(crate) mod queue;
 pub(crate) mod refused_actions;
 pub(crate) mod sessions;
+pub(crate) mod shortages;
 pub(crate) mod summary;

@@ -5,6 +5,7 @@ pub(crate) mod backtest;
 pub(crate) mod cluster;
 pub(crate) mod cluster_changes;
 pub(crate) mod deliveries;
+pub(crate) mod doctor;
 pub(crate) mod freezes;
 pub(crate) mod namespaces;
 mod paused;

@@ -152,8 +152,9 @@ fn missing(target: &PostgresTarget) -> Fault {
     refused(format!("the gate cannot create its table; run: {}", definition(target)))
 }
 
-/// The statement that creates the table.
-fn definition(target: &PostgresTarget) -> String {
+/// The statement that creates the table of effects.
+#[must_use]
+pub fn definition(target: &PostgresTarget) -> String {
     format!(
         "CREATE TABLE IF NOT EXISTS {} (intent text PRIMARY KEY, fence bigint, state text, \
          records bigint, at timestamptz)",

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use outbound::{Client, Redactor, SendError};
+use outbound::{Client, Opened, Redactor, SendError};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{Instant, timeout};
 use tokio_postgres::config::SslMode;
@@ -12,6 +12,8 @@ use types::{PostgresTarget, limits};
 
 use crate::connectors::records::{Fault, refused};
 use crate::pool::PostgresConnection;
+
+const CONNECT_WITHIN: Duration = Duration::from_millis(limits::CONNECT_MS_MAX);
 
 /// The `SSLRequest` message: its length, and a version number that does not exist.
 const TLS_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
@@ -30,6 +32,17 @@ const FIRST_SETTINGS: &str = "SELECT pg_catalog.format(\
      FROM (SELECT name FROM pg_catalog.pg_settings WHERE source = 'session' \
      UNION ALL SELECT 'role') AS s";
 
+/// Why there is no connection to log in on.
+#[derive(Debug)]
+pub enum OpenError {
+    /// The address rule, TCP or the TLS handshake has failed.
+    NotConnected(SendError),
+    /// The server offers no TLS.
+    NoTls,
+    /// The server closed the connection when it was asked for TLS.
+    Closed(std::io::Error),
+}
+
 /// Connects and logs in. The `redactor` knows the password.
 pub(super) async fn log_in(
     client: &Client,
@@ -37,35 +50,11 @@ pub(super) async fn log_in(
     password: Option<&str>,
     redactor: &Redactor,
 ) -> Result<PostgresConnection, Fault> {
-    let (mut config, opened) = (Config::new(), Instant::now());
-    config.user(&target.user).dbname(&target.database).application_name("quorum-gate");
-    // TLS, if any, is established before this begins.
-    config.ssl_mode(SslMode::Disable);
-    if let Some(password) = password {
-        config.password(password);
-    }
-    let within = Duration::from_millis(limits::CONNECT_MS_MAX);
-    let begun = timeout(within, async {
-        let mut stream = client.open(&target.host, target.port, within).await?;
-        if target.tls {
-            stream.write_all(&TLS_REQUEST).await.map_err(|error| hung_up(&error))?;
-            // One byte and no more: anything sent with it was not under TLS.
-            let answer = stream.read_u8().await.map_err(|error| hung_up(&error))?;
-            if answer != TLS_GRANTED {
-                return Err(refused("the server has no TLS, which `tls` requires"));
-            }
-            stream = client.secure(stream).await?;
-        }
-        config.connect_raw(stream, NoTls).await.map_err(|error| no_login(&error, redactor))
+    let begun = timeout(CONNECT_WITHIN, async {
+        let stream = open(client, target).await?;
+        authenticate(stream, target, password).await.map_err(|error| no_login(&error, redactor))
     });
-    let (client, driver) = begun.await.map_err(|_| timed_out())??;
-    let driver = tokio::spawn(async move {
-        // Its errors fail every later statement of the session.
-        if let Err(error) = driver.await {
-            tracing::debug!(%error, "a PostgreSQL session failed");
-        }
-    });
-    let mut connection = PostgresConnection { client, reset: RESET.into(), driver, opened };
+    let mut connection = begun.await.map_err(|_| timed_out())??;
     let settings = connection.client.simple_query(FIRST_SETTINGS).await;
     for message in settings.map_err(|error| no_login(&error, redactor))? {
         if let SimpleQueryMessage::Row(row) = message {
@@ -73,6 +62,46 @@ pub(super) async fn log_in(
         }
     }
     Ok(connection)
+}
+
+/// Connects, with TLS if the target asks for it. The caller sets a deadline.
+///
+/// # Errors
+/// The step that has failed. No credentials were sent.
+pub async fn open(client: &Client, target: &PostgresTarget) -> Result<Opened, OpenError> {
+    let opened = client.open(&target.host, target.port, CONNECT_WITHIN).await;
+    let mut stream = opened.map_err(OpenError::NotConnected)?;
+    if !target.tls {
+        return Ok(stream);
+    }
+    stream.write_all(&TLS_REQUEST).await.map_err(OpenError::Closed)?;
+    // One byte and no more: anything sent with it was not under TLS.
+    if stream.read_u8().await.map_err(OpenError::Closed)? != TLS_GRANTED {
+        return Err(OpenError::NoTls);
+    }
+    client.secure(stream).await.map_err(OpenError::NotConnected)
+}
+
+pub(super) async fn authenticate(
+    stream: Opened,
+    target: &PostgresTarget,
+    password: Option<&str>,
+) -> Result<PostgresConnection, Error> {
+    let (mut config, opened) = (Config::new(), Instant::now());
+    config.user(&target.user).dbname(&target.database).application_name("quorum-gate");
+    // TLS, if any, is established before this begins.
+    config.ssl_mode(SslMode::Disable);
+    if let Some(password) = password {
+        config.password(password);
+    }
+    let (client, driver) = config.connect_raw(stream, NoTls).await?;
+    let driver = tokio::spawn(async move {
+        // Its errors fail every later statement of the session.
+        if let Err(error) = driver.await {
+            tracing::debug!(%error, "a PostgreSQL session failed");
+        }
+    });
+    Ok(PostgresConnection { client, reset: RESET.into(), driver, opened })
 }
 
 pub(super) fn timed_out() -> Fault {
@@ -124,9 +153,17 @@ fn no_login(error: &Error, redactor: &Redactor) -> Fault {
     Fault::Down { why: format!("PostgreSQL rejected the login (code {code}){cause}") }
 }
 
-fn hung_up(error: &std::io::Error) -> Fault {
-    tracing::info!(%error, "no session with PostgreSQL");
-    Fault::Down { why: "no connection: connection closed".into() }
+impl From<OpenError> for Fault {
+    fn from(error: OpenError) -> Self {
+        match error {
+            OpenError::NotConnected(error) => error.into(),
+            OpenError::NoTls => refused("the server has no TLS, which `tls` requires"),
+            OpenError::Closed(error) => {
+                tracing::info!(%error, "no session with PostgreSQL");
+                Self::Down { why: "no connection: connection closed".into() }
+            }
+        }
+    }
 }
 
 impl From<SendError> for Fault {

@@ -7,6 +7,8 @@
 //! Invariant: COMMIT is sent at most once in one transaction, and only after every statement before
 //! it has been answered.
 
+pub mod inspection;
+
 pub(crate) mod lexer;
 pub(crate) mod session;
 pub(crate) mod sql;

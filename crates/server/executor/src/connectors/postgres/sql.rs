@@ -82,7 +82,8 @@ pub(crate) fn quoted(table: &TableName) -> String {
 }
 
 /// A name as a quoted identifier, whatever is in it.
-pub(crate) fn name(name: &str) -> String {
+#[must_use]
+pub fn name(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
 }
 
