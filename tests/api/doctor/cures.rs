@@ -171,7 +171,7 @@ async fn write_and_undo(node: &Node, database: &Client, reviewers: &[String]) {
     let approve = |id: &str| {
         let admin = fs::read_to_string(node.home.join("admin.key")).unwrap();
         for key in reviewers.iter().map(String::as_str).chain([admin.trim()]) {
-            let output = node.qgate(key, &["intent", "approve", id]);
+            let output = node.qgate(key, &["intent", "approve", id, "--yes"]);
             assert!(output.status.success(), "{output:?}");
         }
     };

@@ -2,6 +2,9 @@
 
 use std::fs;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
 use serde_json::json;
 use tempfile::TempDir;
 use tokio_postgres::Client;
@@ -150,4 +153,38 @@ async fn wrong_names_and_settings_are_named() {
     database.batch_execute(read_only).await.unwrap();
     let report = doctor(&node, &["--destination", "notes"]);
     assert!(find(&report, "notes grants", "problem").message.contains("accepts no writes"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_server_that_requires_tls_leads_to_its_mode_and_its_authority() {
+    let pem = |what: &str, der: &[u8]| {
+        format!("-----BEGIN {what}-----\n{}\n-----END {what}-----\n", STANDARD.encode(der))
+    };
+    let mut params = CertificateParams::new(Vec::new()).unwrap();
+    params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    let authority = CertifiedIssuer::self_signed(params, KeyPair::generate().unwrap()).unwrap();
+    let (key, own) = (KeyPair::generate().unwrap(), CertificateParams::new(["127.0.0.1".into()]));
+    let certificate = own.unwrap().signed_by(&key, &authority).unwrap();
+    let files = [
+        ("server.crt", &*pem("CERTIFICATE", certificate.der())),
+        ("server.key", &*pem("PRIVATE KEY", &key.serialize_der())),
+        ("pg_hba.conf", "hostssl all all 127.0.0.1/32 trust\n"),
+    ];
+    let (server, home) = (Postgres::start("ssl = on", &files), TempDir::new().unwrap());
+    let mut node = Node::start(home.path(), LOOPBACK).await;
+    let plain = document(&server, "read_only: true").replace("user: open", "user: admin");
+    node.put("destinations", "shop", &plain).await;
+    let cure = |check| find(&doctor(&node, &[]), check, "problem").cure.clone().unwrap();
+    assert!(cure("shop login").starts_with("set `tls: require`"));
+
+    node.put("destinations", "shop", &plain.replace("tls: off", "tls: require")).await;
+    assert!(cure("shop tls").contains("add its CA to `outbound.ca_file`"));
+
+    fs::write(home.path().join("ca.pem"), pem("CERTIFICATE", authority.der())).unwrap();
+    node.configure(|config| config.replace("outbound: {", "outbound: {ca_file: ca.pem, "));
+    node.stop();
+    node.start_again().await;
+    let report = doctor(&node, &[]);
+    assert_problems(&report, &[]);
+    find(&report, "shop login", "ok");
 }

@@ -117,7 +117,7 @@ fn report_lines(report: &DoctorReport) -> Vec<String> {
     let mut lines = Vec::new();
     for checks in report.checks.chunk_by(|one, next| subject(one) == subject(next)) {
         lines.push(subject(&checks[0]));
-        let mut groups = grouped(checks.iter());
+        let mut groups = grouped(report, checks.iter());
         groups.sort_by_key(|(check, _)| match check.result {
             CheckResult::Ok => 0,
             CheckResult::NotTried => 2,
@@ -150,7 +150,7 @@ fn warning_lines(report: &DoctorReport) -> Vec<String> {
         }
         if checks.iter().any(|check| check.result == CheckResult::Problem) {
             let skipped = checks.iter().filter(|check| check.result == CheckResult::NotTried);
-            for (check, names) in grouped(skipped) {
+            for (check, names) in grouped(report, skipped) {
                 lines.push(format!("  not tried: {}", finding(report, check, &names)));
             }
         }
@@ -160,12 +160,14 @@ fn warning_lines(report: &DoctorReport) -> Vec<String> {
 
 /// Joins the checks that differ only in their names.
 fn grouped<'c>(
+    report: &DoctorReport,
     checks: impl Iterator<Item = &'c DoctorCheck>,
 ) -> Vec<(&'c DoctorCheck, Vec<&'c str>)> {
     let mut groups: Vec<(&DoctorCheck, Vec<&str>)> = Vec::new();
     for check in checks {
         let is_alike = |first: &DoctorCheck| {
-            *first == DoctorCheck { check: first.check.clone(), ..check.clone() }
+            (&first.result, &first.cure, &first.sql) == (&check.result, &check.cure, &check.sql)
+                && finding(report, first, &[]) == finding(report, check, &[])
         };
         match groups.iter_mut().find(|(first, _)| is_alike(first)) {
             Some((_, names)) => names.push(&check.check),

@@ -111,7 +111,8 @@ impl NodeDoctor {
         let tried = subjects.iter().map(|subject| self.examine_one(&context, subject, deadline));
         let mut checks: Vec<_> = join_all(tried).await.into_iter().flatten().collect();
         if !context.may_connect {
-            let message = "this cluster is a restored copy or was replaced, and connects nowhere";
+            let message =
+                "this cluster is a restored copy or may be replaced, so it connects nowhere";
             let check = DoctorCheck::new("cluster", None, "mode", CheckResult::Warning, message);
             checks.push(check.with_cure("run `qgate doctor` on the cluster that is in production"));
         }

@@ -48,19 +48,22 @@ pub(super) async fn examine(
     let for_effects = for_effects(catalogue, target, checks).await?;
     let for_writes = missing.iter().flat_map(|missing| missing.for_writes.clone());
     let for_writes = distinct(for_writes.chain(for_effects).collect());
-    if !for_writes.is_empty() {
-        let message = format!("{user} lacks privileges that writes, previews or rules need");
+    let can_write = for_writes.is_empty();
+    if !can_write {
+        let message =
+            format!("the user {user} lacks privileges that writes, previews or rules need");
         checks.fail(GRANTS, message, catalogue.run_as_owner()).sql = for_writes;
     } else if checks.pending().contains(&GRANTS) {
         checks.pass(&[GRANTS]);
     }
     match missing.map(|missing| missing.for_undo) {
-        None => {}
-        Some(for_undo) if for_undo.is_empty() => checks.pass(&[UNDO_GRANTS]),
-        Some(for_undo) => {
-            let message = format!("{user} lacks privileges that an undo needs");
+        Some(for_undo) if !for_undo.is_empty() => {
+            let message = format!("the user {user} lacks privileges that an undo needs");
             checks.warn(UNDO_GRANTS, message, catalogue.run_as_owner()).sql = for_undo;
         }
+        Some(_) if can_write => checks.pass(&[UNDO_GRANTS]),
+        // An undo also needs what a write needs.
+        _ => {}
     }
     Ok(())
 }
@@ -188,7 +191,8 @@ async fn for_statements(
         missing.for_undo.extend(undo.beyond(&writes).statements(user));
     }
     if !has_table {
-        let message = format!("{user} may not run the destination's statements on any table");
+        let message =
+            format!("the user {user} may not run the destination's statements on any table");
         checks.fail(GRANTS, message, "grant it privileges on the tables that agents may change");
     }
     if tables.len() == TABLES_MAX {

@@ -68,7 +68,7 @@ async fn examine(call: Authed, Json(body, _): Json<DoctorRequest>) -> Answered<a
     fields.nothing_else(&[])?;
     // This confirms the caller's role before anything leaves a node.
     let ((), point) = call.read_at(Freshness::default(), |_, _, _| Ok(())).await?;
-    let mut checks = reviewers::check(&call, &request).await?;
+    let counts = reviewers::check(&call, &request).await?;
 
     let status = call.app.gate.log().status();
     let voters = Vec::from_iter(status.members.iter().filter(|one| one.voter).map(|one| one.node));
@@ -81,13 +81,14 @@ async fn examine(call: Authed, Json(body, _): Json<DoctorRequest>) -> Answered<a
         sender: sender.unwrap_or(status.node).0,
         request,
     };
-    match &call.app.outside.doctor {
-        Some(doctor) => checks.extend(doctor.examine_nodes(&voters, &run).await),
+    let mut checks = match &call.app.outside.doctor {
+        Some(doctor) => doctor.examine_nodes(&voters, &run).await,
         None => {
             let why = "this server makes no outbound connections";
-            checks.push(DoctorCheck::new("cluster", None, "voters", CheckResult::NotTried, why));
+            vec![DoctorCheck::new("cluster", None, "voters", CheckResult::NotTried, why)]
         }
-    }
+    };
+    checks.extend(counts);
     let position = |one: &DoctorCheck| KINDS.iter().position(|kind| *kind == one.kind);
     checks.sort_by(|one, other| (position(one), &one.name).cmp(&(position(other), &other.name)));
     let count = |result| checks.iter().filter(|one| one.result == result).count();
