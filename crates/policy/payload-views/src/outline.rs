@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use types::Digest;
+use types::words::shortened;
 
 pub use self::amounts::{Amounts, Figure};
 use payloads::reading::sent::Originals;
@@ -150,7 +151,8 @@ impl Outline {
             metadata,
             |shape, placeholders, (fields, operations), (value, listed)| {
                 let operations = operations.iter().take(OPERATIONS_SHOWN);
-                let operations = operations.map(|one| cut_at(one, OPERATION_CHARS_SHOWN)).collect();
+                let operations =
+                    operations.map(|one| shortened(one, OPERATION_CHARS_SHOWN)).collect();
                 let (values, amounts) = (samples(fields), Amounts::new(value, metadata, listed));
                 let mut outline = Self {
                     shape,
@@ -431,14 +433,7 @@ impl Step<'_> {
 }
 
 fn cut(text: &str) -> String {
-    cut_at(text, CHARS_SHOWN)
-}
-
-fn cut_at(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
-        Some((at, _)) => format!("{}…", &text[..at]),
-        None => text.into(),
-    }
+    shortened(text, CHARS_SHOWN)
 }
 
 #[cfg(test)]

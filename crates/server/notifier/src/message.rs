@@ -287,14 +287,6 @@ fn needed(intent: &NotifiedIntent) -> Option<String> {
     }
 }
 
-/// A text of at most so many characters, with an ellipsis if it was longer.
-pub(crate) fn cut(text: &str, chars_max: usize) -> String {
-    match text.char_indices().nth(chars_max) {
-        Some((at, _)) => format!("{}…", &text[..at]),
-        None => text.to_owned(),
-    }
-}
-
 /// The count of records, if there is one.
 fn shown_count(count: Option<u64>) -> String {
     count.map(|count| format!(", {}", counted(count, "record"))).unwrap_or_default()
@@ -355,9 +347,7 @@ mod tests {
     use crate::fixtures::losing;
 
     #[test]
-    fn a_cut_text_says_that_there_was_more() {
-        assert_eq!(cut("äöü", 3), "äöü");
-        assert_eq!(cut("äöü", 2), "äö…");
+    fn a_count_is_shown_only_if_it_is_known() {
         assert_eq!(shown_count(Some(1)) + &shown_count(None), ", 1 record");
     }
 

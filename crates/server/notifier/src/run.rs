@@ -18,10 +18,10 @@ use tokio::time::{Instant, timeout_at};
 use types::limits::{
     DELIVERIES_AT_A_TIME_MAX, DELIVERY_ATTEMPTS_MAX, DRAIN_MS_MAX, ERROR_CHARS_MAX,
 };
+use types::words::shortened;
 use types::{DeliveryId, LogTime, NamespaceId};
 
 use crate::context::Context;
-use crate::message::cut;
 use crate::meters::NotifierMeters;
 use crate::pace::{Pace, SLACK_PAUSE, is_outdated, may_share_message};
 use crate::send;
@@ -317,7 +317,7 @@ async fn deliver(
             meters.secret_unavailable();
         }
     }
-    let error = error.map(|error| cut(&error.why, ERROR_CHARS_MAX));
+    let error = error.map(|error| shortened(&error.why, ERROR_CHARS_MAX));
     report_all(gate, all, error, outcome).await;
     None
 }

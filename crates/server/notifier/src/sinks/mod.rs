@@ -26,12 +26,12 @@ use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 use tokio::time::Instant;
 use types::limits::{ERROR_CHARS_MAX, SINKS_AT_A_TIME_MAX};
+use types::words::shortened;
 use types::{LogIndex, NamespaceId};
 
 use send::Part;
 use state::SinkState;
 
-use crate::message::cut;
 use crate::meters::SinkMeters;
 use crate::undelivered::Undelivered;
 
@@ -249,7 +249,7 @@ impl Round {
                     self.meters.secret_unavailable();
                 }
                 let [drawn] = cluster_keys::random();
-                if standing.failed(cut(&why, ERROR_CHARS_MAX), (drawn, wait), now) {
+                if standing.failed(shortened(&why, ERROR_CHARS_MAX), (drawn, wait), now) {
                     let namespace = namespace.0;
                     tracing::warn!(namespace, sink, why, detail, "a sink failed; retrying");
                 }
