@@ -46,7 +46,7 @@ async fn the_examples_run_in_order_also_without_the_first_node() {
     cluster.signal(1, Signal::KILL);
     cluster.gone(1);
     assert!(
-        shell(&block("docs/guides/agents/workers.md", "agent register"))
+        shell(&block("docs/reference/workers.md", "agent register"))
             .contains("\"execution_token\"")
     );
     let phone = json!({ "destinations": { "leads.outbound_call": "kind: worker" } });

@@ -1,4 +1,4 @@
-//! The worker of docs/guides/agents/workers.md, verbatim, against a real gate: it claims what is
+//! The worker of docs/reference/workers.md, verbatim, against a real gate: it claims what is
 //! allowed, carries it out and reports.
 
 use std::fs;
@@ -15,7 +15,7 @@ use tempfile::TempDir;
 use crate::support::ports::base_port;
 use crate::support::{Dev, log_file, pid};
 
-const PAGE: &str = include_str!("../../docs/guides/agents/workers.md");
+const PAGE: &str = include_str!("../../docs/reference/workers.md");
 /// Succeeds or fails as the payload says, and records it.
 const CARRY_OUT: &str = "#!/bin/sh\ntee -a done.txt | grep --quiet '\"lead\": \"good\"'\n";
 

@@ -1,4 +1,4 @@
-"""The commands of the manual's page on making the proxy a script's only way out."""
+"""The commands of the manual's section on making the proxy a script's only way out."""
 
 import os
 import re
@@ -11,7 +11,7 @@ from mock_salesforce import TOKEN, MockSalesforce
 from processes import Gate, Processes
 from proxy import ROOT, example_proxy
 
-PAGE = ROOT / "docs/guides/agents/proxy-sandbox.md"
+PAGE = ROOT / "docs/reference/proxy.md"
 
 
 def has_namespaces() -> bool:
@@ -24,7 +24,8 @@ def test_script_reaches_only_the_proxy(
 ) -> None:
     if not os.environ.get("QGATE_LONG") and not has_namespaces():
         pytest.skip("bubblewrap is missing, or may not create namespaces here")
-    page = PAGE.read_text().replace(":4020", f":{salesforce.server_port}")
+    section = PAGE.read_text().partition("\n## Sandbox\n")[2]
+    page = section.replace(":4020", f":{salesforce.server_port}")
     wrapper, write, connect, read = re.findall(r"^```\w+\n(.*?)^```", page, re.M | re.S)
     (tmp_path / "sandbox.sh").write_text(wrapper)
     proxy = example_proxy(processes, gate, salesforce)

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { ending, newAgent, node, ROOT, rotateKey, startGate } from "../support/gate.js";
 
 const dev = await startGate();
-const manual = readFileSync(new URL("docs/guides/agents/chat.md", ROOT), "utf8");
+const manual = readFileSync(new URL("docs/guides/agents/typescript.md", ROOT), "utf8");
 const [, ROUTE] = /```js\n(.*?)```/s.exec(manual);
 
 // The model asks for a refund in its first turn. Later it only reports what it has been told.
