@@ -63,8 +63,12 @@ fn run_steps(directory: &Path, steps: &[&str], words: &[&str]) -> (i32, String) 
 
 #[test]
 fn the_examples_of_the_manual_print_what_the_manual_says() {
-    let first = include_str!("../../docs/guides/policy/README.md");
-    for page in [first, include_str!("../../docs/guides/policy/testing.md")] {
+    let pages = [
+        include_str!("../../docs/guides/policy/budgets.md"),
+        include_str!("../../docs/guides/policy/lookups.md"),
+        include_str!("../../docs/guides/policy/testing.md"),
+    ];
+    for page in pages {
         let blocks: Vec<&str> = page.split("```").skip(1).step_by(2).collect();
         let body = |number: usize| blocks[number].split_once('\n').unwrap().1;
         let files = [("refunds.yaml", body(0)), ("refunds.test.yaml", body(1))];

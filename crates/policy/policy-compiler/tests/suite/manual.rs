@@ -1,21 +1,32 @@
-//! The page about policies: its examples load, what it names exists, and it names all that exists.
+//! The pages about policies: their examples load, and they name every key that exists.
 
-use policy_compiler::{SourceFile, compile};
+use policy_compiler::compile;
 
 use crate::common;
 
-const PAGE: &str = include_str!("../../../../../docs/guides/policy/files.md");
-const GUIDE: [(&str, &str); 5] = [
-    ("declarations.md", include_str!("../../../../../docs/guides/policy/declarations.md")),
-    ("records.md", include_str!("../../../../../docs/guides/policy/records.md")),
-    ("conditions.md", include_str!("../../../../../docs/guides/policy/conditions.md")),
-    ("lookups.md", include_str!("../../../../../docs/guides/policy/lookups.md")),
-    ("budgets.md", include_str!("../../../../../docs/guides/policy/budgets.md")),
+/// The path and the text of a page of the manual.
+macro_rules! page {
+    ($path:literal) => {
+        ($path, include_str!(concat!("../../../../../docs/", $path)))
+    };
+}
+
+/// The pages that describe policy files and their rules.
+const FORMAT: [(&str, &str); 2] = [page!("reference/policy.md"), page!("reference/rules.md")];
+const OTHERS: [(&str, &str); 8] = [
+    page!("guides/policy/budgets.md"),
+    page!("guides/policy/conditions.md"),
+    page!("guides/policy/lookups.md"),
+    page!("reference/backtests.md"),
+    page!("reference/declarations.md"),
+    page!("reference/expressions.md"),
+    page!("reference/lookups.md"),
+    page!("reference/payloads.md"),
 ];
 
-/// Line of each example in the page, and the example.
+/// Line of each example in the pages about the format, and the example.
 pub(crate) fn examples() -> Vec<(usize, String)> {
-    examples_of(PAGE)
+    FORMAT.into_iter().flat_map(|(_, text)| examples_of(text)).collect()
 }
 
 fn examples_of(page: &str) -> Vec<(usize, String)> {
@@ -39,24 +50,16 @@ fn examples_of(page: &str) -> Vec<(usize, String)> {
 }
 
 #[test]
-fn every_example_of_the_page_loads_without_a_warning() {
-    let examples = examples();
-    assert!(examples.len() >= 12, "{}", examples.len());
-    for (line, text) in examples {
-        let file = SourceFile { name: "example.yaml".into(), bytes: text.into_bytes() };
-        match compile(&[file]) {
-            Ok(compiled) => assert_eq!(compiled.warnings, [], "docs/guides/policy/files.md:{line}"),
-            Err(problems) => panic!("docs/guides/policy/files.md:{line}: {problems:?}"),
-        }
-    }
-}
-
-#[test]
-fn every_example_of_the_guide_loads_without_a_warning() {
-    for (page, text) in GUIDE {
-        for (line, text) in examples_of(text) {
+fn every_example_of_a_policy_loads_without_a_warning() {
+    assert!(examples().len() >= 12, "{}", examples().len());
+    // The guides also show policy tests and destinations.
+    let is_policy = |text: &str| {
+        !text.lines().any(|line| line.starts_with("tests:") || line.starts_with("kind:"))
+    };
+    for (page, text) in FORMAT.into_iter().chain(OTHERS) {
+        for (line, text) in examples_of(text).into_iter().filter(|(_, text)| is_policy(text)) {
             let warnings = compile(&[common::file("example.yaml", &text)]).map(|set| set.warnings);
-            assert_eq!(warnings, Ok(Vec::new()), "docs/guides/policy/{page}:{line}");
+            assert_eq!(warnings, Ok(Vec::new()), "docs/{page}:{line}");
         }
     }
 }
@@ -93,9 +96,10 @@ fn every_key_there_is_stands_in_the_page() {
     let told = common::problems("p.yaml", "zzzzzzzzzzzzzzzzzzzz: 1\n").remove(0);
     let keys: Vec<&str> = told.split('`').skip(3).step_by(2).collect();
     assert!(keys.len() > 18, "{told}");
+    let pages = FORMAT.map(|(_, text)| text).concat();
     for key in keys {
         let named = [format!("`{key}`"), format!("{key}:"), format!("### {key}")];
-        assert!(named.iter().any(|name| PAGE.contains(name.as_str())), "{key}");
+        assert!(named.iter().any(|name| pages.contains(name.as_str())), "{key}");
     }
 }
 

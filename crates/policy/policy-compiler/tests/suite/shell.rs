@@ -7,7 +7,7 @@ use crate::common::{Ask, compiled, engine, gate, says};
 
 #[test]
 fn the_example_of_the_manual_decides_as_the_manual_says() {
-    let page = include_str!("../../../../../docs/guides/policy/shell.md");
+    let page = include_str!("../../../../../docs/reference/shell.md");
     let policy = page.split("```yaml\n").nth(1).and_then(|rest| rest.split("```").next()).unwrap();
     let engine = engine(&[("shell.yaml", policy)]);
     let table = page.split("| decision |\n|---|---|\n").nth(1).unwrap();

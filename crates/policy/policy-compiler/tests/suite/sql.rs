@@ -5,7 +5,7 @@ use types::Outcome::{self, Allow, Block, Hold};
 
 use crate::common::{Ask, engine, gate, verdict};
 
-const PAGE: &str = include_str!("../../../../../docs/guides/policy/sql.md");
+const PAGE: &str = include_str!("../../../../../docs/reference/sql.md");
 
 fn judged(rule: &Value, payload: &Value) -> (Outcome, String) {
     let mut ask = Ask::to("r");
