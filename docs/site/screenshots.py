@@ -9,7 +9,8 @@ from PIL import Image
 
 ROOT = Path(__file__).resolve().parents[2]
 TEST = [
-    "--test-name-pattern=an overwritten CRM|wrong writes",
+    "--test-name-pattern=an overwritten CRM|wrong writes|a group marks a typo",
+    "changes.test.mjs",
     "intent-records.test.mjs",
     "undo.test.mjs",
 ]
@@ -20,6 +21,7 @@ IMAGES = {
     "review.png": ("intent-held-light.png", (0, 0, 1280, 756)),
     "preview.png": ("intent-held-light.png", (36, 928, 840, 1208)),
     "approve.png": ("intent-approve-light.png", (220, 33, 1060, 767)),
+    "group.png": ("change-group-light.png", (0, 0, 1280, 800)),
     "undo.png": ("undo-plan-light.png", (0, 0, 1280, 615)),
 }
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import cbor2
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PublicKey
 
-MANUAL = (Path(__file__).parents[2] / "docs/guides/audit/outsiders.md").read_text()
+MANUAL = (Path(__file__).parents[2] / "docs/reference/audit.md").read_text()
 POSITIONS = {
     (int(kind), name): [int(step) for step in position.split(".")]
     for kind, cell in re.findall(r"^\| `.*\| (\d+) \| (.*) \|$", MANUAL, re.MULTILINE)

@@ -18,7 +18,7 @@ from history import POLICY, clock, make, qgate, verify
 
 from quorum_gate.testing import DevGate
 
-PAGE = Path(__file__).parents[2] / "docs/guides/audit/analytics.md"
+PAGE = Path(__file__).parents[2] / "docs/reference/sinks.md"
 # The history lasts 33 days, so nothing is archived until the clock is set forward.
 AFTER_SECONDS = 40 * 86_400
 TILE_LEAVES = 256
@@ -130,7 +130,7 @@ def test_the_files_say_who_approved_how_many_records(archived: Archived, copied:
         for entry in archived.answers_before["entries"]
     ]
     Path("audit.ndjson").write_text("\n".join(map(json.dumps, entries)))
-    manual = PAGE.with_name("questions.md").read_text()
+    manual = PAGE.with_name("reports.md").read_text()
     (query,) = re.findall(r"```sql\n(.*?)```", manual, re.DOTALL)
     expected = duckdb.sql(query).fetchall()
     found = duckdb.sql(query.replace("audit.ndjson", "audit/date=2030-0[12]-*/*.gz")).fetchall()

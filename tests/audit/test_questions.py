@@ -242,7 +242,7 @@ def test_earlier_policies_stay_readable(history):
 
 
 def test_the_duckdb_recipe_runs_as_it_stands(history, tmp_path, monkeypatch):
-    page = (Path(__file__).parents[2] / "docs/guides/audit/questions.md").read_text()
+    page = (Path(__file__).parents[2] / "docs/reference/reports.md").read_text()
     (recipe,) = re.findall(r"```sql\n(.*?)```", page, re.DOTALL)
     lines = [json.dumps(entry) for entry in query(history, "--all")]
     # A sink may repeat entries, and has lines that are no entries.
