@@ -16,10 +16,9 @@ use crate::support::node::eventually;
 use crate::support::ports::base_port;
 use crate::support::{Dev, Process, fixture, log_file, qgate};
 
-/// The fields that docs/guides/operate/load-testing.md lists, in order.
+/// The fields that docs/reference/load-testing.md lists, in order.
 fn documented() -> Vec<String> {
-    let page =
-        Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/guides/operate/load-testing.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/load-testing.md");
     let page = std::fs::read_to_string(page).unwrap();
     let (_, section) = page.split_once("\n## Reading the results").expect("its section");
     let rows = section.lines().filter_map(|line| line.strip_prefix("| `")?.split_once('`'));

@@ -154,8 +154,7 @@ fn names_that_are_not_there_are_found() {
     }
 }
 
-/// Each alert has a summary, a test in which it fires, and its row in
-/// docs/guides/operate/deployment.md.
+/// Each alert has a summary, a test in which it fires, and its row in docs/reference/alerts.md.
 #[test]
 fn every_alert_has_a_test_and_a_row() {
     let rules = rules();
@@ -177,13 +176,13 @@ fn every_alert_has_a_test_and_a_row() {
         let fires = expected.contains(&format!("alertname=\\\"{}\\\"", text(test, "name")));
         assert!(fires, "{}", text(test, "name"));
     }
-    let page = read("docs/guides/operate/deployment.md");
+    let page = read("docs/reference/alerts.md");
     let rows = page.lines().filter_map(|line| line.strip_prefix("| `Gate"));
     let listed: Vec<String> =
         rows.filter_map(|row| Some(format!("Gate{}", row.split_once('`')?.0))).collect();
     assert_eq!(
         listed, names,
-        "docs/guides/operate/deployment.md has one row for each alert, in their order"
+        "docs/reference/alerts.md has one row for each alert, in their order"
     );
 }
 

@@ -51,7 +51,7 @@ async fn the_examples_run_in_order_also_without_the_first_node() {
     );
     let phone = json!({ "destinations": { "leads.outbound_call": "kind: worker" } });
     cluster.client("/admin_key", 1).put(&["v1", "destinations"], &phone).await.unwrap();
-    let bench = block("docs/guides/operate/load-testing.md", "qgate bench --intent")
+    let bench = block("docs/reference/load-testing.md", "qgate bench --intent")
         .replace("--rate 500 --seconds 10", "--closed --seconds 1 --warm-up 0")
         .replace(":4003", &format!(":{}", port + 13));
     assert!(shell(&bench).contains("throughput"));

@@ -98,7 +98,7 @@ def test_pods_form_a_cluster_and_survive_restarts_and_a_lost_volume(pods: Pods) 
     pods.start(1)
     pods.key = run(*first.exec(), "cat", "/var/lib/quorum-gate/admin.key")
     documented = "QGATE_API_KEY=$(cat admin.key) qgate cluster token"
-    assert documented in (ROOT / "docs/guides/operate/kubernetes.md").read_text()
+    assert documented in (ROOT / "docs/reference/kubernetes.md").read_text()
     pods.put(
         "secret", "quorum-gate-join", {"join.token": run(*first.exec(), "sh", "-c", documented)}
     )

@@ -1,4 +1,4 @@
-"""Generates the configuration reference from the node's schema."""
+"""Generates the tables of the configuration reference from the node's schema."""
 
 import json
 import textwrap
@@ -7,20 +7,13 @@ from collections.abc import Iterable, Iterator
 from documents import ROOT, Schema, resolved, schema
 
 PAGE = ROOT / "docs/reference/configuration.md"
-INTRODUCTION = """\
-# Configuration reference
-
-<!-- Generated from schemas/node.schema.json by `scripts/test-schemas --update`. Do not edit. -->
-
-This page lists every key of a node's configuration file.
-The [guide](../guides/operate/configuration.md) has
-examples. A required key within an optional section is required only if that section is present.
-In a key, `NAME` stands for a name that you choose, and `[]` for each item of a list."""
+MARKER = "<!-- The rest is generated from the schema by `scripts/test-schemas --update`. -->"
 
 
 def render() -> str:
     root = schema("node")
-    blocks = [INTRODUCTION, "## Top-level keys", table(rows(root, recursive=False))]
+    introduction = PAGE.read_text().partition(MARKER)[0] + MARKER
+    blocks = [introduction, "## Top-level keys", table(rows(root, recursive=False))]
     for key, part in root["properties"].items():
         if nested := list(nested_rows(expanded(part), key)):
             blocks += [f"## {key}", table(nested)]

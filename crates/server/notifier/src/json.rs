@@ -197,7 +197,7 @@ mod tests {
 
     #[test]
     fn the_page_names_every_variable() {
-        let page = include_str!("../../../../docs/guides/operate/channels.md");
+        let page = include_str!("../../../../docs/reference/channels.md");
         let all = variables(&dispatch(Notice::Held), &[], PAGE);
         for name in [&all, &all["intent"]].iter().flat_map(|all| all.as_object().unwrap().keys()) {
             assert!(page.contains(&format!("`{name}`")), "{name} is not on the page");

@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn the_page_shows_the_signature_that_is_made() {
-        let page = include_str!("../../../../docs/guides/operate/channels.md");
+        let page = include_str!("../../../../docs/reference/channels.md");
         let body = page.split_once("```json\n").and_then(|(_, rest)| rest.split_once("\n```"));
         let header = page.lines().find_map(|line| line.strip_prefix("X-Gate-Signature: "));
         let (body, header) = (body.expect("a body").0, header.expect("a header"));

@@ -200,7 +200,7 @@ mod tests {
         let start = "node: {id: 1}\ndata_dir: d\nhttp: {listen: \"127.0.0.1:4000\"}\n";
         let pages = [
             include_str!("../../../../../docs/guides/operate/sign-in.md"),
-            include_str!("../../../../../docs/guides/operate/workloads.md"),
+            include_str!("../../../../../docs/reference/sign-in.md"),
         ];
         let blocks = pages.iter().flat_map(|page| page.split("```yaml\n").skip(1));
         let examples: Vec<&str> = blocks
