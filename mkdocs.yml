@@ -5,20 +5,31 @@ use_directory_urls: false
 exclude_docs: /site/
 hooks: [docs/site/hooks.py]
 
-# Messages, help texts and alerts name these paths, also in released builds. Each only points to its
-# page. The SDKs print the path of errors/README.md, so that page must not move either.
+# The notes for contributors are reached through their links. The other pages only point to the
+# present address of a page that a release names.
 not_in_nav: |
-  /audit.md
-  /benchmarks.md
-  /cluster.md
-  /deployment.md
-  /destinations.md
-  /glossary.md
-  /grpc.md
-  /operations.md
-  /policies.md
-  /recovery.md
-  /rules/testing.md
+  /development/
+  //audit.md
+  //benchmarks.md
+  //cluster.md
+  //deployment.md
+  //destinations.md
+  //glossary.md
+  //grpc.md
+  //guides/agents/chat.md
+  //guides/agents/grpc.md
+  //guides/audit/sinks.md
+  //guides/operate/archive.md
+  //guides/operate/cluster.md
+  //guides/operate/configuration.md
+  //guides/operate/encryption.md
+  //guides/operate/workloads.md
+  //guides/policy/expressions.md
+  //guides/policy/files.md
+  //operations.md
+  //policies.md
+  //recovery.md
+  //rules/testing.md
 
 strict: true
 validation:
@@ -58,152 +69,107 @@ nav:
       - Overview: repository/README.md
       - start/install.md
       - start/tutorial.md
-      - start/command-line.md
-  - Concepts:
+      - start/production.md
       - concepts/README.md
       - concepts/guarantees.md
-      - concepts/retries.md
-      - concepts/waiting.md
+  - For reviewers: reviewers.md
   - Guides:
-      - Write agents:
+      - Connect an agent:
           - guides/agents/python.md
-          - guides/agents/arguments.md
-          - guides/agents/failures.md
-          - guides/agents/identity.md
-          - guides/agents/undo.md
-          - guides/agents/chat.md
           - guides/agents/typescript.md
           - guides/agents/mcp.md
-          - guides/agents/mcp-oauth.md
           - guides/agents/hook.md
           - guides/agents/proxy.md
-          - guides/agents/proxy-sandbox.md
           - guides/agents/http.md
-          - guides/agents/batch.md
-          - guides/agents/grpc.md
-          - guides/agents/workers.md
       - Write policy:
-          - guides/policy/README.md
           - guides/policy/conditions.md
-          - guides/policy/declarations.md
-          - guides/policy/packs.md
           - guides/policy/lookups.md
           - guides/policy/budgets.md
-          - guides/policy/records.md
-          - guides/policy/sql.md
-          - guides/policy/shell.md
-          - guides/policy/titles.md
-          - guides/policy/lint.md
+          - guides/policy/packs.md
           - guides/policy/testing.md
-          - guides/policy/changing.md
-          - guides/policy/editors.md
-          - guides/policy/files.md
-          - guides/policy/expressions.md
-      - Review:
-          - guides/review/page.md
-          - guides/review/previews.md
-          - guides/review/undo.md
-          - guides/review/approvals.md
-          - guides/review/standing.md
-          - guides/review/privacy.md
-          - guides/review/freezes.md
-      - Connect your systems:
-          - guides/destinations/README.md
-          - guides/destinations/http.md
-          - guides/destinations/rest.md
+      - Let the gate make the write:
           - guides/destinations/postgres.md
-          - guides/destinations/smtp.md
-          - guides/destinations/lookups.md
-          - guides/destinations/templates.md
-          - guides/destinations/secrets.md
-          - guides/destinations/outcomes.md
+          - guides/destinations/rest.md
+          - guides/destinations/http.md
+      - Review and undo:
+          - guides/review/approvals.md
+          - guides/review/undo.md
+          - guides/review/freezes.md
       - Operate:
           - guides/operate/deployment.md
           - guides/operate/kubernetes.md
-          - guides/operate/configuration.md
-          - guides/operate/outbound-proxy.md
-          - guides/operate/cluster.md
           - guides/operate/regions.md
-          - guides/operate/clocks.md
-          - guides/operate/operations.md
-          - guides/operate/encryption.md
-          - guides/operate/traces.md
-          - guides/operate/capacity.md
-          - guides/operate/load-testing.md
-          - guides/operate/backup.md
-          - guides/operate/archive.md
-          - guides/operate/recovery.md
           - guides/operate/channels.md
           - guides/operate/sign-in.md
-          - guides/operate/workloads.md
+          - guides/operate/operations.md
+          - guides/operate/backup.md
+          - guides/operate/recovery.md
       - Audit:
           - guides/audit/log.md
-          - guides/audit/page.md
-          - guides/audit/statistics.md
-          - guides/audit/find.md
-          - guides/audit/questions.md
-          - guides/audit/refusals.md
           - guides/audit/outsiders.md
-          - guides/audit/sinks.md
-          - guides/audit/analytics.md
           - guides/audit/retention.md
+      - guides/troubleshooting.md
   - Reference:
-      - reference/cli.md
-      - reference/http.md
-      - reference/python.md
-      - reference/configuration.md
-      - reference/proxy.md
-      - reference/typescript.md
-      - reference/failover.md
-      - reference/mcp.md
-      - reference/destinations.md
-      - errors/README.md
-      - reference/payloads.md
-      - reference/backtests.md
-      - reference/lookups.md
-      - reference/limits.md
-      - reference/metrics.md
-      - reference/glossary.md
-      - reference/compatibility.md
-      - reference/formats.md
-      - reference/zehrava-gate.md
-      - repository/CHANGELOG.md
-  - Development:
-      - repository/ARCHITECTURE.md
-      - repository/CONTRIBUTING.md
-      - development/guarantees.md
-      - development/faults.md
-      - development/benchmarks.md
-      - Design decisions:
-          - development/decisions/0001-openraft-line.md
-          - development/decisions/0002-serde-yaml-line.md
-          - development/decisions/0003-state-in-rocksdb-behind-read.md
-          - development/decisions/0004-facts-and-judgement.md
-          - development/decisions/0005-rocksdb-build.md
-          - development/decisions/0006-durable-encoding.md
-          - development/decisions/0007-who-counts-and-what-a-claim-holds.md
-          - development/decisions/0008-what-leaves-a-node.md
-          - development/decisions/0009-log-files-are-written-again.md
-          - development/decisions/0010-what-a-submit-costs.md
-          - development/decisions/0011-between-nodes.md
-          - development/decisions/0012-when-a-disk-or-a-way-is-bad.md
-          - development/decisions/0014-fault-injection.md
-          - development/decisions/0017-freezes.md
-          - development/decisions/0018-mail.md
-          - development/decisions/0019-once-in-a-database.md
-          - development/decisions/0020-previews.md
-          - development/decisions/0021-records-over-http.md
-          - development/decisions/0022-leaves-that-others-can-read.md
-          - development/decisions/0024-restoring-a-cluster.md
-          - development/decisions/0026-mcp-proxy.md
-          - development/decisions/0027-sessions.md
-          - development/decisions/0028-own-cel-evaluator.md
-          - development/decisions/0029-budgets-in-the-log.md
-          - development/decisions/0030-typed-operations.md
-          - development/decisions/0032-declared-resources.md
-          - development/decisions/0033-undo.md
-          - development/decisions/0034-http-proxy.md
-          - development/decisions/0035-continuous-backup.md
-          - development/decisions/0036-archive.md
-          - development/decisions/0037-write-effects.md
-          - development/decisions/0038-what-a-write-costs.md
+      - Agents:
+          - reference/sdks.md
+          - reference/python.md
+          - reference/typescript.md
+          - reference/mcp.md
+          - reference/hook.md
+          - reference/proxy.md
+          - reference/workers.md
+          - reference/retries.md
+          - reference/failover.md
+      - Policy:
+          - reference/policy.md
+          - reference/rules.md
+          - reference/declarations.md
+          - reference/expressions.md
+          - reference/lookups.md
+          - reference/payloads.md
+          - reference/sql.md
+          - reference/shell.md
+          - reference/packs.md
+          - reference/policy-tests.md
+          - reference/backtests.md
+      - Destinations:
+          - reference/destinations.md
+          - reference/postgres.md
+      - Review:
+          - reference/review.md
+          - reference/approvals.md
+          - reference/privacy.md
+          - reference/previews.md
+          - reference/undo.md
+          - reference/freezes.md
+          - reference/channels.md
+      - Operation:
+          - reference/configuration.md
+          - reference/operations.md
+          - reference/cluster.md
+          - reference/kubernetes.md
+          - reference/sign-in.md
+          - reference/recovery.md
+          - reference/storage.md
+          - reference/alerts.md
+          - reference/metrics.md
+          - reference/traces.md
+          - reference/load-testing.md
+      - Audit:
+          - reference/audit.md
+          - reference/reports.md
+          - reference/sinks.md
+          - reference/retention.md
+      - Interfaces:
+          - reference/command-line.md
+          - reference/cli.md
+          - reference/api.md
+          - reference/http.md
+          - errors/README.md
+          - reference/limits.md
+          - reference/glossary.md
+      - Releases:
+          - reference/compatibility.md
+          - reference/formats.md
+          - reference/zehrava-gate.md
+          - repository/CHANGELOG.md

@@ -25,7 +25,7 @@ backup_dir: /var/lib/quorum-gate/backups
 # Continuous backup to S3 or a shared directory (docs/guides/operate/backup.md).
 # backup: {bucket: {url: "file:///mnt/backups/gate"}}
 
-# Moves finished intents to S3 or a shared directory after 90 days (docs/guides/operate/archive.md).
+# Moves finished intents to S3 or a shared directory after 90 days (docs/reference/storage.md).
 # archive: {bucket: {url: "file:///mnt/archive/gate"}}
 
 # Decrypts the stored data and the backups; the same file on all nodes. Never store it in data_dir,
@@ -43,7 +43,7 @@ http:
   advertise: "gate-1.example:443"
   # tls: {certificate: /etc/quorum-gate/http.pem, key: /etc/quorum-gate/http.key}
 
-# The same over gRPC (docs/guides/agents/grpc.md); without this section there is no gRPC.
+# The same over gRPC (docs/reference/api.md); without this section there is no gRPC.
 grpc:
   listen: "127.0.0.1:4001"
 
@@ -91,7 +91,7 @@ cluster:
 #   roles:
 #     - {when: {groups: gate-reviewers}, role: reviewer}
 #     - {when: {client_id: crm-bot}, role: agent, owner: sales-ops}
-# Tokens of Kubernetes or GitHub Actions: `workload_issuers` (docs/guides/operate/workloads.md).
+# Tokens of Kubernetes or GitHub Actions: `workload_issuers` (docs/reference/sign-in.md).
 
 # Lets everybody read the hashes and signed heads of the audit tree over HTTP, without a key, never
 # the content of its leaves (docs/guides/audit/log.md). By default a key is needed.
@@ -113,7 +113,7 @@ secrets:
   slack_url: {env: SLACK_URL, hosts: ["hooks.slack.com"], namespaces: [default]}
 
 # Files that sinks of kind `file` write the audit log to, by the name of the sink
-# (docs/guides/audit/sinks.md).
+# (docs/reference/sinks.md).
 # sinks: {files: {archive: /var/log/quorum-gate/audit.ndjson}}
 
 # How long calls in flight may continue when the node is told to stop. The service manager must wait

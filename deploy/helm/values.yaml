@@ -90,7 +90,7 @@ policies:
 #   crm_key: {secretName: crm, key: token, hosts: ["*.crm.example"], namespaces: [default]}
 secrets: {}
 
-# Settings of every node, as in docs/guides/operate/configuration.md. The chart sets the node's id,
+# Settings of every node, as in docs/reference/configuration.md. The chart sets the node's id,
 # its paths, its listeners and how it joins the cluster.
 config:
   cluster: {profile: lan}
@@ -119,7 +119,7 @@ serviceAccount:
   # An existing service account for the nodes. It needs no Kubernetes role.
   name: ""
   # Set this to accept workload tokens of this Kubernetes cluster
-  # (docs/guides/operate/workloads.md).
+  # (docs/reference/sign-in.md).
   automountToken: false
 
 # With `required`, each node needs a machine of its own. Use `preferred` only for a trial.

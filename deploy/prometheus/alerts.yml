@@ -1,4 +1,4 @@
-# Alerts of Quorum Gate. docs/guides/operate/deployment.md says what to do about each; every alert
+# Alerts of Quorum Gate. docs/reference/alerts.md says what to do about each; every alert
 # has a test in alerts.test.yml. Check both with: scripts/check-alerts
 #
 # severity: critical  act at once: the gate is unavailable, or soon will be

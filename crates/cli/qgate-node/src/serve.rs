@@ -73,7 +73,7 @@ const LEAD_WITHIN: Duration = Duration::from_secs(30);
     runs.\n\n\
     A new cluster's first admin API key is printed once, and stored in data_dir/admin.key or\n\
     admin_key_file until you delete that file. `grpc: {listen: \"127.0.0.1:4001\"}` starts the\n\
-    gRPC listener too (docs/guides/agents/grpc.md).\n\n\
+    gRPC listener too (docs/reference/api.md).\n\n\
     disk_reserve_bytes, disk_quota_bytes, disk_stop_bytes and disk_ballast_bytes limit what a\n\
     node uses of its disk (docs/guides/operate/operations.md).")]
 pub struct ServeArgs {
@@ -249,7 +249,7 @@ impl Node {
             if error.is_disk_full() { Failure::disk_full(what) } else { Failure::refused(what) }
         })?;
         if config.cluster.initialise {
-            let text = b"This node has created its cluster. See docs/guides/operate/cluster.md \
+            let text = b"This node has created its cluster. See docs/reference/cluster.md \
                   before you delete this.\n";
             files::replace(&mark(&config.data_dir), text, Readable::All)
                 .map_err(|error| Failure::refused(error.to_string()))?;
@@ -468,7 +468,7 @@ fn check_data(config: &Config) -> Result<bool, Failure> {
         );
         return Err(Failure::refused(what).next(format!(
             "if the cluster's other nodes still exist, remove this one and let it join under a new \
-             id (docs/guides/operate/cluster.md); to create a new cluster, delete {} first",
+             id (docs/reference/cluster.md); to create a new cluster, delete {} first",
             mark.display()
         )));
     }

@@ -1,4 +1,4 @@
-//! Conditions of policies: a subset of CEL, which `docs/guides/policy/expressions.md` describes.
+//! Conditions of policies: a subset of CEL, which `docs/reference/expressions.md` describes.
 //!
 //! The crate `cel` parses the source. This crate checks the tree and evaluates it with exact
 //! decimals, strict comparisons and limits on steps and memory. It reads no clock and no file.

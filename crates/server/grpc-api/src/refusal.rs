@@ -54,7 +54,7 @@ pub(crate) fn broken(error: &dyn std::fmt::Display) -> Status {
     Status::internal("internal error; this node's log has the details")
 }
 
-/// The gRPC code for an HTTP status. docs/guides/agents/grpc.md has this table.
+/// The gRPC code for an HTTP status. docs/reference/api.md has this table.
 fn code(status: StatusCode) -> Code {
     match status {
         StatusCode::BAD_REQUEST => Code::InvalidArgument,

@@ -54,8 +54,7 @@ impl Archive {
         egress: &Egress,
         base: &Path,
     ) -> Result<archive::Settings, Failure> {
-        let invalid =
-            |what: String| Failure::usage(what).next("see docs/guides/operate/archive.md");
+        let invalid = |what: String| Failure::usage(what).next("see docs/reference/storage.md");
         self.check(backup).map_err(|what| invalid(what.to_owned()))?;
         let bucket = self.bucket.open(egress, base, bucket::Retries::Brief);
         let bucket = bucket.map_err(|why| invalid(format!("archive.bucket: {why}")))?;

@@ -40,7 +40,7 @@ pub(crate) async fn check_members(replica: &Replica, key: &DataKey) -> Result<()
         );
         return Err(Failure::refused(what).next(
             "give every node the same lines, and delete none; keep a new line marked `next` until \
-             every node has restarted with it (docs/guides/operate/encryption.md)",
+             every node has restarted with it (docs/reference/storage.md)",
         ));
     }
     if key.has_next() {

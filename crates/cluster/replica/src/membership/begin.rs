@@ -102,7 +102,7 @@ pub enum StartError {
     #[error(
         "node {node} at {peer} belongs to a cluster ({said}), so none is created; if this node \
          lost its data, remove it there and let it join under a new id \
-         (docs/guides/operate/cluster.md)"
+         (docs/reference/cluster.md)"
     )]
     ClusterThere {
         /// Who answered.

@@ -1,7 +1,7 @@
 //! Runs the conformance suite of CEL: `conformance DIRECTORY [--verbose]`.
 //!
 //! The directory holds `.textproto` files from `tests/simple/testdata` of cel-spec. Each case
-//! passes, is not offered, or shows a difference that `docs/guides/policy/expressions.md` lists.
+//! passes, is not offered, or shows a difference that `docs/reference/expressions.md` lists.
 //! The exit status is 1 if a case does none of these.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 

@@ -57,7 +57,7 @@ impl Draft {
         match first_problem(&files) {
             None => Ok(files),
             Some(why) => Err(Failure::refused(format!("the generated policy is invalid: {why}"))
-                .next("write it by hand; docs/guides/policy/files.md has the format")),
+                .next("write it by hand; docs/reference/policy.md has the format")),
         }
     }
 

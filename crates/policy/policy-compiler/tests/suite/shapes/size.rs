@@ -1,5 +1,5 @@
 //! Size bounds the count: a collection of N entries counts as at least N or as unknown, whatever it
-//! is called and wherever it is. The exceptions of `docs/guides/policy/records.md` end at their
+//! is called and wherever it is. The exceptions of `docs/reference/payloads.md` end at their
 //! bounds.
 
 use base64::Engine as _;
