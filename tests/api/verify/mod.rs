@@ -134,6 +134,18 @@ fn set(exchange: &mut Exchange, pointer: &str, value: Value) {
     }
 }
 
+/// Makes every signing key valid only for heads that the log has yet to reach.
+fn postpone_keys(exchange: &mut Exchange) {
+    let keys = exchange.body.get_mut("keys").and_then(Value::as_array_mut);
+    for key in keys.into_iter().flatten() {
+        for end in ["since_leaf", "until_leaf"] {
+            if let Some(leaf) = key[end].as_u64() {
+                key[end] = json!(leaf + u64::from(u32::MAX));
+            }
+        }
+    }
+}
+
 fn is_a_read(exchange: &Exchange) -> bool {
     exchange.route.starts_with("GET /v1/intents/") && exchange.route.matches('/').count() == 3
 }
@@ -165,8 +177,7 @@ const LIES: &[&[(&str, &str, Lie)]] = &[
         ("approvals", "other content", |e| grant(e, "approval_digest_mismatch")),
         ("fences", "a second outcome", |e| grant(e, "already_reported")),
         ("freeze", "without `held_back`", |e| set(e, "/held_back", Value::Null)),
-        // The message depends on whether an election has added a second key.
-        ("audit", "", |e| set(e, "/keys/0/since_leaf", json!(u32::MAX))),
+        ("audit", "receipt of", postpone_keys),
         ("cleanup", "stays until it expires", |e| if e.route.starts_with("DELETE") {
             e.status = 500;
         }),
