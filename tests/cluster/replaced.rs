@@ -99,7 +99,11 @@ async fn a_replaced_cluster_sends_nothing_until_an_operator_goes_back_to_it() {
 
     new.stop();
     unfreeze(&old, &freeze, true).await.unwrap();
-    old.in_phase(&payout, "succeeded").await;
+    // The other cluster may have paid it, so a person has to say what happened.
+    old.in_phase(&payout, "in_doubt").await;
+    let outcome = json!({ "outcome": "succeeded", "reason": "the other cluster has paid it" });
+    old.reviewer.post(&["v1", "intents", &payout, "resolve"], &outcome).await.unwrap();
+    old.admin.post(&["v1", "cluster", "end-precaution"], &json!({})).await.unwrap();
     assert_eq!(rehearse(&old, &[]).1["cluster_id"], old_id);
     reach_every_place(&old, &requests, "old").await;
     assert_mode(&old, "production").await;

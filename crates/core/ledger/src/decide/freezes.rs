@@ -18,6 +18,7 @@ use types::{
 };
 
 use crate::decide::access::credential::{current, principal_who};
+use crate::decide::cluster::restore;
 use crate::decide::execution::doubt;
 use crate::decide::intents::approve::is_same_person;
 use crate::decide::transition::Transition;
@@ -199,14 +200,16 @@ pub(crate) fn unfreeze(
             effects: Vec::new(),
         });
     }
-    Ok(Transition {
+    let mut done = Transition {
         reply: Reply::Unfreeze { row: Box::new(row.clone()), needed, ended: true },
         events: alloc::vec![elsewhere(
             row.namespace,
             Event::Freeze(FreezeEvent::Unfrozen { row: Box::new(row.clone()), by: Some(by) })
         )],
         effects: alloc::vec![Effect::FreezesChanged],
-    })
+    };
+    restore::go_back(ledger, stamp, &row, &mut done)?;
+    Ok(done)
 }
 
 /// A number from the position in the log: unique, also after the row was deleted. One entry holds

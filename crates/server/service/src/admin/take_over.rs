@@ -2,11 +2,15 @@
 
 use futures::future::BoxFuture;
 use gate::{ErrorCode, Freshness};
-use ledger::query::{self, ClusterMode};
-use types::{FreezeId, NamespaceId};
+use ledger::query::{self, ClusterMode, Read};
+use types::{FreezeId, NamespaceId, Phase};
 
 use crate::request::call::Authed;
 use crate::response::problem::Problem;
+
+/// Going back to a replaced cluster marks all its open intents in one log entry.
+const OPEN_INTENTS_MAX: u64 = 20_000;
+const OPEN_PHASES: [Phase; 3] = [Phase::Held, Phase::Allowed, Phase::Claimed];
 
 /// Looks for the cluster that this one is about to replace.
 pub trait OldCluster: Send + Sync {
@@ -25,7 +29,11 @@ pub(super) async fn check(call: &Authed, id: FreezeId, is_forced: bool) -> Resul
     let read = call.read_at(Freshness::default(), |state, _, at| {
         let freezes = query::freezes(state, NamespaceId::DEFAULT, at.time)?;
         let is_of_restore = freezes.iter().any(|row| row.id == id && row.by.is_none());
-        Ok(query::cluster_mode(state)?.filter(|_| is_of_restore))
+        let mode = query::cluster_mode(state)?.filter(|_| is_of_restore);
+        if mode == Some(ClusterMode::Replaced) {
+            check_open_intents(state)?;
+        }
+        Ok(mode)
     });
     let refuse = |message: String| Err(Problem::new(ErrorCode::TakeOverRefused, message));
     match (read.await?.0, &call.app.outside.old_cluster) {
@@ -45,4 +53,22 @@ pub(super) async fn check(call: &Authed, id: FreezeId, is_forced: bool) -> Resul
         }
         _ => Ok(()),
     }
+}
+
+fn check_open_intents(state: &dyn Read) -> Result<(), Problem> {
+    let mut open = 0;
+    for namespace in query::namespaces(state)? {
+        let counts = query::phase_counts(state, namespace.id)?.into_iter();
+        let counts = counts.filter(|(phase, _)| OPEN_PHASES.contains(phase));
+        open += counts.map(|(_, count)| count).sum::<u64>();
+    }
+    if open <= OPEN_INTENTS_MAX {
+        return Ok(());
+    }
+    let message = format!(
+        "this cluster has {open} open intents, and can take over again with at most \
+         {OPEN_INTENTS_MAX}; stop it, and recover from one of its nodes with \
+         `qgate cluster force-new`"
+    );
+    Err(Problem::new(ErrorCode::TakeOverRefused, message))
 }

@@ -134,10 +134,34 @@ fn a_replaced_cluster_refuses_claims_until_it_takes_over_again() {
     assert_eq!(unfreeze(&mut scene, person), "refused: Role");
     assert_eq!(unfreeze(&mut scene, ADMIN), "ended: true");
     assert_eq!(mode_after(&mut scene, successor(since)), ClusterMode::Production);
-    scene.claim(allowed).unwrap();
     assert_eq!(mode_after(&mut scene, successor(since.plus_ms(2))), ClusterMode::Replaced);
     restored_cluster(&mut scene);
     assert_eq!(mode_after(&mut scene, successor(since.plus_ms(3))), ClusterMode::Standby);
+}
+
+#[test]
+fn going_back_takes_the_precautions_of_a_restore() {
+    let mut scene = Scene::of(true);
+    scene.node.send(Some(ADMIN), Command::RaiseFeatureLevel(Feature::Replacement.level()));
+    let (before, held) = (scene.allowed(1), accepted(&scene.submit(2, 5)));
+    let since = scene.node.now;
+    assert_eq!(mode_after(&mut scene, successor(since)), ClusterMode::Replaced);
+    let meanwhile = scene.allowed(3);
+    scene.node.wait_ms(1);
+    assert_eq!(unfreeze(&mut scene, ADMIN), "ended: true");
+
+    assert_eq!([scene.phase(before), scene.phase(meanwhile)], ["in_doubt"; 2]);
+    assert!(scene.runnable().is_empty());
+    let head = query::head(&scene.node.state, NS, held).unwrap().unwrap();
+    let content = query::content(&scene.node.state, NS, held, head.revision).unwrap();
+    let warning = &content.decision.reasons[0].message;
+    assert!(warning.contains("Another cluster was in production"), "{warning}");
+    let Reply::Submitted(head, content) = scene.submit(4, 1) else { panic!("it is new") };
+    assert_eq!(head.phase, Phase::Held);
+    assert!(content.decision.reasons[0].message.contains("lacks the writes of another"));
+    scene.node.wait_ms(WINDOW_MS);
+    let later = scene.allowed(5);
+    scene.claim(later).unwrap();
 }
 
 #[test]

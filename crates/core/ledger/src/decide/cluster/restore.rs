@@ -1,5 +1,6 @@
 //! Restores a cluster from a copy of its state: from a backup, or from the data of one node after
-//! the majority was permanently lost. Also freezes a cluster that such a copy has replaced.
+//! the majority was permanently lost. Also freezes a cluster that such a copy has replaced, and
+//! takes the same precautions if operators go back to it.
 //!
 //! The copy lacks what happened after it was made. So whatever was allowed or claimed is in doubt,
 //! nothing runs until a person ends the freeze, and what may repeat a lost action is held for
@@ -14,7 +15,7 @@ use types::codec::decode;
 use types::limits::TAKE_OVER_ROWS_MAX;
 use types::{Feature, IntentId, NamespaceId, Phase, Stamp};
 
-use crate::decide::cluster::unknown_time;
+use crate::decide::cluster::unknown_time::{self, Gap};
 use crate::decide::execution::doubt;
 use crate::decide::execution::doubt::Unknown;
 use crate::decide::freezes;
@@ -22,6 +23,7 @@ use crate::decide::rules::verdict;
 use crate::decide::transition::Transition;
 use crate::forms::audit::Leaf;
 use crate::forms::cluster::{ClusterEvent, RecordSuccessor, RestoreCluster};
+use crate::forms::freezes::FreezeRow;
 use crate::forms::{Effect, Event, Fault, Refusal, Reply, Stop, elsewhere, table};
 use crate::query::cluster::ClusterMode;
 use crate::query::execution::claims::with_early_claims;
@@ -33,6 +35,10 @@ const OUTCOME_UNKNOWN: &str = "outcome unknown: the cluster was restored from a 
 /// The same below feature level 4: it is stored, so all nodes must agree on it.
 const OUTCOME_UNKNOWN_FORMERLY: &str =
     "the cluster began anew from a copy, which does not say what became of it";
+
+/// The same after operators have gone back to a replaced cluster.
+const OUTCOME_UNKNOWN_AFTER_RETURN: &str =
+    "outcome unknown: another cluster was in production, and may have carried it out";
 
 /// Another cluster continues with this state, frozen.
 ///
@@ -89,14 +95,48 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
     if !begins {
         return Ok(done);
     }
-    let mut open = open_intents(ledger)?;
+    let mut open = open_intents(ledger, last_marked(ledger)?, TAKE_OVER_ROWS_MAX)?;
     done.reply = Reply::Ticked { more: open.len() > TAKE_OVER_ROWS_MAX };
     open.truncate(TAKE_OVER_ROWS_MAX);
-    for (namespace, intent) in open {
+    mark(ledger, stamp, Gap::Restore, &open, &mut done)?;
+    Ok(done)
+}
+
+/// Adds what follows from ending a freeze if that puts a replaced cluster back in production. Its
+/// successor may have carried out or rejected any open intent. The API limits their number.
+///
+/// # Errors
+/// Faults only.
+pub(crate) fn go_back(
+    ledger: &impl Read,
+    stamp: Stamp,
+    freeze: &FreezeRow,
+    done: &mut Transition,
+) -> Result<(), Stop> {
+    if freeze.by.is_some() || cluster::cluster_mode(ledger)? != Some(ClusterMode::Replaced) {
+        return Ok(());
+    }
+    mark(ledger, stamp, Gap::Return, &open_intents(ledger, None, usize::MAX)?, done)
+}
+
+/// Asks again about the held intents among these, and puts the others in doubt.
+fn mark(
+    ledger: &impl Read,
+    stamp: Stamp,
+    gap: Gap,
+    open: &[(NamespaceId, IntentId)],
+    done: &mut Transition,
+) -> Result<(), Stop> {
+    let why = match gap {
+        Gap::Return => OUTCOME_UNKNOWN_AFTER_RETURN,
+        Gap::Restore if state::has_feature(ledger, Feature::RestoreWording)? => OUTCOME_UNKNOWN,
+        Gap::Restore => OUTCOME_UNKNOWN_FORMERLY,
+    };
+    for &(namespace, intent) in open {
         let head = state::expect_head(ledger, namespace, intent)?;
         if head.phase == Phase::Held {
             let content = state::content(ledger, namespace, intent, head.revision)?;
-            let decision = unknown_time::with_warning(content.decision.clone(), stamp.time);
+            let decision = unknown_time::with_warning(content.decision.clone(), gap, stamp.time);
             let rule = (head.approval.rule.clone(), head.approval.involved.clone());
             let asked = verdict::ask_again(namespace, &head, &content, decision, rule);
             // The restore counts the effects as intents in doubt, so this has none.
@@ -107,8 +147,7 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
             Some(execution) => state::order(ledger, namespace, execution)?,
             None => None,
         };
-        let is_former = !state::has_feature(ledger, Feature::RestoreWording)?;
-        let why = String::from(if is_former { OUTCOME_UNKNOWN_FORMERLY } else { OUTCOME_UNKNOWN });
+        let why = String::from(why);
         done.events.push(match order {
             Some(order) => {
                 doubt::doubt(ledger, namespace, &order, Unknown { why: Some(why), account: None })?
@@ -117,13 +156,16 @@ pub(crate) fn doubt_all(ledger: &impl Read, stamp: Stamp) -> Result<Transition, 
         });
         done.effects.push(Effect::PhaseChanged(intent));
     }
-    Ok(done)
+    Ok(())
 }
 
-/// The intents to mark, one more than one batch handles, from where the last batch stopped:
-/// a disk scans deleted rows as slowly as others.
-fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
-    let seen = last_marked(ledger)?;
+/// The intents to mark, at least one more than `rows_max` if there are that many. They follow the
+/// one that was `seen` last, because a disk scans deleted rows as slowly as others.
+fn open_intents(
+    ledger: &impl Read,
+    seen: Option<(NamespaceId, IntentId)>,
+    rows_max: usize,
+) -> Result<Vec<(NamespaceId, IntentId)>, Fault> {
     let marks_held = state::has_feature(ledger, Feature::Precaution)?;
     let (lists, mut open) = (with_early_claims(ledger)?, Vec::new());
     for namespace in state::namespaces(ledger)? {
@@ -132,7 +174,7 @@ fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Faul
             Some((last, intent)) if namespace.id == last => intent,
             _ => IntentId(0),
         };
-        if open.len() > TAKE_OVER_ROWS_MAX {
+        if open.len() > rows_max {
             break;
         }
         let mut found = Vec::new();
@@ -144,7 +186,7 @@ fn open_intents(ledger: &impl Read) -> Result<Vec<(NamespaceId, IntentId)>, Faul
             let phase = table::phase_byte(phase);
             let from = table::intent_by_phase(namespace.id, phase, from);
             let to = table::intent_by_phase(namespace.id, phase, IntentId(u64::MAX));
-            let enough = found.len().saturating_add(TAKE_OVER_ROWS_MAX);
+            let enough = found.len().saturating_add(rows_max);
             lists.scan(&from, &to, Direction::Ascending, &mut |key, _| {
                 found.push(IntentId(table::last_u64(key).unwrap_or_default()));
                 state::go_on(found.len() <= enough)

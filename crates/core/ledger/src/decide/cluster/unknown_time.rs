@@ -1,4 +1,5 @@
 //! What a restored cluster holds and keeps, since it lacks what happened after its copy was made.
+//! The same applies to a replaced cluster to which operators have gone back.
 //!
 //! Invariant: an intent is held for as long as a lost key, dedup window or booking could have
 //! stopped it, unless an operator has ended this precaution.
@@ -25,6 +26,22 @@ pub(crate) const UNKNOWN_WINDOWS: &str = "unknown_windows";
 /// The messages of the precaution end with this.
 pub(crate) const END_COMMAND: &str = "`qgate cluster end-precaution`";
 
+/// Why a cluster lacks some of its history.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum Gap {
+    /// It was restored from a copy.
+    Restore,
+    /// It was replaced, and has taken over again.
+    Return,
+}
+
+impl Gap {
+    /// The latest gap of a cluster that has one. A restore also creates the cluster.
+    fn latest(cluster: &ClusterRow) -> Self {
+        if cluster.unknown_until > Some(cluster.created_at) { Self::Return } else { Self::Restore }
+    }
+}
+
 /// Whether a reason is one of the precaution that an operator can end. Intents from before the
 /// restore have the same rule with another message.
 #[must_use]
@@ -33,11 +50,20 @@ pub fn is_precaution(rule: &str, message: &str) -> bool {
 }
 
 /// The decision of a held intent after a restore. Its warning becomes part of the approval digest.
-pub(crate) fn with_warning(mut decision: Decision, restored_at: LogTime) -> Decision {
+pub(crate) fn with_warning(mut decision: Decision, gap: Gap, restored_at: LogTime) -> Decision {
+    let at = shown_time(restored_at);
+    let cause = match gap {
+        Gap::Restore => {
+            format!("The cluster was restored at {at} from a copy that lacks the latest decisions")
+        }
+        Gap::Return => {
+            format!(
+                "Another cluster was in production until {at}, and this one lacks its decisions"
+            )
+        }
+    };
     let message = format!(
-        "This may already have been carried out or rejected, so check its target first. The \
-         cluster was restored at {} from a copy that lacks the latest decisions",
-        shown_time(restored_at)
+        "This may already have been carried out or rejected, so check its target first. {cause}"
     );
     decision.reasons.retain(|reason| reason.rule != HELD_BEFORE_RESTORE);
     put_first(previews::reason(HELD_BEFORE_RESTORE, message), &mut decision.reasons);
@@ -118,11 +144,15 @@ pub(crate) fn take_precaution(
         _ => {
             let keys_end = key_lifetime_ms.map(|ms| restored_at.plus_ms(ms));
             let end = windows_end.max(keys_end).max(bookings_end(set, judged, restored_at));
+            let cause = match Gap::latest(&cluster) {
+                Gap::Restore => "The cluster was restored from a copy that lacks the latest writes",
+                Gap::Return => "This cluster lacks the writes of another that was in production",
+            };
             end.filter(is_ahead).map(|end| {
                 format!(
-                    "The cluster was restored from a copy that lacks the latest writes, so this \
-                     may repeat one or exceed a limit. Check its target before you decide. Such \
-                     intents are held until {}, or until an operator runs {END_COMMAND}",
+                    "{cause}, so this may repeat one or exceed a limit. Check its target before you \
+                     decide. Such intents are held until {}, or until an operator runs \
+                     {END_COMMAND}",
                     shown_time(end)
                 )
             })

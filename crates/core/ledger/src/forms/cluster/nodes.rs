@@ -191,7 +191,7 @@ pub struct ClusterRow {
     #[n(1)]
     pub created_at: LogTime,
     /// Up to then things may have been done that this state lacks, since it was restored from a
-    /// copy.
+    /// copy, or was replaced until then.
     #[n(2)]
     pub unknown_until: Option<LogTime>,
     /// Whether an operator has ended the precaution after that restore.

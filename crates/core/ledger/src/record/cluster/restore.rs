@@ -102,6 +102,10 @@ impl<R: Read> Recorder<R> {
         // The successor's clock may be ahead of this cluster's.
         let after_successor = row.successor.take().map(|successor| successor.since.plus_ms(1));
         row.took_over_at = after_successor.max(Some(stamp.time));
+        if after_successor.is_some() {
+            // This state lacks the successor's writes, as a copy would.
+            (row.unknown_until, row.has_ended_precaution) = (Some(stamp.time), false);
+        }
         self.ledger.put(table::meta(Meta::Cluster), encode(&row));
         Ok(())
     }
