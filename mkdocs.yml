@@ -146,6 +146,7 @@ nav:
       - Operation:
           - reference/configuration.md
           - reference/operations.md
+          - reference/doctor.md
           - reference/cluster.md
           - reference/kubernetes.md
           - reference/sign-in.md
