@@ -13,7 +13,6 @@ use super::{
 use crate::support::node::{Node, eventually};
 use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
-use crate::support::shown;
 
 const PASSWORD: &str = "right-7d41c09e";
 const WRONG_PASSWORD: &str = "wrong-52be8a13";
@@ -32,7 +31,7 @@ lookups:
   customer:
     destination: orders
     query: SELECT tier FROM "Shop".customers WHERE id = $1
-    params: [payload.customer]
+    params: ['1']
 gates:
   - name: orders
     resource: orders
@@ -99,7 +98,6 @@ async fn one_run_names_every_mistake_and_its_cures_work() {
     let before = value(&database, next_transaction).await;
     let (report, output) = (doctor(&node, &[]), as_admin(&node, &["doctor"]));
     let printed = text(&output.stdout);
-    shown(&printed);
     assert_eq!(output.status.code(), Some(1));
     #[rustfmt::skip]
     assert_problems(&report, &[
@@ -147,7 +145,6 @@ async fn one_run_names_every_mistake_and_its_cures_work() {
 
     let output = as_admin(&node, &["doctor", "--strict", "--send-test"]);
     let printed = text(&output.stdout);
-    shown(&printed);
     assert!(output.status.success(), "{output:?}");
     assert!(printed.ends_with("0 problems, 0 warnings, 0 checks not tried\n"), "{printed}");
     write_and_undo(&node, &database, &reviewers).await;
@@ -185,7 +182,7 @@ async fn write_and_undo(node: &Node, database: &Client, reviewers: &[String]) {
         { "op": "delete", "id": "b" },
         { "op": "insert", "id": "c", "set": { "total": 30 } },
     ]);
-    let id = node.submit("orders", json!({ "customer": 1, "records": records })).await;
+    let id = node.submit("orders", json!({ "records": records })).await;
     eventually("the intent has its preview", || async {
         let intent = node.admin.get(&["v1", "intents", &id]).await.unwrap().body;
         (intent["waiting_for"]["kind"] == "people").then_some(())
@@ -197,7 +194,7 @@ async fn write_and_undo(node: &Node, database: &Client, reviewers: &[String]) {
 
     let start = ["undo", "--resource", "orders", "--yes", "--no-approve", "--output", "json"];
     let output = node.qgate(&node.keys[0], &start);
-    assert!(output.status.success(), "{output:?}");
+    assert_eq!(output.status.code(), Some(10), "the undo is held: {output:?}");
     let held = node.admin.get(&["v1", "intents"]).await.unwrap().body;
     let is_undo = |intent: &&Value| intent["resource"] == "qgate.undo";
     let undo = held["intents"].as_array().unwrap().iter().find(is_undo).unwrap()["id"].as_str();

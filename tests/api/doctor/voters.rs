@@ -10,7 +10,7 @@ use super::{apply, as_admin, assert_problems, doctor, find, receiver, report_of,
 use crate::support::cluster::Cluster;
 use crate::support::node::Node;
 use crate::support::ports::base_port;
-use crate::support::{qgate, shown};
+use crate::support::qgate;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_mistake_of_one_voter_is_named_with_that_voter() {
@@ -61,7 +61,6 @@ async fn a_mistake_of_one_voter_is_named_with_that_voter() {
     cluster.ready(1).await;
     let output = run(&[]);
     let printed = text(&output.stdout);
-    shown(&printed);
     assert_eq!(output.status.code(), Some(1));
     assert!(printed.contains("voters (node 3): nothing was tried from this voter"), "{printed}");
     assert!(printed.contains("secrets (nodes 1, 2)"), "{printed}");
