@@ -121,10 +121,10 @@ release-models: build-long simulator ## check planted bugs in the simulator, ran
 release-clusters: build build-tests build-long build-releases ## check the packages and upgrades from older releases, and inject faults and planted bugs into real nodes (as root)
 	@$(call checks,test-old-upgrades test-packages moments undos faults planted-faults)
 
-release-clients: build ## run the SDK tests of the releases, other versions of frameworks and clients, real coding agents, and new stories
-	@$(call checks,test-released-sdks test-frameworks test-proxy-clients test-coding-agents stories)
+release-clients: build ## run the SDK tests of the releases, other versions of frameworks and clients, real coding agents, an MCP gateway, and new stories
+	@$(call checks,test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway stories)
 
-.PHONY: stories test-released-sdks test-frameworks test-proxy-clients test-coding-agents
+.PHONY: stories test-released-sdks test-frameworks test-proxy-clients test-coding-agents test-gateway
 STORIES ?= 100
 stories: FIRST_SEED ?= $(shell date +%s)
 stories: tools-agents build ## play 100 stories through each entrance, from new seeds that are printed; STORIES=1000 FIRST_SEED=1 changes a run
@@ -136,6 +136,9 @@ test-proxy-clients: tools-proxy-clients build ## test the HTTP proxy with all ei
 
 test-coding-agents: tools-agents build ## test the hook with Codex, Gemini CLI and opencode, without a network
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) coding-agents scripts/$@
+
+test-gateway: tools-agents build ## test the MCP proxy behind LiteLLM, without a network
+	@QGATE_BIN=$(BUILT)/qgate $(STAGE) gateway scripts/$@
 
 test-released-sdks: tools-agents build ## run the SDK tests of each release against today's SDKs
 	@QGATE_BIN=$(BUILT)/qgate $(STAGE) released-sdks scripts/$@

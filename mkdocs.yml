@@ -78,6 +78,7 @@ nav:
           - guides/agents/python.md
           - guides/agents/typescript.md
           - guides/agents/mcp.md
+          - guides/agents/gateway.md
           - guides/agents/hook.md
           - guides/agents/proxy.md
           - guides/agents/http.md
