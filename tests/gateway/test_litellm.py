@@ -97,11 +97,6 @@ def test_call_that_times_out_is_in_doubt_until_resolved(shop: Deployment, agent:
     assert shop.refunded("order-slow") == [50]
 
 
-@pytest.mark.xfail(
-    strict=True,
-    raises=AssertionError,
-    reason="the proxy's answer has no structuredContent, so LiteLLM replaces it with an error",
-)
 def test_agent_is_told_that_a_resolved_call_succeeded(shop: Deployment, agent: Agent) -> None:
     with shop.slow_server():
         with pytest.raises(MCPError, match="timed out"):

@@ -1,7 +1,7 @@
 //! Results of tools that the proxy makes: from an intent's state, or from what was reported.
 //!
 //! Invariant: all but a success have `isError`. That is true, and clients then do not check them
-//! against the tool's `outputSchema`.
+//! against the tool's `outputSchema`. So has a success that would fail this check.
 
 use calls::json::{Object, Raw, raw};
 use calls::{Intent, Phase};
@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::caller::Caller;
 use super::identity::Source;
 use super::state::State;
+use super::tools;
 
 /// The member of `_meta` that names the intent for programs.
 const META_INTENT: &str = "quorum-gate/intent";
@@ -21,9 +22,15 @@ pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Resul
     let result = match intent.phase {
         Phase::Succeeded | Phase::Failed | Phase::InDoubt => {
             let kept = state.kept.lock().get(&intent.id);
-            match kept {
-                Some(kept) => reported(intent, &kept),
-                None => reported(intent, &state.gate.result(intent).await?),
+            let stored = match kept {
+                Some(kept) => kept,
+                None => state.gate.result(intent).await?,
+            };
+            let result = reported(intent, &stored);
+            if is_servers(&stored) {
+                result
+            } else {
+                acceptable(state, caller, intent, result).await
             }
         }
         _ => failure(&status(state, caller, intent)),
@@ -41,6 +48,20 @@ pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Resul
     } else {
         result
     })
+}
+
+/// A client would replace a success that lacks the promised structure with an error of its own, and
+/// the model would then repeat the write.
+async fn acceptable(state: &State, caller: &Caller, intent: &Intent, result: Object) -> Object {
+    if intent.phase != Phase::Succeeded
+        || !caller.params.is("name", &intent.tool)
+        || !tools::definition(state, &caller.peer, &intent.tool).await.has_output_schema
+    {
+        return result;
+    }
+    let note = "The write was made, so do not retry it. This is marked as an error only because the \
+                tool's own result was not recorded.";
+    noting(result, note).with("isError", &true)
 }
 
 /// A result that names its intent for programs.
@@ -152,9 +173,8 @@ pub(super) fn noting(result: Object, text: &str) -> Object {
 
 fn reported(intent: &Intent, stored: &Value) -> Object {
     let has_failed = intent.phase != Phase::Succeeded;
-    let value = &stored["value"];
-    let mut result = if value["content"].is_array() || value.get("structuredContent").is_some() {
-        let result = Object::of(value);
+    let mut result = if is_servers(stored) {
+        let result = Object::of(&stored["value"]);
         if has_failed { noting(result, &intent.described()) } else { result }
     } else {
         // The proxy's own note, the server's error, or what a connector or a person reported.
@@ -168,4 +188,10 @@ fn reported(intent: &Intent, stored: &Value) -> Object {
         result = noting(result, revision);
     }
     if has_failed { result.with("isError", &true) } else { result }
+}
+
+/// Whether what was reported has the server's own result.
+fn is_servers(stored: &Value) -> bool {
+    let value = &stored["value"];
+    value["content"].is_array() || value.get("structuredContent").is_some()
 }

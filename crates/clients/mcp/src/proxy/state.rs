@@ -81,6 +81,8 @@ pub(super) struct Definition {
     pub(super) headers: Vec<(String, Vec<String>)>,
     /// Whether it runs only as a task of revision 2025-11-25.
     pub(super) needs_task: bool,
+    /// Whether clients may refuse a success that has no `structuredContent`.
+    pub(super) has_output_schema: bool,
 }
 
 /// When an allowed intent is tried.

@@ -36,6 +36,15 @@ pub(super) fn amended(
     page.with("tools", &tools)
 }
 
+/// A tool's definition, which is looked up unless it is known.
+pub(super) async fn definition(state: &State, peer: &Peer, tool: &str) -> Definition {
+    let known = state.tools.lock().get(&(peer.user_id().cloned(), tool.to_owned())).cloned();
+    match known {
+        Some(definition) => definition,
+        None => look_up(state, peer, tool).await.unwrap_or_default(),
+    }
+}
+
 /// Reads the list until it has this tool. Fails if the server does not answer in this context.
 pub(super) async fn look_up(state: &State, peer: &Peer, tool: &str) -> Result<Definition, String> {
     let mut params = Object::default();
@@ -78,12 +87,8 @@ async fn mirrored(state: &State, tool: &str, request: &Request) -> Vec<(String, 
     if !peer.is_stateless() {
         return Vec::new();
     }
-    let known = state.tools.lock().get(&(peer.user_id().cloned(), tool.to_owned())).cloned();
-    let definition = match known {
-        Some(definition) => definition,
-        // A server that needs the headers refuses the call without running it.
-        None => look_up(state, &peer, tool).await.unwrap_or_default(),
-    };
+    // If the definition is unknown, a server that needs the headers refuses to run the call.
+    let definition = definition(state, &peer, tool).await;
     if definition.headers.is_empty() {
         return Vec::new();
     }
@@ -103,7 +108,8 @@ async fn mirrored(state: &State, tool: &str, request: &Request) -> Vec<(String, 
 
 fn learn(state: &State, user: Option<&UserId>, tool: &Object) -> Definition {
     let needs_task = tool.object("execution").is("taskSupport", "required");
-    let mut definition = Definition { headers: Vec::new(), needs_task };
+    let has_output_schema = tool.object("outputSchema").has("type");
+    let mut definition = Definition { headers: Vec::new(), needs_task, has_output_schema };
     let schema: Value = tool.get("inputSchema").unwrap_or_default();
     find_headers(&schema, &[], &mut definition.headers);
     let mut tools = state.tools.lock();
