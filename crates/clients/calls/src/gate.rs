@@ -398,7 +398,7 @@ impl Gate {
                 Ok(None)
             }
             Err(error) => Err(error),
-            Ok((intent, index)) => self.own(id, intent, index).await,
+            Ok((intent, index)) => self.own(id, intent.data, index).await,
         }
     }
 

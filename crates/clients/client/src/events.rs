@@ -9,14 +9,13 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use serde_json::Value;
-use tokio::time::{Instant, timeout};
+use tokio::time::timeout;
 
 use crate::answer::ApiResponse;
-use crate::backoff::Backoff;
 use crate::error::{Error, FailedAttempt, Refusal};
 use crate::nodes::{Health, Node};
 use crate::request::{Request, fresh_key};
-use crate::schedule::Schedule;
+use crate::rounds::Rounds;
 use crate::send::{Client, innermost};
 
 /// A gate sends a keep-alive every five seconds.
@@ -89,8 +88,7 @@ impl Events {
                 continue;
             };
             // A stream without an id could not resume at the better node.
-            let best = self.last.as_ref().and_then(|_| self.client.nodes.round().next());
-            if best.is_some_and(|best| !Arc::ptr_eq(&best, node)) {
+            if self.last.is_some() && !Arc::ptr_eq(self.client.nodes.best(), node) {
                 self.open = None;
                 continue;
             }
@@ -120,21 +118,19 @@ impl Events {
         // An incomplete event is requested again.
         self.decoder = sse::Decoder::new(EVENT_BYTES_MAX);
         let nodes = &self.client.nodes;
-        let mut schedule = Schedule::new(self.client.deadline, Duration::ZERO, nodes.count());
-        let mut backoff = Backoff::default();
+        let mut rounds = Rounds::new(nodes, self.client.deadline, Duration::ZERO);
         let mut silent: Vec<FailedAttempt> = Vec::new();
         let mut unavailable = None;
         loop {
-            let mut was_answered = false;
             for node in nodes.round() {
-                let Some(within) = schedule.attempt() else { break };
-                let (endpoint, began) = (&node.endpoint, Instant::now());
+                let endpoint = &node.endpoint;
                 let mut built = self.client.build(endpoint, &self.request, &fresh_key());
                 if let Some(last) = &self.last {
                     built = built.header("Last-Event-ID", last);
                 }
-                let attempt = nodes.watch(&node, Duration::ZERO, built.send());
-                let (health, what) = match timeout(within, attempt).await {
+                let start = |within| timeout(within, built.send());
+                let Some(result) = rounds.attempt(&node, start).await else { break };
+                let (health, what) = match result {
                     Ok(Ok(response)) if response.status().is_success() => {
                         node.answered();
                         self.open = Some((node, response));
@@ -154,15 +150,12 @@ impl Events {
                     Ok(Err(error)) => (Health::Silent, innermost(&error)),
                     Err(_) => (Health::Silent, "timed out".to_owned()),
                 };
-                node.failed(health);
-                schedule.failed(began.elapsed());
-                was_answered |= health == Health::Busy;
+                rounds.failed(&node, health);
                 silent.retain(|trouble| trouble.endpoint != endpoint.to_string());
                 silent.push(FailedAttempt::at(endpoint, what));
             }
-            let pause = backoff.pause();
-            schedule.end_round(was_answered, pause);
-            if Instant::now() + pause >= schedule.ends {
+            let pause = rounds.end(Duration::ZERO);
+            if rounds.are_over_after(pause) {
                 return Err(unavailable.map_or(Error::Unreachable(silent), Error::NoQuorum));
             }
             silent.iter().for_each(self.client.on_retry);

@@ -184,8 +184,7 @@ impl Client {
     /// # Errors
     /// As [`Client::send`].
     pub async fn whole(&self, request: Request) -> Result<TypedBody<api::Intent>, Error> {
-        let answer = self.send(request).await?;
-        Ok(TypedBody { data: read_intent(&answer)?, body: answer.body })
+        Ok(self.whole_with_index(request).await?.0)
     }
 
     /// As [`Client::whole`], with the log index that the answer reflects.
@@ -195,9 +194,10 @@ impl Client {
     pub async fn whole_with_index(
         &self,
         request: Request,
-    ) -> Result<(api::Intent, Option<u64>), Error> {
+    ) -> Result<(TypedBody<api::Intent>, Option<u64>), Error> {
         let answer = self.send(request).await?;
-        Ok((read_intent(&answer)?, answer.index()))
+        let index = answer.index();
+        Ok((TypedBody { data: read_intent(&answer)?, body: answer.body }, index))
     }
 
     /// Approves an intent.

@@ -17,6 +17,7 @@ mod pages;
 mod previews;
 mod released;
 mod request;
+mod rounds;
 mod schedule;
 mod send;
 mod settings;

@@ -71,10 +71,14 @@ impl Nodes {
 
     /// Each node once, and always the best of those that are left.
     pub(crate) fn round(&self) -> Round {
-        if self.count() > 1 {
-            self.probe(|node| node.health() != Health::Up);
-        }
+        self.probe_failed();
         Round(self.all.clone())
+    }
+
+    /// The node with which a round would begin.
+    pub(crate) fn best(&self) -> &Arc<Node> {
+        self.probe_failed();
+        self.all.iter().min_by_key(|node| node.health()).expect("there is an endpoint")
     }
 
     /// Awaits an attempt at a node. If it takes longer than its `patience` explains, the next node
@@ -91,6 +95,12 @@ impl Nodes {
         }
         self.probe(|other| other.endpoint != node.endpoint);
         attempt.await
+    }
+
+    fn probe_failed(&self) {
+        if self.count() > 1 {
+            self.probe(|node| node.health() != Health::Up);
+        }
     }
 
     fn probe(&self, is_wanted: impl Fn(&Node) -> bool) {

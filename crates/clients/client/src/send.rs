@@ -14,15 +14,14 @@ use reqwest::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, RETR
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use tokio::time::Instant;
 
 use crate::answer::{ApiResponse, TypedBody};
-use crate::backoff::Backoff;
 use crate::endpoint::Endpoint;
 use crate::error::{Error, FailedAttempt, Refusal};
 use crate::nodes::{Health, Nodes, SLOW};
 use crate::request::{Body, Method, Request, fresh_key};
-use crate::schedule::{DEADLINE, Schedule};
+use crate::rounds::Rounds;
+use crate::schedule::DEADLINE;
 use crate::settings::Settings;
 use crate::tls;
 
@@ -249,27 +248,28 @@ impl Client {
         may_have_happened: &mut bool,
     ) -> Result<ApiResponse, Error> {
         let (count, request_id) = (self.nodes.count(), fresh_key());
-        let mut schedule = Schedule::new(self.deadline, request.patience, count);
-        let mut backoff = Backoff::default();
+        let mut rounds = Rounds::new(&self.nodes, self.deadline, request.patience);
         let mut unavailable: Option<Refusal> = None;
         // A failure is reported only once it is certain that another attempt follows.
         let mut unreported: Option<FailedAttempt> = None;
         loop {
             let (mut silent, mut asked_to_wait, mut unfit) = (Vec::new(), Duration::ZERO, 0);
             for node in self.nodes.round() {
-                let (endpoint, began) = (&node.endpoint, Instant::now());
-                let Some(within) = schedule.attempt() else {
+                let endpoint = &node.endpoint;
+                let start = |within| {
+                    unreported.take().inspect(self.on_retry);
+                    self.try_one(endpoint, request, &request_id, within)
+                };
+                let Some(result) = rounds.attempt(&node, start).await else {
                     silent.push(FailedAttempt::at(endpoint, NOT_TRIED.to_owned()));
                     continue;
                 };
-                unreported.take().inspect(self.on_retry);
-                let attempt = self.try_one(endpoint, request, &request_id, within);
-                match self.nodes.watch(&node, request.patience, attempt).await? {
+                match result? {
                     // A limit refuses before the key is read: an earlier attempt is still open.
                     AttemptResult::Answered(answer)
                         if answer.status == 503 || (answer.status == 429 && *may_have_happened) =>
                     {
-                        node.failed(Health::Busy);
+                        rounds.failed(&node, Health::Busy);
                         asked_to_wait = asked_to_wait.max(retry_after(&answer));
                         let refusal = Refusal::of(&answer);
                         *may_have_happened |= refusal.details().outcome != Some(api::Effect::None);
@@ -282,27 +282,25 @@ impl Client {
                         return Ok(answer);
                     }
                     AttemptResult::Unsent(trouble) => {
-                        node.failed(Health::Silent);
-                        unreported = (began.elapsed() >= SLOW).then(|| trouble.clone());
+                        let took = rounds.failed(&node, Health::Silent);
+                        unreported = (took >= SLOW).then(|| trouble.clone());
                         silent.push(trouble);
                     }
                     AttemptResult::Silent(trouble) => {
-                        node.failed(Health::Silent);
+                        rounds.failed(&node, Health::Silent);
                         *may_have_happened = true;
                         unreported = Some(trouble.clone());
                         silent.push(trouble);
                     }
                 }
-                schedule.failed(began.elapsed());
             }
-            let pause = backoff.pause().max(asked_to_wait);
-            schedule.end_round(silent.len() < count, pause);
+            let pause = rounds.end(asked_to_wait);
             // Patience is for a node that works on the request, unlike one that is out of service.
             let unused = if unfit == count { request.patience } else { Duration::ZERO };
-            let over = Instant::now() + pause + unused >= schedule.ends;
+            let over = rounds.are_over_after(pause + unused);
             match unavailable {
                 Some(refusal) if over => return Err(Error::NoQuorum(Box::new(refusal))),
-                None if over || backoff.rounds() >= SILENT_ROUNDS_MAX => {
+                None if over || rounds.count() >= SILENT_ROUNDS_MAX => {
                     let may_have_changed = *may_have_happened && request.method != Method::Get;
                     let marked = |attempt| FailedAttempt { may_have_changed, ..attempt };
                     return Err(Error::Unreachable(silent.into_iter().map(marked).collect()));

@@ -364,8 +364,7 @@ class Api:
 
     async def execution(self, execution_id: str) -> dict[str, Any]:
         """An order as the gate has it now, with its `status` and `result`."""
-        request = Request("GET", f"/v1/executions/{segment(execution_id)}")
-        return await self.transport.send(request, lambda a: read_execution(a.json(), execution_id))
+        return await self.read_execution(execution_id, {})
 
     async def changes(
         self, *, after: int | None = None, seen_index: int | None = None
@@ -444,6 +443,10 @@ class Api:
             return intent
 
         return await self.transport.send(request, read)
+
+    async def read_execution(self, order_id: str, query: Mapping[str, object]) -> dict[str, Any]:
+        request = Request("GET", f"/v1/executions/{segment(order_id)}", None, query)
+        return await self.transport.send(request, lambda a: read_execution(a.json(), order_id))
 
     async def _act(self, intent_id: str, verb: str, **members: Any) -> Intent:
         path, body = intent_path(intent_id, f"/{verb}"), dump(given(**members))

@@ -13,6 +13,7 @@ use qgate_terminal::output::{
 };
 use serde_json::{Value, json};
 use types::limits::{PAGE_ROWS_MAX, SELECTION_MAX};
+use types::words::shortened;
 use types::{Digest, IntentId};
 
 use super::sent::Sent;
@@ -33,8 +34,8 @@ const FIELDS_SHOWN: usize = 3;
 const KINDS: &[Column<api::QueueGroup>] = &[
     ("kind", |row| Some(row.kind.chars().take(KIND_CHARS).collect())),
     ("intents", |row| cell(&row.count)),
-    ("agent", |row| row.agent_name.as_deref().map(shortened)),
-    ("resource", |row| Some(shortened(&row.resource))),
+    ("agent", |row| Some(shortened(row.agent_name.as_deref()?, NAME_CHARS))),
+    ("resource", |row| Some(shortened(&row.resource, NAME_CHARS))),
     ("operations", |row| cell(&row.operations)),
     ("held by", |row| cell(&row.rules.iter().map(|rule| &rule.rule).collect::<Vec<_>>())),
     ("outliers", |row| cell(&row.outliers)),
@@ -239,13 +240,6 @@ fn cleared(impact: &api::Impact) -> Option<String> {
         (0, None) => Some("unknown".into()),
         (cleared, None) if impact.preview == "observed" => Some(format!("at least {cleared}")),
         (cleared, _) => cell(&cleared),
-    }
-}
-
-fn shortened(name: &str) -> String {
-    match name.char_indices().nth(NAME_CHARS) {
-        Some((at, _)) => format!("{}…", &name[..at]),
-        None => name.to_owned(),
     }
 }
 

@@ -13,11 +13,11 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from .._advice import advise_of_lost_outcome
-from .._bodies import as_of, duration, intent_path, segment
+from .._bodies import as_of, duration, intent_path
 from .._recent import Recent
 from .._transport import Request
 from ..errors import Unavailable
-from ..models import OPEN_PHASES, Intent, read_execution
+from ..models import OPEN_PHASES, Intent
 
 if TYPE_CHECKING:
     from .._api import Api
@@ -88,5 +88,4 @@ async def order_of(api: Api, intent: Intent) -> dict[str, Any]:
     if intent._order is not None or not order_id:
         return intent._order or {}
     query = as_of(None if intent.phase in OPEN_PHASES else intent._index)
-    request = Request("GET", f"/v1/executions/{segment(order_id)}", None, query)
-    return await api.transport.send(request, lambda a: read_execution(a.json(), order_id))
+    return await api.read_execution(order_id, query)
