@@ -151,6 +151,6 @@ function asHeader(text) {
     if (/^[\x21-\x7e]+$/.test(key)) return key;
     throw new Problem({
         message: "This is not an API key.",
-        next: "Keys begin with `gate_sk_`; an admin creates one with `qgate agent register`.",
+        next: "Keys begin with `gate_sk_`; an admin creates one with `qgate person add`.",
     });
 }

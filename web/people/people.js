@@ -88,7 +88,7 @@ async function delegate(me, signal) {
         if (!signal.aborted && !error.isOffline) tellProblem(error);
     });
     if (others === undefined) return undefined;
-    if (others.length === 0) return tell("warn", "There is no other reviewer: an admin can register one.");
+    if (others.length === 0) return tell("warn", "There is no other reviewer: `qgate person add` adds one.");
     const option = ({ id, name, owner }) =>
         el("option", { value: id }, name, owner && owner !== name && ` (${owner})`);
     const made = await askPerson({

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 const GROUPS: &[(&str, &[&str])] = &[
     ("Get started", &["demo", "dev", "whoami", "context", "completion"]),
     ("Guard agents", &["mcp", "hook", "proxy", "agent", "execution"]),
-    ("Set the rules", &["policy", "destination", "channel", "group", "budget", "quota"]),
+    ("Set the rules", &["policy", "destination", "channel", "person", "group", "budget", "quota"]),
     ("Review writes", &["intent", "queue", "standing", "delegation", "undo", "freeze", "unfreeze"]),
     ("Audit", &["audit", "sink", "legal-hold", "witness"]),
     ("Operate", &["serve", "health", "cluster", "namespace", "verify", "inspect", "bench"]),

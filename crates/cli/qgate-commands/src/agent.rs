@@ -52,7 +52,7 @@ const REGISTERED: &[Column<api::Registered>] = &[
     ("key", |row| cell(&row.api_key)),
 ];
 
-const CHANGED: &[Column<api::AgentChanged>] = &[
+pub(crate) const CHANGED: &[Column<api::AgentChanged>] = &[
     ("id", |row| cell(&row.agent_id)),
     ("role", |row| cell(&row.role)),
     ("status", |row| cell(&row.status)),
@@ -101,9 +101,9 @@ pub(crate) struct ListArgs {
 
 /// Register an agent, a worker or a person. The new API key is shown only once.
 #[derive(Debug, Args)]
-#[command(after_help = "Examples:\n  \
-    qgate agent register crm-bot --owner team-a --allow-destination crm.contacts\n  \
-    qgate agent register Ada --role reviewer")]
+#[command(after_help = "Example:\n  \
+    qgate agent register crm-bot --owner team-a --allow-destination crm.contacts\n\n\
+    To add a reviewer or another person, use `qgate person add`.")]
 pub(crate) struct RegisterArgs {
     /// Name of the new agent, worker or person, e.g. crm-bot
     name: String,
@@ -162,7 +162,7 @@ pub(crate) async fn run(global: &Global, command: AgentCommand) -> Outcome {
     match command {
         AgentCommand::Top(args) => return super::quota::top(global, args).await,
         AgentCommand::List(args) => return list(global, args).await,
-        AgentCommand::Register(args) => return register(global, args).await,
+        AgentCommand::Register(args) => register(global, &registration(args), REGISTERED).await?,
         AgentCommand::Show(mut agent) => {
             names::resolve(&client, [&mut agent.id]).await?;
 
@@ -209,7 +209,7 @@ async fn list(global: &Global, mut args: ListArgs) -> Outcome {
     Ok(Exit::Done)
 }
 
-async fn change<T: serde::de::DeserializeOwned>(
+pub(crate) async fn change<T: serde::de::DeserializeOwned>(
     client: &client::Client,
     mut agent: AgentRef,
     verb: &str,
@@ -221,16 +221,21 @@ async fn change<T: serde::de::DeserializeOwned>(
     Ok(client.fetch(request).await?)
 }
 
-async fn register(global: &Global, args: RegisterArgs) -> Outcome {
+/// Creates an account, and prints it with its key.
+pub(crate) async fn register(
+    global: &Global,
+    body: &Value,
+    columns: &[Column<api::Registered>],
+) -> Result<(), Failure> {
     let client = global.client()?;
-    let request = Request::post(&["v1", "agents", "register"], &registration(args));
+    let request = Request::post(&["v1", "agents", "register"], body);
     let answer = client.fetch(request).await?;
-    global.output().answer(&answer, REGISTERED);
+    global.output().answer(&answer, columns);
     note(&kept_or_lost(&answer.data.agent_id, answer.data.api_key.as_deref()));
     for warning in &answer.data.warnings {
         note(&format!("warning: {}", harmless(warning)));
     }
-    Ok(Exit::Done)
+    Ok(())
 }
 
 /// What to do about a key: store it, or create another if the first response was lost and the key

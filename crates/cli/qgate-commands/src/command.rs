@@ -7,7 +7,7 @@ use qgate_terminal::global::{Caller, Global};
 use qgate_terminal::recovery::Recovery;
 use qgate_terminal::runtime::block_on;
 
-use crate::people::{grants, groups, queue};
+use crate::people::{accounts, grants, groups, queue};
 use crate::{
     agent, audit, bench, budget, channel, cluster, completion, context, destination, execution,
     freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota, sink,
@@ -68,6 +68,9 @@ enum Command {
     /// Let another reviewer approve in your place.
     #[command(subcommand, after_help = "Example: qgate delegation list")]
     Delegation(grants::DelegationCommand),
+    /// Add, list and remove reviewers and other people.
+    #[command(subcommand, after_help = "Example: qgate person add rita --email rita@example.com")]
+    Person(accounts::PersonCommand),
     /// Manage the groups of people that approval rules refer to.
     #[command(subcommand, after_help = "Example: qgate group list")]
     Group(groups::GroupCommand),
@@ -188,6 +191,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Queue(command) => Box::pin(queue::run(global, command)),
         Command::Standing(command) => Box::pin(grants::standing(global, command)),
         Command::Delegation(command) => Box::pin(grants::delegation(global, command)),
+        Command::Person(command) => Box::pin(accounts::run(global, command)),
         Command::Group(command) => Box::pin(groups::run(global, command)),
         Command::Execution(command) => Box::pin(execution::run(global, command)),
         Command::Mcp(args) => Box::pin(mcp::run(global, *args)),

@@ -231,7 +231,8 @@ fn next_after(refusal: &Refusal) -> Option<String> {
              list --output json`, then name its version"
         }
         (Some("agent_inactive"), _) if says_revoked(refusal) => {
-            "ask an admin to run `qgate agent register`: a revocation is permanent"
+            "ask an admin to run `qgate agent register` or `qgate person add`: a revocation is \
+             permanent"
         }
         (Some("agent_inactive"), _) => "ask a reviewer or an admin to run `qgate agent resume`",
         (_, 401) => "name a valid API key with --key or QGATE_API_KEY, or use a context with one",

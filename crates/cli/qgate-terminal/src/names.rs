@@ -125,7 +125,10 @@ fn reads_others(caller: &api::ListedAgent) -> bool {
 }
 
 /// Reads every page, because names are not unique.
-async fn list_agents(client: &Client) -> Result<Vec<api::ListedAgent>, Error> {
+///
+/// # Errors
+/// Those of the gate.
+pub async fn list_agents(client: &Client) -> Result<Vec<api::ListedAgent>, Error> {
     let (mut agents, mut after) = (Vec::new(), None::<String>);
     loop {
         let request = Request::get(&["v1", "agents"])

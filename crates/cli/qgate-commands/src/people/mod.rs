@@ -1,5 +1,6 @@
-//! Deciding together: `qgate queue`, `group`, `standing` and `delegation`.
+//! Deciding together: `qgate queue`, `person`, `group`, `standing` and `delegation`.
 
+pub(crate) mod accounts;
 pub(crate) mod grants;
 pub(crate) mod groups;
 pub(crate) mod queue;
