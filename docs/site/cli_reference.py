@@ -6,10 +6,11 @@ import subprocess
 from collections.abc import Iterator
 
 TIMEOUT_SECONDS = 60
-# The global options are the last of the lists. The examples and any further notes follow them.
+# The global options, or a subcommand's line about them, follow the lists. The examples and any
+# further notes come last.
 HELP = re.compile(
     r"(?P<about>.+?)\n\n(?P<usage>Usage: .+?)\n\n(?P<lists>.*?)"
-    r"(?P<globals>Global options:\n.+?)\n\n(?P<notes>\S.*)",
+    r"(?P<globals>Global options:.+?)\n\n(?P<notes>\S.*)",
     re.S,
 )
 OPTIONS_OF_EVERY_COMMAND = {"-h, --help", "-V, --version"}

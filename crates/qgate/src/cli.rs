@@ -72,9 +72,10 @@ impl Cli {
 
 /// The definition of the whole command line.
 pub(crate) fn command() -> clap::Command {
-    let root = help::with_groups(Cli::command());
+    let root = help::with_global_options_once(help::with_groups(Cli::command()));
     let context = root.get_arguments().find(|option| option.get_id() == CONTEXT_ID).cloned();
-    with_option(root, &context.expect("the connection options include --context"))
+    let context = context.expect("the connection options include --context");
+    with_option(root, &context.hide(true))
 }
 
 /// Adds an option to every command that has none of that name. `--context` cannot be an ordinary

@@ -1,6 +1,9 @@
-//! The layout of `qgate --help`, which lists the commands in groups. clap has no such groups.
+//! The layout of the help. Only `qgate --help` lists the global options, and it lists the commands
+//! in groups, which clap does not have.
 
 use std::fmt::Write as _;
+
+use clap::Arg;
 
 /// Every command belongs to exactly one group; a test checks that.
 const GROUPS: &[(&str, &[&str])] = &[
@@ -31,6 +34,31 @@ pub(crate) fn with_groups(root: clap::Command) -> clap::Command {
          {header}Global options:{header:#}\n{{options}}{{after-help}}"
     );
     root.help_template(template)
+}
+
+/// Leaves the global options out of the help of all subcommands, which say where they are instead.
+pub(crate) fn with_global_options_once(root: clap::Command) -> clap::Command {
+    let global = root.get_arguments().filter(|option| option.is_global_set());
+    let hidden: Vec<Arg> = global.map(|option| option.clone().hide(true)).collect();
+    // clap passes a global option on to each subcommand that has none with its id.
+    root.mut_subcommands(|command| {
+        let is_taken =
+            |option: &&Arg| command.get_arguments().any(|own| own.get_id() == option.get_id());
+        let inherited: Vec<Arg> =
+            hidden.iter().filter(|option| !is_taken(option)).cloned().collect();
+        with_reference(command.args(inherited))
+    })
+}
+
+fn with_reference(command: clap::Command) -> clap::Command {
+    let header = command.get_styles().get_header();
+    let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
+    let notes = format!(
+        "{header}Global options:{header:#} `qgate --help` lists --endpoint, --output and the \
+         others.\n\n{examples}"
+    );
+    // Without a long text, `--help` would put each option and its description on one long line.
+    command.after_long_help(notes.clone()).after_help(notes).mut_subcommands(with_reference)
 }
 
 #[cfg(test)]

@@ -108,6 +108,19 @@ fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
 }
 
 #[test]
+fn only_the_first_help_lists_the_global_options() {
+    let help = |line| stdout(qgate().args(words(line)).output().unwrap());
+    let options = ["--ca-file <FILE>", "--context <NAME>", "--output <FORMAT>"];
+    assert!(options.iter().all(|option| help("--help").contains(option)));
+    for line in ["whoami -h", "intent --help", "intent list --help", "help audit report approvals"]
+    {
+        let text = help(line);
+        assert!(!options.iter().any(|option| text.contains(option)), "{text}");
+        assert!(text.contains("Global options: `qgate --help` lists"), "{text}");
+    }
+}
+
+#[test]
 fn bash_completes_commands_options_and_values() {
     let script = r#"eval "$("$0" completion bash)"
         COMP_WORDS=(qgate "$@") COMP_CWORD=$#
@@ -120,6 +133,7 @@ fn bash_completes_commands_options_and_values() {
         ("intent wa", "wait"),
         ("legal-hold list --cont", "--context"),
         ("cluster status -o w", "wide"),
+        ("person add --end", "--endpoint"),
     ] {
         let mut bash = Command::new("bash");
         bash.args(["-c", script, env!("CARGO_BIN_EXE_qgate")]).args(words(typed));
