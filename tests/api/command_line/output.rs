@@ -108,6 +108,25 @@ fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
 }
 
 #[test]
+fn a_payload_that_looks_like_broken_json_is_sent_with_a_warning() {
+    let home = TempDir::new().unwrap();
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    for (payload, place) in [
+        ("{\"id\": 1,\n \"name\": }", Some("$.name, line 2, column 10")),
+        ("'{\"id\": 1}'", Some("line 1, column 1")),
+        ("{\"id\": 1}", None),
+        ("plain text", None),
+    ] {
+        let line = ["intent", "submit", "--resource", "notes", "--json", "--payload", payload];
+        let done = dev.qgate("/agent_key", &line);
+        let warning = String::from_utf8_lossy(&done.stderr).into_owned();
+        assert_eq!(warning.contains("looks like JSON"), place.is_some(), "{warning}");
+        assert!(warning.contains(place.unwrap_or_default()), "{warning}");
+        assert!(json(done)["intentId"].is_string());
+    }
+}
+
+#[test]
 fn only_the_first_help_lists_the_global_options() {
     let help = |line| stdout(qgate().args(words(line)).output().unwrap());
     let options = ["--ca-file <FILE>", "--context <NAME>", "--output <FORMAT>"];

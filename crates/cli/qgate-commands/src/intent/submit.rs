@@ -236,7 +236,16 @@ fn intent_of(args: SubmitArgs) -> Result<Value, Failure> {
 }
 
 fn json_or_text(text: &str) -> Value {
-    payloads::json::parse_str(text).unwrap_or_else(|_| Value::from(text))
+    payloads::json::parse_str(text).unwrap_or_else(|error| {
+        // Quotes remain around JSON if a shell did not remove them.
+        if text.trim_start().trim_start_matches(['\'', '"']).starts_with(['{', '[']) {
+            note(&harmless(&format!(
+                "warning: --payload looks like JSON but is sent as text, which has no fields for \
+                 rules to read: {error}; write it like '{{\"id\": 1}}', in single quotes"
+            )));
+        }
+        Value::from(text)
+    })
 }
 
 #[cfg(test)]
