@@ -108,6 +108,34 @@ fn a_held_intent_has_aligned_rows_and_no_hit_count_of_zero() {
 }
 
 #[test]
+fn tables_fit_a_terminal_and_keep_one_line_a_row_in_a_pipe() {
+    let home = TempDir::new().unwrap();
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let submit = "intent submit --resource crm.contacts --trigger write --record-count 500 --json";
+    let held = json(dev.qgate("/agent_key", &words(submit)));
+    let id = held["intentId"].as_str().unwrap();
+    let in_terminal = |columns: usize, line: &str| {
+        let command = format!("stty cols {columns} && \"$QGATE\" {line}");
+        let mut script = Command::new("script");
+        script.args(["--quiet", "--return", "--command", &command, "/dev/null"]);
+        script.env("SHELL", "/bin/sh").env("QGATE", env!("CARGO_BIN_EXE_qgate"));
+        script.env("QGATE_ENDPOINT", dev.text("/nodes/0/http")).env_remove("QGATE_CONTEXT");
+        let done = script.env("QGATE_API_KEY", dev.text("/admin_key")).output().unwrap();
+        stdout(done).replace("\r\n", "\n")
+    };
+    let piped = stdout(dev.qgate("/admin_key", &["intent", "list"]));
+    assert!(piped.lines().count() == 2 && piped.lines().any(|line| line.len() > 80), "{piped}");
+    for columns in [0, 500] {
+        assert_eq!(in_terminal(columns, "intent list"), piped);
+    }
+    for columns in [60, 80, 120] {
+        let shown = in_terminal(columns, "intent list");
+        assert!(shown.lines().all(|line| line.chars().count() <= columns), "{shown}");
+        assert!(shown.contains(id), "{shown}");
+    }
+}
+
+#[test]
 fn a_payload_that_looks_like_broken_json_is_sent_with_a_warning() {
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());

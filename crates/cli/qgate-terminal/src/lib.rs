@@ -9,6 +9,7 @@ pub mod failure;
 pub mod files;
 pub mod global;
 pub mod key_file;
+pub mod layout;
 pub mod logging;
 pub mod names;
 pub mod output;

@@ -5,10 +5,11 @@
 
 use bytesize::ByteSize;
 use client::TypedBody;
-use comfy_table::{ContentArrangement, Table, presets};
+use comfy_table::{ContentArrangement, Table};
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::layout::{self, NO_VALUE, plain_table, terminal_width, trimmed};
 use crate::print_queue;
 
 /// Lines of a value that are shown to people.
@@ -132,13 +133,9 @@ pub fn fields_of<T>(data: &T, columns: &[Column<T>]) -> String {
 }
 
 fn text_fields(count: usize, field: &dyn Fn(usize) -> (&'static str, Option<String>)) -> String {
-    let mut table = plain_table();
-    for (title, text) in (0..count).map(field) {
-        if let Some(text) = text {
-            table.add_row([title.to_owned(), harmless(&text)]);
-        }
-    }
-    trimmed(&table)
+    let filled = |(title, text): (&str, Option<String>)| Some([title.to_owned(), harmless(&text?)]);
+    let fields: Vec<_> = (0..count).map(field).filter_map(filled).collect();
+    layout::fields(&fields, terminal_width(0))
 }
 
 /// Leaves a column without values, because the gate is too old to send them.
@@ -148,27 +145,37 @@ pub fn without_values<T>(columns: &mut [Column<T>], title: &str) {
     }
 }
 
-/// A table with a line for each row.
+/// A table that fits the terminal. In a pipe, it has a line for each row.
 pub fn table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
-    trimmed(&filled_table(rows, columns))
+    table_within(rows, columns, terminal_width(0))
 }
 
-/// A table of cells that are already text.
+/// A table that fits this width, if there is one.
+pub fn table_within<T>(rows: &[T], columns: &[Column<T>], width: Option<usize>) -> String {
+    layout::columns(filled_table(rows, columns), width)
+}
+
+/// The same for cells that are already text.
 pub fn table_of_texts(
     mut titles: impl Iterator<Item = String>,
     mut rows: impl Iterator<Item = Vec<Option<String>>>,
+    width: Option<usize>,
 ) -> String {
-    trimmed(&text_table(&mut titles, &mut rows))
+    layout::columns(text_table(&mut titles, &mut rows), width)
 }
 
-/// A table whose longest cells are wrapped so that it fits a terminal.
+/// A table whose longest cells are wrapped, even in a pipe.
 pub fn narrow_table_of<T>(rows: &[T], columns: &[Column<T>]) -> String {
-    fitted(&mut filled_table(rows, columns))
+    match terminal_width(0) {
+        None => fitted(&mut filled_table(rows, columns), COLUMNS_MAX),
+        width => table_within(rows, columns, width),
+    }
 }
 
-/// A paragraph that is wrapped to the same width.
+/// A paragraph that is wrapped, even in a pipe.
 pub fn wrapped(text: &str) -> String {
-    fitted(plain_table().add_row([text]))
+    let width = terminal_width(0).and_then(|width| u16::try_from(width).ok());
+    fitted(plain_table().add_row([text]), width.unwrap_or(COLUMNS_MAX).min(COLUMNS_MAX))
 }
 
 /// The cell for a value. Null has no text, and a list of strings is joined with commas.
@@ -255,26 +262,13 @@ fn text_table(
     let mut table = plain_table();
     table.set_header(titles.map(|title| title.to_uppercase()));
     for row in rows {
-        table.add_row(row.iter().map(|cell| harmless(cell.as_deref().unwrap_or("-"))));
+        table.add_row(row.iter().map(|cell| harmless(cell.as_deref().unwrap_or(NO_VALUE))));
     }
     table
 }
 
-fn fitted(table: &mut Table) -> String {
-    trimmed(table.set_content_arrangement(ContentArrangement::Dynamic).set_width(COLUMNS_MAX))
-}
-
-fn plain_table() -> Table {
-    let mut table = Table::new();
-    table.load_style(presets::NOTHING);
-    table
-}
-
-/// The table without the padding at both ends of its lines.
-fn trimmed(table: &Table) -> String {
-    let text = table.to_string();
-    let lines = text.lines().map(|line| line.strip_prefix(' ').unwrap_or(line).trim_end());
-    lines.collect::<Vec<_>>().join("\n")
+fn fitted(table: &mut Table, width: u16) -> String {
+    trimmed(table.set_content_arrangement(ContentArrangement::Dynamic).set_width(width))
 }
 
 #[cfg(test)]
@@ -320,7 +314,8 @@ int_22  -         -";
     #[test]
     fn narrow_output_wraps_without_losing_text() {
         let rows = [json!({"id": 1, "status": "x".repeat(300)})];
-        for shown in [narrow_table_of(&rows, COLUMNS), wrapped(&"xxx ".repeat(100))] {
+        let table = fitted(&mut filled_table(&rows, COLUMNS), COLUMNS_MAX);
+        for shown in [table, wrapped(&"xxx ".repeat(100))] {
             assert!(shown.lines().all(|line| line.len() <= 100), "{shown}");
             assert_eq!(shown.matches('x').count(), 300);
         }

@@ -9,6 +9,7 @@ use jiff::tz::TimeZone;
 use serde_json::{Map, Value};
 
 use crate::failure::Failure;
+use crate::layout::terminal_width;
 use crate::output::{Output, json, line, table_of_texts};
 
 /// Excel moves whatever exceeds 32,767 UTF-16 units in a cell to the next row.
@@ -122,13 +123,13 @@ impl<const N: usize> Sheet<N> {
         } else if self.rows.is_empty() {
             line("none");
         } else {
-            line(&self.table());
+            line(&self.table(terminal_width(0)));
         }
         Ok(())
     }
 
     /// The rows so far as a table for people. Only wide output has the columns with ids.
-    pub fn table(&self) -> String {
+    pub fn table(&self, width: Option<usize>) -> String {
         let is_shown = |name: &str| self.output.is_wide() || !name.ends_with("_id");
         let titles = self.columns.into_iter().filter(|name| is_shown(name));
         let chars_max = if self.output.is_wide() { WIDE_CHARS_MAX } else { TABLE_CHARS_MAX };
@@ -140,7 +141,7 @@ impl<const N: usize> Sheet<N> {
             let cells = row.iter().zip(self.columns).filter(|(_, name)| is_shown(name));
             cells.map(|(cell, _)| self.text(cell).map(shortened)).collect()
         });
-        table_of_texts(titles.map(|name| name.replace('_', " ")), rows)
+        table_of_texts(titles.map(|name| name.replace('_', " ")), rows, width)
     }
 
     /// Starts the file with its first row, so that a failed request prints nothing.

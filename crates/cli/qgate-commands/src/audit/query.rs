@@ -232,8 +232,8 @@ pub(crate) async fn tail(client: &Client, output: Output, args: TailArgs) -> Res
         name_actor(&mut names, &mut entry).await;
         let mut sheet = entries::sheet(output, &zone);
         sheet.push(entries::row(entry, output)?)?;
-        // The first line of the table names the columns.
-        sheet.table().lines().skip(1).for_each(line);
+        // The first line of the table names the columns. As in any log, an entry is one line.
+        sheet.table(None).lines().skip(1).for_each(line);
     }
 }
 

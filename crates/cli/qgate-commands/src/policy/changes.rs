@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use qgate_terminal::layout::terminal_width;
 use qgate_terminal::output::{harmless, line, table_of_texts};
 
 /// Prints the totals, and then each group of changes with its examples.
@@ -96,7 +97,7 @@ fn print_change(change: &api::BacktestChange, zone: &TimeZone) {
         let phase = Some(one.phase.to_string());
         vec![id, at, one.agent_name, Some(one.resource), phase, one.message]
     });
-    let table = table_of_texts(titles.into_iter().map(String::from), rows);
+    let table = table_of_texts(titles.into_iter().map(String::from), rows, terminal_width(2));
     table.lines().for_each(|text| line(&format!("  {text}")));
 }
 

@@ -5,7 +5,8 @@ use base64::prelude::BASE64_STANDARD;
 use client::{Client, Request, TypedBody};
 use ledger::forms::audit::Leaf;
 use qgate_terminal::failure::Failure;
-use qgate_terminal::output::{Column, cell, table_of};
+use qgate_terminal::layout::terminal_width;
+use qgate_terminal::output::{Column, cell, table_within};
 use serde_json::{Value, json};
 use tlog::{Edge, leaf_hash};
 use types::Digest;
@@ -37,7 +38,7 @@ pub(crate) async fn tell(
 ) -> Result<(), Failure> {
     report.scene("7  What the gate recorded");
     let rows: Vec<Value> = told.iter().map(|told| told.row.clone()).collect();
-    report.block(&table_of(&rows, DECISIONS));
+    report.block(&table_within(&rows, DECISIONS, terminal_width(2)));
     let mut ids: Vec<&str> = told.iter().map(|told| told.intent.as_str()).collect();
     ids.dedup();
     let mut trails = Vec::new();
