@@ -26,11 +26,11 @@ use crate::members::Metadata;
 use crate::times::iso;
 
 /// The members of an entry that its leaf does not prove, because they can be erased or are joined
-/// when reading.
+/// when reading. Released verifiers refuse a sink's line that has any other, so the list is final.
 #[rustfmt::skip]
-pub const UNPROVEN: [&str; 15] = [
+pub const UNPROVEN: [&str; 13] = [
     "actor", "reason", "resource", "agent_id", "agent", "submitted_at", "revision", "record_count",
-    "preview_number", "previous", "approver_ids", "names", "trace_id", "submitted_with", "node_id",
+    "preview_number", "previous", "approver_ids", "names", "trace_id",
 ];
 
 #[derive(Serialize)]
@@ -47,10 +47,6 @@ struct Entry<'a> {
     metadata: Metadata<'a>,
     #[serde(flatten)]
     intent: Option<IntentMembers<'a>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    submitted_with: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    node_id: Option<u64>,
     #[serde(skip_serializing_if = "Option::is_none")]
     preview_number: Option<u32>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -75,7 +71,7 @@ struct IntentMembers<'a> {
     trace_id: Option<String>,
 }
 
-/// A leaf as readers of the log see it, without the caller's address: nothing can erase a copy.
+/// A leaf as a sink gets it. Only the API adds the key, the address and the node of its origin.
 #[must_use]
 #[expect(clippy::missing_panics_doc, reason = "serializing an entry cannot fail")]
 pub fn show(LeafEntry { leaf, detail, bytes }: &LeafEntry, joined: &JoinedFields) -> Value {
@@ -100,8 +96,6 @@ pub fn show(LeafEntry { leaf, detail, bytes }: &LeafEntry, joined: &JoinedFields
         reason: detail.reason.as_deref(),
         metadata: Metadata::from(&leaf.body),
         intent,
-        submitted_with: joined.origin.key.map(|key| key.to_string()),
-        node_id: joined.origin.node.map(|node| node.0),
         preview_number: detail.preview,
         previous: joined.previous.as_ref().map(Metadata::from),
         approver_ids: joined.approvers.iter().map(ToString::to_string).collect(),
