@@ -52,16 +52,20 @@ def _blank(found):
 
 
 def write(client, resource, n, **options):
+    return client.write(resource, {"n": n}, **options).value
+
+
+def guarded(client, resource, n, **options):
     return client.run(qg.Call(resource, {"n": n}, **options), pytest.fail)
 
 
-def test_a_write_takes_three_entries_and_one_request_once_its_writer_is_known(real):
+def test_a_write_takes_three_entries_and_one_request(real):
     with (
         destination(real, "allow") as (resource, writes),
         Server(lambda s: patiently(s, real)) as proxy,
     ):
         client = qg.Gate(proxy.url, real.keys["agent"])
-        first = write(client, resource, 1)
+        first = guarded(client, resource, 1)
         # The gate confirms that read while it makes the write.
         assert take_routes(proxy) == [SUBMIT, READ, LOCAL_ORDER, LOCAL_ORDER]
         with qg.record_outcomes() as outcomes:
@@ -131,7 +135,8 @@ def test_more_calls_than_may_wait_get_their_results_from_a_slow_target(real):
     assert len(writes) == 11
 
 
-def test_a_lost_outcome_tells_a_model_that_the_write_may_have_happened(real):
+@pytest.mark.parametrize(("call", "kind"), [(write, qg.InDoubt), (guarded, qg.Unavailable)])
+def test_a_lost_answer_says_that_the_write_may_have_happened(real, call, kind):
     is_lost = threading.Event()
 
     def lose_answers(seen):
@@ -140,14 +145,39 @@ def test_a_lost_outcome_tells_a_model_that_the_write_may_have_happened(real):
 
     with destination(real, "allow") as (resource, writes), Server(lose_answers) as proxy:
         client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT)
-        first = write(client, resource, 1)
+        first = call(client, resource, 1)
         is_lost.set()
-        with pytest.raises(qg.Unavailable, match="repeat the call with the same key") as lost:
-            write(client, resource, 2, key="k")
+        with pytest.raises(kind, match="key") as lost:
+            call(client, resource, 2, key="k")
         assert "may have made the write" in lost.value.for_model
         is_lost.clear()
-        assert write(client, resource, 2, key="k") == first
+        assert call(client, resource, 2, key="k") == first
     assert len(writes) == 2
+
+
+def test_a_guard_names_its_intent_if_the_gate_stops_during_the_write(real):
+    is_doomed, has_stopped = threading.Event(), threading.Event()
+
+    def stop_at_the_first_wait(seen):
+        answer = seen.forward(real)
+        if is_doomed.is_set() and ("Gate-Wait" in seen.headers or seen.method == "GET"):
+            has_stopped.set()
+        return None if has_stopped.is_set() else answer
+
+    with destination(real, "allow") as (resource, writes), Server(stop_at_the_first_wait) as proxy:
+        client = qg.Gate(proxy.url, real.keys["agent"], timeout=SHORT_TIMEOUT, max_outage=0)
+        guarded(client, resource, 1)
+        is_doomed.set()
+        with pytest.raises(qg.InDoubt) as doubt:
+            guarded(client, resource, 2)
+        assert real.agent.wait(doubt.value.intent_id, until="done").phase == "succeeded"
+    assert len(writes) == 2
+
+
+def test_a_write_that_was_never_sent_is_not_in_doubt(fake):
+    fake.close()
+    with pytest.raises(qg.Unavailable):
+        fake.client(timeout=0.2).write("allow.notes", {})
 
 
 @pytest.mark.parametrize("decision", ["approve", "reject"])

@@ -2,9 +2,10 @@
 
 import json
 import uuid
+from contextlib import ExitStack
 
 import pytest
-from support import DEADLINE, SDK, background, rotate_key
+from support import DEADLINE, SDK, Server, background, http_answer, rotate_key
 
 import quorum_gate as qg
 
@@ -36,8 +37,9 @@ def dev(qgate_factory):
 @pytest.mark.parametrize("scenario", SCENARIOS, ids=lambda scenario: scenario["name"])
 def test_scenario(dev, scenario):
     player = Player(dev, scenario["guard"])
-    for step in scenario["steps"]:
-        getattr(player, next(iter(step)))(step)
+    with player.targets:
+        for step in scenario["steps"]:
+            getattr(player, next(iter(step)))(step)
     assert player.writes == scenario["writes"]
 
 
@@ -62,6 +64,7 @@ class Player:
         self.agent = qg.Gate(dev.endpoints, dev.register(f"agent-{uuid.uuid4().hex}"))
         self.writes, self.ids, self.started = [], {}, {}
         self.state = 70
+        self.targets = ExitStack()
 
     def call(self, step):
         self._check(step, *self._invoke(step, step["call"]))
@@ -102,6 +105,16 @@ class Player:
     def resolve(self, step):
         intent_id, effect = self.ids[step["resolve"]], step.get("effect")
         self.dev.reviewer.resolve(intent_id, step["outcome"], reason="checked", effect=effect)
+
+    def destination(self, step):
+        def answer(seen):
+            payload = json.loads(seen.body)
+            self.writes.append([payload["text"], payload["amount"]])
+            return http_answer(200, payload, "Content-Type: application/json\r\n")
+
+        request = {"url": self.targets.enter_context(Server(answer)).url}
+        document = json.dumps({"kind": "http", "request": request, "execute": step["destination"]})
+        self.dev.admin.request("PUT", f"/v1/destinations/{self.options['resource']}", yaml=document)
 
     def freeze(self, step):
         body = {"scope": "resource", "match": step["freeze"], "reason": "test"}
@@ -152,6 +165,10 @@ class Player:
 
     def _guarded(self, step):
         options = {"action": "write", "scope": "default"} | self.options | step.get("guard", {})
+        if options.pop("plain", False):
+            return lambda **given: self.agent.write(payload=given, **options).value["body"][
+                "amount"
+            ]
         if options.get("undo"):
             options["undo"] = self._undo(step)
         if options.get("not_done"):

@@ -17,5 +17,7 @@ async def write_async(text: str) -> int:
 
 async def main() -> tuple[int, int, Intent, Intent]:
     write(5)  # type: ignore[arg-type]
+    gate.write("notes", {}, kye="k")  # type: ignore[call-arg]
+    print((await AsyncGate().write("notes", {"text": "a"}, key="k")).intent_id)
     gate.submit("notes", {}, kye="k")  # type: ignore[call-arg]
     return write("a"), await write_async("a"), gate.wait("i"), await AsyncGate().wait("i")

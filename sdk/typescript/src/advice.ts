@@ -1,6 +1,6 @@
 // What errors advise if the gate may make the write by itself.
 //
-// Invariant: no such advice asks for a repeat, which could write twice, or says that nothing will
+// Invariant: no such advice asks for a repeat that could write twice, or says that nothing will
 // be written.
 
 import {
@@ -49,10 +49,14 @@ export function adviseOfGatesWrite(error: GateError): void {
   advise(error, stateOf(error), WAIT);
 }
 
-/** For a submit that got no answer while it waited for the gate's write. */
+/** For a submit that got no answer, if the gate makes the writes of its resource. */
 export function adviseOfLostOutcome(error: GateError): void {
-  const nextForModel = `The gate may have made the write by itself. ${NO_REPEAT} ${FOR_MODEL}`;
-  error.reword({ nextForModel });
+  const state = "The gate may have made the write by itself.";
+  const next =
+    `${state} If the call has a key, repeat it to learn the outcome. Otherwise, first look for ` +
+    "its intent with `qgate intent list`.";
+  const nextForModel = `${state} ${NO_REPEAT} ${FOR_MODEL}`;
+  error.reword(error instanceof InDoubt ? { next, nextForModel } : { nextForModel });
 }
 
 function stateOf(error: GateError): string {

@@ -6,6 +6,7 @@ import { checkFailureOptions, FAILURE_OPTIONS, type FailureOptions } from "./cal
 import { check, guard, type Guarded, type GuardOptions } from "./calls/guard.js";
 import { Memory } from "./calls/memory.js";
 import type { Outcome } from "./calls/outcome.js";
+import { type WriteOptions, writeThroughGate } from "./calls/plain.js";
 import { resume, type ResumeOptions } from "./calls/resume.js";
 import { type Handle, work, type WorkOptions } from "./calls/worker.js";
 import type { Perform } from "./calls/write.js";
@@ -76,6 +77,21 @@ export class Gate extends Client {
     perform: Perform<Args, Result>,
   ): Guarded<Args, Result, Result | string> {
     return guard(this, options, perform);
+  }
+
+  /**
+   * Asks the gate to make a write through the resource's destination, and waits for it.
+   *
+   * The outcome's `value` is the destination's result, and the errors are those of a guarded
+   * function. Without such a destination, it withdraws its intent and throws `Misconfigured`. If
+   * the answer to its request is lost, it throws `InDoubt`.
+   */
+  write<Result = JsonObject>(
+    resource: string,
+    payload: object,
+    options: WriteOptions = {},
+  ): Promise<Outcome<Result>> {
+    return writeThroughGate(this, resource, payload, options);
   }
 
   /** Guards a single call: submits it, waits as `hold` says, claims it, runs it and reports. */

@@ -4,6 +4,7 @@ export type { CallOptions } from "./calls/call.js";
 export type { FailureOptions } from "./calls/failures.js";
 export type { Guarded, GuardOptions } from "./calls/guard.js";
 export type { Outcome } from "./calls/outcome.js";
+export type { WriteOptions } from "./calls/plain.js";
 export type { Execution } from "./calls/write.js";
 export { type Rollbacks, rollbacksOf, type Undo } from "./calls/undo.js";
 export type { WorkOptions } from "./calls/worker.js";

@@ -4,8 +4,10 @@
 
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { createServer } from "node:net";
 import { test } from "node:test";
-import { NotDone, Unavailable } from "quorum-gate-sdk";
+import { InDoubt, Misconfigured, NotDone, Unavailable } from "quorum-gate-sdk";
 import { collect, deferred, never, newAgent, startGate, thrown } from "./support/gate.js";
 import { forward, serve } from "./support/server.js";
 
@@ -20,15 +22,19 @@ function withWaits(seen, span = "6s") {
 }
 
 /** A client behind a relay, and a resource that the gate writes. */
-async function setUp(t, { prefix = "allow", relay = withWaits, answer, timeoutMs } = {}) {
+async function setUp(
+  t,
+  { prefix = "allow", relay = withWaits, answer, timeoutMs, maxOutageMs } = {},
+) {
   const target = await serve(t, async () => (await answer?.()) ?? { body: { receipt: 7 } });
   const resource = `${prefix}.${randomUUID()}`;
   const document = { kind: "http", request: { url: target.url }, failed_without_effect: [400] };
   const yaml = JSON.stringify(document);
   await dev.admin.request("PUT", `/v1/destinations/${resource}`, { yaml });
   const [agent, proxy] = [await newAgent(dev), await serve(t, relay)];
-  const gate = agent.client({ endpoint: proxy.url, timeoutMs });
-  const write = (n, options) => gate.run({ resource, ...options }, { n }, never);
+  const gate = agent.client({ endpoint: proxy.url, timeoutMs, maxOutageMs });
+  const write = (n, options) => gate.write(resource, { n }, options);
+  const guarded = (n, options) => gate.run({ resource, ...options }, { n }, never);
   /** The requests since the last call, without ids and without the feed of changes. */
   const takeRoutes = () =>
     proxy.requests
@@ -38,7 +44,15 @@ async function setUp(t, { prefix = "allow", relay = withWaits, answer, timeoutMs
         const path = url.split("?")[0].replace(/(int|exe)_\w+/, "*");
         return `${method} ${path}${url.includes("consistency=stale&min_index=") ? " stale" : ""}`;
       });
-  return { agent, gate, write, takeRoutes, writes: target.requests };
+  return { agent, gate, write, guarded, takeRoutes, writes: target.requests };
+}
+
+async function closedEndpoint() {
+  const server = createServer();
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address();
+  await once(server.close(), "close");
+  return `http://127.0.0.1:${port}`;
 }
 
 async function entriesOf(intentId) {
@@ -46,9 +60,9 @@ async function entriesOf(intentId) {
   return new Set(entries.map(({ index }) => index)).size;
 }
 
-test("a write takes three entries, and one request once its writer is known", async (t) => {
-  const { write, takeRoutes, writes } = await setUp(t);
-  const first = await write(1);
+test("a write takes three entries and one request", async (t) => {
+  const { write, guarded, takeRoutes, writes } = await setUp(t);
+  const first = await guarded(1);
   // The gate confirms that read while it makes the write.
   assert.deepEqual(takeRoutes(), [SUBMIT, READ, LOCAL_ORDER, LOCAL_ORDER]);
   const second = await write(2);
@@ -99,17 +113,40 @@ test("more calls than may wait get their results from a slow target", async (t) 
   assert.equal(writes.length, 11);
 });
 
-test("a lost outcome tells a model that the write may have happened", async (t) => {
-  let isLost = false;
-  const relay = (seen) => forward(dev, seen).then((answer) => (isLost ? undefined : answer));
-  const { write, writes } = await setUp(t, { relay, timeoutMs: 5_000 });
-  const { value } = await write(1);
-  isLost = true;
-  const lost = await thrown(Unavailable, write(2, { key: "k" }));
-  assert.match(lost.message, /with the same key/);
-  assert.match(lost.forModel, /may have made the write/);
-  isLost = false;
-  assert.deepEqual([(await write(2, { key: "k" })).value, writes.length], [value, 2]);
+for (const [name, Kind] of Object.entries({ write: InDoubt, guarded: Unavailable })) {
+  test(`a lost answer says that the write may have happened: ${name}`, async (t) => {
+    let isLost = false;
+    const relay = (seen) => forward(dev, seen).then((answer) => (isLost ? undefined : answer));
+    const { [name]: call, writes } = await setUp(t, { relay, timeoutMs: 5_000 });
+    const { value } = await call(1);
+    isLost = true;
+    const lost = await thrown(Kind, call(2, { key: "k" }));
+    assert.match(lost.message, /key/);
+    assert.match(lost.forModel, /may have made the write/);
+    isLost = false;
+    assert.deepEqual([(await call(2, { key: "k" })).value, writes.length], [value, 2]);
+  });
+}
+
+test("a guard names its intent if the gate stops during the write", async (t) => {
+  let [isDoomed, hasStopped] = [false, false];
+  const relay = async (seen) => {
+    const answer = await forward(dev, seen);
+    hasStopped ||= isDoomed && ("gate-wait" in seen.headers || seen.method === "GET");
+    return hasStopped ? undefined : answer;
+  };
+  const { agent, guarded, writes } = await setUp(t, { relay, timeoutMs: 3_000, maxOutageMs: 0 });
+  await guarded(1);
+  isDoomed = true;
+  const { intentId } = await thrown(InDoubt, guarded(2));
+  assert.equal((await agent.gate.wait(intentId, { until: "done" })).phase, "succeeded");
+  assert.equal(writes.length, 2);
+});
+
+test("a write that was never sent is not in doubt", async () => {
+  const gate = dev.client("agent", { endpoint: await closedEndpoint(), timeoutMs: 200 });
+  await thrown(Unavailable, gate.write("allow.notes", {}));
+  await thrown(Misconfigured, gate.write("allow.notes", {}, { dryRun: true }));
 });
 
 for (const decision of ["approve", "reject"]) {

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import * as sdk from "quorum-gate-sdk";
 import { collect, CONTRACT, newAgent, rotateKey, startGate } from "./support/gate.js";
+import { serve } from "./support/server.js";
 
 const read = (name) => JSON.parse(readFileSync(new URL(name, CONTRACT), "utf8"));
 const dev = await startGate();
@@ -25,7 +26,8 @@ class Player {
   #ids = {};
   #started = {};
 
-  constructor(agent, options) {
+  constructor(context, agent, options) {
+    this.context = context;
     this.agent = agent;
     this.options = options;
   }
@@ -78,6 +80,16 @@ class Player {
 
   resolve({ resolve, outcome, effect }) {
     return dev.reviewer.resolve(this.#ids[resolve], outcome, { reason: "checked", effect });
+  }
+
+  async destination({ destination: execute }) {
+    const { url } = await serve(this.context, ({ body }) => {
+      const { text, amount } = JSON.parse(body);
+      this.writes.push([text, amount]);
+      return { body, headers: { "content-type": "application/json" } };
+    });
+    const yaml = JSON.stringify({ kind: "http", request: { url }, execute });
+    await dev.admin.request("PUT", `/v1/destinations/${this.options.resource}`, { yaml });
   }
 
   freeze({ freeze }) {
@@ -150,10 +162,20 @@ class Player {
     return { options, write };
   }
 
-  async #invoke(step, args) {
+  async #callGuarded(step, args) {
     const { options, write } = this.#guarded(step);
-    const call = async () =>
-      options.hold?.endsWith("tell") ? { value: await write(args) } : write.run(args);
+    return options.hold?.endsWith("tell") ? { value: await write(args) } : write.run(args);
+  }
+
+  async #callPlain(step, args) {
+    const { resource, key, timeoutMs } = translate({ ...this.options, ...step.guard });
+    const outcome = await this.agent.gate.write(resource, args, { key, timeoutMs });
+    return { ...outcome, value: outcome.value.body.amount };
+  }
+
+  async #invoke(step, args) {
+    const call = () =>
+      this.options.plain ? this.#callPlain(step, args) : this.#callGuarded(step, args);
     return sdk
       .callContext(step.surrounding ?? {}, () => sdk.inRun(step.run, call))
       .catch((error) => ({ error }));
@@ -188,8 +210,8 @@ function translate({ hold, timeout, expires_in, keep_result, not_done, not_done_
 }
 
 for (const { name, guard, steps, writes } of read("scenarios.json")) {
-  test(name, async () => {
-    const player = new Player(await newAgent(dev), guard);
+  test(name, async (t) => {
+    const player = new Player(t, await newAgent(dev), guard);
     for (const step of steps) await player[Object.keys(step)[0]](step);
     assert.deepEqual(player.writes, writes);
   });

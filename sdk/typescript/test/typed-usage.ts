@@ -87,3 +87,12 @@ const setScore = gate.guard(
   writeScore,
 );
 await gate.work(rollbacksOf(setScore));
+
+const written = await gate.write<{ http_status: number }>(
+  "crm.contacts",
+  { id: "1" },
+  { key: "k" },
+);
+written.value.http_status.toFixed();
+// @ts-expect-error A plain write has no function to undo.
+await gate.write("crm.contacts", {}, { undo: undefined });

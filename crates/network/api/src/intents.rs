@@ -297,6 +297,10 @@ pub struct Intent {
     /// The caller does not need to do anything, and a repeated request could write a second time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub runs_on_approval: bool,
+    /// Present while the intent is open, if the gate carries it out, but only after a request to
+    /// its `execute` route.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub runs_on_request: bool,
     /// The id of the intent that this one rolls back.
     #[schema(required)]
     pub undoes: Option<String>,

@@ -1,6 +1,6 @@
 """What errors advise if the gate may make the write by itself.
 
-Invariant: no such advice asks for a repeat, which could write twice, or says that nothing will be
+Invariant: no such advice asks for a repeat that could write twice, or says that nothing will be
 written.
 """
 
@@ -83,8 +83,14 @@ def advise_of_gates_write(error: GateError) -> None:
 
 
 def advise_of_lost_outcome(error: GateError) -> None:
-    """For a submit that got no answer while it waited for the gate's write."""
-    error._next_for_model = f"The gate may have made the write by itself. {_NO_REPEAT} {_FOR_MODEL}"
+    """For a submit that got no answer, if the gate makes the writes of its resource."""
+    state = "The gate may have made the write by itself."
+    error._next_for_model = f"{state} {_NO_REPEAT} {_FOR_MODEL}"
+    if isinstance(error, InDoubt):
+        error._next = (
+            f"{state} If the call has a key, repeat it to learn the outcome. Otherwise, first look "
+            "for its intent with `qgate intent list`."
+        )
 
 
 def _drop_retry_advice(error: GateError) -> None:

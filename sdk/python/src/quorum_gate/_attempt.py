@@ -19,7 +19,7 @@ from . import _io
 from ._api import Api
 from ._calls import kept, ownership, previews
 from ._calls.claims import Claim
-from ._calls.gate_writes import order_of
+from ._calls.gate_writes import NO_DESTINATION, lacks_destination, missing_destination, order_of
 from ._calls.settling import settled
 from ._calls.submit import submit
 from ._calls.withdrawal import ABANDONED, DENIED, was_abandoned, withdraw
@@ -112,7 +112,12 @@ class Attempt:
             self.intent = None
             try:
                 async with turn:
-                    return await self._submit_and_proceed(api)
+                    begun = await self._submit_and_proceed(api)
+                if isinstance(begun, Lease) and call.origin.is_for_gate:
+                    assert self.intent is not None, "a lease has an intent"
+                    await begun.finish(begun.unused(NO_DESTINATION, may_repeat=True))
+                    raise missing_destination(self.intent, call.resource)
+                return begun
             except _SubmitAgain:
                 # If all calls that waited submitted at once, all but one would have to wait again.
                 if (
@@ -167,6 +172,7 @@ class Attempt:
             return lease
         with self.intent.advising():
             intent = await self._withdraw_if_denied(api, self.intent)
+            intent = await self._withdraw_without_destination(api, intent)
             self.intent = intent = await self._after_preview(api, intent)
         with intent.advising():
             return await self._proceed(api, intent)
@@ -197,16 +203,32 @@ class Attempt:
             raise intent.explain(Cancelled, DENIED)
         return intent
 
+    async def _withdraw_without_destination(self, api: Api, intent: Intent) -> Intent:
+        """Nobody is to approve what nobody would write, or what a later destination would."""
+        is_unstarted = intent.phase in ("held", "allowed")
+        if not (self._call.origin.is_for_gate and is_unstarted) or intent.runs_on_approval:
+            return intent
+        intent = await api.intent(intent.id)
+        if not lacks_destination(intent):
+            return intent
+        await withdraw(self._connect, intent.id, ABANDONED)
+        intent = await api.intent(intent.id)
+        # Otherwise a worker has claimed it meanwhile, or people have rejected it.
+        if intent.phase in ("held", "allowed", "cancelled"):
+            raise missing_destination(intent, self._call.resource)
+        return intent
+
     async def _submit(self, api: Api, claim: Claim) -> Lease | None:
         """None unless the submit has claimed the intent."""
         resource, writes = self._call.resource, api.gate_writes
         # To withdraw a call, its framework needs the intent's id at once.
         may_wait = self._cancellation is None
         try:
-            with writes.in_submit(resource, claim, self._left()) if may_wait else nullcontext():
+            with writes.in_submit(self._call, claim, self._left()) if may_wait else nullcontext():
                 found = await submit(api, self._call, claim)
-        except Unavailable:
+        except Unavailable as error:
             api.claims.keep_unanswered(self._call, claim)
+            writes.explain_unanswered(self._call, claim, error)
             raise
         writes.note_writer(resource, found.intent)
         self.intent = claim.ended or found.intent

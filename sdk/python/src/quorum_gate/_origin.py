@@ -70,6 +70,8 @@ class Origin:
     """Whether the payload decides the key, so that an equal payload means an equal key."""
     stated_scope: str | None = None
     """The `scope=` of its guard or else of its adapter, which may be empty."""
+    is_for_gate: bool = False
+    """The call has no function, so that only a destination can make its write."""
 
 
 def changed(frozen: T, /, **members: Any) -> T:

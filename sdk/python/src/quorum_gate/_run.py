@@ -249,7 +249,8 @@ class _Run:
     def repeat_of(self, earlier: Uncommitted) -> Any:
         order = earlier.lease.order
         self._note_revision(order.payload)
-        outcome = Outcome(order.intent_id, True, True, self._call.arguments, self._revised)
+        asked = self._call.arguments
+        outcome = Outcome(order.intent_id, True, True, asked, self._revised, earlier.value)
         record(outcome)
         return self._told(earlier.value, outcome)
 
@@ -262,17 +263,17 @@ class _Run:
             log.info("%s was carried out earlier; the call returns its result", begun.intent.id)
         if begun.intent.revision > 1:
             self._note_revision(begun.intent.raw.get("payload"))
-        outcome = self._record(succeeded=True, is_replay=begun.is_replay)
+        outcome = self._record(begun.value, succeeded=True, is_replay=begun.is_replay)
         value = self._write.convert(begun.value) if begun.is_returned else begun.value
         return self._told(value, outcome)
 
     def _note_revision(self, payload: Any) -> None:
         self._revised = None if same(payload, self.attempt.submitted) else encode(payload)
 
-    def _record(self, succeeded: bool, is_replay: bool = False) -> Outcome:
-        attempt = self.attempt
-        assert attempt.intent is not None, "a write has an intent"
-        outcome = Outcome(attempt.intent.id, succeeded, is_replay, attempt.submitted, self._revised)
+    def _record(self, value: Any, succeeded: bool, is_replay: bool = False) -> Outcome:
+        intent, asked = self.attempt.intent, self.attempt.submitted
+        assert intent is not None, "a write has an intent"
+        outcome = Outcome(intent.id, succeeded, is_replay, asked, self._revised, value)
         record(outcome)
         return outcome
 
@@ -405,7 +406,7 @@ class _Run:
 
     def result(self) -> Any:
         error, intent = self._error, self.attempt.intent
-        outcome = self._record(succeeded=self.final_report().status == "succeeded")
+        outcome = self._record(self._value, succeeded=self.final_report().status == "succeeded")
         if error is None:
             return self._told(self._value, outcome)
         assert intent is not None, "a write has an intent"

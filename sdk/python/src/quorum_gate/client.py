@@ -18,7 +18,7 @@ from collections.abc import (
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Concatenate, Literal, ParamSpec, TypedDict, TypeVar, overload
 
-from . import _io, _run
+from . import _io, _plain, _run
 from ._api import Api
 from ._calls import previews
 from ._calls.resumed import resumed_call
@@ -406,6 +406,7 @@ def _async_iterator(
 class Gate(BaseGate):
     """Guards, and the plain client with methods that block. `BaseGate` has the arguments."""
 
+    write = _plain.write
     submit = _blocking(Api.submit)
     batch = _blocking(Api.batch)
     simulate = _blocking(Api.simulate)
@@ -456,6 +457,7 @@ class Gate(BaseGate):
 class AsyncGate(BaseGate):
     """Guards, and the plain client for asyncio. `BaseGate` has the arguments."""
 
+    write = _plain.write_async
     submit = _awaitable(Api.submit)
     batch = _awaitable(Api.batch)
     simulate = _awaitable(Api.simulate)

@@ -27,6 +27,8 @@ class Outcome:
         is_replay: whether the write was made earlier, so that this call wrote nothing.
         asked: the payload that was submitted.
         revised: the payload that a reviewer put in its place, or None.
+        value: what the function returned. For a replay, or a write that the gate made, the
+            recorded JSON.
     """
 
     intent_id: str
@@ -34,6 +36,7 @@ class Outcome:
     is_replay: bool
     asked: Mapping[str, Any] = field(repr=False)
     revised: Any = field(default=None, repr=False)
+    value: Any = field(default=None, repr=False, compare=False)
 
     @property
     def for_model(self) -> str:

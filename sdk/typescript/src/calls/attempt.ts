@@ -24,7 +24,15 @@ import { isPlainObject, same } from "../json.js";
 import { inRun } from "../runs.js";
 import { abortable } from "../waiting.js";
 import type { AnyCall } from "./call.js";
-import { isUnderWay, orderOf, waitAfterSubmit } from "./gate-writes.js";
+import {
+  isUnderWay,
+  isUnstarted,
+  lacksDestination,
+  missingDestination,
+  NO_DESTINATION,
+  orderOf,
+  waitAfterSubmit,
+} from "./gate-writes.js";
 import { ARGUMENTS_CHANGED, declaredFailure, Lease, reportOfError } from "./lease.js";
 import type { Memory } from "./memory.js";
 import { revisionNote } from "./outcome.js";
@@ -95,6 +103,10 @@ export class Attempt {
         this.intent?.rethrow(error);
         throw error;
       });
+      if (begun instanceof Lease && this.#call.isForGate) {
+        await begun.finish(declaredFailure(NO_DESTINATION));
+        throw missingDestination(this.intent as Intent, this.#call.options.resource);
+      }
       if (begun) return begun;
     }
   }
@@ -126,7 +138,10 @@ export class Attempt {
       await refuseIfReversed(this.#client, task, intent);
     }
     if (ended) return this.#outcome(ended);
-    if (!order) return this.#proceed(isEarlier ? await this.#withdrawIfDenied(intent) : intent);
+    if (!order) {
+      const wanted = isEarlier ? await this.#withdrawIfDenied(intent) : intent;
+      return this.#proceed(await this.#withdrawWithoutDestination(wanted));
+    }
     try {
       return await this.#lease(intent, order, isRepeat ? -Infinity : askedAt);
     } catch (error) {
@@ -137,7 +152,6 @@ export class Attempt {
   }
 
   async #withdrawIfDenied(intent: Intent): Promise<Intent> {
-    const isUnstarted = ({ phase }: Intent) => phase === "held" || phase === "allowed";
     // A withdrawn call reads its denial again, so that no later call takes it for its own.
     const mayBeDenied = isUnstarted(intent) || intent.raw.block_reason === DENIED;
     if (!mayBeDenied || !this.#call.readDenial()) return intent;
@@ -146,6 +160,18 @@ export class Attempt {
     // Even if the withdrawal has failed, this call must not write.
     if (isUnstarted(this.intent)) throw this.intent.explain(Cancelled, DENIED);
     return this.intent;
+  }
+
+  /** Nobody is to approve what nobody would write, or what a later destination would. */
+  async #withdrawWithoutDestination(intent: Intent): Promise<Intent> {
+    if (!this.#call.isForGate || !isUnstarted(intent) || intent.runsOnApproval) return intent;
+    this.intent = await this.#client.intent(intent.id);
+    if (!lacksDestination(this.intent)) return this.intent;
+    await withdraw(this.#client, intent.id, ABANDONED);
+    this.intent = await this.#client.intent(intent.id);
+    // A worker may have claimed it meanwhile, or people may have rejected it.
+    if (!isUnstarted(this.intent) && this.intent.phase !== "cancelled") return this.intent;
+    throw missingDestination(this.intent, this.#call.options.resource);
   }
 
   async #proceed(intent: Intent): Progress {

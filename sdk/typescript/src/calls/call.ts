@@ -132,6 +132,8 @@ export class Call<Args extends object = object, Result = unknown> {
   earlierForms: readonly AnyCall[] = [];
   /** The intent that `Gate.resume` continues, so that the call submits nothing. */
   resumes: string | undefined;
+  /** Whether the call has no function, so that only a destination can make its write. */
+  isForGate = false;
   /** Names a call without a key across the resumes of a graph. */
   step: string | undefined;
   readonly #body: SubmitRequest & { payload: Json };

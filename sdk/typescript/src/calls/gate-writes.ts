@@ -1,18 +1,20 @@
 // Gets the outcome of a write that the gate makes, with no round trip to the majority for it.
 //
-// A submit waits for that outcome only if the gate has made the last write of its resource, since a
-// lost answer must then say that the write may have happened. Other calls wait after their submit.
+// Only `Gate.write` waits for that outcome in its submit. A guard waits afterwards, since programs
+// rely on the intent's id in its error if the gate stops during the write.
 // Invariant: these waits are short. What has not started by then is claimed, which tells why.
 
 import { adviseOfLostOutcome } from "../advice.js";
 import type { Client } from "../client/client.js";
 import { asOf, type Intent, OPEN_PHASES } from "../client/models.js";
 import { duration } from "../client/settings.js";
-import { Unavailable } from "../errors.js";
+import { type GateError, InDoubt, Misconfigured, type Unavailable } from "../errors.js";
 import type { Abortable } from "../waiting.js";
 import type * as wire from "../wire/index.js";
 import type { AnyCall } from "./call.js";
 import type { Memory } from "./memory.js";
+
+export const NO_DESTINATION = "the resource has no destination that makes its writes";
 
 const WAIT_MS = 2_000;
 /** Each of these waits takes a connection. Further calls share the feed of changes. */
@@ -25,19 +27,39 @@ export async function waitInSubmit<T extends { intent: Intent }>(
   call: AnyCall,
   submit: (headers: Record<string, string>) => Promise<T>,
 ): Promise<T> {
-  const { resource } = call.options;
-  const waits = memory.isWrittenByGate.get(resource) && mayWait(client, memory, call);
-  try {
-    const submitted = await (waits
-      ? counted(memory, submit({ "gate-wait": duration(WAIT_MS) }))
-      : submit({}));
-    const { intent } = submitted;
-    if (isOpen(intent)) memory.isWrittenByGate.set(resource, intent.runsOnApproval);
-    return submitted;
-  } catch (error) {
-    if (waits && error instanceof Unavailable) adviseOfLostOutcome(error);
-    throw error;
+  const submitted = await (mayWait(client, memory, call)
+    ? counted(memory, submit({ "gate-wait": duration(WAIT_MS) }))
+    : submit({}));
+  const { intent } = submitted;
+  if (isOpen(intent)) memory.isWrittenByGate.set(call.options.resource, intent.runsOnApproval);
+  return submitted;
+}
+
+/** The error of a submit that was sent and got no answer. It says if the gate may have written. */
+export function explainUnanswered(memory: Memory, call: AnyCall, cause: Unavailable): GateError {
+  if (cause.intentId) return cause;
+  const error = call.isForGate
+    ? new InDoubt("the request was sent, but the gate did not confirm it", { cause })
+    : cause;
+  if (call.isForGate || memory.isWrittenByGate.get(call.options.resource)) {
+    adviseOfLostOutcome(error);
   }
+  return error;
+}
+
+/** For an unstarted intent that was read in full. An older gate does not say. */
+export function lacksDestination(intent: Intent): boolean {
+  const isServed = intent.runsOnApproval || intent.raw.runs_on_request === true;
+  return isUnstarted(intent) && intent.waitingFor !== undefined && !isServed;
+}
+
+export function missingDestination(intent: Intent, resource: string): GateError {
+  return intent.explain(
+    Misconfigured,
+    `nothing was written, because ${resource} has no destination that makes its writes. Check ` +
+      "the name, or have an admin add one with `qgate destination put`, and call again. If your " +
+      "own code makes the write, use guard, and if a worker does, use submit",
+  );
 }
 
 /** The intent after a short wait for the gate's write, if that is under way. */
@@ -70,6 +92,10 @@ export async function orderOf(
   return client.readOrder(id, { query: asOf(isOpen(intent) ? undefined : index), signal });
 }
 
+export function isUnstarted({ phase }: Intent): boolean {
+  return phase === "held" || phase === "allowed";
+}
+
 export function isUnderWay({ phase }: Intent): boolean {
   return phase === "allowed" || phase === "claimed";
 }
@@ -78,8 +104,7 @@ function mayWait({ transport }: Client, memory: Memory, call: AnyCall): boolean 
   // A waiting node must not pass for a silent one.
   const patienceMs = transport.timeoutMs / transport.access.endpoints.length;
   const hasTime = Math.min(patienceMs, call.deadline - performance.now()) > WAIT_MS;
-  // To withdraw a call, its framework needs the intent's id at once.
-  return hasTime && !call.isToolCall && memory.waits < WAITS_MAX;
+  return hasTime && call.isForGate && memory.waits < WAITS_MAX;
 }
 
 function isOpen({ phase }: Intent): boolean {

@@ -34,7 +34,7 @@ export function run<Args extends object, Result>(
   call: Call<Args, Result>,
   writer: Writer<Args, Result>,
 ): Promise<Outcome<Result>> {
-  const permit = call.isToolCall || call.resumes ? undefined : currentPermit();
+  const permit = call.isToolCall || call.resumes || call.isForGate ? undefined : currentPermit();
   if (permit?.covers(gate, call)) return runUnder(permit, gate, call, writer);
   const step = assignStep(call);
   const attempt = new Attempt(gate, gate.memory, call);

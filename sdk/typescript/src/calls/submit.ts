@@ -10,7 +10,7 @@ import { randomKey, type Request } from "../client/transport.js";
 import { GateError, KeyReused, Unavailable } from "../errors.js";
 import { digest, isPlainObject } from "../json.js";
 import type { AnyCall } from "./call.js";
-import { waitInSubmit } from "./gate-writes.js";
+import { explainUnanswered, waitInSubmit } from "./gate-writes.js";
 import type { Memory } from "./memory.js";
 import { belongsToAnother } from "./ownership.js";
 import { resumedIntent } from "./paused.js";
@@ -73,12 +73,14 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
     // The caller of a guarded function never sees the intent, and so cannot miss a member.
     prefer: "return=minimal",
   };
+  let wasSent = earlier !== undefined;
   try {
     // An abort does not cut off a claim that is on its way, or that claim would become a doubt.
     const submitted = await waitInSubmit(client, memory, call, (wait) =>
       submit(client, memory, call, {
         headers: { ...headers, ...wait },
         beforeAttempt: () => signal?.throwIfAborted(),
+        onSend: () => (wasSent = true),
       }),
     );
     return { ...submitted, isRepeat: earlier !== undefined };
@@ -87,7 +89,7 @@ export async function submitAndClaim(client: Client, memory: Memory, call: AnyCa
       const key = name();
       memory.unanswered.set(key, [...(memory.unanswered.get(key) ?? []), nonce].slice(-NONCES_MAX));
     }
-    throw error;
+    throw wasSent && error instanceof Unavailable ? explainUnanswered(memory, call, error) : error;
   }
 }
 

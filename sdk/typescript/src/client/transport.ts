@@ -47,6 +47,8 @@ export interface Request extends Abortable {
   mayLookUp?: boolean;
   /** Called before each attempt. If it throws, no further attempt is made. */
   beforeAttempt?: () => void;
+  /** Called when an attempt has a connection, so that the node may receive it. */
+  onSend?: () => void;
 }
 
 export interface Response {
@@ -155,7 +157,10 @@ export class Transport {
     const { target, headers, body } = await this.#prepare(request);
     const nodes = endpoints.length;
     const schedule = new Schedule({ started, timeoutMs, timeoutMsMax, nodes, waitMs, mayLookUp });
-    const onConnect = () => schedule.connected();
+    const onConnect = () => {
+      schedule.connected();
+      request.onSend?.();
+    };
     const failures = new Map<string, string>();
     let [found, lacksArchive] = ["", false];
     while (schedule.leftMs > 0) {

@@ -232,6 +232,7 @@ interface components {
             rolled_back_by: string | null;
             run?: string;
             runs_on_approval?: boolean;
+            runs_on_request?: boolean;
             sender_agent_id: string;
             sensitivity_tags: string;
             shadow?: components["schemas"]["ShadowDecision"];

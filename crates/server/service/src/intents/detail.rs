@@ -81,6 +81,8 @@ pub(crate) struct Rows {
     pub(crate) carried_out_by: Option<api::CarriedOutBy>,
     /// Whether it is open, and that destination carries it out without a request.
     pub(crate) runs_on_approval: bool,
+    /// Whether it is open, and that destination carries it out after a request.
+    pub(crate) runs_on_request: bool,
     /// Whether its write is paused between two records.
     pub(crate) is_paused_halfway: bool,
     /// Whether the caller is its agent or may read all. A worker does not get the context.
@@ -151,6 +153,7 @@ impl Rows {
             attempts: head.attempts,
             carried_out_by: carried_out_by.clone(),
             runs_on_approval: self.runs_on_approval,
+            runs_on_request: self.runs_on_request,
             undoes: proposal.undoes.map(|id| id.to_string()),
             rolled_back_by: self.rolled_back_by.map(|id| id.to_string()),
             undone_by: self.undone_by.map(|id| id.to_string()),

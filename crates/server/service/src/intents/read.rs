@@ -176,8 +176,9 @@ pub(super) async fn read_rows(
         let (gate, waiting) = (&call.app.gate, waiting_for.as_ref());
         let too_few = equals::too_few(gate, state, progress, namespace, &head, &content, waiting)?;
         let serving = query::serving(state, namespace, resource)?;
-        let runs_on_approval =
-            !head.phase.is_terminal() && serving.as_ref().is_some_and(|it| it.runs_on_approval());
+        let writer = serving.as_ref().filter(|it| it.has_connector() && !head.phase.is_terminal());
+        let runs_on_approval = writer.is_some_and(|it| it.runs_on_approval());
+        let runs_on_request = writer.is_some() && !runs_on_approval;
         let pause_reason = pause_reason(state, namespace, holdup, serving.as_deref(), reader.role)?;
         let serving = serving.filter(|_| reader.role.may_read_all());
         let preview = query::preview(state, namespace, head.id)?;
@@ -233,6 +234,7 @@ pub(super) async fn read_rows(
             pause_reason,
             carried_out_by: serving.map(|found| carried_out_by(&found)),
             runs_on_approval,
+            runs_on_request,
         }))
     });
     read.await

@@ -1,7 +1,7 @@
 """Gets the outcome of a write that the gate makes, with no round trip to the majority for it.
 
-A submit waits for that outcome only if the gate has made the last write of its resource, since a
-lost answer must then say that the write may have happened. Other calls wait after their submit.
+Only `Gate.write` waits for that outcome in its submit. A guard waits afterwards, since programs
+rely on the intent's id in its error if the gate stops during the write.
 Invariant: these waits are short. What has not started by then is claimed, which tells why.
 """
 
@@ -16,17 +16,19 @@ from .._advice import advise_of_lost_outcome
 from .._bodies import as_of, duration, intent_path
 from .._recent import Recent
 from .._transport import Request
-from ..errors import Unavailable
+from ..errors import GateError, InDoubt, Misconfigured, Unavailable
 from ..models import OPEN_PHASES, Intent
 
 if TYPE_CHECKING:
     from .._api import Api
+    from ..call import Call
     from .claims import Claim
 
 WAIT_SECONDS = 2.0
 # Each of these waits takes a connection. Further calls share the feed of changes.
 _WAITS_MAX = 4
 _UNDER_WAY = ("allowed", "claimed")
+NO_DESTINATION = "the resource has no destination that makes its writes"
 
 
 class GateWrites:
@@ -42,23 +44,29 @@ class GateWrites:
             self._is_written_by_gate[resource] = intent.runs_on_approval
 
     @contextmanager
-    def in_submit(self, resource: str, claim: Claim, left: float | None) -> Iterator[None]:
+    def in_submit(self, call: Call, claim: Claim, left: float | None) -> Iterator[None]:
         """Lets the submit of this claim wait for its outcome, if it can."""
         settings = self._api.transport.settings
         # A waiting node must not pass for a silent one.
         patience = (settings.timeout or math.inf) / len(settings.endpoints)
         has_time = patience > WAIT_SECONDS and (left is None or left > WAIT_SECONDS)
-        if not (has_time and self._is_written_by_gate.get(resource) and self._waits < _WAITS_MAX):
+        if not (has_time and call.origin.is_for_gate and self._waits < _WAITS_MAX):
             yield
             return
         claim.wait = WAIT_SECONDS
-        try:
-            with self._counted():
-                yield
-        except Unavailable as error:
-            if claim.is_in_flight:
-                advise_of_lost_outcome(error)
-            raise
+        with self._counted():
+            yield
+
+    def explain_unanswered(self, call: Call, claim: Claim, error: Unavailable) -> None:
+        """Says that the gate may have written. Raises `InDoubt` if that is all the call asked."""
+        if error.intent_id is not None or not (claim.is_in_flight or claim.is_repeat):
+            return
+        if call.origin.is_for_gate:
+            doubt = InDoubt("the request was sent, but the gate did not confirm it")
+            advise_of_lost_outcome(doubt)
+            raise doubt from error
+        if self._is_written_by_gate.get(call.resource):
+            advise_of_lost_outcome(error)
 
     async def wait(self, intent: Intent, left: float | None) -> Intent:
         """The intent after a short wait for the gate's write, if that is under way."""
@@ -80,6 +88,21 @@ class GateWrites:
             yield
         finally:
             self._waits -= 1
+
+
+def lacks_destination(intent: Intent) -> bool:
+    """For an unstarted intent that was read in full. An older gate does not say."""
+    is_served = intent.runs_on_approval or intent.raw.get("runs_on_request") is True
+    return intent.phase in ("held", "allowed") and intent.waiting_for is not None and not is_served
+
+
+def missing_destination(intent: Intent, resource: str) -> GateError:
+    return intent.explain(
+        Misconfigured,
+        f"nothing was written, because {resource} has no destination that makes its writes. Check "
+        "the name, or have an admin add one with `qgate destination put`, and call again. If your "
+        "own code makes the write, use guard, and if a worker does, use submit",
+    )
 
 
 async def order_of(api: Api, intent: Intent) -> dict[str, Any]:

@@ -13,16 +13,20 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import Any
+from typing import Any, TypeVar
 
-from .._json import canonical, dump, payload_hash, same
+from .._json import canonical, dump, encode, payload_hash, same
 from .._settings import KEY_SECONDS, KEY_SECONDS_MAX, seconds_in
+from ..errors import NotDone
 from ..models import OPEN_PHASES
 
+T = TypeVar("T")
 Rule = str | Callable[[Any], str]
+Destination = Callable[[Any], Mapping[str, Any] | None]
 Json = dict[str, Any]
 
 _PHASES = {"allow": "allowed", "hold": "held", "block": "blocked"}
+_WAITS_FOR = {"held": "people", "allowed": "caller", "claimed": "caller", "in_doubt": "resolution"}
 _ORDER_SECONDS = 900
 _CONTEXT_BYTES_MAX = 16 * 1024
 
@@ -67,8 +71,14 @@ class _Intent:
 
 
 class Ledger:
-    def __init__(self, rules: Callable[[], Mapping[str, Rule]], roles: Mapping[str, str]) -> None:
+    def __init__(
+        self,
+        rules: Callable[[], Mapping[str, Rule]],
+        destinations: Callable[[], Mapping[str, Destination]],
+        roles: Mapping[str, str],
+    ) -> None:
         self._rules = rules
+        self._destinations = destinations
         self._roles = roles
         self._changed = threading.Condition()
         self._intents: dict[str, _Intent] = {}
@@ -118,6 +128,7 @@ class Ledger:
                 intent.key_seconds = max(intent.key_seconds, key_seconds)
             if request.key:
                 self._replies[slot] = (request.body, status, reply)
+            self._tick()
             return status, reply, False
 
     def _is_forgotten(self, reply: Json) -> bool:
@@ -159,10 +170,7 @@ class Ledger:
         return self._judge(request.body["resource"], request.body.get("payload"))
 
     def _judge(self, resource: str, payload: Any) -> Json:
-        rules = (
-            rule for name, rule in self._rules().items() if fnmatch.fnmatchcase(resource, name)
-        )
-        rule = next(rules, "hold")
+        rule = _first_match(self._rules(), resource, "hold")
         try:
             outcome = rule(copy.deepcopy(payload)) if callable(rule) else rule
         except Exception as error:
@@ -246,6 +254,20 @@ class Ledger:
             raise Problem(409, "not_allowed", f"it is {view['phase']}")
         if request.run:
             view["run"] = request.run
+        return self._claim(intent, _seconds(request.body.get("lease", "15m")))
+
+    def _carry_out(self, intent: _Intent, destination: Destination) -> None:
+        self._claim(intent, _ORDER_SECONDS).update(run_by="gate", execution_token=None)
+        try:
+            result = destination(copy.deepcopy(intent.view["payload"]))
+            self._end(intent, "succeeded", {"result": encode(result or {})})
+        except NotDone as error:
+            self._end(intent, "failed", {"result": {"error": error.detail}, "effect": "none"})
+        except Exception as error:
+            self._end(intent, "in_doubt", {"result": {"error": repr(error)}})
+
+    def _claim(self, intent: _Intent, lease: float) -> Json:
+        view = intent.view
         view["execution_id"] = f"exe_{secrets.token_hex(8)}"
         intent.order = {n: view[n] for n in ("execution_id", "resource", "payload", "revision")} | {
             "intent_id": view["intentId"],
@@ -256,7 +278,7 @@ class Ledger:
             "fence": len(self._changes),
             "result": None,
         }
-        intent.lease = _seconds(request.body.get("lease", "15m"))
+        intent.lease = lease
         intent.deadline, intent.order_ends = (
             self._now() + intent.lease,
             self._now() + _ORDER_SECONDS,
@@ -320,6 +342,8 @@ class Ledger:
 
     def _move(self, intent: _Intent, phase: str, reason: str | None = None) -> Json:
         intent.view |= {"phase": phase, "block_reason": reason, "changed_at": _timestamp()}
+        intent.view["waiting_for"] = {"kind": _WAITS_FOR[phase]} if phase in OPEN_PHASES else None
+        intent.view["runs_on_approval"] = phase in OPEN_PHASES and bool(self._destination(intent))
         intent.changed_at = self._now()
         change = {"sequence": len(self._changes) + 1, "intent_id": intent.view["intentId"]}
         self._changes.append((intent.submitted["sender"], change | {"phase": phase}))
@@ -331,6 +355,11 @@ class Ledger:
             phase = intent.view["phase"]
             if phase in ("held", "allowed", "claimed") and intent.deadline <= self._now():
                 self._move(intent, "in_doubt" if phase == "claimed" else "expired")
+            elif phase == "allowed" and (destination := self._destination(intent)):
+                self._carry_out(intent, destination)
+
+    def _destination(self, intent: _Intent) -> Destination | None:
+        return _first_match(self._destinations(), intent.view["resource"], None)
 
     def _wait(self, request: Request, is_ready: Callable[[], bool]) -> None:
         deadline = time.monotonic() + _seconds(request.query.get("wait", "0s"))
@@ -360,6 +389,11 @@ _ROUTES: dict[str, Callable[[Ledger, Request], Json]] = {
     "GET /v1/changes": Ledger._feed,
     "GET /v1/agents/self": Ledger._whoami,
 }
+
+
+def _first_match(by_pattern: Mapping[str, T], resource: str, default: T) -> T:
+    found = (value for name, value in by_pattern.items() if fnmatch.fnmatchcase(resource, name))
+    return next(found, default)
 
 
 def _checked_context(context: object) -> Json | None:

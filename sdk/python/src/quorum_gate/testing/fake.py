@@ -12,26 +12,35 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
-from ._ledger import Ledger, Problem, Request, Rule
+from ._ledger import Destination, Ledger, Problem, Request, Rule
 from .base import LocalGate
 
 
 class FakeGate(LocalGate):
     """The life of intents without a binary: keys, joins, decisions, revisions, leases, results.
 
-    It reads no policies, and has no dedup windows, freezes, connectors, batches, workers or audit
+    It reads no policies, and has no dedup windows, freezes, previews, batches, workers or audit
     log: routes that it lacks are refused with the code `not_in_fake`.
 
     Attributes:
         rules: for a resource or a pattern, `allow`, `hold` or `block`, or a function of the
             payload that returns one of them. The first match counts; without one it holds.
+        destinations: for a resource or a pattern, a function that stands in for the target. It gets
+            each allowed payload, and returns the result. If it raises `NotDone`, the write has
+            failed, and after any other error it is in doubt.
     """
 
-    def __init__(self, rules: Mapping[str, Rule] | None = None) -> None:
+    def __init__(
+        self,
+        rules: Mapping[str, Rule] | None = None,
+        destinations: Mapping[str, Destination] | None = None,
+    ) -> None:
         self.rules = dict(rules or {})
+        self.destinations = dict(destinations or {})
         roles = ("agent", "reviewer", "admin")
         self.keys = {role: f"gate_sk_{secrets.token_hex(24)}" for role in roles}
-        self._ledger = Ledger(lambda: self.rules, {key: role for role, key in self.keys.items()})
+        by_key = {key: role for role, key in self.keys.items()}
+        self._ledger = Ledger(lambda: self.rules, lambda: self.destinations, by_key)
         self._server = _Server(self._ledger)
         self.endpoints = [f"http://127.0.0.1:{self._server.server_port}"]
         threading.Thread(target=self._server.serve_forever, args=(0.02,), daemon=True).start()
