@@ -1,6 +1,6 @@
 //! Fits a table to the width of a terminal, by wrapping its cells or by printing a block per row.
 //!
-//! Invariant: no text is left out, and lines break only between words, so that an id can be
+//! Invariant: no value is left out, and lines break only between words, so that an id can be
 //! copied. The terminal itself wraps a word that is wider than the room for it.
 
 use comfy_table::{Cell, ColumnConstraint, Row, Table, Width, presets};
@@ -22,10 +22,13 @@ pub fn terminal_width(indentation: usize) -> Option<usize> {
 
 /// The text of a table with titles, within the width if there is one.
 pub(crate) fn columns(mut table: Table, width: Option<usize>) -> String {
-    let Some(width) = width else { return trimmed(&table) };
-    let Some(widths) = column_widths(&table, width) else { return blocks(&table, width) };
-    table.set_constraints(widths.into_iter().map(exactly));
-    trimmed(&table)
+    let Some(width) = width.filter(|_| !table.is_empty()) else { return trimmed(&table) };
+    let fitting = constraints(&table, width, |_| true)
+        .or_else(|| constraints(&table, width, |column| has_values(&table, column)));
+    match fitting {
+        Some(constraints) => trimmed(table.set_constraints(constraints)),
+        None => blocks(&table, width),
+    }
 }
 
 /// A line for each title and its value, within the width if there is one.
@@ -55,18 +58,23 @@ pub(crate) fn trimmed(table: &Table) -> String {
 }
 
 /// Narrows the widest columns first. `None` if the table is too wide even then.
-fn column_widths(table: &Table, width: usize) -> Option<Vec<usize>> {
-    let natural = table.column_max_content_widths();
-    let room = width.checked_sub(GAP * natural.len().saturating_sub(1))?;
-    let bounds = natural.into_iter().enumerate().map(|(column, widest)| {
+fn constraints(
+    table: &Table,
+    width: usize,
+    is_shown: impl Fn(usize) -> bool,
+) -> Option<Vec<ColumnConstraint>> {
+    let bounds = table.column_max_content_widths().into_iter().enumerate().map(|(column, most)| {
         let cells = table.column_cells_with_header_iter(column).flatten();
-        (cells.map(|cell| narrowest(&cell.content())).max().unwrap_or(0), usize::from(widest))
+        let least = cells.map(|cell| narrowest(&cell.content())).max().unwrap_or(0);
+        is_shown(column).then_some((least, usize::from(most)))
     });
-    let bounds: Vec<(usize, usize)> = bounds.collect();
-    let capped = |cap: usize| -> Vec<usize> {
-        bounds.iter().map(|&(least, most)| cap.min(most).max(least)).collect()
+    let bounds: Vec<Option<(usize, usize)>> = bounds.collect();
+    let capped = |cap: usize| {
+        bounds.iter().map(move |bounds| bounds.map(|(least, most)| cap.min(most).max(least)))
     };
-    (0..=room).rev().map(capped).find(|widths| widths.iter().sum::<usize>() <= room)
+    let total = |cap| capped(cap).flatten().map(|width| width + GAP).sum::<usize>();
+    let cap = (0..=width).rev().find(|&cap| total(cap) <= width + GAP)?;
+    Some(capped(cap).map(|width| width.map_or(ColumnConstraint::Hidden, exactly)).collect())
 }
 
 /// The least width that a text needs. Scripts that are written without spaces may break anywhere.
@@ -79,9 +87,17 @@ fn blocks(table: &Table, width: usize) -> String {
     let block = |row: &Row| {
         let titles = table.header().into_iter().flat_map(Row::cell_iter);
         let cells = titles.zip(row.cell_iter()).map(|pair| <[_; 2]>::from(pair).map(Cell::content));
-        fields(&cells.filter(|[_, text]| text != NO_VALUE).collect::<Vec<_>>(), Some(width))
+        fields(&cells.filter(|[_, text]| is_value(text)).collect::<Vec<_>>(), Some(width))
     };
     table.row_iter().map(block).collect::<Vec<_>>().join("\n\n")
+}
+
+fn has_values(table: &Table, column: usize) -> bool {
+    table.column_cells_iter(column).flatten().any(|cell| is_value(&cell.content()))
+}
+
+fn is_value(text: &str) -> bool {
+    !text.is_empty() && text != NO_VALUE
 }
 
 fn exactly(width: usize) -> ColumnConstraint {
@@ -112,6 +128,10 @@ mod tests {
                      {ID}  -      clears the phone number\n{:29}of 705 contacts",
                     ""
                 ),
+            ),
+            (
+                44,
+                format!("ID{:20}NOTE\n{ID}  clears the phone\n{:22}number of 705 contacts", "", ""),
             ),
             (30, format!("ID    {ID}\nNOTE  clears the phone number\n      of 705 contacts")),
         ];
