@@ -66,7 +66,7 @@ class GateError(Exception):
 
     def __str__(self) -> str:
         link = f" See {self.url}" if self.url else ""
-        return f"{self.summary} {self._next}{link}".rstrip()
+        return f"{self.summary} {self._next}".rstrip() + link
 
     @property
     def summary(self) -> str:
