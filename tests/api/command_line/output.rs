@@ -136,18 +136,6 @@ fn tables_fit_a_terminal_and_keep_one_line_a_row_in_a_pipe() {
 }
 
 #[test]
-fn the_kind_approved_leaves_out_what_policy_allowed_at_once() {
-    let home = TempDir::new().unwrap();
-    let dev = Dev::start(home.path(), &fixture(""), base_port());
-    let run = |line: &str| json(dev.qgate("/admin_key", &words(line)));
-    let submit = "intent submit --resource crm.contacts --trigger write --payload {} --json";
-    assert_eq!(run(submit)["phase"], "allowed");
-    for (kind, count) in [("approved", 0), ("auto_approved", 1)] {
-        assert_eq!(run(&format!("audit query --kind {kind} --json"))["count"], count, "{kind}");
-    }
-}
-
-#[test]
 fn a_payload_that_looks_like_broken_json_is_sent_with_a_warning() {
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());

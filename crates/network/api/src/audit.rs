@@ -6,6 +6,17 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+/// The kinds whose names a trail also gives to other events, each with the value of the filter
+/// `kind` that selects those events.
+pub const TRAIL_KINDS: [(&str, &str); 2] =
+    [("approved", "auto_approved"), ("execution_claimed", "auto_claimed")];
+
+/// The values of the filter `kind` that together select all that trails show under a name.
+pub fn kinds_shown_as(name: &str) -> impl Iterator<Item = &str> {
+    let others = TRAIL_KINDS.iter().filter(move |(shown, _)| *shown == name);
+    std::iter::once(name).chain(others.map(|(_, other)| *other))
+}
+
 /// A page of the audit log.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct AuditEntries {

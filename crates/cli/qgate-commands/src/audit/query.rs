@@ -43,9 +43,8 @@ pub(crate) struct Filters {
     /// Show only entries after which the intent was in this phase, e.g. in_doubt
     #[arg(long, value_name = "PHASE", value_parser = Suggested::phases())]
     phase: Option<String>,
-    /// Show only these kinds of event. Separate them with commas, or repeat the option,
-    /// e.g. frozen,unfrozen. What the gate allowed or claimed by itself is `auto_approved` or
-    /// `auto_claimed`
+    /// Show only these kinds of event, named as here or as in `qgate audit show`. Separate them
+    /// with commas, or repeat the option, e.g. frozen,unfrozen
     #[arg(long, value_name = "KIND")]
     kind: Vec<String>,
     /// Show only entries caused by this agent or person, by name or id, e.g. rita
@@ -99,9 +98,11 @@ impl Filters {
     async fn add(mut self, client: &Client, request: Request) -> Result<Request, Failure> {
         names::resolve(client, &mut self.actor).await?;
         let request = self.intents.add(client, request).await?;
+        let names = self.kind.iter().flat_map(|list| list.split(',')).map(str::trim);
+        let kinds: Vec<&str> = names.flat_map(api::kinds_shown_as).collect();
         Ok(request
             .query_if("phase", self.phase)
-            .query_if("kind", (!self.kind.is_empty()).then(|| self.kind.join(",")))
+            .query_if("kind", (!kinds.is_empty()).then(|| kinds.join(",")))
             .query_if("actor", self.actor)
             .query_if("intent", self.intent)
             .query_if("key_id", self.key_id.map(|id| id.to_string()))

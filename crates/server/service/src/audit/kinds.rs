@@ -2,7 +2,7 @@
 //! trails and notifications show the same events.
 //!
 //! Invariant: a kind of leaf selects exactly the leaves of that kind, whatever else uses its name.
-//! Programs rely on that, so the other events of such a name have one that begins with `auto_`.
+//! Programs rely on that, so the other events of such a name are in [`api::TRAIL_KINDS`].
 
 use ledger::forms::audit::{Leaf, LeafBody};
 use types::Phase;

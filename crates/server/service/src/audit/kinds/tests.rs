@@ -30,11 +30,7 @@ fn every_event_is_found_under_the_name_that_its_trail_shows() {
         let trail = [(allowed, detail.clone()), (leaf.clone(), detail)];
         let rows = [&trail[..], &trail[1..]].map(|part| audit_rows(IntentId(1), &content, part));
         for row in rows.iter().flatten().filter(|row| row.sequence == leaf.sequence) {
-            let names = match &*row.event_type {
-                "approved" => vec!["approved", "auto_approved"],
-                "execution_claimed" => vec!["execution_claimed", "auto_claimed"],
-                name => vec![name],
-            };
+            let names = Vec::from_iter(api::kinds_shown_as(&row.event_type));
             if !EventName::all().any(|one| names.contains(&one.name) && one.matches(&leaf)) {
                 missed.insert((row.event_type.clone(), leaf.body.kind()));
             }
