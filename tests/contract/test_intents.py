@@ -195,6 +195,8 @@ def test_queue(gate: Gate) -> None:
     gate.post(f"/v1/delegations/{delegation}/revoke", REASON, by="ann")
     for name in ("delegations", "groups", "people"):
         gate.get(f"/v1/{name}")
+    changes = {"groups": {"finance": None}, "sinks": {"a": "kind: x"}, "policies": {"p": POLICY}}
+    gate.post("/v1/configuration/check", changes)
     gate.delete("/v1/groups/finance")
 
 

@@ -104,6 +104,10 @@ pub struct PoliciesRequest {
     /// Where the documents came from, such as a commit.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<String>,
+    /// Whether to accept, with a warning, a rule whose groups have too few members. Nobody can
+    /// approve its intents until they have enough.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub allow_missing_members: Option<bool>,
 }
 
 /// The policies after a change.

@@ -33,6 +33,7 @@ pub use admin::checks::{
     CheckChannel, CheckDestination, CheckSink, CheckWebhook, DocumentChecks, SecretDeclared,
 };
 pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
+pub use admin::configuration::{ConfigurationChanges, ConfigurationFindings, DocumentChanges};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
 pub use admin::recovery::RecoveryError;
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};
@@ -88,6 +89,7 @@ pub use people::access::ProviderLogout;
 pub use people::amounts::{AmountColumn, KindAmounts, Outlier};
 pub use people::approver::{Approver, Part};
 pub use people::caller::{Acting, Caller, CommandReply};
+pub use people::count::MissingMembers;
 pub use people::directory::{Directory, Membership};
 pub use people::grants::{DelegationTerms, GrantRequest, StandingTerms};
 pub use people::kind_changes::{ChangeColumn, KindChanges};

@@ -59,6 +59,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
             intents::budgets::operations,
             intents::simulate::operations,
             admin::backtest::operations,
+            admin::configuration::operations,
         ],
     ),
     (

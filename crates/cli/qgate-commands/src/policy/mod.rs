@@ -130,7 +130,7 @@ pub async fn apply_set(
     warnings: &[Problem],
     if_version: Option<u64>,
 ) -> Result<TypedBody<api::PoliciesApplied>, Failure> {
-    let body = api::PoliciesRequest { policies: sources.documents()?, origin: None };
+    let body = api::PoliciesRequest { policies: sources.documents()?, ..Default::default() };
     let mut request = Request::put(&["v1", "policies"], &body);
     if let Some(version) = if_version {
         request = request.header("If-Match", version.to_string());

@@ -120,7 +120,9 @@ impl Trial {
         let first = register(&admin, "first-reviewer", api::Role::Reviewer).await?;
         let second = register(&admin, "second-reviewer", api::Role::Reviewer).await?;
         let policies = Map::from_iter([("verify".to_owned(), GATES.into())]);
-        admin.put(&["v1", "policies"], &api::PoliciesRequest { policies, origin: None }).await?;
+        admin
+            .put(&["v1", "policies"], &api::PoliciesRequest { policies, ..Default::default() })
+            .await?;
         let mut nodes = Vec::new();
         for node in &survey.nodes {
             let with = |key: &str| node.client.with_key(key);

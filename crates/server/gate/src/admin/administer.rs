@@ -7,6 +7,7 @@ use ledger::forms::cluster::{Bootstrap, CreateNamespace, CreateTemporaryNamespac
 use ledger::forms::rules::{ApplyPolicies, PolicySourceRow, SourceFile};
 use ledger::forms::{Command, Reply, RequestKey};
 use ledger::query;
+use policy::PolicySet;
 use policy_compiler::Compiled;
 use types::{AgentId, AgentStatus, Feature, KeyId, NamespaceId, Role};
 use yaml_reader::Problem;
@@ -15,6 +16,7 @@ use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::keys::ApiKey;
 use crate::people::caller::{Caller, CommandReply};
+use crate::people::count::MissingMembers;
 
 /// Attempts to change one policy on top of a newer version, or to generate an unused id.
 const TRIES_MAX: usize = 8;
@@ -275,6 +277,21 @@ impl Gate {
         if_version: Option<u64>,
         origin: Option<String>,
     ) -> Result<NewPolicies, GateError> {
+        self.apply_policies_with(caller, files, if_version, origin, MissingMembers::Refuse).await
+    }
+
+    /// The same, with a choice about rules whose groups have too few members.
+    ///
+    /// # Errors
+    /// As [`Gate::apply_policies`].
+    pub async fn apply_policies_with(
+        &self,
+        caller: &Caller,
+        files: Vec<SourceFile>,
+        if_version: Option<u64>,
+        origin: Option<String>,
+        missing: MissingMembers,
+    ) -> Result<NewPolicies, GateError> {
         caller.need(Role::may_administer, "admin")?;
         let sources: Vec<policy_compiler::SourceFile> = files
             .iter()
@@ -286,7 +303,7 @@ impl Gate {
         // A hostile document can take long to compile, so this never runs on a request thread.
         let compiled = self.pool().large(move || policy_compiler::compile(&sources)).await?;
         let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-        let problems = self.review_policies(caller.namespace, &mut compiled).await?;
+        let problems = self.review_policies(caller.namespace, &mut compiled, missing).await?;
         if !problems.is_empty() {
             return Err(GateError::InvalidPolicy(problems));
         }
@@ -311,22 +328,27 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         Compiled { set, warnings }: &mut Compiled,
+        missing: MissingMembers,
     ) -> Result<Vec<Problem>, GateError> {
-        let mut problems = policy_compiler::beyond_level(set, self.feature_level()?);
-        if !problems.is_empty() {
-            problems = policy_compiler::beyond_level(
-                set,
-                self.level_for(types::levels::FEATURE_LEVEL).await?,
-            );
-        }
+        let mut problems = self.beyond_level(set).await?;
         if problems.is_empty() {
-            problems = self.beyond_groups(namespace, set).await?;
+            let found = self.beyond_groups(namespace, set, missing).await?;
+            problems = found.problems;
+            warnings.extend(found.warnings);
         }
         if problems.is_empty() {
             warnings.extend(self.beyond_people(namespace, set)?);
             warnings.extend(self.rule_warnings(namespace, set)?);
         }
         Ok(problems)
+    }
+
+    /// A problem for each part of a set that needs a higher feature level than the cluster has.
+    pub(super) async fn beyond_level(&self, set: &PolicySet) -> Result<Vec<Problem>, GateError> {
+        if policy_compiler::beyond_level(set, self.feature_level()?).is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(policy_compiler::beyond_level(set, self.level_for(types::levels::FEATURE_LEVEL).await?))
     }
 
     /// Puts or deletes one document of the active set.

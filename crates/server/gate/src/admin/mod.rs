@@ -3,6 +3,7 @@
 pub(crate) mod administer;
 pub(crate) mod checks;
 pub(crate) mod cluster;
+pub(crate) mod configuration;
 pub(crate) mod freezes;
 mod history;
 pub(crate) mod recovery;

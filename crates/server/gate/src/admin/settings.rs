@@ -166,7 +166,7 @@ impl Gate {
 
     /// The active set, by a linearizable read: another node may have changed it just now, and the
     /// answer says whether a document existed before.
-    async fn set_in_force<T: Setting>(
+    pub(super) async fn set_in_force<T: Setting>(
         &self,
         namespace: NamespaceId,
     ) -> Result<(u64, Vec<T>), GateError> {
@@ -183,6 +183,30 @@ impl Gate {
         namespace: NamespaceId,
         documents: Vec<(String, Vec<u8>)>,
     ) -> Result<Vec<T>, GateError> {
+        let (set, problems) = self.parsed::<T>(namespace, documents).await?;
+        if !problems.is_empty() {
+            return Err(T::invalid(problems));
+        }
+        if set.iter().any(T::names_people) {
+            let read = self.read(Freshness::default(), |state, _| {
+                let mut problems = Vec::new();
+                for document in &set {
+                    problems.append(&mut document.unknown_people(state, namespace)?);
+                    problems.truncate(POLICY_PROBLEMS_MAX);
+                }
+                if problems.is_empty() { Ok(()) } else { Err(T::invalid(problems)) }
+            });
+            read.await?;
+        }
+        Ok(set)
+    }
+
+    /// The documents that can be parsed, and the problems of all, except for unknown people.
+    pub(super) async fn parsed<T: Setting>(
+        &self,
+        namespace: NamespaceId,
+        documents: Vec<(String, Vec<u8>)>,
+    ) -> Result<(Vec<T>, Vec<Problem>), GateError> {
         let name = self.namespace_name(namespace)?;
         let checks = self.settings().documents.clone();
         let level = self.level_for(types::levels::FEATURE_LEVEL).await?;
@@ -200,21 +224,10 @@ impl Gate {
                 }
                 problems.truncate(POLICY_PROBLEMS_MAX);
             }
-            if problems.is_empty() { Ok(set) } else { Err(T::invalid(problems)) }
+            (set, problems)
         });
-        let set: Vec<T> = reading.await??;
-        if set.iter().any(T::names_people) {
-            let read = self.read(Freshness::default(), |state, _| {
-                let mut problems = Vec::new();
-                for document in &set {
-                    problems.append(&mut document.unknown_people(state, namespace)?);
-                    problems.truncate(POLICY_PROBLEMS_MAX);
-                }
-                if problems.is_empty() { Ok(()) } else { Err(T::invalid(problems)) }
-            });
-            read.await?;
-        }
-        Ok(set)
+        let parsed = reading.await?;
+        Ok(parsed)
     }
 }
 

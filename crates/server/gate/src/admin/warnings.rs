@@ -18,6 +18,20 @@ impl Gate {
         set: &PolicySet,
     ) -> Result<Vec<Problem>, GateError> {
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
+        let mut warnings = self.history_warnings(namespace, set)?;
+        warnings.extend(set.lookups.iter().filter_map(|lookup| {
+            lookup_warning(set, lookup, in_force.destination(&lookup.destination))
+        }));
+        Ok(warnings)
+    }
+
+    /// Those of them that concern earlier intents.
+    pub(super) fn history_warnings(
+        &self,
+        namespace: NamespaceId,
+        set: &PolicySet,
+    ) -> Result<Vec<Problem>, GateError> {
+        let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;
         let before = in_force.engine.set();
         let mut warnings = Vec::new();
         // Nobody expects the first policies of a namespace to know of earlier intents.
@@ -25,9 +39,6 @@ impl Gate {
             warnings.extend(history::warnings(before, set));
             warnings.extend(restrictions::warnings(before, set));
         }
-        warnings.extend(set.lookups.iter().filter_map(|lookup| {
-            lookup_warning(set, lookup, in_force.destination(&lookup.destination))
-        }));
         Ok(warnings)
     }
 

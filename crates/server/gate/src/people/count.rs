@@ -12,6 +12,7 @@ use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, LogTime, NamespaceId};
 use yaml_reader::Problem;
 
+use crate::admin::configuration::ConfigurationFindings;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::electorate::Electorate;
@@ -21,6 +22,15 @@ use crate::people::persons::Persons;
 const PRINCIPALS_MAX: usize = 10_000;
 /// The time of a vote that can wait for every escalation, in milliseconds after the request.
 pub(super) const AFTER_ESCALATIONS: u64 = u64::MAX;
+
+/// How to treat a rule whose groups exist, but have too few members to approve anything.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MissingMembers {
+    /// The rule is a problem.
+    Refuse,
+    /// The rule gets a warning, and holds its intents until the groups have enough members.
+    Warn,
+}
 
 impl Gate {
     /// How many people may approve an intent, counted up to the required number.
@@ -56,28 +66,18 @@ impl Gate {
         Ok(best_case(&mut roster, persons, &rule, may)?.taken())
     }
 
-    /// A problem for each rule of a set that names an unknown group, or that nobody can meet.
+    /// Finds each rule of a set that names an unknown group, or that nobody can meet.
     pub(crate) async fn beyond_groups(
         &self,
         namespace: NamespaceId,
         set: &PolicySet,
-    ) -> Result<Vec<Problem>, GateError> {
+        missing: MissingMembers,
+    ) -> Result<ConfigurationFindings, GateError> {
         if !set.has_restrictions() && beyond_groups(set, |_| Some(String::new())).is_empty() {
-            return Ok(Vec::new());
+            return Ok(ConfigurationFindings::default());
         }
-        self.before_deciding(|state| {
-            let persons = Persons::of(&query::agents(state, namespace, None, usize::MAX)?);
-            let (mut roster, mut failed) = (Roster::new(state, namespace), None);
-            let mut problems = beyond_groups(set, |rule| {
-                objection(&mut roster, &persons, rule).unwrap_or_else(|error| {
-                    failed = Some(error);
-                    None
-                })
-            });
-            problems.extend(unknown_readers(&mut roster, set)?);
-            failed.map_or(Ok(problems), Err)
-        })
-        .await
+        let place = "with `qgate group put`";
+        self.before_deciding(|state| review_groups(state, namespace, set, missing, place)).await
     }
 
     /// A warning for each rule in force that its groups cannot meet now.
@@ -90,7 +90,9 @@ impl Gate {
             Ok(head.map(|head| state.compiled(namespace, head.version)).transpose()?)
         });
         match set.await? {
-            Some(set) => self.beyond_groups(namespace, &set).await,
+            Some(set) => {
+                Ok(self.beyond_groups(namespace, &set, MissingMembers::Refuse).await?.problems)
+            }
             None => Ok(Vec::new()),
         }
     }
@@ -117,6 +119,35 @@ impl Gate {
     }
 }
 
+/// Finds each rule of a set that names an unknown group, or that nobody can meet. `place` ends the
+/// advice, and says where groups are changed.
+pub(crate) fn review_groups(
+    state: &dyn Read,
+    namespace: NamespaceId,
+    set: &PolicySet,
+    missing: MissingMembers,
+    place: &str,
+) -> Result<ConfigurationFindings, GateError> {
+    let persons = Persons::of(&query::agents(state, namespace, None, usize::MAX)?);
+    let (mut roster, mut failed) = (Roster::new(state, namespace), None);
+    let mut objections = |counted: Option<&Persons>| {
+        beyond_groups(set, |rule| {
+            objection(&mut roster, counted, rule, place).unwrap_or_else(|error| {
+                failed = Some(error);
+                None
+            })
+        })
+    };
+    let all = objections(Some(&persons));
+    let (mut problems, mut warnings) = match missing {
+        MissingMembers::Refuse => (all, Vec::new()),
+        MissingMembers::Warn => (objections(None), all),
+    };
+    warnings.retain(|warning| !problems.contains(warning));
+    problems.extend(unknown_readers(&mut roster, set, place)?);
+    failed.map_or(Ok(ConfigurationFindings { problems, warnings }), Err)
+}
+
 /// How many people may approve. Principals with the same owner count as one, as in a vote.
 fn people(state: &dyn Read, namespace: NamespaceId) -> Result<Option<u32>, GateError> {
     let all = query::agents(state, namespace, None, PRINCIPALS_MAX + 1)?;
@@ -134,13 +165,14 @@ fn people(state: &dyn Read, namespace: NamespaceId) -> Result<Option<u32>, GateE
 fn unknown_readers(
     roster: &mut Roster<'_, dyn Read + '_>,
     set: &PolicySet,
+    place: &str,
 ) -> Result<Vec<Problem>, GateError> {
     let mut problems = Vec::new();
     for gate in &set.gates {
         let Some(visible_to) = &gate.visible_to else { continue };
         for name in &visible_to.groups {
             if roster.group(name)?.is_none() {
-                let (line, message) = (visible_to.line, no_such_group(name));
+                let (line, message) = (visible_to.line, no_such_group(name, place));
                 let file = set.place(gate.rules.document, line).file;
                 problems.push(Problem { file, line, column: 1, message, nearest: None });
             }
@@ -149,27 +181,30 @@ fn unknown_readers(
     Ok(problems)
 }
 
-fn no_such_group(name: &str) -> String {
-    format!("no group is named `{name}`; create it with `qgate group put`")
+fn no_such_group(name: &str, place: &str) -> String {
+    format!("no group is named `{name}`; create it {place}")
 }
 
+/// Without `persons`, it checks only that the groups exist.
 fn objection(
     roster: &mut Roster<'_, dyn Read + '_>,
-    persons: &Persons,
+    persons: Option<&Persons>,
     rule: &ApprovalRule,
+    place: &str,
 ) -> Result<Option<String>, GateError> {
     let escalations = rule.all_of.iter().filter_map(|need| Some(&need.escalation.as_ref()?.to));
     for name in rule.all_of.iter().flat_map(GroupNeed::groups).chain(escalations) {
         if roster.group(name)?.is_none() {
-            return Ok(Some(no_such_group(name)));
+            return Ok(Some(no_such_group(name, place)));
         }
     }
+    let Some(persons) = persons else { return Ok(None) };
     let seats = best_case(roster, persons, rule, |_| Ok(Some(AFTER_ESCALATIONS)))?;
     let short = rule.all_of.iter().enumerate().find(|(at, _)| seats.free_in(*at) > 0);
     Ok(short.map(|(at, need)| {
         format!(
             "nobody can meet this rule: group `{}` is {} short of {} active reviewers or admins, \
-             since each person counts once; add members with `qgate group put`",
+             since each person counts once; add members {place}",
             need.group,
             seats.free_in(at),
             need.count

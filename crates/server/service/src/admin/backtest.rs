@@ -11,7 +11,7 @@ use std::time::Duration;
 use api::{BacktestRequest, Field, field};
 use futures::{FutureExt as _, TryFutureExt as _, stream};
 use gate::backtest::{Backtest, Change, ChangeKind, Example, Period, Report, Waiting, waiting};
-use gate::{Freshness, GateError};
+use gate::{Freshness, GateError, MissingMembers};
 use parking_lot::Mutex;
 use policy::PolicySet;
 use tokio::time::timeout;
@@ -68,7 +68,8 @@ async fn run(
     fields.nothing_else(&[])?;
     let compiled = app.gate.pool().large(move || policy_compiler::compile(&files)).await?;
     let mut compiled = compiled.map_err(GateError::InvalidPolicy)?;
-    let problems = app.gate.review_policies(call.namespace(), &mut compiled).await?;
+    let problems =
+        app.gate.review_policies(call.namespace(), &mut compiled, MissingMembers::Refuse).await?;
     let (problems, warnings) = (places(&problems), places(&compiled.warnings));
 
     let progress = Arc::new(Mutex::new(api::BacktestProgress::default()));

@@ -4,6 +4,7 @@ pub(crate) mod agents;
 pub(crate) mod backtest;
 pub(crate) mod cluster;
 pub(crate) mod cluster_changes;
+pub(crate) mod configuration;
 pub(crate) mod deliveries;
 pub(crate) mod freezes;
 pub(crate) mod namespaces;

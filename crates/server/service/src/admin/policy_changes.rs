@@ -3,7 +3,7 @@
 //! Invariant: documents that do not compile change nothing and are refused with all problems found.
 
 use api::{Field, PoliciesRequest, field};
-use gate::{NewPolicies, PolicyChange};
+use gate::{MissingMembers, NewPolicies, PolicyChange};
 use http::StatusCode;
 use http::header::{ETAG, IF_MATCH};
 use ledger::forms::rules::SourceFile;
@@ -46,13 +46,23 @@ async fn put_all(
         Problem::invalid(field!(PoliciesRequest, policies), "required: all documents")
     })?;
     let origin = fields.words(field!(PoliciesRequest, origin))?;
+    let missing = missing_members(&mut fields, field!(PoliciesRequest, allow_missing_members))?;
     fields.nothing_else(&[])?;
     let files: Vec<SourceFile> =
         files.into_iter().map(|file| SourceFile { name: file.name, bytes: file.bytes }).collect();
     let ids: Vec<String> = files.iter().map(|file| stem(&file.name).to_owned()).collect();
-    let applied = call.app.gate.apply_policies(&call.caller, files, if_version, origin).await?;
+    let applied =
+        call.app.gate.apply_policies_with(&call.caller, files, if_version, origin, missing).await?;
     let more = api::PoliciesApplied { policies: Some(ids), ..Default::default() };
     answer(&applied, StatusCode::OK, more)
+}
+
+/// The `allow_missing_members` of a body.
+pub(crate) fn missing_members(
+    fields: &mut Fields,
+    field: Field<Option<bool>>,
+) -> Result<MissingMembers, Problem> {
+    Ok(if fields.flag(field)? { MissingMembers::Warn } else { MissingMembers::Refuse })
 }
 
 /// The `policies` of a body: documents by id.

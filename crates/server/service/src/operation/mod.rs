@@ -111,8 +111,8 @@ impl Operation {
     }
 
     /// Whether the route supports `Idempotency-Key`. Requests with a token are idempotent or
-    /// refused by themselves, simulations, backtests and repeated heartbeats change nothing, and
-    /// items of a batch have their own keys.
+    /// refused by themselves, checks, simulations, backtests and repeated heartbeats change
+    /// nothing, and items of a batch have their own keys.
     pub fn remembers_requests(&self) -> bool {
         self.method == Method::POST
             && !matches!(
@@ -123,6 +123,7 @@ impl Operation {
                 self.path,
                 "/v1/policies/simulate"
                     | "/v1/policies/backtest"
+                    | "/v1/configuration/check"
                     | "/v1/intents/batch"
                     | "/v1/executions/{id}/heartbeat"
             )

@@ -67,7 +67,17 @@ async fn list(call: Authed) -> Answered<api::GroupList> {
 }
 
 async fn set(call: Authed, Json(body, _): Json<GroupRequest>) -> Answered<api::GroupSaved> {
-    let (name, mut fields) = (name_of(&call)?, Fields::of(body.value));
+    let row = read_group(name_of(&call)?, body.value)?;
+    let GroupRow { name, members, claims, claims_max_age_seconds } = row.clone();
+    let members = members.iter().map(AgentId::to_string).collect();
+    let body =
+        |warnings| api::GroupSaved { name, members, claims, claims_max_age_seconds, warnings };
+    change(&call.app, &call, ChangeGroup::Set(row), body).await
+}
+
+/// Reads a [`GroupRequest`].
+pub(crate) fn read_group(name: String, request: Value) -> Result<GroupRow, Problem> {
+    let mut fields = Fields::of(request);
     let mut members = read_members(fields.value(field!(GroupRequest, members)))?;
     let mut claims = fields.strings(field!(GroupRequest, claims))?;
     let claims_max_age_seconds =
@@ -77,12 +87,7 @@ async fn set(call: Authed, Json(body, _): Json<GroupRequest>) -> Answered<api::G
     members.dedup();
     claims.sort_unstable();
     claims.dedup();
-    let ids = members.iter().map(AgentId::to_string).collect();
-    let row =
-        GroupRow { name: name.clone(), members, claims: claims.clone(), claims_max_age_seconds };
-    let body =
-        |warnings| api::GroupSaved { name, members: ids, claims, claims_max_age_seconds, warnings };
-    change(&call.app, &call, ChangeGroup::Set(row), body).await
+    Ok(GroupRow { name, members, claims, claims_max_age_seconds })
 }
 
 async fn remove(call: Authed) -> Answered<api::GroupDeleted> {

@@ -1,0 +1,205 @@
+//! Checks changes of groups, destinations, channels, sinks and policies as if all had been made.
+//!
+//! Invariant: it changes nothing, and it checks each document with the code that would accept it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use ledger::forms::people::GroupRow;
+use ledger::forms::table::{self, Table};
+use ledger::query::{Overlay, Read};
+use policy::PolicySet;
+use policy_compiler::{Compiled, SourceFile};
+use types::{Channel, Destination, NamespaceId, Sink};
+use yaml_reader::Problem;
+
+use crate::admin::settings::Setting;
+use crate::admin::warnings::lookup_warning;
+use crate::errors::GateError;
+use crate::handle::Gate;
+use crate::people::count::{MissingMembers, review_groups};
+
+/// Where groups are created and changed, for the advice in messages.
+const IN_THE_FOLDER: &str = "in the subfolder `groups`";
+
+/// YAML documents by name. `None` deletes a document.
+pub type DocumentChanges = BTreeMap<String, Option<Vec<u8>>>;
+
+/// Changes that are checked together.
+#[derive(Debug)]
+pub struct ConfigurationChanges {
+    /// The groups by name. `None` deletes a group.
+    pub groups: BTreeMap<String, Option<GroupRow>>,
+    /// The changes of destinations.
+    pub destinations: DocumentChanges,
+    /// The changes of channels.
+    pub channels: DocumentChanges,
+    /// The changes of sinks.
+    pub sinks: DocumentChanges,
+    /// The complete set of policies, if it is to be checked.
+    pub policies: Option<Vec<SourceFile>>,
+    /// How to treat rules whose groups have too few members.
+    pub missing_members: MissingMembers,
+}
+
+/// What a check found. Each file has the form `destinations/crm.yaml`.
+#[derive(Debug, Default)]
+pub struct ConfigurationFindings {
+    /// Why a change would be refused, or a look-up would fail.
+    pub problems: Vec<Problem>,
+    /// Probable mistakes in the policies.
+    pub warnings: Vec<Problem>,
+}
+
+impl Gate {
+    /// Finds every problem of the changes.
+    ///
+    /// # Errors
+    /// [`GateError`] if the ledger cannot be read.
+    pub async fn check_configuration(
+        &self,
+        namespace: NamespaceId,
+        changes: &ConfigurationChanges,
+    ) -> Result<ConfigurationFindings, GateError> {
+        let mut problems = Vec::new();
+        let destinations: Vec<Destination> =
+            self.set_after(namespace, "destinations", &changes.destinations, &mut problems).await?;
+        let channels =
+            self.set_after(namespace, "channels", &changes.channels, &mut problems).await?;
+        self.set_after::<Sink>(namespace, "sinks", &changes.sinks, &mut problems).await?;
+        problems.extend(self.check_channel_people(namespace, changes, &channels).await?);
+
+        let mut policies = ConfigurationFindings::default();
+        if let Some(files) = changes.policies.clone() {
+            match self.pool().large(move || policy_compiler::compile(&files)).await? {
+                Ok(compiled) => {
+                    policies = self.check_policies(namespace, changes, &compiled).await?;
+                    policies.problems.extend(failing_lookups(
+                        &compiled.set,
+                        changes,
+                        &destinations,
+                    ));
+                }
+                Err(found) => policies.problems = found,
+            }
+        }
+        problems.extend(below("policies", policies.problems));
+        Ok(ConfigurationFindings { problems, warnings: below("policies", policies.warnings) })
+    }
+
+    /// The documents of one kind after the changes, without those that cannot be parsed.
+    async fn set_after<T: Setting>(
+        &self,
+        namespace: NamespaceId,
+        subfolder: &str,
+        changes: &DocumentChanges,
+        problems: &mut Vec<Problem>,
+    ) -> Result<Vec<T>, GateError> {
+        let (_, mut set) = self.set_in_force::<T>(namespace).await?;
+        set.retain(|document| !changes.contains_key(document.name()));
+        for (name, yaml) in changes {
+            let Some(yaml) = yaml else { continue };
+            let (parsed, found) =
+                self.parsed(namespace, vec![(name.clone(), yaml.clone())]).await?;
+            set.extend(parsed);
+            // The parser does not name the file if the name itself is the problem.
+            let file = format!("{subfolder}/{name}.yaml");
+            problems.extend(found.into_iter().map(|one| Problem { file: file.clone(), ..one }));
+        }
+        Ok(set)
+    }
+
+    /// Checks the groups and people of the channels that change, or that would lose a group.
+    async fn check_channel_people(
+        &self,
+        namespace: NamespaceId,
+        changes: &ConfigurationChanges,
+        channels: &[Channel],
+    ) -> Result<Vec<Problem>, GateError> {
+        let is_affected = |channel: &&Channel| {
+            changes.channels.contains_key(&channel.name)
+                || channel.groups.iter().flatten().any(|name| changes.groups.contains_key(name))
+        };
+        self.before_deciding(|state| {
+            let (state, mut problems) = (with_groups(state, namespace, changes), Vec::new());
+            for channel in channels.iter().filter(is_affected) {
+                problems.extend(channel.unknown_people(&state, namespace)?);
+            }
+            Ok(below("channels", problems))
+        })
+        .await
+    }
+
+    async fn check_policies(
+        &self,
+        namespace: NamespaceId,
+        changes: &ConfigurationChanges,
+        Compiled { set, warnings }: &Compiled,
+    ) -> Result<ConfigurationFindings, GateError> {
+        let groups = self.before_deciding(|state| {
+            let state = with_groups(state, namespace, changes);
+            review_groups(&state, namespace, set, changes.missing_members, IN_THE_FOLDER)
+        });
+        let mut found = groups.await?;
+        found.problems.extend(self.beyond_level(set).await?);
+        found.warnings.extend(warnings.iter().cloned());
+        found.warnings.extend(self.beyond_people(namespace, set)?);
+        found.warnings.extend(self.history_warnings(namespace, set)?);
+        Ok(found)
+    }
+}
+
+/// A view of the ledger in which the groups have been changed.
+fn with_groups<'s>(
+    state: &'s dyn Read,
+    namespace: NamespaceId,
+    changes: &ConfigurationChanges,
+) -> Overlay<&'s dyn Read> {
+    let mut view = Overlay::new(state);
+    for (name, group) in &changes.groups {
+        let mut key = table::prefix(namespace, Table::Groups);
+        key.extend_from_slice(name.as_bytes());
+        match group {
+            Some(row) => view.put(key, types::codec::encode(row)),
+            None => view.delete(key),
+        }
+    }
+    view
+}
+
+fn failing_lookups(
+    set: &PolicySet,
+    changes: &ConfigurationChanges,
+    destinations: &[Destination],
+) -> Vec<Problem> {
+    let sent: BTreeSet<&String> = changes
+        .destinations
+        .iter()
+        .filter_map(|(name, yaml)| yaml.as_ref().and(Some(name)))
+        .collect();
+    let mut problems = Vec::new();
+    for lookup in &set.lookups {
+        let name = &lookup.destination;
+        match destinations.iter().find(|destination| destination.name == *name) {
+            found @ Some(_) => problems.extend(lookup_warning(set, lookup, found)),
+            // It cannot be parsed, which is reported for its own file.
+            None if sent.contains(name) => {}
+            None => {
+                let message = format!(
+                    "look-up `{}` reads the destination `{name}`, which would not exist; add \
+                     destinations/{name}.yaml",
+                    lookup.name
+                );
+                let (file, line) = (set.place(lookup.document, lookup.line).file, lookup.line);
+                problems.push(Problem { file, line, column: 1, message, nearest: None });
+            }
+        }
+    }
+    problems
+}
+
+fn below(subfolder: &str, mut problems: Vec<Problem>) -> Vec<Problem> {
+    for problem in &mut problems {
+        problem.file = format!("{subfolder}/{}", problem.file);
+    }
+    problems
+}
