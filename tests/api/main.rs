@@ -12,6 +12,7 @@ mod dev_edits;
 mod dry_runs;
 mod first_steps;
 mod fleet;
+mod folder;
 mod grpc;
 mod held_back;
 mod open_files;

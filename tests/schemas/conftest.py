@@ -42,6 +42,10 @@ class Parsers:
             name = "checked.yaml" if kind == "policy" else "checked.test.yaml"
             (self.directory / kind / name).write_text(text)
             return self.run("policy", "lint", kind)
+        if kind == "group":
+            (self.directory / "folder/groups/checked.yaml").write_text(text)
+            connection = [f"--endpoint=http://{self.address}", f"--key={self.admin_key}"]
+            return self.run("apply", "folder", "--dry-run", *connection)
         return self.put(f"/v1/{kind}s/checked", text.replace("agt_REVIEWER", self.reviewer))
 
     def run(self, *arguments: str) -> str:
@@ -112,6 +116,11 @@ def write_referenced_files(directory: Path) -> None:
     (directory / "policy").mkdir()
     (directory / "policy-test").mkdir()
     lookups = "lookups: {order: {destination: shop, id: payload.order}}"
+    (directory / "folder/groups").mkdir(parents=True)
+    (directory / "folder/policies").mkdir()
+    (directory / "folder/policies/default.yaml").write_text(
+        "gate: {default_policy: {require_approval: always}}"
+    )
     account = dict.fromkeys(("client_email", "private_key", "private_key_id"), "")
     (directory / "account.json").write_text(json.dumps(account | {"disable_oauth": True}))
     (directory / "policy-test/lookups.yaml").write_text(lookups)

@@ -89,9 +89,14 @@ pub struct Dev {
 
 impl Dev {
     pub fn start(data: &Path, policies: &Path, base_port: u16) -> Self {
+        Self::start_with(data, "--policies", policies, base_port)
+    }
+
+    /// Starts it with `--policies` or `--folder`.
+    pub fn start_with(data: &Path, option: &str, files: &Path, base_port: u16) -> Self {
         let (out, log) = (log_file(data, "dev.out"), log_file(data, "dev.log"));
         let mut command = qgate();
-        command.arg("dev").arg("--data").arg(data.join("dev")).arg("--policies").arg(policies);
+        command.arg("dev").arg("--data").arg(data.join("dev")).arg(option).arg(files);
         command.arg("--base-port").arg(base_port.to_string()).stdout(out).stderr(log);
         let mut process = Process::start(&mut command);
         let path = data.join("dev/dev.json");

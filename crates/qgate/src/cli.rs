@@ -9,7 +9,7 @@ use qgate_terminal::connection::CONTEXT_ID;
 use qgate_terminal::global::Global;
 
 use crate::help;
-use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
+use crate::node::{DemoArgs, DevArgs, InitArgs, InspectArgs, ServeArgs};
 
 /// Quorum Gate checks an agent's writes against policy before they happen.
 #[derive(Debug, Parser)]
@@ -53,6 +53,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     Dev(DevArgs),
     Demo(DemoArgs),
+    Init(InitArgs),
     Serve(ServeArgs),
     #[command(flatten)]
     Client(Box<ClientCommand>),

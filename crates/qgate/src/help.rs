@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 /// Every command belongs to exactly one group; a test checks that.
 const GROUPS: &[(&str, &[&str])] = &[
-    ("Get started", &["demo", "dev", "whoami", "context", "completion"]),
+    ("Get started", &["demo", "dev", "init", "apply", "whoami", "context", "completion"]),
     ("Guard agents", &["mcp", "hook", "proxy", "agent", "execution"]),
     ("Set the rules", &["policy", "destination", "channel", "group", "budget", "quota"]),
     ("Review writes", &["intent", "queue", "standing", "delegation", "undo", "freeze", "unfreeze"]),

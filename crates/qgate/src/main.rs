@@ -76,6 +76,7 @@ fn run(cli: Cli) -> Outcome {
     match command {
         Command::Dev(args) => node::dev(args),
         Command::Demo(args) => node::demo(global.output(), args),
+        Command::Init(args) => node::init(global.output(), &args),
         Command::Serve(args) => node::serve(args),
         Command::Client(client) => client.run(&global, PROGRAM),
         Command::Inspect(args) => node::inspect(global.output(), &args),

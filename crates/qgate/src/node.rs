@@ -7,8 +7,8 @@ mod unavailable;
 pub(crate) use qgate_demo::{DemoArgs, DevArgs, demo, dev};
 #[cfg(feature = "node")]
 pub(crate) use qgate_node::{
-    InspectArgs, ServeArgs, check_backup, force_new, inspect, recover_admin, rehearse, restore,
-    serve,
+    InitArgs, InspectArgs, ServeArgs, check_backup, force_new, init, inspect, recover_admin,
+    rehearse, restore, serve,
 };
 #[cfg(not(feature = "node"))]
 pub(crate) use unavailable::*;

@@ -9,9 +9,9 @@ use qgate_terminal::runtime::block_on;
 
 use crate::people::{grants, groups, queue};
 use crate::{
-    agent, audit, bench, budget, channel, cluster, completion, context, destination, execution,
-    freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota, sink,
-    undo, verify, whoami,
+    agent, apply, audit, bench, budget, channel, cluster, completion, context, destination,
+    execution, freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota,
+    sink, undo, verify, whoami,
 };
 
 /// A parsed client command. Its options stay private to this crate.
@@ -37,6 +37,7 @@ enum Command {
     #[command(subcommand, after_help = "Example: qgate context use production")]
     Context(context::ContextCommand),
     Completion(completion::CompletionArgs),
+    Apply(apply::ApplyArgs),
     /// Check, apply, read and simulate policies.
     #[command(
         subcommand,
@@ -124,6 +125,7 @@ impl ClientCommand {
     /// Whether it makes more changes than one idempotency key can name.
     pub fn makes_many_changes(&self) -> bool {
         match &self.0 {
+            Command::Apply(_) => true,
             Command::Hook(args) => args.command.is_none(),
             Command::Mcp(_) | Command::Proxy(_) | Command::Bench(_) | Command::Verify(_) => true,
             _ => false,
@@ -180,6 +182,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Whoami => Box::pin(whoami::run(global)),
         Command::Context(command) => return context::run(global, command),
         Command::Completion(args) => return Ok(completion::run((program.definition)(), &args)),
+        Command::Apply(args) => Box::pin(apply::run(global, args)),
         Command::Policy(command) => Box::pin(policy::run(global, command)),
         Command::Destination(command) => Box::pin(destination::run(global, command)),
         Command::Channel(command) => Box::pin(channel::run(global, command)),

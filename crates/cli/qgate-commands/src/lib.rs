@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 mod agent;
+mod apply;
 mod audit;
 mod bench;
 mod budget;
@@ -37,6 +38,7 @@ mod verify;
 mod whoami;
 mod witness;
 
+pub use crate::apply::{ApplyOptions, Folder, apply_folder};
 pub use crate::command::{ClientCommand, Program};
 pub use crate::policy::sources::{Sources, shown};
 pub use crate::policy::{apply_set, checked};

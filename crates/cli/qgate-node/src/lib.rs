@@ -6,6 +6,7 @@ mod archive_check;
 mod backup_checks;
 mod bucket_backup;
 pub mod config;
+mod init;
 mod inspect;
 pub mod keys;
 mod listeners;
@@ -22,6 +23,7 @@ mod service_manager;
 mod take_over;
 
 pub use crate::backup_checks::{check_backup, rehearse};
+pub use crate::init::{InitArgs, init};
 pub use crate::inspect::{InspectArgs, inspect};
 pub use crate::keys::admin_recovery::recover_admin;
 pub use crate::listeners::BIND_WITHIN;

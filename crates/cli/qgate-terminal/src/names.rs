@@ -124,8 +124,11 @@ fn reads_others(caller: &api::ListedAgent) -> bool {
     roles.find(|role| role.name() == caller.profile.role.as_str()).is_none_or(Role::may_read_all)
 }
 
-/// Reads every page, because names are not unique.
-async fn list_agents(client: &Client) -> Result<Vec<api::ListedAgent>, Error> {
+/// Lists all agents and people. It reads every page, because names are not unique.
+///
+/// # Errors
+/// Errors of the gate.
+pub async fn list_agents(client: &Client) -> Result<Vec<api::ListedAgent>, Error> {
     let (mut agents, mut after) = (Vec::new(), None::<String>);
     loop {
         let request = Request::get(&["v1", "agents"])

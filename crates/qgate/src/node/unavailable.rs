@@ -22,6 +22,7 @@ pub(crate) struct AnyArgs {
 
 pub(crate) type DevArgs = AnyArgs;
 pub(crate) type DemoArgs = AnyArgs;
+pub(crate) type InitArgs = AnyArgs;
 pub(crate) type ServeArgs = AnyArgs;
 pub(crate) type InspectArgs = AnyArgs;
 
@@ -31,6 +32,10 @@ pub(crate) fn dev(_: DevArgs) -> Outcome {
 
 pub(crate) fn demo(_: Output, _: DemoArgs) -> Outcome {
     unavailable("demo")
+}
+
+pub(crate) fn init(_: Output, _: &InitArgs) -> Outcome {
+    unavailable("init")
 }
 
 pub(crate) fn serve(_: ServeArgs) -> Outcome {

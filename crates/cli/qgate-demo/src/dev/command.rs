@@ -11,6 +11,7 @@ use std::time::Duration;
 use clap::Args;
 use clap::builder::FalseyValueParser;
 use client::{Client, Endpoint, Error, Request, Settings};
+use qgate_commands::Folder;
 use qgate_node::BIND_WITHIN;
 use qgate_node::config::archiving::Archive;
 use qgate_node::config::secret_sources;
@@ -25,10 +26,11 @@ use tokio::time::Instant;
 
 use crate::dev::child::Child;
 use crate::dev::cluster::{DevCluster, certify_listeners};
+use crate::dev::edits::Watched;
 use crate::dev::policies::{Checked, read_policies};
 use crate::dev::ports::Ports;
 use crate::dev::state::{Common, DevDir, DevFile, DevKeys, DevNode, DevSet, write_config};
-use crate::dev::{edits, keys};
+use crate::dev::{edits, folder, keys};
 
 /// More than a development machine needs.
 const NODES_MAX: i64 = 9;
@@ -68,7 +70,11 @@ pub struct DevArgs {
     /// the last start, and again whenever you edit them
     #[arg(long, value_name = "DIR")]
     policies: Option<PathBuf>,
-    /// Do not apply edits of the policies while the gate runs
+    /// Folder in the format of `qgate apply`, e.g. ./gate. It is applied at startup and whenever
+    /// you edit it, and the development reviewers stand in for the missing members of its groups
+    #[arg(long, value_name = "DIR", conflicts_with = "policies")]
+    folder: Option<PathBuf>,
+    /// Do not apply edits of the policies or the folder while the gate runs
     #[arg(long, env = "QGATE_DEV_NO_WATCH", value_parser = FalseyValueParser::new())]
     no_watch: bool,
     /// Let anybody on this machine register agents without an API key
@@ -105,6 +111,7 @@ pub fn dev(args: DevArgs) -> Outcome {
 
 async fn run(args: DevArgs) -> Outcome {
     let policies = args.policies.as_deref().map(read_policies).transpose()?;
+    let folder = args.folder.as_deref().map(Folder::read).transpose()?;
     let has_data = |id: &u16| args.data.join(format!("node-{id}")).join("data").is_dir();
     let known = (1..).take_while(has_data).last();
     if let Some(known) = known.filter(|known| args.nodes.is_some_and(|nodes| nodes < *known)) {
@@ -141,7 +148,7 @@ async fn run(args: DevArgs) -> Outcome {
         }
     };
     let announced = match started {
-        Ok(file) => announce(&dir, &set, &file).await,
+        Ok(file) => announce(&dir, &set, &file, folder.as_ref()).await,
         Err(failure) => Err(failure),
     };
     let admin = match announced {
@@ -151,7 +158,8 @@ async fn run(args: DevArgs) -> Outcome {
             return Err(failure);
         }
     };
-    let watched = policies.filter(|_| !args.no_watch).map(|policies| policies.sources);
+    let policies = policies.map(|policies| Watched::Policies(policies.sources));
+    let watched = policies.or(folder.map(Watched::Folder)).filter(|_| !args.no_watch);
     tokio::select! {
         () = watch(&mut nodes, &mut stop) => {}
         never = edits::apply_each(&dir, &admin, watched) => match never {},
@@ -167,13 +175,22 @@ fn too_few_nodes(members: usize) -> Failure {
     Failure::usage(what).next(format!("use --nodes {members}"))
 }
 
-/// Tells programs and people that the gate answers. Returns an admin's client of all its nodes.
-async fn announce(dir: &DevDir, set: &DevSet, file: &DevFile) -> Result<Client, Failure> {
+/// Applies the folder, and tells programs and people that the gate answers. Returns an admin's
+/// client of all its nodes.
+async fn announce(
+    dir: &DevDir,
+    set: &DevSet,
+    file: &DevFile,
+    files: Option<&Folder>,
+) -> Result<Client, Failure> {
     let endpoints: Result<Vec<Endpoint>, _> =
         file.nodes.iter().map(|node| node.http.parse()).collect();
     let endpoints = endpoints.map_err(Error::from)?;
     let first = set.settings(&endpoints[0]);
     let admin = Client::new(Settings { endpoints, ..first }.with_key(&file.keys.admin_key))?;
+    if let Some(files) = files {
+        folder::apply(dir, &admin, files).await?;
+    }
     let policies = dir.policies_in_force(&admin).await?;
     dir.publish(file)?;
     line(&banner(file, &dir.env_file(), &policies));

@@ -14,6 +14,9 @@ use crate::dev::state::DevKeys;
 /// Bytes of the file with the first admin key.
 const KEY_BYTES_MAX: usize = 256;
 
+/// The names of the reviewers.
+pub(crate) const REVIEWERS: [&str; 3] = ["dev-reviewer-1", "dev-reviewer-2", "dev-reviewer-3"];
+
 /// Creates all keys of a new cluster.
 ///
 /// # Errors
@@ -26,9 +29,8 @@ pub(crate) async fn make(node: Settings, admin_key_file: &Path) -> Result<DevKey
     let admin_key = String::from_utf8_lossy(&bytes).trim().to_owned();
     let admin = Client::new(node.with_key(&admin_key))?;
     let mut reviewer_keys = Vec::new();
-    for number in 1..=3 {
-        let name = format!("dev-reviewer-{number}");
-        reviewer_keys.push(register(&admin, &name, Role::Reviewer).await?);
+    for name in REVIEWERS {
+        reviewer_keys.push(register(&admin, name, Role::Reviewer).await?);
     }
     let reviewer_keys =
         reviewer_keys.try_into().map_err(|_| Failure::refused("three reviewers were not three"))?;

@@ -83,10 +83,15 @@ impl DevDir {
         let Checked { sources, compiled } = policies;
         raise_level_for(admin, compiled).await?;
         apply_set(admin, sources, &compiled.warnings, None).await?;
+        self.record_applied(sources, compiled);
+        Ok(())
+    }
+
+    /// Records that these policies were applied last.
+    pub(super) fn record_applied(&self, sources: &Sources, compiled: &Compiled) {
         if let Err(failure) = self.keep_applied(&sources.directory, &compiled.set.digest) {
             note(&format!("warning: {}; the next start applies the policies again", failure.what));
         }
-        Ok(())
     }
 
     /// Whether the policies in force are neither these nor the ones that `dev` applied last.
@@ -150,7 +155,7 @@ pub(crate) fn describe(active: &api::PolicyList) -> String {
 }
 
 /// Raises the feature level of data that an older build wrote, if the policies need that.
-async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
+pub(super) async fn raise_level_for(admin: &Client, policies: &Compiled) -> Result<(), Failure> {
     let status: api::Cluster = admin.get(&["v1", "cluster"]).await?.read()?;
     if status.feature_level.is_some_and(|level| !beyond_level(&policies.set, level).is_empty()) {
         note("raising the feature level of this data, because the policies need a newer one");

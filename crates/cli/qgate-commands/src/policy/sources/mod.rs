@@ -19,7 +19,7 @@ use types::limits::POLICY_BYTES_MAX;
 use types::text;
 use yaml_reader::Problem;
 
-mod walk;
+pub(crate) mod walk;
 
 /// Files that are judged together.
 #[derive(Debug, Clone)]
@@ -175,6 +175,12 @@ impl Sources {
         self.directory.join(path).display().to_string()
     }
 
+    /// The path of the policy with this id.
+    pub(crate) fn path_of_id(&self, id: &str) -> Option<PathBuf> {
+        let at = self.files.iter().position(|file| id_of(file) == id)?;
+        Some(self.directory.join(&self.paths[at]))
+    }
+
     /// Reads one of [`Sources::tests`]: its tests, or its problems. With a set, it also checks the
     /// names of look-ups.
     ///
@@ -283,7 +289,8 @@ fn id_of(file: &SourceFile) -> &str {
     policy_compiler::policy_id(&file.name).unwrap_or(&file.name)
 }
 
-fn problem_at_top(path: &Path, message: String) -> Problem {
+/// A problem of a whole file.
+pub(crate) fn problem_at_top(path: &Path, message: String) -> Problem {
     Problem { file: path.display().to_string(), line: 1, column: 1, message, nearest: None }
 }
 

@@ -19,13 +19,15 @@ const LOOKED_AT_BYTES: usize = 65_536;
 
 /// The content of a directory and the folders below it, sorted by name.
 #[derive(Debug, Default)]
-pub(super) struct DirectoryListing {
+pub(crate) struct DirectoryListing {
     /// Policies, as paths below the directory.
-    pub(super) policies: Vec<PathBuf>,
+    pub(crate) policies: Vec<PathBuf>,
     /// Their tests (`*.test.yaml`), likewise.
-    pub(super) tests: Vec<PathBuf>,
+    pub(crate) tests: Vec<PathBuf>,
     /// Skipped files that may have been meant as policies, and why.
-    pub(super) left_out: Vec<(PathBuf, String)>,
+    pub(crate) left_out: Vec<(PathBuf, String)>,
+    /// All skipped files, except for the temporary ones of editors and systems.
+    pub(crate) others: Vec<PathBuf>,
     entries: usize,
     seen: BTreeSet<PathBuf>,
 }
@@ -35,7 +37,7 @@ pub(super) struct DirectoryListing {
 /// # Errors
 /// I/O errors, with the path; a policy's name on something that is no file; more than a directory
 /// of policies can hold.
-pub(super) fn walk(directory: &Path) -> io::Result<DirectoryListing> {
+pub(crate) fn walk(directory: &Path) -> io::Result<DirectoryListing> {
     let mut found = DirectoryListing::default();
     found.enter(directory, Path::new(""))?;
     Ok(found)
@@ -93,10 +95,9 @@ impl DirectoryListing {
             self.policies.push(below.to_owned());
         } else if is_read {
             self.tests.push(below.to_owned());
-        } else if kind.is_file()
-            && let Some(why) = resembles(&name, &path)
-        {
-            self.left_out.push((below.to_owned(), why));
+        } else if kind.is_file() {
+            self.left_out.extend(resembles(&name, &path).map(|why| (below.to_owned(), why)));
+            self.others.push(below.to_owned());
         }
         Ok(())
     }

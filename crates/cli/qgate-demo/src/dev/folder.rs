@@ -1,0 +1,36 @@
+//! Applies the folder of `qgate dev --folder`.
+//!
+//! The people that its groups name rarely exist in a development cluster, so the development
+//! reviewers stand in for them.
+
+use client::Client;
+use qgate_commands::{ApplyOptions, Folder, apply_folder};
+use qgate_terminal::failure::Failure;
+use qgate_terminal::output::{Format, Output};
+
+use crate::dev::keys::REVIEWERS;
+use crate::dev::policies::raise_level_for;
+use crate::dev::state::DevDir;
+
+/// Brings the cluster to the folder's state, which includes deleting what has no file any more.
+///
+/// # Errors
+/// A folder with problems, and errors of the gate.
+pub(crate) async fn apply(dir: &DevDir, admin: &Client, folder: &Folder) -> Result<(), Failure> {
+    let policies = folder.policies.as_ref();
+    let compiled = policies.and_then(|sources| sources.compile().ok());
+    if let Some(compiled) = &compiled {
+        raise_level_for(admin, compiled).await?;
+    }
+    let options = ApplyOptions {
+        dry_run: false,
+        prune: true,
+        allow_missing_members: true,
+        stand_ins: REVIEWERS.map(str::to_owned).to_vec(),
+    };
+    apply_folder(admin, folder, &options, Output::new(Format::Table)).await?;
+    if let Some((sources, compiled)) = policies.zip(compiled) {
+        dir.record_applied(sources, &compiled);
+    }
+    Ok(())
+}

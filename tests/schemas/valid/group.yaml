@@ -1,0 +1,2 @@
+# This document uses every key of the schema.
+{members: [rita], claims: [sales], claims_max_age: 7d}
