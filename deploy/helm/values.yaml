@@ -86,6 +86,17 @@ policies:
   # Alternatively, the name of your own ConfigMap of policy files.
   configMapName: ""
 
+# The other subfolders of `qgate apply`, in the same form as `policies`. If you set any of them,
+# they are checked and applied together with the policies (docs/reference/folder.md).
+groups: {files: {}, configMapName: ""}
+destinations: {files: {}, configMapName: ""}
+channels: {files: {}, configMapName: ""}
+sinks: {files: {}, configMapName: ""}
+
+# With any of those four, whether to delete what has no file, as `qgate apply --prune` does.
+# Without it, an upgrade fails if it would remove a policy.
+prune: false
+
 # The secrets that destinations, channels and sinks refer to as ${secret:NAME}. For example:
 #   crm_key: {secretName: crm, key: token, hosts: ["*.crm.example"], namespaces: [default]}
 secrets: {}

@@ -50,6 +50,11 @@ EVERYTHING: Manifest = {
         "nodes": CERT_MANAGER["nodes"],
     },
     "policies": {"files": {"crm": TEXT, "007": " indented"}},
+    "groups": {"configMapName": "own"},
+    "destinations": {"files": {"crm.*": TEXT, "crm._": "other"}},
+    "channels": {"files": {"mail": TEXT}},
+    "sinks": {"files": {"siem": TEXT}},
+    "prune": True,
     "secrets": {"crm_key": {"secretName": "crm", "key": "token", "hosts": ["*.crm.example"]}},
     "config": {
         "cluster": {"profile": "regional", "snapshot_bytes_per_second": 20_000_000},
@@ -120,6 +125,18 @@ def test_text_stays_text(everything: list[Manifest]) -> None:
     assert find(everything, "ConfigMap", "gate")["data"]["restore-reason"] == TEXT
     policies = find(everything, "ConfigMap", "gate-policies")["data"]
     assert policies == {"crm.yaml": TEXT, "007.yaml": " indented"}
+
+
+def test_subfolders_form_one_folder(everything: list[Manifest]) -> None:
+    pod = find(everything, "Job", "gate-policies")["spec"]["template"]["spec"]
+    command = pod["containers"][0]["command"][-1]
+    assert command.endswith("qgate apply /etc/quorum-gate/folder --allow-missing-members --prune")
+    volumes = {volume["name"]: volume.get("configMap") for volume in pod["volumes"]}
+    assert volumes["groups"] == {"name": "own"}
+    data = find(everything, "ConfigMap", volumes["destinations"]["name"])["data"]
+    files = {item["path"]: data[item["key"]] for item in volumes["destinations"]["items"]}
+    assert files == {"crm.*.yaml": TEXT, "crm._.yaml": "other"}
+    assert "*" not in "".join(data)
 
 
 def test_settings_reach_the_configuration(everything: list[Manifest]) -> None:
@@ -223,6 +240,7 @@ SPANNING = {"replicas": 1, "peers": {"addresses": {"1": "a:1", "2": "b:1", "3": 
         ({"policies": {"files": {"crm": {"gates": []}}}}, "crm"),
         ({"policies": {"files": {"crm": "x"}, "configMapName": "own"}}, "not both"),
         ({"policies": {"configMapName": "own"}, "bootstrap": "manual"}, "need the admin key"),
+        ({"groups": {"files": {"legal": "members: []"}}}, "applied with the policies"),
     ],
     ids=str,
 )

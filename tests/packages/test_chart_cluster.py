@@ -116,6 +116,19 @@ def test_install_upgrade_scale_and_replace(release: Release, pods: Pods) -> None
     assert failure.startswith("exit code 1") and "crm.yaml" in failure
     assert "crm-second" in simulation()
 
+    # A policy names a group whose member does not exist yet.
+    of_group = (CRM % "third").replace("100}", "100}, {require_approvals: {group: legal}}")
+    release.apply(
+        policies={"files": {"crm": of_group}},
+        groups={"files": {"legal": "members: [alice]"}},
+        destinations={"files": {"mail.*": "kind: worker"}},
+    )
+    assert not release.failure_of_hooks("post-upgrade")
+    assert "mail.*" in pods.qgate(1, "destination", "list")
+    pods.qgate(1, "agent", "register", "alice", "--role", "reviewer")
+    assert not release.failure_of_hooks("post-upgrade")
+    assert "alice" in pods.qgate(1, "group", "list")
+
     # The first pod loses its volume, and comes back only with a new id.
     pods.lose_volume(0)
     pods.ready(1)

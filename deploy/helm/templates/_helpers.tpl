@@ -122,12 +122,40 @@ serviceAccountName: {{ quote . }}
 {{- if and .Values.restore (has "1" $ids) -}}
 {{- fail "a restored cluster needs nodeIds that were never used, such as [4, 5, 6]" -}}
 {{- end -}}
-{{- with .Values.policies -}}
-{{- if and .files .configMapName -}}
-{{- fail "set either policies.files or policies.configMapName, not both" -}}
+{{- $subfolders := include "gate.subfolders" . | fromJsonArray -}}
+{{- range $subfolders -}}
+{{- if and (index $.Values .).files (index $.Values .).configMapName -}}
+{{- fail (printf "set either %s.files or %s.configMapName, not both" . .) -}}
 {{- end -}}
-{{- if and (or .files .configMapName) (ne $.Values.bootstrap "automatic") -}}
-{{- fail "policies need the admin key: set bootstrap to automatic" -}}
+{{- if ne $.Values.bootstrap "automatic" -}}
+{{- fail (printf "%s need the admin key: set bootstrap to automatic" .) -}}
 {{- end -}}
+{{- if not (has "policies" $subfolders) -}}
+{{- fail (printf "%s are applied with the policies: set policies.files or policies.configMapName" .) -}}
+{{- end -}}
+{{- end -}}
+{{- end }}
+
+{{/*
+The subfolders of `qgate apply` for which the values name files, as a JSON list. An upgrade with
+--reuse-values from an older chart has no values for some of them.
+*/}}
+{{- define "gate.subfolders" -}}
+{{- $named := list -}}
+{{- range list "policies" "groups" "destinations" "channels" "sinks" -}}
+{{- $values := index $.Values . | default dict -}}
+{{- if or $values.files $values.configMapName -}}
+{{- $named = append $named . -}}
+{{- end -}}
+{{- end -}}
+{{- toJson $named -}}
+{{- end }}
+
+{{/* The key of a file in its ConfigMap, which cannot contain the * of a destination's name. */}}
+{{- define "gate.fileKey" -}}
+{{- if contains "*" . -}}
+{{- printf "%s-%s.yaml" (replace "*" "_" .) (sha256sum . | trunc 8) -}}
+{{- else -}}
+{{- print . ".yaml" -}}
 {{- end -}}
 {{- end }}

@@ -1,6 +1,6 @@
 {{/*
 A hook that runs a script as a client of the gate. It takes a mapping with `root`, `name`, `events`,
-`weight` and `script`, and optionally `env` and `policies`, the name of a ConfigMap to mount.
+`weight` and `script`, and optionally `env` and `subfolders`, whose ConfigMaps it mounts.
 */}}
 {{- define "gate.job" -}}
 {{- $root := .root -}}
@@ -49,8 +49,8 @@ spec:
           volumeMounts:
             - {name: tls, mountPath: /etc/quorum-gate/tls, readOnly: true}
             - {name: admin, mountPath: /etc/quorum-gate/admin, readOnly: true}
-            {{- if .policies }}
-            - {name: policies, mountPath: /etc/quorum-gate/policies, readOnly: true}
+            {{- range .subfolders }}
+            - {name: {{ . }}, mountPath: /etc/quorum-gate/folder/{{ . }}, readOnly: true}
             {{- end }}
       volumes:
         {{- /* Argo CD also runs pre-upgrade hooks on the first sync, before cert-manager has run. */}}
@@ -64,7 +64,16 @@ spec:
             secretName: {{ include "gate.secretName" (list $root "admin") }}
             defaultMode: 288
             optional: {{ $isBefore }}
-        {{- with .policies }}
-        - {name: policies, configMap: {name: {{ quote . }}}}
+        {{- range .subfolders }}
+        {{- $values := index $root.Values . }}
+        - name: {{ . }}
+          configMap:
+            name: {{ $values.configMapName | default (print $root.Release.Name "-" .) | quote }}
+            {{- with $values.files }}
+            items:
+              {{- range $name, $_ := . }}
+              - {key: {{ include "gate.fileKey" $name | quote }}, path: {{ print $name ".yaml" | quote }}}
+              {{- end }}
+            {{- end }}
         {{- end }}
 {{- end }}

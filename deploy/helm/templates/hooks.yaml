@@ -23,15 +23,21 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation
 data:
   created: The cluster exists. Delete this ConfigMap only together with the volumes of all nodes.
-{{- if or .Values.policies.files .Values.policies.configMapName }}
+{{- with $subfolders := include "gate.subfolders" . | fromJsonArray }}
+{{- /* Nobody can be registered before the first install, so groups may lack members. */}}
+{{- $apply := "qgate apply /etc/quorum-gate/folder --allow-missing-members" }}
+{{- if eq (len $subfolders) 1 }}
+{{- $apply = "qgate policy apply /etc/quorum-gate/folder/policies" }}
+{{- else if $.Values.prune }}
+{{- $apply = print $apply " --prune" }}
+{{- end }}
 {{- $script := list
     $wait
     "QGATE_API_KEY=$(cat /etc/quorum-gate/admin/admin.key)"
     "export QGATE_API_KEY"
-    "qgate policy apply /etc/quorum-gate/policies" | join "\n" }}
-{{- $policies := .Values.policies.configMapName | default (print .Release.Name "-policies") }}
+    $apply | join "\n" }}
 ---
-{{ include "gate.job" (dict "root" . "name" "policies" "events" $after "weight" 2
-    "script" $script "policies" $policies) }}
+{{ include "gate.job" (dict "root" $ "name" "policies" "events" $after "weight" 2
+    "script" $script "subfolders" $subfolders) }}
 {{- end }}
 {{- end }}
