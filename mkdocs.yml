@@ -96,6 +96,7 @@ nav:
           - guides/review/undo.md
           - guides/review/freezes.md
       - Operate:
+          - guides/operate/folder.md
           - guides/operate/deployment.md
           - guides/operate/kubernetes.md
           - guides/operate/regions.md
@@ -145,6 +146,7 @@ nav:
           - reference/channels.md
       - Operation:
           - reference/configuration.md
+          - reference/folder.md
           - reference/operations.md
           - reference/cluster.md
           - reference/kubernetes.md

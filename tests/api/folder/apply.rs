@@ -178,6 +178,7 @@ fn files_are_read_however_they_were_saved_or_mounted() {
             assert_eq!(site.run("qgate apply . --prune 2>&1"), "Nothing to change.\n", "{path}");
         }
     }
+    site.write("destinations/later.yaml", "---\r\n# kind: worker\r\n");
     let said = site.run(
         "cd sinks && touch siem.yaml~ .siem.yaml.swp .DS_Store README.md siem.yaml.orig
         mkdir ..2027 && mv siem.yaml ..2027 && ln -s ..2027 ..data && ln -s ..data/siem.yaml .

@@ -130,7 +130,7 @@ async fn the_uncommented_examples_guard_a_database() {
     let held = site.json(&format!("qgate --key {agent} intent submit intent.json"));
     let id = held["intentId"].as_str().unwrap();
     until("the gate calls the mail server", || mail.accept().ok());
-    site.run(&format!("qgate --key {alice} intent approve {id} && qgate intent wait {id}"));
+    site.run(&format!("qgate --key {alice} intent approve {id} --yes && qgate intent wait {id}"));
     let written = admin.query("SELECT id FROM contacts WHERE phone = '1'", &[]).await.unwrap();
     assert_eq!(written.len(), 11);
 }

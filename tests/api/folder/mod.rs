@@ -2,6 +2,7 @@
 
 mod apply;
 mod dev;
+mod guide;
 mod init;
 
 use std::fs;

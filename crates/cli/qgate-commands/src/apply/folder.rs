@@ -172,5 +172,6 @@ fn read_text(path: &Path) -> Result<String, Problem> {
 /// is left for the parser to refuse.
 fn has_only_comments(text: &str) -> bool {
     let mut lines = text.split(['\n', '\r']).map(str::trim).filter(|line| !line.is_empty());
-    lines.clone().next().is_some() && lines.all(|line| line.starts_with('#'))
+    lines.clone().next().is_some()
+        && lines.all(|line| line.starts_with('#') || matches!(line, "---" | "..."))
 }
