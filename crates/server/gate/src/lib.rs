@@ -30,10 +30,11 @@ mod wakeups;
 
 pub use admin::administer::{NewKey, NewNamespace, NewPolicies, NewPrincipal, PolicyChange};
 pub use admin::checks::{
-    CheckChannel, CheckDestination, CheckSink, CheckWebhook, DocumentChecks, SecretDeclared,
+    CheckChannel, CheckDestination, CheckSink, CheckWebhook, DocumentChecks, Findings,
+    SecretDeclared,
 };
 pub use admin::cluster::{ChangedCluster, JoinToken, NewJoinToken};
-pub use admin::configuration::{ConfigurationChanges, ConfigurationFindings, DocumentChanges};
+pub use admin::configuration::{ConfigurationChanges, DocumentChanges};
 pub use admin::freezes::{FreezeRequest, NewFreeze};
 pub use admin::recovery::RecoveryError;
 pub use admin::settings::{NewSetting, NewSettings, SettingChange};

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use types::{Channel, Destination, Sink};
+use yaml_reader::Problem;
 
 /// Whether the configuration declares a secret for a namespace, both by name.
 pub type SecretDeclared = Arc<dyn Fn(&str, &str) -> bool + Send + Sync>;
@@ -34,6 +35,15 @@ pub struct DocumentChecks {
     pub check_sink: Option<CheckSink>,
     /// Whether a webhook can be notified.
     pub check_webhook: Option<CheckWebhook>,
+}
+
+/// What a check of documents found.
+#[derive(Debug, Default)]
+pub struct Findings {
+    /// Why a change would be refused, or a look-up would fail.
+    pub problems: Vec<Problem>,
+    /// Probable mistakes that would not stop a change.
+    pub warnings: Vec<Problem>,
 }
 
 impl Default for DocumentChecks {

@@ -12,6 +12,7 @@ use policy_compiler::{Compiled, SourceFile};
 use types::{Channel, Destination, NamespaceId, Sink};
 use yaml_reader::Problem;
 
+use crate::admin::checks::Findings;
 use crate::admin::settings::Setting;
 use crate::admin::warnings::lookup_warning;
 use crate::errors::GateError;
@@ -41,17 +42,8 @@ pub struct ConfigurationChanges {
     pub missing_members: MissingMembers,
 }
 
-/// What a check found. Each file has the form `destinations/crm.yaml`.
-#[derive(Debug, Default)]
-pub struct ConfigurationFindings {
-    /// Why a change would be refused, or a look-up would fail.
-    pub problems: Vec<Problem>,
-    /// Probable mistakes in the policies.
-    pub warnings: Vec<Problem>,
-}
-
 impl Gate {
-    /// Finds every problem of the changes.
+    /// Finds every problem of the changes. Each file has the form `destinations/crm.yaml`.
     ///
     /// # Errors
     /// [`GateError`] if the ledger cannot be read.
@@ -59,7 +51,7 @@ impl Gate {
         &self,
         namespace: NamespaceId,
         changes: &ConfigurationChanges,
-    ) -> Result<ConfigurationFindings, GateError> {
+    ) -> Result<Findings, GateError> {
         let mut problems = Vec::new();
         let destinations: Vec<Destination> =
             self.set_after(namespace, "destinations", &changes.destinations, &mut problems).await?;
@@ -68,7 +60,7 @@ impl Gate {
         self.set_after::<Sink>(namespace, "sinks", &changes.sinks, &mut problems).await?;
         problems.extend(self.check_channel_people(namespace, changes, &channels).await?);
 
-        let mut policies = ConfigurationFindings::default();
+        let mut policies = Findings::default();
         if let Some(files) = changes.policies.clone() {
             match self.pool().large(move || policy_compiler::compile(&files)).await? {
                 Ok(compiled) => {
@@ -83,7 +75,7 @@ impl Gate {
             }
         }
         problems.extend(below("policies", policies.problems));
-        Ok(ConfigurationFindings { problems, warnings: below("policies", policies.warnings) })
+        Ok(Findings { problems, warnings: below("policies", policies.warnings) })
     }
 
     /// The documents of one kind after the changes, without those that cannot be parsed.
@@ -134,7 +126,7 @@ impl Gate {
         namespace: NamespaceId,
         changes: &ConfigurationChanges,
         Compiled { set, warnings }: &Compiled,
-    ) -> Result<ConfigurationFindings, GateError> {
+    ) -> Result<Findings, GateError> {
         let groups = self.before_deciding(|state| {
             let state = with_groups(state, namespace, changes);
             review_groups(&state, namespace, set, changes.missing_members, IN_THE_FOLDER)

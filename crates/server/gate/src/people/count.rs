@@ -12,7 +12,7 @@ use policy_compiler::{beyond_groups, beyond_people, people_needed};
 use types::{AgentId, LogTime, NamespaceId};
 use yaml_reader::Problem;
 
-use crate::admin::configuration::ConfigurationFindings;
+use crate::admin::checks::Findings;
 use crate::errors::GateError;
 use crate::handle::Gate;
 use crate::people::electorate::Electorate;
@@ -72,9 +72,9 @@ impl Gate {
         namespace: NamespaceId,
         set: &PolicySet,
         missing: MissingMembers,
-    ) -> Result<ConfigurationFindings, GateError> {
+    ) -> Result<Findings, GateError> {
         if !set.has_restrictions() && beyond_groups(set, |_| Some(String::new())).is_empty() {
-            return Ok(ConfigurationFindings::default());
+            return Ok(Findings::default());
         }
         let place = "with `qgate group put`";
         self.before_deciding(|state| review_groups(state, namespace, set, missing, place)).await
@@ -127,7 +127,7 @@ pub(crate) fn review_groups(
     set: &PolicySet,
     missing: MissingMembers,
     place: &str,
-) -> Result<ConfigurationFindings, GateError> {
+) -> Result<Findings, GateError> {
     let persons = Persons::of(&query::agents(state, namespace, None, usize::MAX)?);
     let (mut roster, mut failed) = (Roster::new(state, namespace), None);
     let mut objections = |counted: Option<&Persons>| {
@@ -145,7 +145,7 @@ pub(crate) fn review_groups(
     };
     warnings.retain(|warning| !problems.contains(warning));
     problems.extend(unknown_readers(&mut roster, set, place)?);
-    failed.map_or(Ok(ConfigurationFindings { problems, warnings }), Err)
+    failed.map_or(Ok(Findings { problems, warnings }), Err)
 }
 
 /// How many people may approve. Principals with the same owner count as one, as in a vote.
