@@ -149,6 +149,7 @@ nav:
           - reference/configuration.md
           - reference/folder.md
           - reference/operations.md
+          - reference/doctor.md
           - reference/cluster.md
           - reference/kubernetes.md
           - reference/sign-in.md

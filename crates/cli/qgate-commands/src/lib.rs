@@ -15,6 +15,7 @@ mod common;
 mod completion;
 mod context;
 mod destination;
+mod doctor;
 mod execution;
 mod freeze;
 mod health;
@@ -40,6 +41,7 @@ mod witness;
 
 pub use crate::apply::{ApplyOptions, Folder, apply_folder};
 pub use crate::command::{ClientCommand, Program};
+pub use crate::doctor::{Changed, warn_about_changes};
 pub use crate::policy::sources::{Sources, shown};
 pub use crate::policy::{apply_set, checked};
 pub use crate::witness::{WitnessArgs, witness};

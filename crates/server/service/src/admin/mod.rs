@@ -6,6 +6,7 @@ pub(crate) mod cluster;
 pub(crate) mod cluster_changes;
 pub(crate) mod configuration;
 pub(crate) mod deliveries;
+pub(crate) mod doctor;
 pub(crate) mod freezes;
 pub(crate) mod namespaces;
 mod paused;

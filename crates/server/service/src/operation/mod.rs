@@ -124,6 +124,7 @@ impl Operation {
                 "/v1/policies/simulate"
                     | "/v1/policies/backtest"
                     | "/v1/configuration/check"
+                    | "/v1/doctor"
                     | "/v1/intents/batch"
                     | "/v1/executions/{id}/heartbeat"
             )
