@@ -1,5 +1,5 @@
-//! Every link of the manual leads to a file and a heading that exist, and so does every address that
-//! a release prints.
+//! Every link of the manual leads to a file and a heading that exist, and so does every address
+//! that a release prints.
 
 use std::path::Path;
 

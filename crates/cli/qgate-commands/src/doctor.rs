@@ -42,7 +42,7 @@ pub(crate) struct DoctorArgs {
 
 /// The kind of a thing that a command has changed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Changed {
+pub(crate) enum Changed {
     /// A group that was put or deleted. Its name is ignored.
     Group,
     /// A destination that was put.
@@ -82,7 +82,7 @@ pub(crate) async fn run(global: &Global, args: DoctorArgs) -> Outcome {
 /// Prints on stderr the problems and warnings that `qgate doctor` has for some changed things.
 ///
 /// The change is made already, so this never fails. It says nothing if the gate is too old.
-pub async fn warn_about_changes(client: &Client, changed: &[(Changed, &str)]) {
+pub(crate) async fn warn_about_changes(client: &Client, changed: &[(Changed, &str)]) {
     let mut request = DoctorRequest::default();
     for (kind, name) in changed {
         match kind {

@@ -41,7 +41,6 @@ mod witness;
 
 pub use crate::apply::{ApplyOptions, Folder, apply_folder};
 pub use crate::command::{ClientCommand, Program};
-pub use crate::doctor::{Changed, warn_about_changes};
 pub use crate::policy::sources::{Sources, shown};
 pub use crate::policy::{apply_set, checked};
 pub use crate::witness::{WitnessArgs, witness};

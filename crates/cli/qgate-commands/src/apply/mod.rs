@@ -21,6 +21,7 @@ use qgate_terminal::signals::StopSignals;
 pub use self::folder::Folder;
 use self::plan::{Plan, Step};
 use self::report::{Kind, Report};
+use crate::doctor;
 
 /// Bring groups, destinations, channels, sinks and policies to the state of a folder.
 #[derive(Debug, Args)]
@@ -72,6 +73,11 @@ pub(crate) async fn run(global: &Global, args: ApplyArgs) -> Outcome {
         signal = stop.wait() => Err(Failure::refused(format!("stopped by {signal}"))),
     };
     report.finish(applied)?;
+    let changes = report.checkable_changes();
+    tokio::select! {
+        () = doctor::warn_about_changes(&client, &changes) => {}
+        _ = stop.wait() => {}
+    }
     Ok(Exit::Done)
 }
 

@@ -8,6 +8,7 @@ use serde::Serialize;
 use serde_json::Value;
 use yaml_reader::Problem;
 
+use crate::doctor::Changed;
 use crate::policy::sources::{as_json, shown};
 
 /// What a file of the folder defines, in the order in which they are created.
@@ -54,7 +55,7 @@ pub(super) struct Report {
     /// In the unified format.
     pub(super) diff: String,
     /// The changes that the gate has confirmed.
-    pub(super) changed: Vec<Change>,
+    changed: Vec<Change>,
     /// The changes that remain, in order.
     pending: Vec<Change>,
 }
@@ -160,6 +161,22 @@ impl Report {
             (count, _) => format!("Made {count} change(s)."),
         });
         Ok(())
+    }
+
+    /// The changes that `qgate doctor` can try. Nothing is left to try of a deleted connection.
+    pub(super) fn checkable_changes(&self) -> Vec<(Changed, &str)> {
+        let changes = self.changed.iter().filter_map(|Change { item, action }| {
+            let changed = match (item.kind, action) {
+                (Kind::Group, _) => Changed::Group,
+                (Kind::Policy, _) => Changed::Policies,
+                (_, Action::Delete) => return None,
+                (Kind::Destination, _) => Changed::Destination,
+                (Kind::Channel, _) => Changed::Channel,
+                (Kind::Sink, _) => Changed::Sink,
+            };
+            Some((changed, item.name.as_str()))
+        });
+        changes.collect()
     }
 
     fn with_progress(&self, mut failure: Failure) -> Failure {

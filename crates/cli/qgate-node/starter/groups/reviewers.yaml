@@ -1,3 +1,3 @@
 ## Policies refer to this group by the name of its file.
-## To use it, register its members as reviewers, and uncomment the line with one #.
+## To use it, add its members with `qgate person add`, and uncomment the line with one #.
 # members: [alice, bob]

@@ -9,7 +9,7 @@ use types::words::counted;
 use crate::request::call::Authed;
 use crate::response::problem::Problem;
 
-const REGISTER: &str = "qgate agent register NAME --role reviewer --owner EMAIL";
+const REGISTER: &str = "qgate person add NAME --email EMAIL";
 
 /// What to count, in which namespace.
 struct Census {
