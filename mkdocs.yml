@@ -78,6 +78,7 @@ nav:
           - guides/agents/python.md
           - guides/agents/typescript.md
           - guides/agents/mcp.md
+          - guides/agents/gateway.md
           - guides/agents/hook.md
           - guides/agents/proxy.md
           - guides/agents/http.md
@@ -96,6 +97,7 @@ nav:
           - guides/review/undo.md
           - guides/review/freezes.md
       - Operate:
+          - guides/operate/folder.md
           - guides/operate/deployment.md
           - guides/operate/kubernetes.md
           - guides/operate/regions.md
@@ -145,6 +147,7 @@ nav:
           - reference/channels.md
       - Operation:
           - reference/configuration.md
+          - reference/folder.md
           - reference/operations.md
           - reference/doctor.md
           - reference/cluster.md

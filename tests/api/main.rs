@@ -13,6 +13,7 @@ mod doctor;
 mod dry_runs;
 mod first_steps;
 mod fleet;
+mod folder;
 mod grpc;
 mod held_back;
 mod open_files;

@@ -9,7 +9,7 @@ use qgate_terminal::connection::CONTEXT_ID;
 use qgate_terminal::global::Global;
 
 use crate::help;
-use crate::node::{DemoArgs, DevArgs, InspectArgs, ServeArgs};
+use crate::node::{DemoArgs, DevArgs, InitArgs, InspectArgs, ServeArgs};
 
 /// Quorum Gate checks an agent's writes against policy before they happen.
 #[derive(Debug, Parser)]
@@ -53,6 +53,7 @@ pub(crate) struct Cli {
 pub(crate) enum Command {
     Dev(DevArgs),
     Demo(DemoArgs),
+    Init(InitArgs),
     Serve(ServeArgs),
     #[command(flatten)]
     Client(Box<ClientCommand>),
@@ -72,9 +73,10 @@ impl Cli {
 
 /// The definition of the whole command line.
 pub(crate) fn command() -> clap::Command {
-    let root = help::with_groups(Cli::command());
+    let root = help::with_global_options_once(help::with_groups(Cli::command()));
     let context = root.get_arguments().find(|option| option.get_id() == CONTEXT_ID).cloned();
-    with_option(root, &context.expect("the connection options include --context"))
+    let context = context.expect("the connection options include --context");
+    with_option(root, &context.hide(true))
 }
 
 /// Adds an option to every command that has none of that name. `--context` cannot be an ordinary

@@ -7,9 +7,9 @@ use qgate_terminal::global::{Caller, Global};
 use qgate_terminal::recovery::Recovery;
 use qgate_terminal::runtime::block_on;
 
-use crate::people::{grants, groups, queue};
+use crate::people::{accounts, grants, groups, queue};
 use crate::{
-    agent, audit, bench, budget, channel, cluster, completion, context, destination, doctor,
+    agent, apply, audit, bench, budget, channel, cluster, completion, context, destination, doctor,
     execution, freeze, health, hook, http_proxy, intent, legal_hold, mcp, namespace, policy, quota,
     sink, undo, verify, whoami,
 };
@@ -37,6 +37,7 @@ enum Command {
     #[command(subcommand, after_help = "Example: qgate context use production")]
     Context(context::ContextCommand),
     Completion(completion::CompletionArgs),
+    Apply(apply::ApplyArgs),
     /// Check, apply, read and simulate policies.
     #[command(
         subcommand,
@@ -68,6 +69,9 @@ enum Command {
     /// Let another reviewer approve in your place.
     #[command(subcommand, after_help = "Example: qgate delegation list")]
     Delegation(grants::DelegationCommand),
+    /// Add, list and remove reviewers and other people.
+    #[command(subcommand, after_help = "Example: qgate person add rita --email rita@example.com")]
+    Person(accounts::PersonCommand),
     /// Manage the groups of people that approval rules refer to.
     #[command(subcommand, after_help = "Example: qgate group list")]
     Group(groups::GroupCommand),
@@ -125,6 +129,7 @@ impl ClientCommand {
     /// Whether it makes more changes than one idempotency key can name.
     pub fn makes_many_changes(&self) -> bool {
         match &self.0 {
+            Command::Apply(_) => true,
             Command::Hook(args) => args.command.is_none(),
             Command::Mcp(_) | Command::Proxy(_) | Command::Bench(_) | Command::Verify(_) => true,
             _ => false,
@@ -181,6 +186,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Whoami => Box::pin(whoami::run(global)),
         Command::Context(command) => return context::run(global, command),
         Command::Completion(args) => return Ok(completion::run((program.definition)(), &args)),
+        Command::Apply(args) => Box::pin(apply::run(global, args)),
         Command::Policy(command) => Box::pin(policy::run(global, command)),
         Command::Destination(command) => Box::pin(destination::run(global, command)),
         Command::Channel(command) => Box::pin(channel::run(global, command)),
@@ -189,6 +195,7 @@ async fn run(global: &Global, command: Command, program: Program) -> Outcome {
         Command::Queue(command) => Box::pin(queue::run(global, command)),
         Command::Standing(command) => Box::pin(grants::standing(global, command)),
         Command::Delegation(command) => Box::pin(grants::delegation(global, command)),
+        Command::Person(command) => Box::pin(accounts::run(global, command)),
         Command::Group(command) => Box::pin(groups::run(global, command)),
         Command::Execution(command) => Box::pin(execution::run(global, command)),
         Command::Mcp(args) => Box::pin(mcp::run(global, *args)),

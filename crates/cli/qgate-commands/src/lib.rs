@@ -4,6 +4,7 @@
 #![forbid(unsafe_code)]
 
 mod agent;
+mod apply;
 mod audit;
 mod bench;
 mod budget;
@@ -38,8 +39,8 @@ mod verify;
 mod whoami;
 mod witness;
 
+pub use crate::apply::{ApplyOptions, Folder, apply_folder};
 pub use crate::command::{ClientCommand, Program};
-pub use crate::doctor::{Changed, warn_about_changes};
 pub use crate::policy::sources::{Sources, shown};
 pub use crate::policy::{apply_set, checked};
 pub use crate::witness::{WitnessArgs, witness};
