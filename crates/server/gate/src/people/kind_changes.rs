@@ -40,46 +40,60 @@ pub struct ChangeColumn {
 
 impl KindChanges {
     pub(super) fn new(members: &[&Summary]) -> Self {
-        let mut lists = Vec::<Vec<&NumberChanges>>::new();
-        for one in members.iter().flat_map(|member| numbers(member)) {
-            let has_room = lists.len() < COLUMNS_MAX;
-            match lists.iter_mut().find(|list| list[0].field == one.field) {
-                Some(list) => list.push(one),
-                None if has_room => lists.push(vec![one]),
-                None => {}
+        let (mut lists, mut incomplete) = (Vec::<Vec<&NumberChanges>>::new(), 0);
+        let (mut with_unusual, mut others) = (0, Vec::with_capacity(members.len()));
+        for member in members {
+            let Some(changes) = &member.changes else {
+                incomplete += 1;
+                continue;
+            };
+            let replaces_amount = changes.values.iter().any(ValueChange::replaces_amount);
+            incomplete += usize::from(changes.is_sample || replaces_amount);
+            if replaces_amount {
+                with_unusual += 1;
+            } else {
+                others.push(&changes.numbers);
+            }
+            for one in &changes.numbers {
+                let has_room = lists.len() < COLUMNS_MAX;
+                match lists.iter_mut().find(|list| list[0].field == one.field) {
+                    Some(list) => list.push(one),
+                    None if has_room => lists.push(vec![one]),
+                    None => {}
+                }
             }
         }
-        let is_whole = |member: &Summary| {
-            member.changes.as_ref().is_some_and(|one| !one.is_sample)
-                && replaced_amounts(member).next().is_none()
-        };
-        let changes = Self {
-            columns: lists.iter().map(|list| ChangeColumn::new(list)).collect(),
-            with_unusual: 0,
-            incomplete: members.iter().filter(|member| !is_whole(member)).count(),
-        };
-        let with_unusual = members.iter().filter(|member| changes.has_unusual(member)).count();
-        Self { with_unusual, ..changes }
+        let columns = lists.iter().map(|list| ChangeColumn::new(list)).collect();
+        let mut kind = Self { columns, with_unusual, incomplete };
+        for numbers in others {
+            kind.with_unusual += usize::from(numbers.iter().any(|one| kind.stands_out(one)));
+        }
+        kind
     }
 
     /// The amounts that a member replaces by something else than a number, and its largest change
     /// in each field, where that is unusual.
     pub fn unusual<'a>(&'a self, member: &'a Summary) -> impl Iterator<Item = &'a ValueChange> {
-        let stands_out = |one: &&NumberChanges| {
-            let (size, mut columns) = (one.largest.size, self.columns.iter());
-            one.largest.is_fivefold()
-                || columns.find(|column| column.field == one.field).is_some_and(|column| {
-                    let median = column.median_size;
-                    size > median && size >= UNUSUAL_SIZE_MIN.max(UNUSUAL_FACTOR * median)
-                })
-        };
-        replaced_amounts(member).chain(numbers(member).filter(stands_out).map(|one| &one.largest))
+        member.changes.iter().flat_map(move |changes| {
+            let replaced = changes.values.iter().filter(|one| one.replaces_amount());
+            let numbers = changes.numbers.iter().filter(move |one| self.stands_out(one));
+            replaced.chain(numbers.map(|one| &one.largest))
+        })
     }
 
     /// Whether a member has an unusual change.
     #[must_use]
     pub fn has_unusual(&self, member: &Summary) -> bool {
         self.unusual(member).next().is_some()
+    }
+
+    fn stands_out(&self, one: &NumberChanges) -> bool {
+        let size = one.largest.size;
+        let is_above = |column: &ChangeColumn| {
+            let median = column.median_size;
+            size > median && size >= UNUSUAL_FACTOR * median && column.field == one.field
+        };
+        size >= UNUSUAL_SIZE_MIN && (one.largest.is_fivefold() || self.columns.iter().any(is_above))
     }
 }
 
@@ -95,12 +109,4 @@ impl ChangeColumn {
             median_size: median_size(&mut Vec::from_iter(list.iter().map(|one| one.median_size))),
         }
     }
-}
-
-fn replaced_amounts(member: &Summary) -> impl Iterator<Item = &ValueChange> {
-    member.changes.iter().flat_map(|changes| &changes.values).filter(|one| one.replaces_amount())
-}
-
-fn numbers(member: &Summary) -> impl Iterator<Item = &NumberChanges> {
-    member.changes.iter().flat_map(|changes| &changes.numbers)
 }
