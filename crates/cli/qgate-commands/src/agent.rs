@@ -9,6 +9,8 @@ use qgate_terminal::output::{Column, cell, harmless, note};
 use serde_json::Value;
 use types::Role;
 
+use crate::duration::seconds;
+
 const SHOWN_ONCE: &str = "this key is shown once; store it now";
 
 const LIST: &[Column<api::ListedAgent>] = &[
@@ -270,27 +272,11 @@ fn role(text: &str) -> Result<Role, String> {
     text.parse().map_err(|()| format!("no such role; the roles are {names}"))
 }
 
-/// Seconds of a time like `90s`, `30m`, `1h` or `7d`.
-pub(crate) fn seconds(text: &str) -> Result<u64, String> {
-    yaml_reader::duration::parse_seconds(text).ok_or("write it like 90s, 1h or 7d".into())
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn overlaps_are_read_as_seconds() {
-        let cases = [("0s", 0), ("90s", 90), ("30m", 1_800), ("1h", 3_600), ("1w", 604_800)];
-        for (text, expected) in cases {
-            assert_eq!(seconds(text), Ok(expected), "{text}");
-        }
-        for bad in ["", "s", "5", "1 month", "-1h", "1.5s", "é", "99999999999999999999d"] {
-            assert!(seconds(bad).is_err(), "{bad}");
-        }
-    }
 
     #[test]
     fn a_registration_says_what_was_said_and_nothing_else() {

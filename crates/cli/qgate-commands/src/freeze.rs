@@ -13,7 +13,7 @@ use qgate_terminal::output::{Column, cell, harmless, note};
 use types::limits::FREEZE_WAIT_MS_MAX;
 use types::{FREEZE_SCOPES, LogTime, glob};
 
-use crate::agent::seconds;
+use crate::duration::seconds;
 
 const COLUMNS: &[Column<api::Freeze>] = &[
     ("freeze", |row| cell(&row.id)),

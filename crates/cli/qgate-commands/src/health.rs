@@ -8,7 +8,7 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::cell;
 
-use crate::agent::seconds;
+use crate::duration::seconds;
 
 /// The timeout of one request: whatever runs this check has a timeout of its own.
 const ASK: Duration = Duration::from_secs(4);

@@ -16,6 +16,7 @@ mod completion;
 mod context;
 mod destination;
 mod doctor;
+mod duration;
 mod execution;
 mod freeze;
 mod health;

@@ -15,8 +15,8 @@ use qgate_terminal::recovery::{
 };
 use types::limits::CLUSTER_CHANGE_MS_MAX;
 
-use crate::agent::seconds;
 use crate::cluster::certificates::CertificatesArgs;
+use crate::duration::seconds;
 use crate::intent::precaution::Release;
 
 mod backup;

@@ -13,7 +13,7 @@ use qgate_terminal::global::{Global, IntentRef};
 use qgate_terminal::output::{Column, cell, filled};
 use types::limits::WAIT_MS_MAX;
 
-use crate::agent::seconds;
+use crate::duration::seconds;
 use crate::intent::rollback;
 use crate::intent::view::waiting_for;
 

@@ -12,7 +12,7 @@ use serde_json::Number;
 use types::{DelegationId, IntentId, LogTime, StandingId};
 
 use super::id;
-use crate::agent::seconds;
+use crate::duration::seconds;
 
 const STANDING: &[Column<api::StandingApproval>] = &[
     ("standing approval", |row| cell(&row.id)),

@@ -7,7 +7,7 @@ use qgate_terminal::global::Global;
 use qgate_terminal::names::{self, Names, label};
 use qgate_terminal::output::{Column, cell, without_values};
 
-use crate::agent::seconds;
+use crate::duration::seconds;
 use crate::policy::warn;
 
 const COLUMNS: &[Column<api::GroupSaved>] = &[

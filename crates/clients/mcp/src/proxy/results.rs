@@ -59,8 +59,8 @@ async fn acceptable(state: &State, caller: &Caller, intent: &Intent, result: Obj
     {
         return result;
     }
-    let note = "The write was made, so do not retry it. This is marked as an error only because the \
-                tool's own result was not recorded.";
+    let note = "The write was made, so do not retry it. This is marked as an error only because \
+                the tool's own result was not recorded.";
     noting(result, note).with("isError", &true)
 }
 

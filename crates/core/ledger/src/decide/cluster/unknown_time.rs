@@ -150,8 +150,8 @@ pub(crate) fn take_precaution(
             };
             end.filter(is_ahead).map(|end| {
                 format!(
-                    "{cause}, so this may repeat one or exceed a limit. Check its target before you \
-                     decide. Such intents are held until {}, or until an operator runs \
+                    "{cause}, so this may repeat one or exceed a limit. Check its target before \
+                     you decide. Such intents are held until {}, or until an operator runs \
                      {END_COMMAND}",
                     shown_time(end)
                 )
