@@ -41,7 +41,9 @@ def fill(gate: DevGate, port: int) -> list[str]:
     """Holds one change of each record, and returns some of their ids once all are previewed."""
     route = "PUT /v1/destinations/crm"
     send(gate, route, destination(port, 1), role="admin", media_type="application/yaml")
-    payloads = [{"records": [{"id": key, "set": {"score": old * 2}}]} for key, old in SCORES.items()]
+    payloads = [
+        {"records": [{"id": key, "set": {"score": old * 2}}]} for key, old in SCORES.items()
+    ]
     lines = [json.dumps({"resource": "crm", "payload": payload}) for payload in payloads]
     for first in range(0, len(lines), SUBMITS_AT_A_TIME):
         body = "\n".join(lines[first : first + SUBMITS_AT_A_TIME])

@@ -1,12 +1,12 @@
 //! `qgate init`: its printed commands work, its examples are right, and it overwrites nothing.
 
 use std::fs;
-use std::net::TcpListener;
 
 use serde_json::json;
 use tempfile::TempDir;
 
 use super::{Site, shell, succeeded, write};
+use crate::support::ports::base_port;
 use crate::support::postgres::Postgres;
 use crate::support::{qgate, until};
 
@@ -94,8 +94,7 @@ fn nothing_is_written_over_a_file_or_for_an_impossible_cluster() {
 
 #[tokio::test]
 async fn the_uncommented_examples_guard_a_database() {
-    let (database, mail) = (Postgres::start("", &[]), TcpListener::bind("127.0.0.1:0").unwrap());
-    mail.set_nonblocking(true).unwrap();
+    let (database, closed_port) = (Postgres::start("", &[]), base_port());
     let mut site = Site::init(&[]);
     let example = fs::read_to_string(site.folder.join("destinations/crm.contacts.yaml")).unwrap();
     let grants: String = example.lines().filter_map(|line| line.strip_prefix("##   ")).collect();
@@ -111,16 +110,17 @@ async fn the_uncommented_examples_guard_a_database() {
     );
     site.follow_instructions();
     site.add_reviewers();
-    site.run(&format!(
+    let printed = site.run(&format!(
         r"sed -i -E 's/^( *)# /\1/; s/(db|mail)\.example/127.0.0.1/' */*.yaml
         sed -i 's/5432/{}/; s/tls: require/tls: off/; s/: crm$/: postgres/' destinations/*
-        sed -i 's/587/{}/' channels/*
+        sed -i 's/587/{closed_port}/' channels/*
         qgate policy lint --strict policies
         qgate policy test policies
-        qgate apply .",
+        qgate apply . 2>&1",
         database.port,
-        mail.local_addr().unwrap().port()
     ));
+    assert!(printed.contains("warning: channel mail: connection"), "{printed}");
+    assert!(!printed.contains("warning: destination"), "{printed}");
 
     let records: Vec<_> = (1..=11).map(|id| json!({ "id": id, "set": { "phone": "1" } })).collect();
     let intent = json!({ "resource": "crm.contacts", "payload": { "records": records } });
@@ -129,7 +129,8 @@ async fn the_uncommented_examples_guard_a_database() {
     let (agent, alice) = (key("qgate agent register bot"), key("qgate agent rotate-key alice"));
     let held = site.json(&format!("qgate --key {agent} intent submit intent.json"));
     let id = held["intentId"].as_str().unwrap();
-    until("the gate calls the mail server", || mail.accept().ok());
+    let shown = || site.json(&format!("qgate intent show {id}"));
+    until("it has its preview", || (shown()["waiting_for"]["kind"] == "people").then_some(()));
     site.run(&format!("qgate --key {alice} intent approve {id} --yes && qgate intent wait {id}"));
     let written = admin.query("SELECT id FROM contacts WHERE phone = '1'", &[]).await.unwrap();
     assert_eq!(written.len(), 11);
