@@ -195,6 +195,7 @@ def test_the_page_leads_to_an_approved_write_and_its_undo(home, crm, postgres_po
     assert phones(crm) == ["old"] * 6 + ["555-0777"] + ["old"] * 6
     intent = reader.samples["int_2c2846cac3071a90"]
     assert log.read_text().endswith(f"written as {intent}\n")
-    test, held = (mailbox.mails.get(timeout=DEADLINE) for _ in range(2))
-    assert test[0] == held[0] == ["alice@acme.example", "bob@acme.example"]
-    assert re.search(rf"https://localhost:{port}/\S*{intent}", held[1])
+    for words in ["Test message", f"https://localhost:{port}/#/intent/{intent}"]:
+        mails = [mailbox.mails.get(timeout=DEADLINE) for _ in range(2)]
+        assert sorted(to for (to,), _ in mails) == ["alice@acme.example", "bob@acme.example"]
+        assert all(words.lower() in text.lower() for _, text in mails), mails
