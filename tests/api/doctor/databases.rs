@@ -137,9 +137,10 @@ async fn wrong_names_and_settings_are_named() {
     let policy = "lookups:\n  \
         typo: {destination: notes, query: 'select bdoy from notes'}\n  \
         lost: {destination: gone, query: 'select 1'}\n\
-        gates: [{name: notes, resource: notes, policies: [require_approval: always]}]";
+        gates: [{name: notes, resource: notes, policies: [block_when: before.athor == 'ada']}]";
     apply(&node, policy).await;
     let report = doctor(&node, &[]);
+    assert!(find(&report, "notes rules", "warning").message.contains("`before.athor`"));
     for (name, _, _, check, expected) in cases {
         let found = format!("{:?}", find(&report, &format!("{name} {check}"), "problem"));
         assert!(found.contains(expected), "{found}");

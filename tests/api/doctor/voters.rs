@@ -92,7 +92,9 @@ async fn a_group_that_has_lost_its_member_fails_its_rule_and_the_undo() {
     let report = doctor(&node, &[]);
     for check in ["policies reviewers", "crm.* undo_reviewers"] {
         let cure = find(&report, check, "problem").cure.as_deref();
-        assert_eq!(cure, Some("add 1 more reviewer to `finance` with `qgate group put`"));
+        let expected = "add 1 more reviewer to `finance` in the group's file, \
+                        or with `qgate group put`";
+        assert_eq!(cure, Some(expected));
     }
     run(&["group", "put", "finance", "--member", &ids[1]]);
     assert_problems(&doctor(&node, &[]), &["crm.* address"]);

@@ -98,8 +98,8 @@ fn all_problems_are_reported_at_once_and_nothing_changes() {
         "also defines the destination `notes.*`",
         "./groups/a b.yaml:1:1: a group's name",
         "./groups/empty.yaml:1:1: expected a mapping",
-        "./groups/legal.yaml:3:5: found nobody named `alise`; register them as a reviewer first \
-         (did you mean `alice`?)",
+        "./groups/legal.yaml:3:5: found nobody named `alise`; add them with `qgate person add` \
+         first (did you mean `alice`?)",
         "./policies/eu/hr.yml:6:1: no group is named `hr`",
         "./policies/lists.ymal:1:1: ",
         "./policies/refunds.yaml:2:1: look-up `order` reads the destination `shop`",
@@ -133,6 +133,23 @@ fn a_rule_is_checked_against_the_members_that_its_group_will_have() {
     assert_mentions(&site.refused("qgate apply ."), &["several are named `carol`", second]);
     site.run(&format!("qgate agent revoke {second}"));
     assert_eq!(site.run("qgate apply . 2>&1"), "Nothing to change.\n");
+
+    site.write("groups/legal.yaml", "members: [alice, bob, carol]");
+    assert_mentions(&site.run("qgate person remove bob 2>&1"), &["any channel"]);
+    assert_mentions(&site.run("qgate apply . 2>&1"), &["`bob` has no access any more"]);
+}
+
+#[test]
+fn a_renamed_file_is_noticed() {
+    let site = Site::running();
+    site.write("destinations/crm.contacts.yaml", "kind: worker");
+    site.run("qgate apply . && mv destinations/crm.contacts.yaml destinations/contacts.yaml");
+    site.run("mv policies/gates.yaml policies/contacts.yaml");
+    assert_mentions(&site.refused("qgate apply ."), &["if you have renamed"]);
+    let said = site.run("qgate apply . --prune --dry-run 2>&1");
+    assert_mentions(&said, &["the policies name `crm.contacts`, which would have no destination"]);
+    site.run("mv destinations/contacts.yaml destinations/crm.contacts.yaml");
+    assert!(!site.run("qgate apply . --prune 2>&1").contains("warning"));
 }
 
 #[test]

@@ -30,6 +30,7 @@ async fn development_reviewers_stand_in_for_a_group_and_edits_are_applied() {
     wait_for("dev.log", "destinations/notes.yaml:1:7: ");
     site.write("destinations/notes.yaml", "kind: worker");
     wait_for("dev.out", "created destination notes");
+    wait_for("dev.log", "this gate makes real writes");
     fs::remove_file(site.folder.join("destinations/notes.yaml")).unwrap();
     wait_for("dev.out", "deleted destination notes");
 }

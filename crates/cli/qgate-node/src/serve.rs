@@ -473,7 +473,8 @@ fn check_data(config: &Config) -> Result<bool, Failure> {
         );
         return Err(Failure::refused(what).next(format!(
             "if the cluster's other nodes still exist, remove this one and let it join under a new \
-             id (docs/reference/cluster.md); to create a new cluster, delete {} first",
+             id (docs/reference/cluster.md); otherwise restore a backup \
+             (docs/guides/operate/recovery.md); to create a new cluster, delete {} first",
             mark.display()
         )));
     }

@@ -114,7 +114,9 @@ impl NodeDoctor {
             let message =
                 "this cluster is a restored copy or may be replaced, so it connects nowhere";
             let check = DoctorCheck::new("cluster", None, "mode", CheckResult::Warning, message);
-            checks.push(check.with_cure("run `qgate doctor` on the cluster that is in production"));
+            let cure = "run `qgate doctor` on the cluster that is in production, or here after the \
+                        take-over that docs/guides/operate/recovery.md describes";
+            checks.push(check.with_cure(cure));
         }
         Ok(checks)
     }
@@ -219,7 +221,7 @@ impl Subject {
             }
             Self::Channel(channel) => channels::examine(context, channel, checks).await,
             Self::Sink(sink, fault) => {
-                sinks::examine(context, sink, fault.as_deref(), checks).await
+                sinks::examine(context, sink, fault.as_deref(), checks).await;
             }
             Self::Unknown(kind, _) => report_unknown(kind, checks),
             Self::Backup => backup::examine(context, checks).await,

@@ -82,6 +82,12 @@ impl Folder {
             && (&self.subfolders, &self.problems) == (&other.subfolders, &other.problems)
     }
 
+    /// Whether it defines a destination, a channel or a sink.
+    #[must_use]
+    pub fn reaches_other_systems(&self) -> bool {
+        self.subfolders.iter().any(|(kind, files)| *kind != Kind::Group && !files.is_empty())
+    }
+
     /// When each file was last saved, as far as that can be read now.
     #[must_use]
     pub fn saved_at(&self) -> Vec<Option<SystemTime>> {

@@ -119,7 +119,13 @@ impl<'a> GroupReader<'a> {
     fn read_member(&self, node: &Node, report: &mut Report<'_>) -> Option<&'a api::ListedAgent> {
         let name = report.any_text(node)?;
         match self.find(&name).as_slice() {
-            [member] => return Some(*member),
+            [member] => {
+                if member.profile.status == api::AgentStatus::Revoked {
+                    let advice = "remove them here, and their address from any channel";
+                    report.warn(node, &format!("`{name}` has no access any more; {advice}"));
+                }
+                return Some(*member);
+            }
             [] => self.report_missing(node, &name, report),
             several => {
                 let described =
@@ -138,7 +144,7 @@ impl<'a> GroupReader<'a> {
             let stand_ins = self.options.stand_ins.join(", ");
             return report.warn(node, &format!("{missing}, so {stand_ins} join the group"));
         }
-        let advice = "register them as a reviewer";
+        let advice = "add them with `qgate person add`";
         if self.options.allow_missing_members {
             return report.warn(node, &format!("{missing}; {advice}, then apply the folder again"));
         }

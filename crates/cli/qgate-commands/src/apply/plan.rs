@@ -208,7 +208,7 @@ impl Planner<'_> {
             let path = self.folder.directory.join("policies").join(format!("{id}.yaml"));
             let message = format!(
                 "this file is missing, but its policy is in force; keep the policy with `qgate \
-                 policy show {} > {}`, or delete it with --prune",
+                 policy show {} > {}`, or use --prune if you have renamed or deleted it",
                 word(id),
                 word(&path.to_string_lossy())
             );

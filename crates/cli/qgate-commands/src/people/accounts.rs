@@ -87,6 +87,8 @@ pub(crate) async fn run(global: &Global, command: PersonCommand) -> Outcome {
             let person = person_named(&client, name).await?;
             let answer = agent::change(&client, person, "revoke", &api::Empty {}).await?;
             output.answer(&answer, agent::CHANGED);
+            output
+                .remark("to stop their mail, remove their address from any channel that lists it");
         }
     }
     Ok(Exit::Done)

@@ -6,7 +6,7 @@
 use client::Client;
 use qgate_commands::{ApplyOptions, Folder, apply_folder};
 use qgate_terminal::failure::Failure;
-use qgate_terminal::output::{Format, Output};
+use qgate_terminal::output::{Format, Output, note};
 
 use crate::dev::keys::REVIEWERS;
 use crate::dev::policies::raise_level_for;
@@ -29,6 +29,12 @@ pub(crate) async fn apply(dir: &DevDir, admin: &Client, folder: &Folder) -> Resu
         stand_ins: REVIEWERS.map(str::to_owned).to_vec(),
     };
     apply_folder(admin, folder, &options, Output::new(Format::Table)).await?;
+    if folder.reaches_other_systems() {
+        note(
+            "warning: this gate makes real writes and sends real messages to the systems that the \
+             folder names; make sure that they are not those of production",
+        );
+    }
     if let Some((sources, compiled)) = policies.zip(compiled) {
         dir.record_applied(sources, &compiled);
     }

@@ -40,10 +40,9 @@ pub(super) async fn examine(
     }
     let missing = if target.takes_statements {
         for_statements(catalogue, target, checks).await?
-    } else if let Some(table) = existing_table(catalogue, target, GRANTS, checks).await? {
-        Some(for_records(catalogue, target, &table, before_fields, checks))
     } else {
-        None
+        let table = existing_table(catalogue, target, GRANTS, checks).await?;
+        table.map(|table| for_records(catalogue, target, &table, before_fields, checks))
     };
     let for_effects = for_effects(catalogue, target, checks).await?;
     let for_writes = missing.iter().flat_map(|missing| missing.for_writes.clone());
@@ -115,6 +114,13 @@ fn for_records(
     writes.on_columns(Select, |column| {
         before_fields.iter().any(|field| field.eq_ignore_ascii_case(&column.name))
     });
+    for field in before_fields {
+        if !table.columns.iter().any(|column| field.eq_ignore_ascii_case(&column.name)) {
+            let name = &target.table;
+            let message = format!("a rule reads `before.{field}`, but {name} has no such column");
+            checks.warn("rules", message, "correct the name in the policy");
+        }
+    }
     let others = record_needs(target, table, &is_allowed).beyond(&writes).statements(user);
     if !others.is_empty() {
         let message = format!("intents may write every column, but {user} may write only some");

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ledger::forms::people::GroupRow;
-use ledger::forms::table::{self, Table};
+use ledger::forms::people::{GroupRow, group_key};
 use ledger::query::{Overlay, Read};
 use policy::PolicySet;
 use policy_compiler::{Compiled, SourceFile};
+use types::destination::serving;
 use types::{Channel, Destination, NamespaceId, Sink};
 use yaml_reader::Problem;
 
@@ -60,10 +60,11 @@ impl Gate {
         self.set_after::<Sink>(namespace, "sinks", &changes.sinks, &mut problems).await?;
         problems.extend(self.check_channel_people(namespace, changes, &channels).await?);
 
-        let mut policies = Findings::default();
+        let (mut policies, mut warnings) = (Findings::default(), Vec::new());
         if let Some(files) = changes.policies.clone() {
             match self.pool().large(move || policy_compiler::compile(&files)).await? {
                 Ok(compiled) => {
+                    warnings = lost_destinations(&compiled.set, changes, &destinations);
                     policies = self.check_policies(namespace, changes, &compiled).await?;
                     policies.problems.extend(failing_lookups(
                         &compiled.set,
@@ -75,7 +76,8 @@ impl Gate {
             }
         }
         problems.extend(below("policies", policies.problems));
-        Ok(Findings { problems, warnings: below("policies", policies.warnings) })
+        warnings.extend(below("policies", policies.warnings));
+        Ok(Findings { problems, warnings })
     }
 
     /// The documents of one kind after the changes, without those that cannot be parsed.
@@ -148,14 +150,33 @@ fn with_groups<'s>(
 ) -> Overlay<&'s dyn Read> {
     let mut view = Overlay::new(state);
     for (name, group) in &changes.groups {
-        let mut key = table::prefix(namespace, Table::Groups);
-        key.extend_from_slice(name.as_bytes());
+        let key = group_key(namespace, name);
         match group {
             Some(row) => view.put(key, types::codec::encode(row)),
             None => view.delete(key),
         }
     }
     view
+}
+
+/// A warning for each deleted destination whose resource a policy still names.
+fn lost_destinations(
+    set: &PolicySet,
+    changes: &ConfigurationChanges,
+    destinations: &[Destination],
+) -> Vec<Problem> {
+    let is_named = |name: &str| set.scopes().any(|scope| set.resources_of(scope).contains(&name));
+    let deleted = changes.destinations.iter().filter(|(_, yaml)| yaml.is_none());
+    let lost = deleted.filter(|(name, _)| is_named(name) && serving(destinations, name).is_none());
+    let warning = |(name, _): (&String, _)| {
+        let message = format!(
+            "the policies name `{name}`, which would have no destination; if the gate should still \
+             make its writes, keep the file under this name"
+        );
+        let file = format!("destinations/{name}.yaml");
+        Problem { file, line: 1, column: 1, message, nearest: None }
+    };
+    lost.map(warning).collect()
 }
 
 fn failing_lookups(

@@ -226,8 +226,7 @@ impl Gate {
             }
             (set, problems)
         });
-        let parsed = reading.await?;
-        Ok(parsed)
+        Ok(reading.await?)
     }
 }
 

@@ -316,7 +316,9 @@ pub(crate) fn grant_key(namespace: NamespaceId, table: Table, of: AgentId, id: u
     key
 }
 
-pub(crate) fn group_key(namespace: NamespaceId, name: &str) -> Vec<u8> {
+/// The key of a [`GroupRow`].
+#[must_use]
+pub fn group_key(namespace: NamespaceId, name: &str) -> Vec<u8> {
     let mut key = prefix(namespace, Table::Groups);
     key.extend_from_slice(name.as_bytes());
     key

@@ -130,7 +130,8 @@ impl Census {
         let groups = Vec::from_iter(shortage.groups.iter().chain(&shortage.visible_to).cloned());
         if !groups.is_empty() {
             let groups = groups.join("`, `");
-            return check.with_cure(format!("add {more} to `{groups}` with `qgate group put`"));
+            let how = "in the group's file, or with `qgate group put`";
+            return check.with_cure(format!("add {more} to `{groups}` {how}"));
         }
         if self.has_sign_on {
             let cure = format!("have {more} sign in, because the gate counts only those who have");
