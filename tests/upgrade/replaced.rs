@@ -69,6 +69,7 @@ async fn only_a_take_over_by_the_current_build_stops_a_cluster() {
     let raised = old.qgate(key.trim(), &["cluster", "raise-level"]);
     assert!(raised.status.success(), "{raised:?}");
     old.take_over().await;
+    old.admin.post(&["v1", "cluster", "end-precaution"], &json!({})).await.unwrap();
     claim(&old, 3).await.unwrap();
     assert!(chosen_by(Build::Current, home).starts_with(&old_id));
 }
