@@ -20,7 +20,9 @@ from statistics import median
 from typing import Any
 from urllib.request import Request, urlopen
 
-from undo import SCORES, SUBMITS_AT_A_TIME, Crm, DevGate, Server, destination, send
+from undo import SCORES, SUBMITS_AT_A_TIME, Crm, Server, destination, send
+
+from quorum_gate.testing import DevGate  # `undo` has put the SDK on the path.
 
 POLICIES = """gates: [{name: prices, resource: crm, policies: [
     require_approval_if_changes_over: {percent: 10}]}]"""
