@@ -6,6 +6,8 @@
 
 #[path = "proxy/bodies.rs"]
 mod bodies;
+#[path = "proxy/multipart.rs"]
+mod multipart;
 #[path = "proxy/openapi.rs"]
 mod openapi;
 mod support;

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use memchr::memmem;
-use payloads::http::multipart::{self, BOUNDARY};
+use payloads::http::multipart::{self, BOUNDARY, Charset};
 use payloads::http::{Format, form};
 use serde_json::{Value, json};
 
@@ -54,12 +54,11 @@ impl Body {
         if is_clear && media == "application/x-www-form-urlencoded" {
             return Self::form(&bytes, route);
         }
-        let is_read = route.is_some_and(|route| route.read);
-        let fixed = if is_read { None } else { with_fixed_boundary(content_type, &bytes) };
         if media == "multipart/form-data" && route.is_some_and(|route| route.multipart) {
-            let bytes = fixed.filter(|_| is_clear).ok_or("its multipart boundary is ambiguous")?;
-            return Self::from_fields(Format::Multipart, multipart::decode(&bytes)?, bytes, route);
+            return Self::multipart(content_type, &bytes, route);
         }
+        let is_read = route.is_some_and(|route| route.read);
+        let fixed = if is_read { None } else { with_fixed_boundary(content_type, &bytes).ok() };
         let bytes = fixed.unwrap_or(bytes);
         let (format, value) = match str::from_utf8(&bytes) {
             Ok(text) if is_clear && !text.contains('\0') => (Format::Text, json!(text)),
@@ -87,6 +86,26 @@ impl Body {
         Self::from_fields(Format::Form, fields, bytes.into(), route)
     }
 
+    fn multipart(
+        content_type: &mut String,
+        bytes: &[u8],
+        route: Option<&Route>,
+    ) -> Result<Self, String> {
+        let bytes = with_fixed_boundary(content_type, bytes)?;
+        let charset = Charset::from_content_type(content_type).unwrap_or(Charset::Utf8);
+        if charset == Charset::Other || content_type.contains(',') {
+            let why = "the Content-Type of its multipart form must have one type, and no charset \
+                       but UTF-8 or one such as ISO-8859-1";
+            return Err(why.into());
+        }
+        let fields = multipart::decode(&bytes, charset)?;
+        if charset == Charset::SingleByte {
+            // Apache's client says so by default, and some servers would apply it to all fields.
+            *content_type = format!("multipart/form-data; charset=UTF-8; boundary={BOUNDARY}");
+        }
+        Self::from_fields(Format::Multipart, fields, bytes, route)
+    }
+
     /// A write must declare its lists, because a server may read only one of the values.
     fn from_fields(
         format: Format,
@@ -108,28 +127,36 @@ impl Body {
     }
 }
 
-/// Returns `None`, and so leaves the body as it is, unless all parsers find the same delimiters.
-fn with_fixed_boundary(content_type: &mut String, bytes: &[u8]) -> Option<Bytes> {
-    let (media, boundary) = content_type.split_once("boundary=")?;
-    let is_taken = memmem::find(bytes, BOUNDARY.as_bytes()).is_some();
-    if is_taken || !media.starts_with("multipart/") || boundary.contains(';') {
-        return None;
+/// Fails, and leaves the content type as it is, unless all parsers find the same delimiters.
+fn with_fixed_boundary(content_type: &mut String, bytes: &[u8]) -> Result<Bytes, String> {
+    let unclear = "its Content-Type must be in lower case, and have one multipart boundary";
+    let (media, rest) = content_type.split_once("boundary=").ok_or(unclear)?;
+    let (boundary, further) = rest.split_at(rest.find(';').unwrap_or(rest.len()));
+    let has_another = [media, further].iter().any(|it| it.to_lowercase().contains("boundary"));
+    if has_another || !media.starts_with("multipart/") || boundary.matches('"').count() % 2 == 1 {
+        return Err(unclear.into());
+    }
+    if memmem::find(bytes, BOUNDARY.as_bytes()).is_some() {
+        return Err("its multipart body contains the proxy's own boundary".into());
     }
     let dashed = format!("--{}", boundary.trim_matches('"'));
-    let rest = bytes.strip_prefix(dashed.as_bytes())?;
+    let rest = bytes.strip_prefix(dashed.as_bytes());
+    let rest = rest.ok_or("its multipart body must begin with the boundary of its Content-Type")?;
     // Google's Python client ends its lines without a carriage return.
     let newline: &[u8] = if rest.starts_with(b"\n") { b"\n" } else { b"\r\n" };
     let (mut fixed, mut from) = (format!("--{BOUNDARY}").into_bytes(), 0);
-    for at in memmem::find_iter(rest, &format!("\n{dashed}")) {
+    for (part, at) in (1..).zip(memmem::find_iter(rest, &format!("\n{dashed}"))) {
         let (before, after) = (&rest[from..=at], &rest[at + 1 + dashed.len()..]);
         if !before.ends_with(newline) || !(after.starts_with(newline) || after.starts_with(b"--")) {
-            return None;
+            return Err(format!(
+                "in part {part} of its multipart body, a line is a boundary for only some servers"
+            ));
         }
         fixed.extend_from_slice(before);
         fixed.extend_from_slice(format!("--{BOUNDARY}").as_bytes());
         from = at + 1 + dashed.len();
     }
     fixed.extend_from_slice(&rest[from..]);
-    *content_type = format!("{media}boundary={BOUNDARY}");
-    Some(fixed.into())
+    *content_type = format!("{media}boundary={BOUNDARY}{further}");
+    Ok(fixed.into())
 }

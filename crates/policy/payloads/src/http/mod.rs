@@ -2,6 +2,7 @@
 //!
 //! The proxy and the gate share this, so the gate accepts only revisions that the proxy can send.
 
+mod disposition;
 pub mod form;
 pub mod multipart;
 
