@@ -17,6 +17,8 @@ ROOT = Path(__file__).parents[2]
 EXAMPLE = ROOT / "examples/proxy"
 SHIPPED = ["stripe", "salesforce", "hubspot", "github", "slack"]
 CLIENT_SECRET = {"SCORING_TOKEN": "example-scoring-token"}
+# Unlike Stripe, the mock makes a write again when its key is repeated.
+IGNORES_KEYS = {"honours_keys_for": "0s"}
 GH_SETTINGS = {
     "DO_NOT_TRACK": "1",
     "GH_ENTERPRISE_TOKEN": "unused",
@@ -154,7 +156,7 @@ def proxy_for_service(
         "outbound": {"allow": ["127.0.0.1/32"]},
         "secrets": {name: {"env": "VENDOR_TOKEN", "hosts": ["127.0.0.1"]}},
         "clients": {"scoring": client},
-        "services": {name: {**place, **service}},
+        "services": {name: {**place, **IGNORES_KEYS, **service}},
     }
     env = {"VENDOR_TOKEN": vendor.TOKEN, **next(gate.rotating_keys())}
     return Proxy(processes, gate, json.dumps(config | settings), env)
@@ -165,6 +167,7 @@ def proxy_for_all_services(
 ) -> Proxy:
     """Each service has the mock as its origin, the alias NAME.test, and a port in NAME_PORT."""
     services: dict[str, dict[str, object]] = {name: {"use": name} for name in SHIPPED}
+    services["stripe"].update(IGNORES_KEYS)
     services["kubernetes"] = {
         "credentials": {"Authorization": "Bearer ${secret:kubernetes}"},
         "routes": [{"match": "GET /**", "read": True}],

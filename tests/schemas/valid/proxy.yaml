@@ -23,6 +23,7 @@ services:
     wait: 0s
     repeat_window: 10m
     key_lifetime: 30d
+    honours_keys_for: 24h
     timeout: 2m
     failed_without_effect: [400]
     failed_when: {ok: [false]}

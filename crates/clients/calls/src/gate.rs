@@ -15,7 +15,8 @@ use crate::json::Object;
 use crate::limits::GATE_WRITE_WAIT;
 use crate::names::{resource_of, tool_of};
 use crate::nonces::Nonces;
-use crate::order::{self, Keep, Order, Outcome};
+use crate::order::{self, Keep, Order};
+use crate::repeat::TARGET_KEY;
 use crate::user::UserId;
 
 const TRIGGER: &str = "write";
@@ -79,6 +80,8 @@ pub struct Repeats<'r> {
     pub window: Duration,
     /// Calls with different keys do not repeat each other.
     pub key: Option<&'r str>,
+    /// What the call's target recognises a repeat by. See [`Gate::claim_again`].
+    pub target_key: Option<&'r str>,
 }
 
 /// The intent of a call, with its order if the submit has claimed it.
@@ -314,10 +317,18 @@ impl Gate {
         run: Option<&str>,
         repeats: Option<Repeats<'_>>,
     ) -> Result<Claim, Error> {
+        self.send_claim(id, |request| identified(request, run, repeats)).await
+    }
+
+    pub(crate) async fn send_claim(
+        &self,
+        id: &str,
+        describe: impl FnOnce(Request) -> Request,
+    ) -> Result<Claim, Error> {
         let body = api::ExecuteRequest { mode: None, lease: self.lease.map(seconds) };
         // Its Idempotency-Key is random: under a shared one, two proxies would get the same order.
         let request = Request::post(&["v1", "intents", id, "execute"], &body);
-        let answer = match self.client.send(identified(request, run, repeats)).await {
+        let answer = match self.client.send(describe(request)).await {
             Ok(answer) => answer,
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
                 let stays = ["frozen", "window_held", "submitter_inactive", "lookup_unavailable"];
@@ -344,7 +355,7 @@ impl Gate {
     ) -> Result<Option<Box<Order>>, Error> {
         let order = Order::of(self, intent, order)?;
         if is_repeat && !order.renew().await? {
-            order.report(&Outcome::not_done("the order ended before the call was sent")).await;
+            order.report_unused().await;
             return Ok(None);
         }
         Ok(Some(Box::new(order)))
@@ -449,7 +460,8 @@ impl Gate {
 }
 
 fn identified(mut request: Request, run: Option<&str>, repeats: Option<Repeats<'_>>) -> Request {
-    if let Some(Repeats { window, key }) = repeats {
+    if let Some(Repeats { window, key, target_key }) = repeats {
+        request = target_key.into_iter().fold(request, |to, key| to.header(TARGET_KEY, key));
         request = request.query("repeat_window", seconds(window)).query_if("repeat_key", key);
     }
     if let Some(run) = run {

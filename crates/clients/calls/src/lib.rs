@@ -10,6 +10,7 @@ pub mod names;
 mod nonces;
 mod open;
 mod order;
+mod repeat;
 mod run;
 mod told;
 mod user;

@@ -33,6 +33,10 @@ pub struct Order {
     pub is_revised: bool,
     /// The context that is stored with its intent.
     pub trace: Option<TraceContext>,
+    /// What its target recognises a repeat by, if the gate has stored that.
+    pub target_key: Option<String>,
+    /// Whether an earlier attempt is in doubt. A failure of this one says nothing about that.
+    pub follows_a_doubt: bool,
     id: String,
     /// With the order's token, which stays valid if the agent is suspended meanwhile.
     client: Client,
@@ -110,6 +114,8 @@ impl Order {
             arguments: parse(payload)?,
             is_revised: *revision > 1,
             trace: order.traceparent.as_deref().and_then(TraceContext::parse),
+            target_key: order.target_key.clone(),
+            follows_a_doubt: order.attempt > 1,
             id: order.execution_id.clone(),
             client: gate.client.with_key(token)?,
             keep: gate.keep,
@@ -180,6 +186,13 @@ impl Order {
             }
         }
         false
+    }
+
+    /// Reports an order that ended before its call was sent. An earlier doubt remains.
+    pub(crate) async fn report_unused(&self) {
+        if !self.follows_a_doubt {
+            self.report(&Outcome::not_done("the order ended before the call was sent")).await;
+        }
     }
 
     /// Repeats a report until the gate answers, at most as long as an order lasts.

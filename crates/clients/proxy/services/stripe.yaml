@@ -3,6 +3,7 @@ origin: https://api.stripe.com
 credentials: { Authorization: "Bearer ${secret:stripe}" }
 forward_headers: [Stripe-Account, Stripe-Context, Stripe-Version]
 formats: [form]
+honours_keys_for: 24h
 # Not 409 or 424: another request with the same key may be running, or a bank may have acted.
 failed_without_effect: [400, 401, 402, 403, 404, 429]
 routes:

@@ -79,7 +79,7 @@ impl Config {
     /// What is wrong, with the key or the line.
     pub fn load(path: &Path) -> Result<Self, String> {
         let read = || {
-            let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
+            let text = read_text(path)?;
             let mut base = std::path::absolute(path).map_err(|error| error.to_string())?;
             base.pop();
             Self::new(serde_yaml::from_str(&text).map_err(|error| error.to_string())?, base)
@@ -193,6 +193,15 @@ impl TryFrom<String> for Host {
             .map(|found| Self::new(&found, 443))
             .ok_or_else(|| format!("`{text}` is not HOST or HOST:PORT"))
     }
+}
+
+/// Reads a file in UTF-8, or in UTF-16 with a byte-order mark, as Windows PowerShell saves it.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn read_text(path: &Path) -> Result<String, String> {
+    let bytes = fs::read(path).map_err(|error| error.to_string())?;
+    types::text::decode(&bytes).map(String::from).map_err(|fault| fault.to_string())
 }
 
 /// Whether a text has 1 to 128 letters, digits, `_` and `-`.

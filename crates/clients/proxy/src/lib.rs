@@ -29,13 +29,14 @@ mod resume;
 mod route;
 mod server;
 mod service;
+mod target_key;
 mod token_files;
 mod upstream;
 mod write;
 
 pub use answer::Refusal;
 pub use calls::Listed;
-pub use config::Config;
+pub use config::{Config, read_text};
 pub use environment::Run;
 pub use notices::Notice;
 pub use openapi::service_from_openapi;

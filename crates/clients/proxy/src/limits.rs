@@ -38,6 +38,15 @@ pub(crate) const CONNECTION_LIFE: Duration = Duration::from_secs(60);
 pub(crate) const UNUSED_LIFE: Duration = Duration::from_millis(250);
 /// How long a request waits for its preview, or for an equal request that is running.
 pub(crate) const RUNNING_WAIT: Duration = Duration::from_secs(10);
+/// The pauses before the repeats of a write whose answer was lost.
+pub(crate) const REPEAT_PAUSES: [Duration; 4] = [
+    Duration::from_millis(500),
+    Duration::from_secs(1),
+    Duration::from_secs(2),
+    Duration::from_secs(4),
+];
+/// Bytes of the idempotency key of a write that may be repeated.
+pub(crate) const REPEATED_KEY_BYTES_MAX: usize = 512;
 /// How long a submit waits for the earlier ones of its client.
 pub(crate) const TURN_WAIT: Duration = Duration::from_secs(60);
 /// How long an answer waits for the gate to record the outcome.

@@ -26,6 +26,7 @@ use crate::path::Path;
 use crate::pattern::{Params, is_method};
 use crate::route::{self, Matched, Route};
 use crate::service::Service;
+use crate::target_key::TargetKey;
 
 /// The headers that say only how a body is written.
 const FORMAT_HEADERS: [&str; 2] = ["accept", "content-type"];
@@ -69,6 +70,8 @@ pub struct Write {
     pub outgoing: Outgoing,
     pub(crate) action: String,
     pub(crate) key_digest: Option<String>,
+    /// Set if it may be repeated after its answer was lost.
+    pub(crate) target_key: Option<TargetKey>,
     pub(crate) push: Option<Push>,
     pub(crate) repeat_window: Duration,
     encoding: Encoding,
@@ -135,6 +138,9 @@ impl Service {
         if let Some(key) = header(request.headers(), &self.idempotency_header)? {
             write.key_digest = Some(Digest::of(key.as_bytes()).to_string());
             write.repeat_window = self.key_lifetime;
+            if !self.honours_keys_for.is_zero() {
+                write.target_key = TargetKey::new(&write, &key);
+            }
             write.outgoing.headers.insert(self.idempotency_header.clone(), key);
         }
         Ok(Plan::Write(Box::new(write)))
@@ -228,6 +234,7 @@ impl Service {
                 "headers": parsed.headers, "format": parsed.body.format, "from_url": from_url,
             } }),
             key_digest: None,
+            target_key: None,
             repeat_window: if repeats { Duration::ZERO } else { self.repeat_window },
             push: parsed.body.push.take(),
             encoding: Encoding {
@@ -273,7 +280,8 @@ impl Service {
 
 impl Write {
     pub(crate) fn repeats(&self) -> Repeats<'_> {
-        Repeats { window: self.repeat_window, key: self.key_digest.as_deref() }
+        let target_key = self.target_key.as_ref().map(|key| key.text.as_str());
+        Repeats { window: self.repeat_window, key: self.key_digest.as_deref(), target_key }
     }
 
     /// Makes the gate hold it whatever the policy allows, with this reason.

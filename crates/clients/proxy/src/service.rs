@@ -1,7 +1,6 @@
 //! A service behind the proxy, from the user's entry and the service file that it uses.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::time::Duration;
@@ -13,7 +12,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use url::Url;
 
-use crate::config::{Host, duration, is_plain};
+use crate::config::{Host, duration, is_plain, read_text};
 use crate::limits::{KEY_LIFETIME, KEY_LIFETIME_MAX, REPEAT_WINDOW_MAX};
 use crate::route::Route;
 
@@ -56,6 +55,7 @@ pub(crate) struct ServiceEntry {
     wait: Option<String>,
     repeat_window: Option<String>,
     key_lifetime: Option<String>,
+    honours_keys_for: Option<String>,
     timeout: Option<String>,
     failed_without_effect: Option<Vec<u16>>,
     failed_when: Option<AnswerFields>,
@@ -90,6 +90,8 @@ pub struct Service {
     pub(crate) wait: Duration,
     pub(crate) repeat_window: Duration,
     pub(crate) key_lifetime: Duration,
+    /// Zero unless the service itself recognises a repeat by its idempotency key.
+    pub(crate) honours_keys_for: Duration,
     pub(crate) timeout: Duration,
     pub(crate) routes: Vec<Route>,
     pub(crate) graphql_failed_when: AnswerFields,
@@ -157,6 +159,12 @@ impl Service {
                 KEY_LIFETIME.as_secs(),
                 1..=KEY_LIFETIME_MAX.as_secs(),
             )?,
+            honours_keys_for: duration(
+                "honours_keys_for",
+                own.honours_keys_for.or(base.honours_keys_for),
+                0,
+                0..=KEY_LIFETIME_MAX.as_secs(),
+            )?,
             timeout: duration("timeout", own.timeout.or(base.timeout), 120, 1..=600)?,
             routes: own.routes.into_iter().chain(base.routes).collect(),
             failed_without_effect: own.failed_without_effect.or(base.failed_without_effect),
@@ -211,6 +219,13 @@ impl Service {
         if self.forward_headers.contains(&self.idempotency_header) {
             return Err("remove the idempotency header from `forward_headers`".into());
         }
+        if !self.honours_keys_for.is_zero() && self.honours_keys_for <= self.timeout {
+            return Err(format!(
+                "honours_keys_for: no write could be repeated, because `timeout` is {}s; shorten \
+                 that, or set 0s here",
+                self.timeout.as_secs()
+            ));
+        }
         // Only secrets are removed from answers.
         if let Some((name, _)) =
             self.credentials.iter().find(|(_, text)| !text.contains("${secret:"))
@@ -243,7 +258,7 @@ fn used(file: &str, directory: &Path) -> Result<ServiceEntry, String> {
     let text = if is_plain(file) {
         shipped_service(file)?.to_owned()
     } else {
-        fs::read_to_string(directory.join(file)).map_err(|error| format!("{file}: {error}"))?
+        read_text(&directory.join(file)).map_err(|error| format!("{file}: {error}"))?
     };
     let entry: ServiceEntry =
         serde_yaml::from_str(&text).map_err(|error| format!("{file}: {error}"))?;

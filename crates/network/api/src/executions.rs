@@ -70,6 +70,10 @@ pub struct Order {
     /// The secret token for reporting the outcome. It is given only to a caller who may report.
     #[schema(required)]
     pub execution_token: Option<String>,
+    /// The `Gate-Target-Key` with which the order was requested. It is given only with the token.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub target_key: Option<String>,
     /// The status of the order, such as `scheduled` or `succeeded`.
     #[schema(value_type = String)]
     pub status: OrderStatus,

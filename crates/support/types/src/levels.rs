@@ -196,6 +196,8 @@ features! {
     LastingNotices = 18,
     /// A retry after a doubt does not count as an attempt if it has sent nothing.
     UnsentRetries = 18,
+    /// A caller's order can have a target key, under which the caller may repeat a write in doubt.
+    TargetKeys = 18,
     /// A preview that meets a passing fault is retried, and costs no vote.
     PreviewRetries = 18,
     /// An approved write waits while its look-up meets a passing fault, and keeps its votes.

@@ -31,6 +31,7 @@ interface components {
             revision: number;
             run_by: string;
             status: string;
+            target_key?: string;
             traceparent?: string;
             undo_function?: string;
         };

@@ -139,7 +139,7 @@ impl RunArgs {
 fn from_openapi(name: Option<String>, file: &Path) -> Result<String, Failure> {
     let stem = file.file_stem().unwrap_or_default().to_string_lossy().to_lowercase();
     let name = name.unwrap_or_else(|| stem.replace(|it: char| !it.is_ascii_alphanumeric(), "_"));
-    let text = std::fs::read_to_string(file).map_err(|error| error.to_string());
+    let text = proxy::read_text(file);
     let service = text.and_then(|text| proxy::service_from_openapi(&name, &text));
     service.map_err(|why| Failure::usage(format!("{}: {why}", file.display())))
 }

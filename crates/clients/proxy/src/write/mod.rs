@@ -5,6 +5,7 @@
 //! Invariant: an approved write starts only for a client that is still waiting. Once it has
 //! started, it is finished and reported whatever the client does.
 
+mod lost;
 mod resumed;
 
 use std::pin::pin;
@@ -117,7 +118,7 @@ impl Call {
     ) -> Result<Option<Next>, Refusal> {
         let (agent, joined_in) = (self.caller.agent.clone(), intent.joined_in);
         let is_own = joined_in.is_none_or(Phase::is_waiting);
-        let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
+        let patience = if is_own { self.upstream.service.timeout } else { self.running_wait() };
         let (submitted_at, mut running_since) = (Instant::now(), None);
         let (mut has_started, mut is_announced, mut has_waited) = (false, false, false);
         while !self.reply.is_closed() && !*self.stopping.borrow() {
@@ -165,6 +166,7 @@ impl Call {
                         Ok(None)
                     };
                 }
+                Phase::InDoubt => return Box::pin(self.retry_lost(&intent)).await,
                 Phase::Duplicate => return Box::pin(self.repeat(&intent)).await.map(Some),
                 _ => break,
             };
@@ -270,14 +272,7 @@ impl Call {
     }
 
     async fn carry_out(self, order: Box<Order>, connecting: Connecting) {
-        let (outcome, answer) = {
-            let mut sending = pin!(self.send(&order, connecting));
-            tokio::select! {
-                sent = &mut sending => sent,
-                // A late report still settles the doubt.
-                () = order.over() => sending.await,
-            }
-        };
+        let (order, outcome, answer) = self.send_until_answered(order, connecting).await;
         // The client's next request should find the outcome, but must not wait for an election.
         let mut report = pin!(order.report_again(&outcome));
         let is_reported = timeout(REPORT_WAIT, &mut report).await.is_ok();
@@ -297,7 +292,8 @@ impl Call {
         let is_other = write.metadata["http"]["ignored"].is_array()
             && serde_json::from_str::<Value>(write.payload.get()).ok().as_ref()
                 != Some(&order.arguments);
-        let request = if order.is_revised || is_other {
+        let is_rebuilt = write.target_key.as_ref().is_some_and(|key| key.rebuilds_body);
+        let request = if order.is_revised || is_other || is_rebuilt {
             write.revised(&order.arguments)
         } else {
             Ok(write.outgoing.clone())

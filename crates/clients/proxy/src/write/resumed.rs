@@ -8,6 +8,7 @@ use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
 
+use super::lost::Repeat;
 use super::{Call, Next};
 use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
 use crate::limits::SUBMITS_MAX;
@@ -99,7 +100,16 @@ impl Call {
                     }
                 }
                 Phase::Succeeded | Phase::Failed => return self.stored_answer(&intent).await,
-                Phase::InDoubt => "is in doubt, and a reviewer must resolve it",
+                Phase::InDoubt => match self.repeat_lost(&intent, true).await {
+                    Repeat::Now(next) => return Ok(Earlier::Next(next)),
+                    Repeat::Changed => continue,
+                    Repeat::Later(why) => {
+                        return Ok(Earlier::Stops(format!(
+                            "its write {id} {why}; try again later"
+                        )));
+                    }
+                    Repeat::Never => "is in doubt, and a reviewer must resolve it",
+                },
                 Phase::Undone => "was undone",
                 _ => return Ok(Earlier::Nothing),
             };

@@ -73,6 +73,7 @@ impl Gate {
             self.need_feature(Feature::Repeats, "`repeat_window`").await?;
         }
         let is_kept = starter.repeats.is_some()
+            || starter.target_key.is_some()
             || (starter.run.is_some() && self.has_feature(Feature::Selection)?);
         let holder = Holder::Agent { lease_ms, starter: is_kept.then_some(starter) };
         self.hand_out(caller, (intent, mode), holder, request_key).await

@@ -41,7 +41,9 @@ impl Gate {
         }
         let execution = ExecutionId(self.ids.next());
         let (token_hash, token_sealed) = self.new_token(execution);
-        Ok(Some(Box::new(SubmitClaim { execution, token_hash, token_sealed, lease_ms, nonce })))
+        let claim =
+            SubmitClaim { execution, token_hash, token_sealed, lease_ms, nonce, target_key: None };
+        Ok(Some(Box::new(claim)))
     }
 
     /// The order that a submit with this nonce has claimed, as long as it can be reported. A reply

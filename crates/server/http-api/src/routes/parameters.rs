@@ -326,6 +326,18 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             "How long a `Gate-Claim` claim lasts without a heartbeat, from `5s` to `15m`.",
         ),
         (
+            submits || route.id == "executeIntent",
+            "Gate-Target-Key",
+            "What the target recognises a repeat of the claimed write by, such as its idempotency \
+             key. It can have 1,024 characters.",
+        ),
+        (
+            route.id == "executeIntent",
+            "Gate-Repeat-Within",
+            "Asks for another order of an intent in doubt, if its first order had the same \
+             `Gate-Target-Key` and is younger than this duration.",
+        ),
+        (
             submits,
             "Gate-Wait",
             "How long to wait for the outcome if the gate carries the intent out, up to `60s`.",

@@ -2,5 +2,6 @@
 
 pub(crate) mod orders;
 pub(crate) mod submit_claim;
+mod target_key;
 pub(crate) mod work;
 pub(crate) mod workers;

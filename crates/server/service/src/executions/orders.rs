@@ -20,6 +20,7 @@ use crate::access::permission::{Permission, Scope};
 use crate::access::principal::{Principal, execution_id, unauthorized, unknown_order};
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
+use crate::executions::target_key::{if_supported, read_repeat_within_ms, read_target_key};
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::intents::submit::{header_run, read_repeats};
@@ -70,7 +71,12 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let lease_ms = read_lease(&mut fields, field!(ExecuteRequest, lease))?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
     fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
-    let starter = Starter { run: header_run(&call.headers), repeats: read_repeats(&call).await? };
+    let starter = Starter {
+        run: header_run(&call.headers),
+        repeats: read_repeats(&call).await?,
+        target_key: if_supported(&call.app, read_target_key(&call.headers)?)?,
+        repeat_within_ms: if_supported(&call.app, read_repeat_within_ms(&call.headers)?)?,
+    };
     let issued = call
         .app
         .gate

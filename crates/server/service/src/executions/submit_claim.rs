@@ -12,6 +12,7 @@ use ledger::forms::execution::SubmitClaim;
 use types::{Digest, NamespaceId};
 
 use crate::approvals::evidence::{EvidenceKey, evidence};
+use crate::executions::target_key::{if_supported, read_target_key};
 use crate::executions::work::{LEASE_EXPECTED, Work, order_view};
 use crate::request::call::only_one;
 use crate::request::spans::lease_ms;
@@ -23,10 +24,11 @@ const LEASE: HeaderName = HeaderName::from_static("gate-lease");
 /// The lower bound refuses a constant such as `true`, under which two callers would get one order.
 const NONCE_CHARS: RangeInclusive<usize> = 16..=255;
 
-/// `Gate-Claim` and `Gate-Lease`.
+/// `Gate-Claim`, `Gate-Lease` and `Gate-Target-Key`.
 pub(crate) struct ClaimHeaders {
     nonce: Option<Digest>,
     lease_ms: Option<u64>,
+    target_key: Option<String>,
 }
 
 impl ClaimHeaders {
@@ -35,7 +37,7 @@ impl ClaimHeaders {
         let Some(nonce) = only_one(headers, &CLAIM)? else {
             return match lease {
                 Some(_) => Err(Problem::field("Gate-Lease", "needs the header `Gate-Claim`")),
-                None => Ok(Self { nonce: None, lease_ms: None }),
+                None => Ok(Self { nonce: None, lease_ms: None, target_key: None }),
             };
         };
         let nonce = nonce.as_bytes();
@@ -47,7 +49,8 @@ impl ClaimHeaders {
             let span = lease.to_str().ok().and_then(lease_ms);
             span.ok_or_else(|| Problem::field("Gate-Lease", LEASE_EXPECTED))
         });
-        Ok(Self { nonce: Some(Digest::of(nonce)), lease_ms: lease_ms.transpose()? })
+        let target_key = read_target_key(headers)?;
+        Ok(Self { nonce: Some(Digest::of(nonce)), lease_ms: lease_ms.transpose()?, target_key })
     }
 
     /// Whether the caller has offered to make the write itself.
@@ -58,7 +61,11 @@ impl ClaimHeaders {
     /// The claim for the command, if one was asked for and the cluster can make it.
     pub(crate) fn claim(&self, app: &App) -> Result<Option<Box<SubmitClaim>>, Problem> {
         let Some(nonce) = self.nonce else { return Ok(None) };
-        Ok(app.gate.new_submit_claim(nonce, self.lease_ms)?)
+        let mut claim = app.gate.new_submit_claim(nonce, self.lease_ms)?;
+        if let Some(claim) = &mut claim {
+            claim.target_key = if_supported(app, self.target_key.clone())?;
+        }
+        Ok(claim)
     }
 
     /// The order for the answer of a submit, if this caller has claimed the intent.

@@ -90,6 +90,7 @@ pub(crate) fn order_view(
         payload_ref: format!("/v1/intents/{}", order.intent),
         payload_hash: proposal.payload_digest.map(|digest| digest.to_string()),
         execution_token: token.map(Into::into),
+        target_key: token.and_then(|_| order.target_key.clone()),
         status: order.status.name().into(),
         issued_at: iso(order.issued_at),
         expires_at: iso(order.last()),

@@ -84,8 +84,8 @@ impl System {
                 (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
             let call = self.intents[&name].mode;
             let starter = ledger::forms::execution::Starter {
-                run: None,
                 repeats: super::agents::repeats(call),
+                ..Default::default()
             };
             let order =
                 answered(self.gate.issue_order(agent, id, mode, None, &starter, None).await);

@@ -8,6 +8,7 @@ pub(crate) mod executor;
 pub(crate) mod guarded_rollbacks;
 pub(crate) mod ordering;
 pub(crate) mod orders;
+pub(crate) mod repeats;
 pub(crate) mod reports;
 pub(crate) mod secrets;
 pub(crate) mod workers;

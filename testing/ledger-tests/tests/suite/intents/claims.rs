@@ -21,6 +21,7 @@ fn claiming(node: &mut Node, request: &Value) -> Command {
         token_sealed: b"sealed".to_vec(),
         lease_ms: Some(5_000),
         nonce: Digest::of(b"nonce"),
+        target_key: None,
     }));
     Command::Submit(Box::new(submit))
 }

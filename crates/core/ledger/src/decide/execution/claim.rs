@@ -317,6 +317,7 @@ pub(crate) fn order(
         first_at: None,
         interruption: None,
         nonce: None,
+        target_key: None,
     }
 }
 

@@ -16,7 +16,7 @@ use crate::decide::access::credential::{self, principal};
 use crate::decide::execution::doubt::Unknown;
 use crate::decide::execution::paused;
 use crate::decide::execution::start::{Start, may_start};
-use crate::decide::execution::{claim, doubt};
+use crate::decide::execution::{claim, doubt, repeat};
 use crate::decide::intents::approve;
 use crate::decide::intents::expired::too_late;
 use crate::decide::release::context::{Context, Stored};
@@ -41,8 +41,8 @@ use crate::query::{Read, Serving, outward, state};
 /// Hands an allowed intent to a caller that names its id.
 ///
 /// # Errors
-/// Refused for others than the intent's agent and admins, unless the intent is allowed, and while
-/// its agent is suspended or revoked.
+/// Refused for others than the intent's agent and admins, unless the intent is allowed or may be
+/// repeated, and while its agent is suspended or revoked.
 pub(crate) fn issue_order(
     ledger: &impl Read,
     stamp: Stamp,
@@ -56,6 +56,11 @@ pub(crate) fn issue_order(
         return Err(Refusal::NotYours { id }.into());
     }
     let lease = command.lease_ms.map(|span_ms| Lease::starting(stamp.time, span_ms));
+    let within_ms = command.starter.as_ref().and_then(|starter| starter.repeat_within_ms);
+    if let Some(within_ms) = within_ms.filter(|_| head.phase == Phase::InDoubt) {
+        let order = worker_order(stamp, command, &head, caller.id, lease);
+        return repeat::issue(ledger, stamp, &caller, &head, order, within_ms);
+    }
     hand_out(ledger, stamp, envelope.namespace, &caller, &head, command, lease)
 }
 
@@ -173,6 +178,7 @@ fn worker_order(
         first_at: None,
         interruption: None,
         nonce: None,
+        target_key: command.starter.as_ref().and_then(|starter| starter.target_key.clone()),
     }
 }
 
@@ -203,7 +209,9 @@ pub(crate) fn report(
             Err(Refusal::AlreadyReported { id: order.id }.into())
         };
     }
-    if !matches!(head.phase, Phase::Claimed | Phase::InDoubt) {
+    // A repeat may have an effect, whatever came of the attempt before it.
+    let is_repeated = head.attempts > order.attempt;
+    if is_repeated || !matches!(head.phase, Phase::Claimed | Phase::InDoubt) {
         return Err(Refusal::NotAllowed { id: head.id, phase: head.phase }.into());
     }
     if command.doubt.is_some() {

@@ -1,6 +1,7 @@
 //! Whether a write may start now, whatever the rules say of it.
 //!
-//! Invariant: every attempt passes [`may_start`], including the retry of a write in doubt.
+//! Invariant: every attempt passes [`may_start`], including the retry of a write in doubt. Only a
+//! caller's [repeat](super::repeat) ignores the expiry.
 
 use types::AgentStatus;
 

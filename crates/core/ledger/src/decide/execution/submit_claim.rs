@@ -40,6 +40,7 @@ pub(crate) fn after_submit(
             for event in &mut done.events {
                 if let Event::Order(OrderEvent::OrderIssued { order, .. }) = event {
                     order.nonce = Some(claim.nonce);
+                    order.target_key.clone_from(&claim.target_key);
                 }
             }
             Ok(Some(done))

@@ -160,6 +160,13 @@ pub struct Starter {
     /// It replaces the intent's repeat window and key.
     #[n(1)]
     pub repeats: Option<Repeats>,
+    /// See [`crate::forms::execution::OrderRow::target_key`].
+    #[n(4)]
+    pub target_key: Option<String>,
+    /// Asks to repeat a write in doubt whose first order is younger than this, in milliseconds;
+    /// from feature level 18 on.
+    #[n(5)]
+    pub repeat_within_ms: Option<u64>,
 }
 
 /// See [`crate::forms::intents::Submit::claim`].
@@ -180,6 +187,9 @@ pub struct SubmitClaim {
     /// The digest of a random value that tells this caller from others who repeat the submit.
     #[n(4)]
     pub nonce: Digest,
+    /// See [`crate::forms::execution::OrderRow::target_key`].
+    #[n(5)]
+    pub target_key: Option<String>,
 }
 
 /// See [`crate::forms::Command::ReportOrder`].

@@ -73,6 +73,9 @@ pub struct OrderRow {
     /// one did.
     #[n(18)]
     pub nonce: Option<Digest>,
+    /// What the target recognises a repeat of the caller's write by; from feature level 18 on.
+    #[n(19)]
+    pub target_key: Option<String>,
 }
 
 /// The part of an order in a list that was interrupted between two requests.

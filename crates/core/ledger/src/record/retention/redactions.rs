@@ -334,6 +334,7 @@ pub(crate) fn strip_head(head: &mut Head) {
 pub(crate) fn order_has_words(order: &OrderRow) -> bool {
     let report = order.report.as_ref();
     order.account.is_some()
+        || order.target_key.is_some()
         || report.is_some_and(|report| report.result.is_some() || report.states.is_some())
 }
 
@@ -342,5 +343,5 @@ pub(crate) fn order_without_words(order: OrderRow) -> OrderRow {
     let without =
         |report| OrderReport { result: None, states: None, digest: Digest([0; 32]), ..report };
     let report = order.report.map(without);
-    OrderRow { report, account: None, ..order }
+    OrderRow { report, account: None, target_key: None, ..order }
 }
