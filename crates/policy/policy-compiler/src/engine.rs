@@ -6,9 +6,9 @@
 mod before_fields;
 mod hints;
 mod prepared;
+mod searched;
 mod selection;
 mod twins;
-mod written;
 
 use std::sync::Arc;
 
@@ -26,6 +26,7 @@ use types::{Digest, Feature, Proposal, RuleSource, StandingId};
 
 pub use self::hints::ROLLBACK_HINTS;
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
+use self::searched::{Copies, Searched};
 use self::selection::Selection;
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
 use crate::expressions::Watchers;
@@ -225,9 +226,8 @@ impl Engine {
             |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
         let declared: Vec<_> = coverage.scopes.iter().filter_map(declared).collect();
         let rules = coverage.scopes.iter().flat_map(|scope| self.set.rules_of(*scope));
-        let written = written::payload(subject, rules.map(|rule| &rule.kind));
-        let written = written.as_ref().map(|payload| Subject { payload, ..*subject });
-        let written = written.as_ref().map(|written| View::with_meanings(written, meanings));
+        let copies = Copies::new(rules.map(|rule| &rule.kind), &self.declarations);
+        let searched = copies.views(subject, &view);
         let evaluator = Evaluator::new(&self.declarations, &view, subject.inputs);
         let scopes = coverage.scopes.len() + near.len();
         let (mut findings, mut digests) = (Vec::with_capacity(scopes), Vec::with_capacity(scopes));
@@ -244,8 +244,7 @@ impl Engine {
             let resembled = resembles.first().map(String::as_str);
             let place = RuleScope { scope: *scope, history_name, resembled };
             let is_twin = twin_scopes.contains(scope);
-            let written = written.as_ref();
-            findings.push(self.scope_facts(place, is_twin, &in_force, own, written, &evaluator));
+            findings.push(self.scope_facts(place, is_twin, &in_force, own, &searched, &evaluator));
             needs_evidence |= in_force.ready.needs_evidence;
             uses_before |= in_force.ready.wants_rows;
         }
@@ -380,7 +379,7 @@ impl Engine {
         is_twin: bool,
         in_force: &InForce<'_>,
         view: &View<'_>,
-        written: Option<&View<'_>>,
+        searched: &Searched<'_>,
         evaluator: &Evaluator<'_>,
     ) -> ScopeFacts {
         let empty = ScopeFacts { is_twin, ..ScopeFacts::new(scope, in_force.environment, vec![]) };
@@ -403,20 +402,18 @@ impl Engine {
             && evaluator.is_waiting();
         let find = |(rule, ready): (&Rule, &Arc<PreparedRule>)| match ready.as_ref() {
             _ if is_waiting => near::nothing(&rule.kind),
-            PreparedRule::Plain(ready) => match written {
-                Some(written) if written::searches_payload(&rule.kind) => {
-                    ready.facts(&rule.kind, written, place)
+            PreparedRule::Plain(ready) if searched::searches_payload(&rule.kind) => {
+                searched.finding(view, |view| ready.facts(&rule.kind, view, place))
+            }
+            PreparedRule::Plain(ready) => {
+                let finding = ready.facts(&rule.kind, view, place);
+                // No standing approval covers a statement whose values are unknown.
+                let is_about_values = view.overwritten.is_some() && rule.kind.wants_rows();
+                if is_about_values && matches!(finding, Finding::Failed(_)) {
+                    evaluator.note_failure();
                 }
-                _ => {
-                    let finding = ready.facts(&rule.kind, view, place);
-                    // No standing approval covers a statement whose values are unknown.
-                    let is_about_values = view.overwritten.is_some() && rule.kind.wants_rows();
-                    if is_about_values && matches!(finding, Finding::Failed(_)) {
-                        evaluator.note_failure();
-                    }
-                    finding
-                }
-            },
+                finding
+            }
             PreparedRule::Expressions(ready) => {
                 let finding = match ready.facts(&rule.kind, evaluator) {
                     finding if is_twin => twins::finding(finding, ready.all()),

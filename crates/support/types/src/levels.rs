@@ -170,6 +170,12 @@ features! {
     /// Approvers can come from data, an agent's owner can confirm an intent, and an undo needs only
     /// the approvals of the gates that apply to its intents.
     NamedApprovers = 17,
+    /// The rules that search a payload also search encoded text that has control characters.
+    StrayControls = 18,
+    /// `in` and the keys of approver tables ignore the Unicode form.
+    ComposedNames = 18,
+    /// A resource can declare `programs`, and the entries of `actions` have `guessed`.
+    GuessedCommands = 18,
     /// The preview of a statement counts the values that it overwrites in each column, and says if
     /// a count is unknown.
     OverwrittenValues = 18,

@@ -81,11 +81,16 @@ impl<'a> DataUri<'a> {
 
     /// `None` where the data is not what the URI says.
     pub(crate) fn decode(&self) -> Option<Decoded> {
+        Some(decoded(&self.bytes()?, self.encoding()))
+    }
+
+    pub(super) fn bytes(&self) -> Option<Vec<u8>> {
         let bytes: Vec<u8> = percent_decode_str(self.data).collect();
-        let bytes = if self.base64 { from_base64(&bytes)? } else { bytes };
-        let charset =
-            self.charset.as_deref().and_then(|label| Encoding::for_label(label.as_bytes()));
-        Some(decoded(&bytes, charset))
+        if self.base64 { from_base64(&bytes) } else { Some(bytes) }
+    }
+
+    pub(super) fn encoding(&self) -> Option<&'static Encoding> {
+        Encoding::for_label(self.charset.as_deref()?.as_bytes())
     }
 }
 
@@ -107,29 +112,34 @@ pub(crate) fn is_blank(character: char) -> bool {
 /// The text in a word that is base64, or that it is a file. Most words that are base64 only by
 /// chance decode to no text, and stay what they are.
 pub(crate) fn in_base64(word: &str) -> Option<Decoded> {
-    let word = word.trim();
+    let word = Some(word.trim()).filter(|word| word.len() >= BASE64_BYTES_MIN)?;
+    let bytes = base64_bytes(word)?;
+    match decoded(&bytes, wide(&bytes)) {
+        Decoded::Text(_) if !may_be_text(&bytes) => None,
+        Decoded::File if !is_packed(&bytes) && !is_blob(word.trim_end_matches('=')) => None,
+        found => Some(found),
+    }
+}
+
+/// The bytes of a word that has the form of base64.
+pub(super) fn base64_bytes(word: &str) -> Option<Vec<u8>> {
     let digits = word.trim_end_matches('=');
     // Mails break it into lines; short ones are a list.
-    if digits.find('\n').is_some_and(|first| first < LINE_BYTES_MIN) {
-        return None;
-    }
-    if word.len() < BASE64_BYTES_MIN
+    if digits.find('\n').is_some_and(|first| first < LINE_BYTES_MIN)
         || !digits.bytes().all(|byte| is_digit(byte) || matches!(byte, b'\r' | b'\n'))
     {
         return None;
     }
-    let bytes = from_base64(digits.as_bytes())?;
-    // Short random data passes for text in a code page, but half of its bytes are above ASCII.
+    from_base64(digits.as_bytes())
+}
+
+/// Short random data passes for text in a code page, but half of its bytes are above ASCII.
+pub(super) fn may_be_text(bytes: &[u8]) -> bool {
     let foreign = bytes.iter().filter(|byte| !byte.is_ascii()).count();
-    let may_be_text = core::str::from_utf8(&bytes).is_ok()
-        || Encoding::for_bom(&bytes).is_some()
+    core::str::from_utf8(bytes).is_ok()
+        || Encoding::for_bom(bytes).is_some()
         || bytes.len() >= 96
-        || bytes.len() >= 24 && 10 * foreign <= bytes.len();
-    match decoded(&bytes, wide(&bytes)) {
-        Decoded::Text(_) if !may_be_text => None,
-        Decoded::File if !is_packed(&bytes) && !is_blob(digits) => None,
-        found => Some(found),
-    }
+        || bytes.len() >= 24 && 10 * foreign <= bytes.len()
 }
 
 fn is_digit(byte: u8) -> bool {
@@ -183,19 +193,22 @@ pub(super) fn is_picture(bytes: &[u8]) -> bool {
     has_signature && !bytes.iter().take(24).all(is_text)
 }
 
-fn is_media(bytes: &[u8]) -> bool {
+pub(super) fn is_media(bytes: &[u8]) -> bool {
     is_picture(bytes) || bytes.starts_with(b"%PDF")
 }
 
 /// The text in hexadecimal digits, as databases print bytes: `\\x69642c…`. A digest has none.
 pub(crate) fn in_hexadecimal(word: &str) -> Option<String> {
+    String::from_utf8(hexadecimal_bytes(word)?).ok().filter(|text| !text.chars().any(is_control))
+}
+
+pub(super) fn hexadecimal_bytes(word: &str) -> Option<Vec<u8>> {
     let digits = word.strip_prefix("\\x").or_else(|| word.strip_prefix("0x")).unwrap_or(word);
     if digits.len() < 2 * BASE64_BYTES_MIN || !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return None;
     }
     let byte = |pair: &[u8]| u8::from_str_radix(core::str::from_utf8(pair).ok()?, 16).ok();
-    let bytes: Vec<u8> = digits.as_bytes().chunks(2).map(byte).collect::<Option<_>>()?;
-    String::from_utf8(bytes).ok().filter(|text| !text.chars().any(is_control))
+    digits.as_bytes().chunks(2).map(byte).collect()
 }
 
 /// UTF-16 without a byte-order mark: of most letters every second byte is zero.
@@ -232,13 +245,7 @@ pub(super) fn decoded(bytes: &[u8], charset: Option<&'static Encoding>) -> Decod
     if is_packed(bytes) {
         return Decoded::File;
     }
-    let encoding = match (Encoding::for_bom(bytes), charset) {
-        (Some((marked, _)), _) => marked,
-        (None, Some(declared)) => declared,
-        (None, None) if core::str::from_utf8(bytes).is_ok() => UTF_8,
-        (None, None) => WINDOWS_1252,
-    };
-    let (text, _, failed) = encoding.decode(bytes);
+    let (text, _, failed) = encoding_of(bytes, charset).decode(bytes);
     if failed || text.chars().any(is_control) {
         Decoded::File
     } else {
@@ -246,12 +253,21 @@ pub(super) fn decoded(bytes: &[u8], charset: Option<&'static Encoding>) -> Decod
     }
 }
 
-fn is_control(character: char) -> bool {
+pub(super) fn encoding_of(bytes: &[u8], charset: Option<&'static Encoding>) -> &'static Encoding {
+    match (Encoding::for_bom(bytes), charset) {
+        (Some((marked, _)), _) => marked,
+        (None, Some(declared)) => declared,
+        (None, None) if core::str::from_utf8(bytes).is_ok() => UTF_8,
+        (None, None) => WINDOWS_1252,
+    }
+}
+
+pub(super) fn is_control(character: char) -> bool {
     character.is_control() && !"\n\r\t\u{1}\u{c}\u{1a}\u{1e}\u{1f}".contains(character)
 }
 
 /// Starts like an archive, a spreadsheet or a database file.
-fn is_packed(bytes: &[u8]) -> bool {
+pub(super) fn is_packed(bytes: &[u8]) -> bool {
     #[rustfmt::skip]
     const MARKS: [&[u8]; 11] = [
         b"PK\x03\x04", b"\x1f\x8b", b"\x78\x9c", b"\x78\xda", b"\xd0\xcf\x11\xe0", b"PAR1", b"BZh",

@@ -6,6 +6,7 @@
 //! What cannot be read is never treated as harmless.
 
 mod budget;
+pub mod controls;
 mod embedded;
 pub mod encoded;
 mod entries;

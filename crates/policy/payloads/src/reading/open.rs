@@ -24,7 +24,7 @@ use crate::reading::{embedded, frames, mail, markup, survey, table};
 use crate::text::path::{KeptPath, Path};
 
 /// Levels of text encoded within text: nobody writes more.
-const LEVELS_MAX: usize = 8;
+pub(super) const LEVELS_MAX: usize = 8;
 
 /// Keys of a form such as `contacts[0][phone]` nest no deeper.
 const FORM_DEPTH_MAX: usize = 8;
