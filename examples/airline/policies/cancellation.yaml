@@ -3,7 +3,8 @@ gates:
     resource: airline.cancel_reservation
     when: lookup.reservation != null
     policies:
-      - block_when:
+      # The 24 hours count until the customer asks, so a later review does not use them up.
+      - block_when: # lint: ignore
           if: >
             now - timestamp(lookup.reservation.created_at) > duration("24h")
             && lookup.reservation.cabin != "business"

@@ -54,7 +54,7 @@ gates:
 
       # This ends refunds before `order-total` can forget the first one.
       - block_when:
-          if: now - timestamp(lookup.order.placed_at) > duration("365d")
+          if: write_time - timestamp(lookup.order.placed_at) > duration("365d")
           message: An order can be refunded for one year. Transfer the customer to a human agent.
       - reviser_may_approve: false
 

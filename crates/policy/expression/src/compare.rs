@@ -9,6 +9,7 @@ use crate::json::check_depth;
 use crate::number::Number;
 use crate::operand::Operand;
 use crate::steps::{SLOW_STEPS, Steps};
+use crate::unicode::composed;
 use crate::value::{Data, List, Map, Value};
 
 /// The outcome of comparing two values.
@@ -106,6 +107,30 @@ pub(crate) fn contains(
     let Some((ours, theirs)) = unlike else { return Ok(false) };
     let verb = if ours == item.value.type_name() { "is" } else { "contains" };
     Err(item.error(&format!("{verb} {ours}, but `{}` contains {theirs}", collection.quote)))
+}
+
+/// Whether a list has a string that differs from `item` at most in its Unicode form. An item in
+/// ASCII is not searched for, so that it costs no further steps.
+pub(crate) fn contains_other_form(
+    collection: &Value<'_>,
+    item: &Value<'_>,
+    steps: &mut Steps,
+) -> Outcome<bool> {
+    let text = item.as_text().filter(|text| !text.is_ascii());
+    let (Data::List(list), Some(text)) = (&collection.0, text) else { return Ok(false) };
+    steps.charge(text.len())?;
+    let form = composed(text.into());
+    if let List::Sorted(sorted) = list {
+        return sorted.has_composed(&form, steps);
+    }
+    for index in 0..list.len() {
+        let other = list.item(index, steps)?;
+        steps.charge(other.steps())?;
+        if other.as_text().is_some_and(|other| composed(other.into()) == form) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 /// The value under `key`. A key that is absent must have the type of the map's keys.

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use crate::compare::contains_other_form;
 use crate::error::{EvalError, Outcome};
 use crate::functions::{ARGUMENTS_MAX, Call, Function};
 use crate::letter_case;
@@ -27,6 +28,11 @@ pub trait Scope<'a> {
     /// Whether a variable lacks an object because that would be empty. `has` is then false for all
     /// fields of that object, instead of an error.
     fn omits(&self, _variable: &str, _object: &str) -> bool {
+        false
+    }
+
+    /// Whether `in` also finds a string that a list has in another Unicode form.
+    fn ignores_unicode_form(&self) -> bool {
         false
     }
 }
@@ -114,6 +120,13 @@ impl<'a, 'e> Evaluator<'a, 'e> {
     fn binary(&mut self, operator: Operator, quote: &str, of: &'a [Node; 2]) -> Outcome<Value<'a>> {
         let (left, right) = (self.operand(&of[0])?, self.operand(&of[1])?);
         let result = operators::apply(operator, quote, &left, &right, self.steps)?;
+        if operator == Operator::In
+            && result.as_bool() == Some(false)
+            && self.scope.ignores_unicode_form()
+            && contains_other_form(&right.value, &left.value, self.steps)?
+        {
+            return Ok(Value::from_bool(true));
+        }
         let (parent, key) = match operator {
             Operator::In => (&right, &of[0]),
             Operator::Index | Operator::OptionalIndex => (&left, &of[1]),

@@ -23,6 +23,7 @@ mod reads;
 mod steps;
 mod time;
 mod tree;
+mod unicode;
 mod value;
 
 pub use error::{CompileError, EvalError};
@@ -34,6 +35,7 @@ pub use number::Number;
 pub use reads::Reads;
 pub use steps::{Limits, Steps};
 pub use time::{time_zone, time_zone_names};
+pub use unicode::composed;
 pub use value::{SortedList, Value, member};
 
 use evaluate::Evaluator;

@@ -11,6 +11,7 @@ use serde_json::Value as Json;
 use crate::error::Outcome;
 use crate::number::Number;
 use crate::steps::{ALLOCATION_BYTES, Steps, search_depth};
+use crate::unicode::composed;
 
 /// The most that a long number takes on the heap, even inside an optional.
 const BOXED_BYTES: usize = 192;
@@ -26,6 +27,8 @@ pub struct SortedList {
     items: Vec<Json>,
     /// The positions of the strings, sorted by their text.
     texts: Vec<usize>,
+    /// The composed forms of the strings that are written in another form, sorted.
+    recomposed: Vec<String>,
     numbers: Vec<Number>,
     /// The positions of the other items, of one string and of one number.
     samples: Vec<usize>,
@@ -248,7 +251,14 @@ impl SortedList {
         }
         texts.sort_by_key(|position| items[*position].as_str());
         numbers.sort();
-        SortedList { items, texts, numbers, samples }
+        let recompose = |text: &str| {
+            let form = composed(text.into());
+            (form != text).then(|| form.into_owned())
+        };
+        let mut recomposed: Vec<String> =
+            items.iter().filter_map(Json::as_str).filter_map(recompose).collect();
+        recomposed.sort();
+        SortedList { items, texts, recomposed, numbers, samples }
     }
 
     /// The items in their written order.
@@ -266,6 +276,12 @@ impl SortedList {
                 self.texts.binary_search_by_key(&text, |at| self.items[*at].as_str()).is_ok()
             }
         })
+    }
+
+    /// Whether one of the strings has this composed form.
+    pub(crate) fn has_composed(&self, form: &str, steps: &mut Steps) -> Outcome<bool> {
+        Ok(self.is_indexed(&Value::from_text(form), steps)?
+            || self.recomposed.binary_search_by_key(&form, String::as_str).is_ok())
     }
 
     /// Comparing a value that is not indexed with these items has the same outcome as comparing

@@ -9,10 +9,11 @@
 
 use std::borrow::Cow;
 
+use expression::composed;
 use policy::rules::Normalize;
 use serde_json::{Map, Number, Value};
 use types::uuid::is_uuid_with_letters;
-use unicode_normalization::{IsNormalized, UnicodeNormalization as _, is_nfc_quick};
+use unicode_normalization::UnicodeNormalization as _;
 
 use super::decimal::Decimal;
 use super::path::{is_blank, is_missing};
@@ -99,14 +100,6 @@ fn of_text<'t>(text: &'t str, asked: &[Normalize]) -> Cow<'t, str> {
 pub(crate) fn name(text: &str) -> String {
     let text = composed(single_blanks(Cow::Borrowed(text.trim_matches(is_blank))));
     composed(Cow::Owned(case::folded(&text))).into_owned()
-}
-
-/// The text in normalization form C, which most have already.
-fn composed(text: Cow<'_, str>) -> Cow<'_, str> {
-    if text.is_ascii() || is_nfc_quick(text.chars()) == IsNormalized::Yes {
-        return text;
-    }
-    Cow::Owned(text.nfc().collect())
 }
 
 /// The canonical form of a text of a known kind: an e-mail address, a number, an id.

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use expression::composed;
+use payloads::text::excerpt;
 use policy::approvers::{NAMES_MAX, NamesAt};
 use policy::rules::{RequireApprovals, RuleKind};
 use yaml_reader::{Node, Report};
@@ -76,7 +78,7 @@ fn read_table(node: &Node, report: &mut Report<'_>) -> Option<Vec<(String, Vec<S
         report.error(node, "expected keys with their approvers, such as `CC-1: ann@acme.example`");
         return None;
     };
-    let mut table = BTreeMap::new();
+    let (mut table, mut lines) = (BTreeMap::new(), BTreeMap::new());
     for (key, value) in rows {
         let names = match value.list() {
             Some(_) => report.text_list(value)?,
@@ -86,7 +88,17 @@ fn read_table(node: &Node, report: &mut Report<'_>) -> Option<Vec<(String, Vec<S
             report.error(value, &format!("more than {NAMES_MAX} names; name a group instead"));
             return None;
         }
-        table.insert(report.key(key)?.to_owned(), names);
+        let text = report.key(key)?;
+        // YAML takes `100` and `"100"` for two keys.
+        if let Some(line) = lines.insert(composed(text.into()), key.line) {
+            let message = format!(
+                "the key `{}` is also on line {line}, and only one row counts; write one row \
+                 with a list of names",
+                excerpt(text)
+            );
+            report.warn(key, &message);
+        }
+        table.insert(text.to_owned(), names);
     }
     Some(table.into_iter().collect())
 }

@@ -3,11 +3,15 @@
 //! Invariant: a value that is missing or cannot be read is a nomination without names, which goes
 //! to the fallback group. It never holds an intent by itself.
 
-use std::collections::BTreeSet;
+use std::borrow::Cow;
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
 
+use expression::composed;
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamesAt, Nomination};
 use policy::facts::Finding;
 use serde_json::Value;
+use types::Feature;
 use types::limits::STRING_BYTES_MAX;
 
 use super::compiled::Expression;
@@ -15,6 +19,14 @@ use super::evaluator::Evaluator;
 
 /// The distinct values of one `from`. Each is a sorted list of names.
 type Values = BTreeSet<Vec<String>>;
+
+/// Finds the rows of a table by their keys.
+struct Table<'t> {
+    rows: &'t [(String, Vec<String>)],
+    ignores_unicode_form: bool,
+    /// The rows by their composed keys, once a key has needed them.
+    by_form: OnceCell<BTreeMap<Cow<'t, str>, &'t [String]>>,
+}
 
 impl Evaluator<'_> {
     /// What the entries of a `require_approvals` find, each with its compiled expression.
@@ -33,11 +45,16 @@ impl Evaluator<'_> {
     fn approver_values(&self, names: &NamesAt, expression: &Expression) -> Values {
         let mut values = Values::new();
         let fields = expression.is_per_record().then_some(&expression.record_fields);
+        let table = Table {
+            rows: if let NamesAt::Table(rows) = names { rows } else { &[] },
+            ignores_unicode_form: self.declarations.has(Feature::ComposedNames),
+            by_form: OnceCell::new(),
+        };
         let error = self.for_each(fields, &mut |position, _, steps| {
             let value = self.value(expression, position, steps)?;
             match names {
                 NamesAt::Path(path) => add_at_path(&value, path, &mut values),
-                NamesAt::Table(table) => add_from_table(&value, table, &mut values),
+                NamesAt::Table(_) => add_from_table(&value, &table, &mut values),
             }
             Ok(())
         });
@@ -48,6 +65,23 @@ impl Evaluator<'_> {
             values.insert(Vec::new());
         }
         values
+    }
+}
+
+impl<'t> Table<'t> {
+    /// The names in the row of a key. A row whose key is written in the same way comes first.
+    fn names(&self, key: &str) -> Option<&'t [String]> {
+        let rows = self.rows;
+        if let Ok(at) = rows.binary_search_by_key(&key, |row| row.0.as_str()) {
+            return Some(&rows[at].1);
+        }
+        if !self.ignores_unicode_form || key.is_ascii() {
+            return None;
+        }
+        let by_form = self.by_form.get_or_init(|| {
+            rows.iter().map(|(key, names)| (composed(key.into()), names.as_slice())).collect()
+        });
+        by_form.get(&*composed(key.into())).copied()
     }
 }
 
@@ -64,14 +98,14 @@ fn add_at_path(value: &Value, path: &[String], values: &mut Values) {
     }
 }
 
-fn add_from_table(key: &Value, table: &[(String, Vec<String>)], values: &mut Values) {
+fn add_from_table(key: &Value, table: &Table<'_>, values: &mut Values) {
     match key {
         Value::Array(keys) if !keys.is_empty() => {
             keys.iter().for_each(|key| add_from_table(key, table, values));
         }
         key => {
-            let row = text(key).and_then(|key| table.binary_search_by(|row| row.0.cmp(&key)).ok());
-            add(row.into_iter().flat_map(|at| table[at].1.iter().cloned()), values);
+            let names = text(key).and_then(|key| table.names(&key));
+            add(names.into_iter().flatten().cloned(), values);
         }
     }
 }

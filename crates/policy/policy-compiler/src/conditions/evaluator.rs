@@ -478,6 +478,10 @@ impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
         };
         (variable, object) == ("record", "set") && self.position.record.is_some_and(is_deleted)
     }
+
+    fn ignores_unicode_form(&self) -> bool {
+        self.evaluator.declarations.has(Feature::ComposedNames)
+    }
 }
 
 impl EvaluationScope<'_, '_> {

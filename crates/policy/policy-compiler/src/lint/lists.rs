@@ -1,6 +1,9 @@
-//! Entries of lists that are not what their author sees, and lists and look-ups that nothing uses.
+//! Entries of lists and of approver tables that are not what their author sees, and lists and
+//! look-ups that nothing uses.
 
+use expression::composed;
 use payloads::text::excerpt;
+use policy::approvers::NamesAt;
 use policy::rules::RuleKind;
 use types::name_fault;
 
@@ -27,15 +30,26 @@ pub(super) fn check_entries(session: &mut Session<'_>, texts: &[String]) {
         let entries: Vec<String> = serde_json::from_str(&list.items).unwrap_or_default();
         check_separation(session, place, &entries, texts);
         for entry in entries.iter().filter(|entry| entry.contains(char::is_alphanumeric)) {
-            // Names of people and companies have apostrophes.
-            if let Some(fault) = name_fault(entry).filter(|fault| fault.character != '’') {
-                session.warn(place, format!("the entry {:?} has {fault}", excerpt(entry)));
-            }
+            check_characters(session, place, "entry", entry);
+        }
+        if let Some(entry) = entries.iter().find(|entry| composed(entry.as_str().into()) != **entry)
+        {
+            let message = format!(
+                "the entry {:?} is not in the usual Unicode form, so only `in` matches that form; \
+                 type it again, or save the file in form NFC",
+                excerpt(entry)
+            );
+            session.warn(place, message);
         }
     }
     for list in session.scopes().into_iter().filter_map(|scope| set.list(scope)) {
         for rule in list.all() {
+            let place = Place { document: list.document, line: rule.line };
             let entries = match &rule.kind {
+                RuleKind::RequireApprovals(rule) => {
+                    rule.from.iter().for_each(|from| check_table(session, place, &from.names));
+                    None
+                }
                 RuleKind::BlockIfTerms(rule) => Some(&rule.terms),
                 RuleKind::RequireApprovalIfClears(rule) => rule.fields.as_ref(),
                 RuleKind::RequireApprovalIfChangesOver(rule) => rule.fields.as_ref(),
@@ -43,7 +57,6 @@ pub(super) fn check_entries(session: &mut Session<'_>, texts: &[String]) {
                 _ => None,
             };
             let Some(entries) = entries else { continue };
-            let place = Place { document: list.document, line: rule.line };
             check_separation(session, place, entries, texts);
             let is_foreign = |entry: &&String| {
                 ["lists.", "expr.", "(?i)"].iter().any(|start| entry.starts_with(start))
@@ -67,6 +80,28 @@ pub(super) fn check_unused(session: &mut Session<'_>) {
         if !session.used.contains(&variable) {
             session.warn(Place { document, line }, format!("no rule uses `{variable}`"));
         }
+    }
+}
+
+/// A key or a name that matches nothing sends its intents to the fallback group.
+fn check_table(session: &mut Session<'_>, place: Place, names: &NamesAt) {
+    let NamesAt::Table(rows) = names else { return };
+    for (key, names) in rows {
+        let names = names.iter().map(|name| ("name", name, "write `[a, b]`"));
+        for (what, text, advice) in names.chain([("key", key, "give each key its own row")]) {
+            check_characters(session, place, what, text);
+            let has_several = text.split([',', ';']).filter(|it| !it.is_empty()).count() > 1;
+            if has_several || is_series(text) {
+                session.warn(place, format!("`{}` is read as one {what}; {advice}", excerpt(text)));
+            }
+        }
+    }
+}
+
+fn check_characters(session: &mut Session<'_>, place: Place, what: &str, text: &str) {
+    // Names of people and companies have apostrophes.
+    if let Some(fault) = name_fault(text).filter(|fault| fault.character != '’') {
+        session.warn(place, format!("the {what} {:?} has {fault}", excerpt(text)));
     }
 }
 

@@ -216,9 +216,12 @@ impl<'s> Checker<'_, 's> {
             return None;
         }
         self.warn_all(self.context.declared.comparison_faults(&analysis));
-        let is_sent = |time: &&FieldRead| matches!(time.path[0].as_str(), "payload" | "record");
+        let is_of_write = |time: &&FieldRead| {
+            let variable = time.path[0].as_str();
+            matches!(variable, "payload" | "record" | "before") || variable.starts_with("lookup.")
+        };
         let names = |variable| self.session.names(source, variable);
-        if let Some(time) = analysis.times.iter().rfind(is_sent)
+        if let Some(time) = analysis.times.iter().rfind(is_of_write)
             && blocks
             && names("now")
             && !names("write_time")

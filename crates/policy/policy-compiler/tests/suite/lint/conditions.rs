@@ -83,6 +83,16 @@ fn a_condition_is_checked_without_declarations() {
     check(cases.map(|(condition, expected)| (blocking(condition), expected)));
 }
 
+#[test]
+fn a_looked_up_deadline_needs_the_time_of_the_write() {
+    let lookups = "lookups: {offer: {destination: shop, path: '/offers/{payload.id}'}}\n";
+    let cases = [("now", "so `lookup.offer.ends_at` can pass"), ("write_time", "")];
+    check(cases.map(|(time, expected)| {
+        let rule = format!("block_when: {time} > timestamp(lookup.offer.ends_at)");
+        (format!("{lookups}{}", gate("pay", &rule)), expected)
+    }));
+}
+
 fn conditions() -> impl Strategy<Value = String> {
     let comparison = r"payload\.(a|\?a\.orValue\(1\)|b) ((<|<=|>|>=|==|!=) [12]|in \[1, [23]\])";
     let leaf = prop_oneof![4 => comparison, 1 => r"has\(payload\.a\)|payload\.a == null"];

@@ -5,6 +5,7 @@ mod letter_case;
 mod meanings;
 mod misspellings;
 mod rules;
+mod tables;
 mod traffic;
 
 use crate::common::warnings;
