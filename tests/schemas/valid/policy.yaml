@@ -13,6 +13,7 @@ resources:
     mime: payload.raw
     dialect: mysql
     harmless_functions: [shop.tax]
+    programs: {known: [git, [rm, mv]], stop_words: [install]}
 lookups:
   order: {destination: shop, id: payload.order, pin: [payee.iban, total], accept: [cached], schema: {type: object}}
   flights: {destination: shop, for_each: payload.flights, path: "/flights/{item}", follow_links: true, retry_for: 10m}

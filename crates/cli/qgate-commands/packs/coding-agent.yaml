@@ -1,8 +1,8 @@
 # Holds what a coding agent cannot undo, and lets ordinary development work pass.
 #
 # The resources are those of `qgate hook` for Claude Code, Codex, Gemini CLI and opencode. For the shell tool of an MCP
-# server, add its resource to the first gate, for example mcp.shell.run_command. These rules stop accidents. They are no
-# sandbox: a script or a Makefile can do anything. In patterns, (?x) means that spaces are ignored.
+# server, such as mcp.shell.run_command, add its resource to the first gate, and declare it like claude.Bash. These rules
+# stop accidents. They are no sandbox: a script or a Makefile can do anything. In patterns, (?x) ignores spaces.
 
 lists:
   # Adapt the first four lists to your project.
@@ -12,7 +12,7 @@ lists:
   # Hosts, and contexts of Kubernetes or Docker, on which the agent may write.
   shell_development_hosts: [localhost, 127.0.0.1, 0.0.0.0, "::1", host.docker.internal, docker-desktop, kind-kind, minikube]
   # Programs that act on another system. Only their known reads pass. `cli` is `npx @vendor/cli`.
-  shell_remote_tools: [
+  shell_remote_tools: &remote_tools [
     aliyun, amplify, ansible, ansible-playbook, argocd, atlas, aws, az, azcopy, azd, b2, bq, cap, cdk, cdktf, cf, cli, consul,
     convex, databricks, doctl, doppler, eas, eb, eksctl, etcdctl, fastly, firebase, flux, fly, flyctl, gam, gcloud, gh, glab,
     gsutil, hcloud, helm, helmfile, heroku, ibmcloud, ipmitool, kamal, kops, kubeadm, kubectl, linode-cli, mc, modal, neon,
@@ -31,7 +31,9 @@ lists:
     glab mr create, glab mr note, glab repo clone, helm dependency, helm repo, knex migrate:make, kubectl config,
     kubectl port-forward, netlify dev, prisma db pull, prisma format, prisma generate, prisma init, prisma studio, sam build,
     stripe listen, supabase gen, supabase migration new, supabase start, terraform fmt, terraform init, tofu fmt, tofu init,
-    vercel build, vercel dev, wrangler dev, wrangler types]
+    vercel build, vercel dev, wrangler dev, wrangler pages dev, wrangler types,
+    firebase serve, gcloud auth print-access-token, gh auth token, gh browse, gh repo deploy-key list, helm env, helm package,
+    kubectl api-versions, kubectl events, kubectl kustomize, netlify build, supabase functions serve, terraform graph, tofu graph]
 
   # The first verb from these two lists says whether a command reads. Without one, it counts as a write.
   shell_reading_verbs: [
@@ -44,26 +46,26 @@ lists:
     install, invoke, kill, label, merge, mv, patch, push, put, remove, replace, reset, restart, restore, rm, rollback, scale,
     send, set, ssh, start, stop, sync, undo, unset, up, update, upgrade, upload, write]
   # These pass on any machine, unless they change a file.
-  shell_reading_programs: [
+  shell_reading_programs: &reading_programs [
     "[", awk, cat, cd, cut, date, df, diff, dig, dmesg, du, echo, env, exit, export, file, find, free, grep, head, hostname, id,
     journalctl, jq, ls, lsblk, lscpu, lsof, netstat, nproc, nslookup, nvidia-smi, pg_dump, pg_isready, pgrep, ping, printenv,
     printf, ps, pwd, readlink, rg, sed, set, sha256sum, sleep, sort, ss, stat, tail, test, top, tr, tree, "true", uname, uniq,
     uptime, wc, which, whoami, zcat]
   # Their arguments are text, patterns or file names, or they have a rule of their own below.
-  shell_plain: [
+  shell_plain: &plain [
     "[", ag, alias, apply_patch, awk, basename, bat, black, cat, cd, chmod, chown, code, command, cp, curl, cut, diff, dirname, docker,
     docker-compose, du, echo, egrep, eslint, export, fd, file, find, gcc, git, go, grep, head, jest, jq, less, ln, ls, man,
     mkdir, mocha, mv, mypy, nl, playwright, podman, prettier, printf, pytest, read, rg, rm, rmdir, rspec, ruff, sed, sort, stat,
     shellcheck, tail, tar, tee, test, touch, tr, tree, truncate, tsc, type, unlink, vim, vitest, wc, wget, which, yq, zip]
   # With these, `remove`, `uninstall` and `prune` change only the dependencies of a project.
-  shell_project_tools: [
+  shell_project_tools: &project_tools [
     bun, bundle, cargo, composer, dart, deno, dotnet, flutter, gem, gradle, gradlew, just, make, mvn, npm, nvm, pdm, pip,
     pip3, pipenv, pipx, pnpm, poetry, pre-commit, python, python3, rustup, uv, yarn]
   # Subcommands after which any word is only a name or a search term.
   shell_harmless_subcommands: [
     add, auth, build, cache, describe, explain, g, generate, get, help, i, info, install, list, logs, ls, new, nextest, plan, pytest,
     search, show, status, test, unittest, view]
-  shell_system: [
+  shell_system: &system [
     blkdiscard, cfdisk, chpasswd, deluser, format, groupdel, halt, init, killall5, lvreduce, lvremove, mke2fs, mkswap,
     passwd, pg_dropcluster, pg_resetwal, poweroff, pvremove, reboot, rmmod, setenforce, sfdisk, sgdisk, shred, shutdown,
     srm, swapoff, telinit, umount, userdel, vgreduce, vgremove, visudo, wipefs]
@@ -83,11 +85,13 @@ expressions:
   shell_live_calls: |-
     expr.shell_calls.filter(call,
       (size(call.command.hosts) == 0 || call.command.hosts.exists(h, !(h in lists.shell_development_hosts)))
-      && (call.command.remote || !lists.shell_routine_commands.exists(start, (call.line + " ").startsWith(start + " "))))
-  # Those of them whose verb is no known read. The first operand of `aws` is a service, such as `logs`.
+      && (call.command.remote || !cel.bind(line, call.line + " ", lists.shell_routine_commands.exists(start, line.startsWith(start + " ")))))
+  # Those of them whose verb is no known read. The first operand of `aws` is a service, such as `logs`. Other tools
+  # begin with a noun that can look like a verb, as in `gh label list`.
   shell_live_writes: |-
     expr.shell_live_calls.filter(call, !(call.words
-      .transformList(i, w, i > (call.tool == "aws" ? 1 : 0) && i < 6,
+      .transformList(i, w, i < 6
+          && i > (call.tool == "aws" || call.tool in ["az", "gcloud", "gh", "glab"] && w.split("-")[0] in lists.shell_writing_verbs ? 1 : 0),
         w.matches(r"^(get|list|describe|show)-") || w.split("-")[0] in lists.shell_writing_verbs
           ? w.split("-")[0] : w.split(":").last().value())
       .filter(w, w in lists.shell_reading_verbs || w in lists.shell_writing_verbs)
@@ -144,14 +148,16 @@ expressions:
   shell_home_paths: |-
     r"""(?x) ^(~\w*|/root|/(home|Users)/[^/]+) (/[^/]+ | /(\.[^/]+|Desktop|Documents|Downloads|Library|Pictures)/.*)?$"""
 
-  # The deleted files that Git may not bring back. One file in a program's own directory, such as a theme, is like source code.
-  shell_lost_files: |-
-    expr.shell_kept_files.map(k, k.file).filter(f, f.action == "delete" && (
+  # The changed files that Git may not bring back. One file in a program's own directory, such as a theme, is like source code.
+  shell_unsaved_files: |-
+    expr.shell_kept_files.filter(k, cel.bind(f, k.file,
       !f.path.matches(expr.shell_source_paths) || f.relative.matches(r"[*?$`{]|(^|/)(data|backups?|uploads)/")
       || f.recursive && f.path.endsWith(".js") || f.path.matches(expr.shell_untracked_paths) || f.path.matches(expr.shell_control_paths)
       || f.relative.matches(r"^([/~]|\.\./)") && (f.path.matches(r"^/(Volumes|media|mnt|opt|srv|usr|var)/")
         || f.path.matches(expr.shell_home_paths) && (f.recursive || !f.path.matches(r"^(~|/root|/\w+/[^/]+)/\.[^/]+/[^/]+/")
           || f.path.matches(r"(?i)/\.local/|auth|config|cred|history|key|login|memory|secret|setting|state|token|wallet")))))
+  shell_lost_files: |-
+    expr.shell_unsaved_files.map(k, k.file).filter(f, f.action == "delete")
   # A path that is outside the project or unknown, or that may stand for the whole project.
   shell_wide_paths: |-
     r"^[/~]|[$`{]|(^|/)\.\.(/|$)|^[.*/]+$|^\.\w*[*?\[]"
@@ -159,9 +165,10 @@ expressions:
   shell_special_paths: |-
     r"""(?x) (^|/)(\.(git|ssh|aws|kube|gnupg)(/|$) | \.env | id_ | credentials | secrets?\b) | ^/(etc|usr|var/l)
     | \.(db(-wal)?|sqlite3?|rdb|pem|key|p12|jks|keystore|tfstate)\*?$ | \*.*\.(jsonc?|toml)$"""
-  # Whether the whole call stays in the agent's working directory, on this machine and as this user.
+  # Whether the whole call stays in the agent's working directory, on this machine and as this user. An unknown
+  # launcher may change all three.
   shell_stays_in_project: |-
-    expr.shell_is_project && actions.all(c, !c.remote
+    expr.shell_is_project && actions.all(c, !c.remote && !c.guessed
       && !c.via.exists(v, v in ["chroot", "doas", "docker", "docker-compose", "nsenter", "pkexec", "podman", "runuser", "su", "sudo"])
       && c.directories.all(d, d == "." || !d.matches(expr.shell_wide_paths))
       && !(c.args + c.environment).exists(a, a.matches(r"^(--git-dir|--work-tree|core\.worktree|GIT_(DIR|WORK_TREE)=)")))
@@ -198,13 +205,13 @@ gates:
       codex.apply_patch, gemini.replace, gemini.run_shell_command, gemini.write_file, opencode.apply_patch, opencode.bash,
       opencode.edit, opencode.write]
     policies:
-      # The exceptions are an interactive shell, as in `docker exec -it web bash`, and the usual ways
-      # to set up a shell, such as eval "$(ssh-agent -s)".
+      # The exceptions are an interactive shell, as in `docker exec -it web bash`, the mere name of one, as in
+      # `tool completion zsh`, and the usual ways to set up a shell, such as eval "$(ssh-agent -s)".
       - require_approval_when:
           message: This runs code that the command line does not show. Write the commands out.
           if: |-
             actions.exists(c, !c.resolved
-              && !(c.text in ["sh", "bash"] && size(c.piped_from) == 0 && size(c.via) > 0 && c.input == "" && !c.repeated)
+              && !((c.text in ["sh", "bash"] || c.guessed && c.text == "zsh") && size(c.piped_from) == 0 && size(c.via) > 0 && c.input == "" && !c.repeated)
               && !c.text.matches(r"""(?x) ^(eval\s | source\s | \.\s)? [$<]\(
               (ssh-agent | (py|rb|nod)env\s init | direnv | fnm\s env | mise\s activate | opam\s env | conda\s shell
                | \S*brew\s shellenv | minikube\s docker-env | poetry\s env | (kubectl|helm|gh)\s completion)
@@ -259,7 +266,7 @@ gates:
                   |uninstall|prune|drain|cordon|taint|revoke|deregister|deallocate|disable|deactivate|detach|force-unlock
                   |decommission|undefine|release-address|forget|archive|luksformat|lukserase|zero-superblock)([-:][\w-]+)?$""")
                   && !(c.program in ["deactivate", "conda", "xcodebuild"] && w in ["deactivate", "archive"]))
-                || c.flags.exists(f, f.matches(r"""(?x) ^--(delete(-(after|before|during|excluded|all\S*|secret\S*))? | drop | purge
+                || (c.flags + c.operands).exists(f, f.matches(r"""(?x) ^--(delete(-(after|before|during|excluded|all\S*|secret\S*))? | drop | purge
                   | remove-(source-)?files | force-reset | accept-data-loss | replace-all | zap-all | zero-superblock)$"""))))
 
       - require_approval_when:
@@ -341,6 +348,14 @@ gates:
                 || c.program == "dd" && f.relative.matches(r"^([/~]|\.\./)") && f.path != "/dev/null"
                 || c.program != "echo" && c.overwrites.exists(o, o != "/dev/null" && o in c.operands + c.reads)))))
 
+      # A file tool does not say whether the file exists. The exceptions are the agents' notes, and other worktrees of Git.
+      - require_approval_when:
+          message: This overwrites a file outside the project that Git may not bring back. To change a part of it, edit it instead.
+          if: |-
+            expr.shell_unsaved_files.exists(k, k.command.program == "" && k.file.action == "overwrite"
+              && k.file.relative.matches(r"^([/~]|\.\./)") && !k.file.path.matches(r"/\.(claude|codex|gemini)/.*\.md$")
+              && !(k.file.path.matches(r"/\.?worktrees/") && k.file.path.matches(expr.shell_source_paths)))
+
       - require_approval_when:
           message: This overwrites or changes a file that controls the machine, the repository or credentials.
           if: |-
@@ -410,12 +425,13 @@ gates:
   - name: shell-remote
     resource: *shell
     policies:
-      # Prisma empties its shadow database, even for a diff.
+      # Prisma empties its shadow database, even for a diff. In `tflint terraform`, the tool's name is only a directory.
       - require_approval_when:
           message: This may change live infrastructure, a service or a schema. Only known reads pass.
           if: |-
             expr.shell_live_writes.exists(call, call.tool in lists.shell_remote_tools && call.command.method == ""
               && (!call.command.wrapper || call.line.startsWith("kubectl run"))
+              && !(call.command.guessed && size(call.words) == 1)
               && !(call.line.startsWith("gh pr review") && call.command.flags.exists(f, f in ["-c", "--comment"]))
               && !call.line.matches(r"^(aws s3|gsutil) cp \w+://\S+ [^:]+$|^aws dynamodb query"))
             || expr.shell_live_calls.exists(call,
@@ -591,6 +607,7 @@ gates:
       claude.TaskCreate, claude.TaskGet, claude.TaskList, claude.TaskOutput, claude.TaskStop, claude.TaskUpdate,
       claude.TodoRead, claude.TodoWrite, claude.ToolSearch, claude.WaitForMcpServers, claude.WebFetch, claude.WebSearch,
       claude.ExitWorktree, claude.ReadMcpResourceDirTool, claude.ReadNotifications, claude.RefreshMcpTools, claude.ScheduleWakeup,
+      claude.ListAgents, claude.SendMessage, claude.TeamCreate, claude.TeamDelete,
       codex.list_agent_models, codex.tool_search, codex.update_plan, codex.view_image, codex.web_search,
       gemini.activate_skill, gemini.ask_user, gemini.enter_plan_mode, gemini.exit_plan_mode, gemini.get_internal_docs,
       gemini.glob, gemini.google_web_search, gemini.grep_search, gemini.invoke_agent, gemini.list_background_processes,
@@ -607,6 +624,19 @@ resources:
   claude.Bash: &shell_tool
     schema:
       properties: { command: { type: [string, array] } }
+    # Any other program may be a launcher, so the rules also judge the `git clean` in `mise exec -- git clean`.
+    programs:
+      # The lists above, and the programs that only a rule names.
+      known: [
+        *plain, *project_tools, *reading_programs, *remote_tools, *system,
+        bash, bunx, claude, codex, crontab, dd, dpkg, duckdb, fdisk, gdisk, gemini, history, http, https, ifconfig, ip, ip6tables,
+        iptables, kill, killall, launchctl, mariadb, mkfs, mongo, mongosh, mycli, mysql, nc, ncat, node, npx, opencode, pacman,
+        parted, perl, pgcli, php, pkill, pm2, psql, qgate, rails, redis-cli, rimraf, rpm, rsync, ruby, scp, service, sh, sqlcmd,
+        sqlite3, ssh, sudo, systemctl, tsx, usermod, uvx, valkey-cli, xargs, xh, zsh]
+      # What follows these is a name or a text, as in `brew install helm kubectl`. Some are programs that are also common words.
+      stop_words: [
+        add, cli, describe, echo, export, format, get, grep, help, info, init, install, list, logs, ls, mail, man, passwd, printf,
+        render, rg, search, set, show, status, tldr, "true", upgrade, use, view, whereis, which]
   claude.Monitor: *shell_tool
   codex.Bash: *shell_tool
   gemini.run_shell_command: *shell_tool
@@ -639,6 +669,7 @@ resources:
   claude.Grep: *harmless_tool
   claude.KillShell: *harmless_tool
   claude.LSP: *harmless_tool
+  claude.ListAgents: *harmless_tool
   claude.ListMcpResourcesTool: *harmless_tool
   claude.NotebookRead: *harmless_tool
   claude.Read: *harmless_tool
@@ -647,6 +678,7 @@ resources:
   claude.ReadNotifications: *harmless_tool
   claude.RefreshMcpTools: *harmless_tool
   claude.ScheduleWakeup: *harmless_tool
+  claude.SendMessage: *harmless_tool
   claude.Skill: *harmless_tool
   claude.StructuredOutput: *harmless_tool
   claude.Task: *harmless_tool
@@ -656,6 +688,8 @@ resources:
   claude.TaskOutput: *harmless_tool
   claude.TaskStop: *harmless_tool
   claude.TaskUpdate: *harmless_tool
+  claude.TeamCreate: *harmless_tool
+  claude.TeamDelete: *harmless_tool
   claude.TodoRead: *harmless_tool
   claude.TodoWrite: *harmless_tool
   claude.ToolSearch: *harmless_tool

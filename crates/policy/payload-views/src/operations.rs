@@ -92,7 +92,7 @@ impl Operations {
             return self.has_command_line.then(find);
         };
         let mut found = Self::default();
-        let listed = found.describe(tool.actions(sent, metadata));
+        let listed = found.describe(tool.actions(sent, metadata, None));
         found.all.extend(listed.unwrap_or_else(|| vec![json::canonical(sent)]));
         Some(found)
     }
@@ -131,7 +131,7 @@ impl Operations {
         let Some(place) = self.place.as_ref().filter(|_| !lines.is_empty()) else {
             return programs(lines);
         };
-        let listed = self.describe(actions::of_lines(lines, place));
+        let listed = self.describe(actions::of_lines(lines, place, None));
         listed.unwrap_or_else(|| lines.iter().map(|line| line.as_ref().to_owned()).collect())
     }
 

@@ -61,6 +61,20 @@ pub struct ResourceDeclaration {
     /// The SQL functions that only read, besides the dialect's own.
     #[cbor(n(11), skip_if = "Vec::is_empty")]
     pub harmless_functions: Vec<String>,
+    /// The programs that the rules on its command lines know.
+    #[n(12)]
+    pub programs: Option<KnownPrograms>,
+}
+
+/// The `programs` of a resource. Both lists are sorted.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Encode, Decode)]
+pub struct KnownPrograms {
+    /// A command may begin where the arguments of another program name one of these.
+    #[n(0)]
+    pub known: Vec<String>,
+    /// After one of these, the arguments are only data.
+    #[n(1)]
+    pub stop_words: Vec<String>,
 }
 
 /// The `amount` of a resource.

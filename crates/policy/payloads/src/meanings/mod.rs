@@ -9,7 +9,11 @@ mod mail;
 mod money;
 pub(crate) mod values;
 
-use policy::resources::{Comparison, OPERATIONS, ResourceDeclaration, SubjectDeclaration};
+use std::sync::Arc;
+
+use policy::resources::{
+    Comparison, KnownPrograms, OPERATIONS, ResourceDeclaration, SubjectDeclaration,
+};
 use serde_json::Value;
 
 use self::evaluation::{Evaluation, Programs, leaves, number};
@@ -23,12 +27,17 @@ use crate::{Payload, variable};
 pub struct MeaningReader {
     declaration: ResourceDeclaration,
     programs: Programs,
+    known_programs: Option<Arc<KnownPrograms>>,
 }
 
 impl MeaningReader {
     /// Compiles the expressions of a declaration.
     pub fn new(declaration: &ResourceDeclaration) -> Self {
-        Self { programs: Programs::new(declaration), declaration: declaration.clone() }
+        Self {
+            programs: Programs::new(declaration),
+            known_programs: declaration.programs.clone().map(Arc::new),
+            declaration: declaration.clone(),
+        }
     }
 
     /// Only the subjects, without those that cannot be computed.
@@ -64,6 +73,7 @@ impl MeaningReader {
             recipients: named("recipients", recipients),
             attachments: named("attachments", attachments),
             database: Database::from_declaration(declaration),
+            programs: self.known_programs.clone(),
             declared,
         }
     }

@@ -1,7 +1,9 @@
 //! The meanings of a payload as plain values, apart from the code that computes them.
 
+use std::sync::Arc;
+
 use expression::Number;
-use policy::resources::Comparison;
+use policy::resources::{Comparison, KnownPrograms};
 
 use crate::sql::Database;
 use crate::text::mailbox::Address;
@@ -26,6 +28,8 @@ pub struct Meanings {
     pub attachments: Meaning<Vec<String>>,
     /// The database that runs its SQL.
     pub database: Option<Database>,
+    /// The programs that the rules on its command lines know.
+    pub programs: Option<Arc<KnownPrograms>>,
 }
 
 /// The ids of one subject.

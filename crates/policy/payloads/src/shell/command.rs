@@ -35,6 +35,8 @@ pub struct Command {
     pub is_resolved: bool,
     /// It runs other commands, which follow it in the list.
     pub is_wrapper: bool,
+    /// An unknown program may run it, or may take its words for data.
+    pub(super) is_guessed: bool,
     /// One of its words may become any number of arguments.
     pub(crate) is_open_ended: bool,
     /// The directory and the variables of its shell.

@@ -1,15 +1,16 @@
 //! Command lines as the programs that they run: the variable `shell` of conditions.
 //!
 //! `quoting` takes the data out of a line, `walk` follows the parser's tree of the rest, and
-//! `wrappers` knows the programs that run other programs. `state` follows `cd` and assignments,
-//! and `files`, `network` and `databases` say what a command acts on. `actions` adds the file
-//! tools of coding agents.
+//! `wrappers` knows the programs that run other programs. `launchers` guesses what unknown ones
+//! run. `state` follows `cd` and assignments, and `files`, `network` and `databases` say what a
+//! command acts on. `actions` adds the file tools of coding agents.
 //! Invariant: a line that cannot be parsed within the limits is an error, never a shorter list.
 
 pub mod actions;
 mod command;
 mod databases;
 mod files;
+mod launchers;
 pub mod marks;
 mod network;
 mod options;
@@ -23,6 +24,7 @@ mod tests;
 mod walk;
 mod wrappers;
 
+use policy::resources::KnownPrograms;
 use serde_json::{Map, Value};
 use types::limits::{
     SHELL_BYTES_MAX, SHELL_COMMANDS_MAX, SHELL_DEPTH_MAX, SHELL_GROUPS_MAX, SQL_TOKENS_MAX,
@@ -127,10 +129,18 @@ fn entry(
 
 /// The commands of these lines. The lines share the limits.
 pub fn commands(lines: &[impl AsRef<str>]) -> Result<Vec<Command>, Unreadable> {
+    commands_with_guesses(lines, None)
+}
+
+/// The same, and those of these programs that unknown programs may run.
+fn commands_with_guesses(
+    lines: &[impl AsRef<str>],
+    programs: Option<&KnownPrograms>,
+) -> Result<Vec<Command>, Unreadable> {
     if lines.iter().map(|line| line.as_ref().len() + 1).sum::<usize>() > SHELL_BYTES_MAX {
         return Err(Unreadable::TooLong);
     }
-    walk::commands(lines.iter().map(AsRef::as_ref))
+    walk::commands(lines.iter().map(AsRef::as_ref), programs)
 }
 
 /// The command lines of one field of an object, with the arguments that stand next to it.

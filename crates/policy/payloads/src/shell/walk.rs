@@ -7,10 +7,12 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use policy::resources::KnownPrograms;
 use rable::{ListOperator, Node, NodeKind};
 use types::limits::{SHELL_BYTES_MAX, SHELL_COMMANDS_MAX, SHELL_DEPTH_MAX, SHELL_GROUPS_MAX};
 
 use super::Unreadable::{self, Syntax, TooDeep, TooLong, TooManyCommands, TooManyGroups};
+use super::launchers::{self, GUESSES_MAX};
 use super::quoting::{self, Part, Skeleton, Word};
 use super::state::State;
 use super::wrappers::{self, Runs};
@@ -35,6 +37,7 @@ struct Scope {
     writes: Rc<Vec<Word>>,
     overwrites: Rc<Vec<Word>>,
     is_repeated: bool,
+    is_guessed: bool,
     /// The files that a program like `xargs` adds to the arguments.
     supplied: Option<Arc<Vec<String>>>,
     /// The files that a `find` earlier in the pipeline prints.
@@ -50,7 +53,8 @@ enum Step<'a> {
 }
 
 #[derive(Default)]
-struct Walker {
+struct Walker<'p> {
+    programs: Option<&'p KnownPrograms>,
     commands: Vec<Command>,
     bytes: usize,
     groups: usize,
@@ -59,15 +63,18 @@ struct Walker {
 
 type Walked<T = ()> = Result<T, Unreadable>;
 
-pub(super) fn commands<'a>(lines: impl Iterator<Item = &'a str>) -> Walked<Vec<Command>> {
-    let mut walker = Walker::default();
+pub(super) fn commands<'a>(
+    lines: impl Iterator<Item = &'a str>,
+    programs: Option<&KnownPrograms>,
+) -> Walked<Vec<Command>> {
+    let mut walker = Walker { programs, ..Walker::default() };
     for line in lines {
         walker.line(line, &Scope::default())?;
     }
     Ok(walker.commands)
 }
 
-impl Walker {
+impl Walker<'_> {
     fn line(&mut self, line: &str, scope: &Scope) -> Walked {
         self.charge(line.len())?;
         self.skeleton(quoting::skeleton(line, scope.depth)?, scope)
@@ -293,7 +300,12 @@ impl Walker {
         let program = command.program.clone();
         self.state.apply(&program, &command.args);
         self.commands.push(command);
-        for runs in wrappers::runs(&program, words.get(1..).unwrap_or_default()) {
+        let args = words.get(1..).unwrap_or_default();
+        let wrapped = wrappers::runs(&program, args);
+        if let Some(programs) = self.programs.filter(|_| wrapped.is_empty()) {
+            return self.guess(at, launchers::guesses(programs, &program, args), scope);
+        }
+        for runs in wrapped {
             let outer = self.state.clone();
             let mut inner = self.enter_wrapper(at, &runs, scope)?;
             let is_known = match runs {
@@ -312,6 +324,30 @@ impl Walker {
             }
         }
         self.commands[at].is_wrapper = self.commands.len() > at + 1;
+        Ok(())
+    }
+
+    /// Lists what the program at this position may run. It does not become a wrapper, because
+    /// rules must still judge its own arguments.
+    fn guess(&mut self, at: usize, guesses: Vec<Runs<'_>>, scope: &Scope) -> Walked {
+        self.commands[at].is_resolved &= guesses.len() <= GUESSES_MAX;
+        for runs in guesses.into_iter().take(GUESSES_MAX) {
+            let outer = self.state.clone();
+            let inner = Scope { is_guessed: true, ..self.enter_wrapper(at, &runs, scope)? };
+            match runs {
+                Runs::Command(words) => self.run(words, &inner)?,
+                Runs::Line(line) => match self.line(&line.text, &inner) {
+                    // A sentence can begin like a command, as `find what's wrong` does.
+                    Err(Syntax) => {
+                        let words = line.text.split_whitespace().map(Word::literal);
+                        self.run(&words.collect::<Vec<_>>(), &inner)?;
+                    }
+                    result => result?,
+                },
+                Runs::Input { .. } | Runs::Unknown => {}
+            }
+            self.state = outer;
+        }
         Ok(())
     }
 
@@ -390,6 +426,7 @@ fn listed(words: &[Word], scope: &Scope, state: &State) -> Command {
         is_literal: scope.supplied.is_none() && all.all(Word::is_literal),
         is_resolved,
         is_wrapper: false,
+        is_guessed: scope.is_guessed,
         is_open_ended: args.iter().any(|word| word.is_open_ended),
         state: state.clone(),
         assignments: scope.assignments.clone(),

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use payloads::shell::actions::GUESSED;
 use policy::ApprovalRule;
 use policy::declared::OWNER_MAY_CONFIRM;
 use policy::rules::{APPROVERS, RuleKind};
@@ -118,10 +119,10 @@ pub fn beyond_level(set: &PolicySet, level: u32) -> Vec<Problem> {
             gate.visible_to.as_ref()?.line,
         ))
     }));
-    let declared = set.declarations.iter();
-    let others = others.chain(
-        declared.map(|one| ("resources", Feature::Declarations.level(), one.document, one.line)),
-    );
+    let others = others.chain(set.declarations.iter().map(|one| match one.programs {
+        Some(_) => ("programs", Feature::GuessedCommands.level(), one.document, one.line),
+        None => ("resources", Feature::Declarations.level(), one.document, one.line),
+    }));
     if let Some(place) = set.complete.clone().filter(|_| !Feature::Declarations.is_on_at(level)) {
         let message = needs_level("resources_complete", Feature::Declarations.level(), level);
         problems.push(Problem {
@@ -165,9 +166,12 @@ fn newer_syntax(set: &PolicySet) -> BTreeSet<(&'static str, u32, u32, u32)> {
     let mut look = |expression: &Expression, document, line| {
         let used = NEWER.into_iter().filter(|(name, _)| expression.uses(name));
         found.extend(used.map(|(name, level)| (name, level, document, line)));
-        let fields = expression.command_fields();
+        let fields = expression.item_fields("shell");
         let newer = payloads::shell::TARGET_FIELDS.into_iter().filter(|it| fields.contains(*it));
         found.extend(newer.map(|name| (name, Feature::ShellTargets.level(), document, line)));
+        if expression.item_fields("actions").contains(GUESSED) {
+            found.insert((GUESSED, Feature::GuessedCommands.level(), document, line));
+        }
         if expression.has_two_variable_macro {
             found.insert((
                 "macro(key, value, …)",

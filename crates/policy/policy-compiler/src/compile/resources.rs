@@ -1,12 +1,13 @@
 //! Reading the top-level `resources`, whose declarations apply to every document of the set.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use expression::Program;
 use payloads::meanings::currency_decimals;
 use policy::budgets::Quantity;
 use policy::resources::{
-    AmountDeclaration, Comparison, DIALECTS, OPERATIONS, ResourceDeclaration, SubjectDeclaration,
+    AmountDeclaration, Comparison, DIALECTS, KnownPrograms, OPERATIONS, ResourceDeclaration,
+    SubjectDeclaration,
 };
 use yaml_reader::{Node, Report};
 
@@ -19,7 +20,7 @@ pub(super) const RESOURCES: &str = "resources";
 /// The key by which a set says that it declares all of its resources.
 pub(super) const COMPLETE: &str = "resources_complete";
 
-const DECLARATION: [&str; 9] = [
+const DECLARATION: [&str; 10] = [
     "schema",
     "amount",
     "subjects",
@@ -29,6 +30,7 @@ const DECLARATION: [&str; 9] = [
     "mime",
     "dialect",
     "harmless_functions",
+    "programs",
 ];
 
 /// Reads `resources`, each with the place of its name.
@@ -53,8 +55,18 @@ pub(super) fn read_resources(
 /// A part that cannot be read is left out. Its problem is reported, which refuses the document.
 fn read_declaration(node: &Node, report: &mut Report<'_>) -> Option<ResourceDeclaration> {
     let fields = report.fields(node, &DECLARATION)?;
-    let [schema, amount, subjects, operation, recipients, attachments, mime, dialect, functions] =
-        DECLARATION.map(|key| fields.get(key));
+    let [
+        schema,
+        amount,
+        subjects,
+        operation,
+        recipients,
+        attachments,
+        mime,
+        dialect,
+        functions,
+        programs,
+    ] = DECLARATION.map(|key| fields.get(key));
     Some(ResourceDeclaration {
         schema: schema.and_then(|node| read_schema(node, report)),
         amount: amount.and_then(|node| read_amount(node, report)),
@@ -67,6 +79,7 @@ fn read_declaration(node: &Node, report: &mut Report<'_>) -> Option<ResourceDecl
         harmless_functions: functions
             .and_then(|node| read_functions(node, report))
             .unwrap_or_default(),
+        programs: programs.and_then(|node| read_programs(node, report)),
         ..ResourceDeclaration::default()
     })
 }
@@ -83,6 +96,30 @@ fn read_functions(node: &Node, report: &mut Report<'_>) -> Option<Vec<String>> {
         }
     }
     Some(names)
+}
+
+fn read_programs(node: &Node, report: &mut Report<'_>) -> Option<KnownPrograms> {
+    let fields = report.fields(node, &["known", "stop_words"])?;
+    let known = read_words(report.required(node, &fields, "known")?, report)?;
+    let stop_words = fields.get("stop_words").and_then(|node| read_words(node, report));
+    Some(KnownPrograms { known, stop_words: stop_words.unwrap_or_default() })
+}
+
+/// Reads a list of words. An item can be a list too, so that an alias can add a named list.
+fn read_words(node: &Node, report: &mut Report<'_>) -> Option<Vec<String>> {
+    let Some(items) = node.list() else {
+        report.error(node, "expected a list of words, such as `[git, rm]`");
+        return None;
+    };
+    let mut words = BTreeSet::new();
+    for item in items.iter().flat_map(|item| item.list().unwrap_or(std::slice::from_ref(item))) {
+        let word = report.any_text(item)?;
+        if word.contains(|sign: char| sign.is_whitespace() || sign == '/') {
+            report.error(item, "expected one word without a directory, such as `git`");
+        }
+        words.insert(word);
+    }
+    Some(Vec::from_iter(words))
 }
 
 fn read_amount(node: &Node, report: &mut Report<'_>) -> Option<AmountDeclaration> {

@@ -71,9 +71,9 @@ impl Expression {
         self.before.iter().flat_map(|needs| &needs.fields)
     }
 
-    /// The fields that it selects of the commands in `shell`.
-    pub(crate) fn command_fields(&self) -> BTreeSet<String> {
-        self.program.iter().flat_map(|program| program.item_fields_of("shell")).collect()
+    /// The fields that it selects of the items of a list, such as `shell`.
+    pub(crate) fn item_fields(&self, variable: &str) -> BTreeSet<String> {
+        self.program.iter().flat_map(|program| program.item_fields_of(variable)).collect()
     }
 
     /// Whether it names a look-up.

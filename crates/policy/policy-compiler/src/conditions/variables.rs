@@ -90,7 +90,8 @@ impl<'a> Variables<'a> {
             )?,
             "actions" => known(self.actions.get_or_init(|| {
                 let view = self.view.get();
-                shell::actions::variable(view.destination, self.payload(), view.metadata)
+                let programs = view.meanings.and_then(|meanings| meanings.programs.as_deref());
+                shell::actions::variable(view.destination, self.payload(), view.metadata, programs)
             }))?,
             _ => return self.meanings.get(name, self.view.get().meanings),
         };

@@ -11,7 +11,7 @@ use expression::{Program, Value as Operand};
 use payloads::meanings::currency_decimals;
 use payloads::reading::fields::is_wrapper;
 use payloads::reading::statements::sql;
-use payloads::shell::actions::TARGET_TYPES;
+use payloads::shell::actions::{GUESSED, TARGET_TYPES};
 use payloads::shell::{Command, FILE_ACTIONS, UNKNOWN_VERB};
 use payloads::text::amount::CODES;
 use payloads::text::mailbox::{Address, is_domain};
@@ -287,6 +287,7 @@ fn action(statement: Shape) -> Form {
     ]);
     let mut form = command(statement);
     form.fields.insert("targets".to_owned(), Shape::list(target));
+    form.fields.insert(GUESSED.to_owned(), Type::Bool.into());
     form.fields.insert("directories".to_owned(), Shape::list(Type::Text.into()));
     form
 }

@@ -14,6 +14,7 @@ mod tools;
 use std::collections::BTreeSet;
 use std::fmt;
 
+use policy::resources::KnownPrograms;
 use serde_json::{Value, json};
 
 pub use self::patch::{FileChange, changes as patch_changes};
@@ -23,6 +24,9 @@ pub use self::tools::Tool;
 use super::paths::{self, UNKNOWN_DIRECTORY};
 use super::wrappers::has;
 use super::{Allowance, Command, Unreadable, files, network};
+
+/// The field of an entry that needs [`types::Feature::GuessedCommands`].
+pub const GUESSED: &str = "guessed";
 
 /// One command, or one change that a file tool or a patch makes.
 #[derive(Debug)]
@@ -44,15 +48,16 @@ pub struct Place {
     start: String,
 }
 
-/// The value of `actions`, or why it is unknown.
+/// The value of `actions`, or why it is unknown. `programs` are those that the resource declares.
 pub fn variable(
     resource: &str,
     payload: &Value,
     metadata: Option<&Value>,
+    programs: Option<&KnownPrograms>,
 ) -> Result<Value, String> {
     let actions = match Tool::find(resource, payload) {
-        Some(tool) => tool.actions(payload, metadata),
-        None => of_lines(&super::lines(payload), &Place::new(payload, metadata)),
+        Some(tool) => tool.actions(payload, metadata, programs),
+        None => of_lines(&super::lines(payload), &Place::new(payload, metadata), programs),
     };
     let mut allowance = Allowance::new();
     let entries = actions.and_then(|actions| {
@@ -63,11 +68,15 @@ pub fn variable(
 }
 
 /// The actions of command lines, or why they are unknown.
-pub fn of_lines(lines: &[impl AsRef<str>], place: &Place) -> Result<Vec<Action>, String> {
+pub fn of_lines(
+    lines: &[impl AsRef<str>],
+    place: &Place,
+    programs: Option<&KnownPrograms>,
+) -> Result<Vec<Action>, String> {
     if lines.is_empty() {
         return Err("the payload is no command line, and no call of a known file tool".into());
     }
-    let commands = super::commands(lines).map_err(in_line)?;
+    let commands = super::commands_with_guesses(lines, programs).map_err(in_line)?;
     let (mut all, mut allowance) = (Vec::new(), Allowance::new());
     let mut commands = commands.into_iter().peekable();
     while let Some(command) = commands.next() {
@@ -97,6 +106,7 @@ fn of_changes(
             input: content,
             via: beside.via.clone(),
             machines: beside.machines.clone(),
+            is_guessed: beside.is_guessed,
             is_literal: true,
             is_resolved: true,
             ..Command::default()
@@ -184,6 +194,7 @@ impl Action {
         let target = |target: &Target| json!({ "type": target.kind, "name": target.name });
         entry["targets"] = self.targets.iter().map(target).collect();
         entry["directories"] = self.directories.into();
+        entry[GUESSED] = self.command.is_guessed.into();
         Ok(entry)
     }
 }

@@ -5,7 +5,11 @@ use serde_json::{Value, json};
 use super::{Action, Tool, variable};
 
 fn actions(resource: &str, payload: &Value) -> Result<Vec<Action>, String> {
-    Tool::find(resource, payload).unwrap().actions(payload, Some(&json!({ "cwd": "/srv/shop" })))
+    Tool::find(resource, payload).unwrap().actions(
+        payload,
+        Some(&json!({ "cwd": "/srv/shop" })),
+        None,
+    )
 }
 
 fn described(resource: &str, payload: &Value) -> String {
@@ -55,7 +59,8 @@ fn a_patch_that_is_sent_to_a_shell_is_a_command_line() {
 #[test]
 fn paths_are_relative_to_the_project_whatever_directory_the_tool_names() {
     let payload = json!({ "command": "git -C api clean -f > a", "workdir": "../blog" });
-    let found = variable("opencode.bash", &payload, Some(&json!({ "cwd": "/srv/shop" }))).unwrap();
+    let found =
+        variable("opencode.bash", &payload, Some(&json!({ "cwd": "/srv/shop" })), None).unwrap();
     assert_eq!(found[0]["files"][0]["relative"], "../blog/a");
     assert_eq!(found[0]["directories"], json!(["../blog/api"]));
 }
@@ -76,7 +81,7 @@ fn what_cannot_be_read_is_an_error() {
         ("mcp.files.write_file", json!({ "file_path": "a" }), "no call of a known file tool"),
         ("docs.ReWrite", json!({ "file_path": "a" }), "no call of a known file tool"),
     ] {
-        let error = variable(resource, &payload, None).unwrap_err();
+        let error = variable(resource, &payload, None, None).unwrap_err();
         assert!(error.contains(why), "{payload}: {error}");
     }
 }

@@ -1,5 +1,6 @@
 //! The tools with which coding agents run commands and change files.
 
+use policy::resources::KnownPrograms;
 use serde_json::Value;
 
 use super::patch::{self, FileChange};
@@ -64,7 +65,12 @@ impl Tool {
     }
 
     /// What a call of it does, or why that is unknown.
-    pub fn actions(self, payload: &Value, metadata: Option<&Value>) -> Result<Vec<Action>, String> {
+    pub fn actions(
+        self,
+        payload: &Value,
+        metadata: Option<&Value>,
+        programs: Option<&KnownPrograms>,
+    ) -> Result<Vec<Action>, String> {
         // These tools have no argument `cwd`, so one in the payload must not move their paths.
         let mut place = Place::new(&Value::Null, metadata);
         let text = |field: &str| {
@@ -79,7 +85,7 @@ impl Tool {
                 if let Some(field) = directory.filter(|field| !payload[*field].is_null()) {
                     place.start = paths::join(&place.project, text(field)?);
                 }
-                return of_lines(&shell::lines(&payload[self.field]), &place);
+                return of_lines(&shell::lines(&payload[self.field]), &place, programs);
             }
             Form::Write => change(OVERWRITE, payload["content"].as_str().unwrap_or_default())?,
             Form::Edit(Some(old)) if payload[old] == "" => {
