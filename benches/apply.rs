@@ -187,6 +187,7 @@ impl Node {
             claim: None,
             refuses_twins: None,
             continues: None,
+            run_start: None,
             repeats: None,
             shadow: None,
             trace: None,

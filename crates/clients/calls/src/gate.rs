@@ -10,17 +10,17 @@ use serde_json::Value;
 use serde_json::value::RawValue;
 use traces::{TRACEPARENT, TraceContext};
 
+use crate::changes::Cursor;
 use crate::intent::{self, Intent, Phase};
 use crate::json::Object;
 use crate::limits::GATE_WRITE_WAIT;
 use crate::names::{resource_of, tool_of};
 use crate::nonces::Nonces;
 use crate::order::{self, Keep, Order, Outcome};
+use crate::starts::is_superseded;
 use crate::user::UserId;
 
 const TRIGGER: &str = "write";
-/// How long one request for changes waits.
-const CHANGES_WAIT: Duration = Duration::from_secs(30);
 
 /// The gate, as one agent uses it.
 #[derive(Clone)]
@@ -75,6 +75,8 @@ pub struct Submission<'s> {
 /// Which calls the gate refuses after an equal one has run.
 #[derive(Clone, Copy)]
 pub struct Repeats<'r> {
+    /// The start of its run. Once that is superseded, the new start may make the same call.
+    pub run_start: Option<&'r str>,
     /// How long after its end an equal call is refused.
     pub window: Duration,
     /// Calls with different keys do not repeat each other.
@@ -94,21 +96,6 @@ pub enum Claim {
     Gone,
     /// It stays allowed, but may not start now, for this reason.
     Deferred(String),
-}
-
-/// A position in the feed of changes. The gate refuses one that a restore has lost.
-#[derive(Debug, Clone, Copy)]
-pub struct Cursor {
-    after: u64,
-    seen_index: Option<u64>,
-}
-
-/// One intent that changed its phase.
-pub struct Change {
-    /// The intent's id.
-    pub id: String,
-    /// `None` for a phase that calls do not have.
-    pub phase: Option<Phase>,
 }
 
 impl Gate {
@@ -319,6 +306,7 @@ impl Gate {
         let request = Request::post(&["v1", "intents", id, "execute"], &body);
         let answer = match self.client.send(identified(request, run, repeats)).await {
             Ok(answer) => answer,
+            Err(error) if is_superseded(&error) => return Err(error),
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => {
                 let stays = ["frozen", "window_held", "submitter_inactive", "lookup_unavailable"];
                 let stays = stays.iter().any(|code| refusal.is(code));
@@ -372,24 +360,6 @@ impl Gate {
             Err(Error::Refused(refusal)) if matches!(refusal.status, 409 | 410) => Ok(()),
             answer => answer.map(drop),
         }
-    }
-
-    /// Waits for changes after a cursor, and returns them with the next; without one, only that.
-    pub async fn changes(&self, after: Option<Cursor>) -> Result<(Vec<Change>, Cursor), Error> {
-        let request = Request::get(&["v1", "changes"]);
-        let request = match after {
-            Some(Cursor { after, seen_index }) => waiting(
-                request.query("after", after.to_string()).seen_index(seen_index),
-                CHANGES_WAIT,
-            ),
-            None => request,
-        };
-        let answer = self.client.send(request).await?;
-        let api::Changes { changes, next } = answer.read()?;
-        let next = Cursor { after: next, seen_index: answer.index() };
-        let change =
-            |row: api::Change| Change { id: row.intent_id, phase: Phase::from_api(&row.phase) };
-        Ok((changes.into_iter().map(change).collect(), next))
     }
 
     async fn fetch(&self, id: &str, request: Request) -> Result<Option<Intent>, Error> {
@@ -449,11 +419,14 @@ impl Gate {
 }
 
 fn identified(mut request: Request, run: Option<&str>, repeats: Option<Repeats<'_>>) -> Request {
-    if let Some(Repeats { window, key }) = repeats {
+    if let Some(Repeats { window, key, .. }) = repeats {
         request = request.query("repeat_window", seconds(window)).query_if("repeat_key", key);
     }
     if let Some(run) = run {
         request = request.run(run);
+    }
+    if let Some(start) = repeats.and_then(|repeats| repeats.run_start) {
+        request = request.header("gate-run-start", start);
     }
     request
 }
@@ -466,7 +439,7 @@ fn as_of(request: Request, index: Option<u64>) -> Request {
     }
 }
 
-fn waiting(request: Request, wait: Duration) -> Request {
+pub(crate) fn waiting(request: Request, wait: Duration) -> Request {
     if wait.is_zero() { request } else { request.query("wait", seconds(wait)).patience(wait) }
 }
 

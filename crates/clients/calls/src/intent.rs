@@ -135,6 +135,8 @@ pub struct Intent {
     pub(crate) expires_at: String,
     /// The reasons why it was held or refused.
     pub rules: String,
+    /// Whether it was read, and is held for no other reason than `no_policy`.
+    pub lacks_only_a_policy: bool,
     /// In the words of whoever rejected or cancelled it.
     pub(crate) remark: String,
     /// Whether the reviewer who rejected it asks for a corrected call.
@@ -175,6 +177,7 @@ impl Intent {
             index: None,
             expires_at: String::new(),
             rules,
+            lacks_only_a_policy: false,
             remark: String::new(),
             changes_requested: false,
             owner_may_confirm: false,
@@ -226,6 +229,11 @@ impl Intent {
             changed_at: summary.changed_at,
             created_at: summary.created_at,
             is_reviewed: !intent.votes.is_empty(),
+            lacks_only_a_policy: phase == Phase::Held
+                && intent
+                    .reasons
+                    .iter()
+                    .all(|one| one.outcome == api::Outcome::Allow || one.rule == "no_policy"),
             revision: (summary.revision > 1).then(|| revision(&intent.payload)),
             origin,
             position: position(&intent.audit_trail),

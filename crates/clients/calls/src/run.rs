@@ -7,11 +7,21 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::gate::{Gate, parse, phase};
-use crate::intent::Intent;
+use crate::gate::{Gate, not_a_gate, parse, phase};
+use crate::intent::{Intent, Phase};
+
+/// The intents of a run.
+#[derive(Default)]
+pub struct Listing {
+    /// Oldest first.
+    pub intents: Vec<Listed>,
+    /// Intents from before this time may be missing because they are archived, in Unix
+    /// milliseconds.
+    pub live_since_ms: Option<i64>,
+}
 
 /// An intent in the list of a run.
-#[derive(Debug, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Listed {
     /// Its id.
     pub id: String,
@@ -34,16 +44,36 @@ pub struct Sent {
     pub action: String,
     /// Its payload before any revision.
     pub arguments: Value,
+    /// When it was submitted, in Unix milliseconds.
+    pub created_ms: i64,
+    /// When it last changed.
+    pub changed_ms: i64,
+}
+
+impl Listed {
+    /// Whether it has not started yet, and still can.
+    pub fn is_waiting(&self) -> bool {
+        [Phase::Held, Phase::Allowed].iter().any(|phase| self.phase == phase.name())
+    }
 }
 
 impl Gate {
-    /// The intents of a run, oldest first. Returns `None` if there are more than `max`.
-    pub async fn run(&self, run: &str, max: usize) -> Result<Option<Vec<Listed>>, Error> {
+    /// The intents of a run. Returns `None` if there are more than `max`. Without an `agent`, the
+    /// key of an admin also finds the runs of others that have this name.
+    pub async fn run(
+        &self,
+        run: &str,
+        agent: Option<&str>,
+        max: usize,
+    ) -> Result<Option<Listing>, Error> {
         let (mut all, mut before) = (Vec::new(), None);
         loop {
             let request = Request::get(&["v1", "intents"]).query("run", run).query("limit", "1000");
-            let page: api::IntentList =
-                self.client.fetch(request.query_if("before", before)).await?.data;
+            let page: api::IntentList = self
+                .client
+                .fetch(request.query_if("agent", agent).query_if("before", before))
+                .await?
+                .data;
             all.extend(page.intents.into_iter().map(listed));
             before = page.next;
             if all.len() > max {
@@ -51,7 +81,8 @@ impl Gate {
             }
             if before.is_none() {
                 all.reverse();
-                return Ok(Some(all));
+                let live_since_ms = page.live_since.as_deref().map(unix_ms).transpose()?;
+                return Ok(Some(Listing { intents: all, live_since_ms }));
             }
         }
     }
@@ -64,8 +95,14 @@ impl Gate {
         let is_revised = whole.summary.revision > 1;
         let arguments = if is_revised { self.asked(id).await? } else { parse(&whole.payload)? };
         let (action, phase) = (whole.summary.action.clone(), phase(&whole.summary.phase)?);
-        Ok(Some(Sent { intent: Intent::from_read(tool, phase, whole, origin), action, arguments }))
+        let intent = Intent::from_read(tool, phase, whole, origin);
+        let (created_ms, changed_ms) = (unix_ms(&intent.created_at)?, unix_ms(&intent.changed_at)?);
+        Ok(Some(Sent { intent, action, arguments, created_ms, changed_ms }))
     }
+}
+
+pub(crate) fn unix_ms(time: &str) -> Result<i64, Error> {
+    time.parse().map(Timestamp::as_millisecond).map_err(|_| not_a_gate("an invalid time"))
 }
 
 fn listed(api::ListedIntent { summary, description, .. }: api::ListedIntent) -> Listed {

@@ -13,13 +13,20 @@ use hyper::header::HeaderValue;
 use types::Digest;
 
 use crate::agent::Agent;
+use crate::answer::Refusal;
 use crate::config::{Config, is_plain};
 use crate::notices::Notice;
+use crate::resume::Start;
 
 /// Separates a token from the name of a run. It needs no escaping in a URL.
 pub(crate) const RUN_SEPARATOR: &str = "~";
 /// Separates the name of a resumed run from the id of its attempt.
 pub(crate) const ATTEMPT_SEPARATOR: &str = "~resume-";
+/// Begins what follows that separator if the program only shares a start of a resumed run. An older
+/// proxy takes it for an attempt that it does not know, and so refuses the program's writes.
+pub(crate) const SHARED_START: &str = "start-";
+/// The start of a run that was never superseded.
+pub(crate) const FIRST_START: &str = "0000000000000000";
 const TOKEN_CHARS_MIN: usize = 16;
 
 /// By the digests of their tokens, so that the time of a comparison says nothing about a token.
@@ -33,9 +40,24 @@ pub(crate) struct Caller {
     pub(crate) run: Option<String>,
     /// Set if the run is resumed.
     pub(crate) attempt: Option<String>,
+    /// Its start in the ledger, unless that is the first one.
+    pub(crate) start: Option<String>,
 }
 
 impl Caller {
+    /// The start that it belongs to, if its run is resumed.
+    pub(crate) fn resumed(&self) -> Result<Option<Arc<Start>>, Refusal> {
+        let run = self.run.as_deref().unwrap_or_default();
+        self.attempt.as_ref().map(|id| self.agent.attempts.find(run, id)).transpose()
+    }
+
+    /// Closes its start, if that is one of a job.
+    pub(crate) fn close_job(&self, why: &str) {
+        if let Some(job) = self.resumed().ok().flatten().and_then(|start| start.job.clone()) {
+            job.close(why);
+        }
+    }
+
     /// Tells `qgate proxy run` of a hold or a refusal.
     pub(crate) fn notify(&self, code: &str, message: &str, intent: Option<&str>) {
         let Some(run) = &self.run else { return };
@@ -86,7 +108,10 @@ impl Clients {
         let (named, attempt) = split(credential, ATTEMPT_SEPARATOR);
         let (token, run) = split(named, RUN_SEPARATOR);
         let agent = self.0.get(&Digest::of(token.as_bytes()))?.clone();
-        Some(Caller { agent, token: token.to_owned(), run, attempt })
+        let start = attempt.as_deref().and_then(|id| id.strip_prefix(SHARED_START));
+        let start = start.map(str::to_owned);
+        let attempt = attempt.filter(|_| start.is_none());
+        Some(Caller { agent, token: token.to_owned(), run, attempt, start })
     }
 }
 

@@ -2,6 +2,7 @@
 //!
 //! Invariant: a client reaches only the runs of its own agent.
 
+use calls::Beginning;
 use hyper::header::{CONTENT_TYPE, HeaderValue};
 use hyper::{Method, Uri};
 use serde_json::{Value, json};
@@ -9,6 +10,7 @@ use serde_json::{Value, json};
 use crate::answer::{Refusal, Response, whole};
 use crate::clients::Caller;
 use crate::limits::RUN_INTENTS_MAX;
+use crate::resume::{Asker, Begun, Ending, advise, cannot_resume, end, join, resume};
 
 /// The first segment of their paths.
 pub(crate) const PREFIX: &str = "qgate";
@@ -23,15 +25,57 @@ pub(crate) async fn answer(
     method: &Method,
     uri: &Uri,
 ) -> Result<Response, Refusal> {
-    let agent = &caller.agent;
+    let (agent, gate) = (&caller.agent, &caller.agent.gate);
     let segments: Vec<&str> = uri.path().split('/').skip(2).collect();
+    let value = |name: &str| {
+        let mut fields = uri.query().unwrap_or_default().split('&');
+        fields.find_map(|field| field.strip_prefix(name)?.strip_prefix('='))
+    };
+    let number = |name: &str| value(name).and_then(|text| text.parse::<u64>().ok());
+    let flag = |name: &str| value(name) == Some("true");
     let body: Value = match (method.as_str(), &segments[..]) {
-        ("GET", ["runs", run]) => json!(agent.gate.run(run, RUN_INTENTS_MAX).await?),
-        ("GET", ["runs", run, "notices"]) => {
-            let cursor = uri.query().and_then(|query| query.strip_prefix("after=")?.parse().ok());
-            json!(agent.notices.after(run, cursor))
+        ("GET", ["runs", run]) => {
+            json!(gate.run(run, None, RUN_INTENTS_MAX).await?.map(|listing| listing.intents))
         }
-        ("POST", ["runs", run, "attempts"]) => json!(agent.attempts.begin(agent, run).await?),
+        ("GET", ["runs", run, "notices"]) => json!(agent.notices.after(run, number("after"))),
+        ("POST", ["runs", run, "join"]) => json!(join(agent, run, flag("reports_exit")).await),
+        ("POST", ["runs", run, "resume"]) => {
+            let (is_job, reports_exit) = (flag("job"), flag("reports_exit"));
+            let how = Beginning { is_job, reports_exit, accepts_writes: flag("accepts_writes") };
+            json!(resume(agent, run, how).await.map_err(without_a_write)?)
+        }
+        ("POST", ["runs", _, "check"]) => {
+            let job = caller.resumed()?.and_then(|start| start.job.clone());
+            let job = job.ok_or_else(|| Refusal::bad_request("this run is not a job"))?;
+            json!(job.check(number("checked").unwrap_or_default()).await)
+        }
+        ("POST", ["runs", _, "interrupt"]) => {
+            caller.close_job("it has got a signal");
+            Value::Null
+        }
+        ("POST", ["runs", run, "end"]) => match caller.resumed() {
+            Ok(start) => json!(end(gate, run, start.as_deref(), value("success")).await),
+            Err(_) => {
+                let why = "the proxy was restarted, or a newer start has taken this one's place";
+                json!(Ending { why_not: Some(why.into()), ..Ending::default() })
+            }
+        },
+        ("GET", ["runs", run, "advice"]) => {
+            let (recorded, is_job) = (value("start"), flag("job"));
+            let asker = Asker { recorded, is_job, has_work_left: flag("work_left") };
+            json!(advise(gate, run, asker).await.map_err(without_a_write)?)
+        }
+        // The `qgate proxy run` of older releases calls these two.
+        ("POST", ["runs", run, "attempts"]) => {
+            match resume(agent, run, Beginning::default()).await? {
+                Begun::Started { attempt, .. } => json!(attempt),
+                Begun::Finished(_) | Begun::Unaccepted(_) => {
+                    return Err(cannot_resume(
+                        "its previous start wrote after an error; upgrade `qgate` to list that",
+                    ));
+                }
+            }
+        }
         ("DELETE", ["runs", run, "attempts"]) => {
             agent.attempts.end(run);
             Value::Null
@@ -41,4 +85,14 @@ pub(crate) async fn answer(
     let mut response = whole(json!({ "result": body }).to_string().into());
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     Ok(response)
+}
+
+/// The usual message for an outage is about a write.
+fn without_a_write(refusal: Refusal) -> Refusal {
+    match refusal.code {
+        "gate_unavailable" => {
+            Refusal::new(refusal.code, "the gate is unavailable; try again once it answers")
+        }
+        _ => refusal,
+    }
 }

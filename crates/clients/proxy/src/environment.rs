@@ -3,16 +3,18 @@
 
 use std::time::Duration;
 
-use calls::Listed;
+use calls::{Beginning, Listed};
 use client::{Client, Endpoint, Request, Settings};
 use serde::de::DeserializeOwned;
 use serde_json::json;
 
 use crate::certificates::{BUNDLE_FILE, CA_FILE, authority, wget_settings};
-use crate::clients::{ATTEMPT_SEPARATOR, RUN_SEPARATOR, token};
+use crate::clients::{ATTEMPT_SEPARATOR, FIRST_START, RUN_SEPARATOR, SHARED_START, token};
 use crate::config::{Config, is_plain};
 use crate::control::PREFIX;
+use crate::limits::{CHECK_POLL, JOIN_WAIT};
 use crate::notices::{Notice, Page};
+use crate::resume::{Advice, Begun, Ending};
 
 const LOOPBACK_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 /// How long the proxy may take to answer, and in addition to read all intents of a run.
@@ -20,6 +22,7 @@ const ANSWER_WAIT: Duration = Duration::from_secs(3);
 const JOURNAL_WAIT: Duration = Duration::from_secs(300);
 
 /// One run of a client.
+#[derive(Clone)]
 pub struct Run {
     name: String,
     client: String,
@@ -27,6 +30,9 @@ pub struct Run {
     address: String,
     /// Set once the run is resumed.
     attempt: Option<String>,
+    /// Its start in the ledger, if the proxy and the gate have named one.
+    recorded: Option<String>,
+    is_job: bool,
     /// Of the notices that were read.
     cursor: Option<u64>,
     proxy: Client,
@@ -57,7 +63,17 @@ impl Run {
         let settings = Settings { deadline: Some(ANSWER_WAIT), ..Settings::new(endpoints) };
         let proxy = Client::new(settings.with_key(&token)).map_err(|error| error.to_string())?;
         let (name, client) = (name.to_owned(), client.to_owned());
-        Ok(Self { name, client, token, address, attempt: None, cursor: None, proxy })
+        Ok(Self {
+            name,
+            client,
+            token,
+            address,
+            attempt: None,
+            recorded: None,
+            is_job: false,
+            cursor: None,
+            proxy,
+        })
     }
 
     /// Its name.
@@ -66,27 +82,101 @@ impl Run {
         &self.name
     }
 
-    /// Makes the [variables](Self::environment) those of another start of the run.
+    /// Whether it was begun as a job.
+    #[must_use]
+    pub fn is_job(&self) -> bool {
+        self.is_job
+    }
+
+    /// Makes the [variables](Self::environment) those of a start that supersedes all earlier ones.
     ///
     /// # Errors
     /// Why the proxy cannot resume it.
-    pub async fn resume(&mut self) -> Result<(), String> {
+    pub async fn resume(&mut self, how: Beginning) -> Result<Begun, String> {
         // The proxy is first asked without patience, so that a stopped one is reported at once.
         self.notices().await?;
-        let request = Request::post(&[PREFIX, "runs", &self.name, "attempts"], &json!({}));
-        self.attempt = Some(self.ask(request.patience(JOURNAL_WAIT)).await?);
-        Ok(())
+        let request = self.post("resume").query("job", how.is_job.to_string());
+        let request = request.query("reports_exit", how.reports_exit.to_string());
+        let request = request.query("accepts_writes", how.accepts_writes.to_string());
+        let begun = match self.ask_if_known(request.patience(JOURNAL_WAIT)).await? {
+            Some(begun) => begun,
+            None if how.is_job => {
+                let address = &self.address;
+                return Err(format!(
+                    "the proxy at {address} is too old for `--job`; upgrade it, or use `--run` \
+                     and `--resume`"
+                ));
+            }
+            None => {
+                let attempt = self.ask(self.post("attempts").patience(JOURNAL_WAIT)).await?;
+                Begun::Started { attempt, recorded: None, after_errors: Vec::new() }
+            }
+        };
+        if let Begun::Started { attempt, recorded, .. } = &begun {
+            (self.attempt, self.recorded) = (Some(attempt.clone()), recorded.clone());
+            self.is_job = how.is_job;
+            self.proxy = self.proxy.with_key(&self.token()).map_err(|error| error.to_string())?;
+        }
+        Ok(begun)
     }
 
-    /// Prepares for a start of its program. Unless it is resumed, this ends any resumed start.
+    /// Makes the variables those of a program that writes beside the others of the run. If its exit
+    /// will be reported, this ends any resumed start at this proxy.
     ///
     /// # Errors
     /// The proxy does not answer, or does not know the token.
-    pub async fn start(&mut self) -> Result<(), String> {
-        if self.attempt.is_none() {
-            self.ask::<()>(Request::delete(&[PREFIX, "runs", &self.name, "attempts"])).await?;
+    pub async fn join(&mut self, reports_exit: bool) -> Result<(), String> {
+        self.notices().await?;
+        let request = self.post("join").query("reports_exit", reports_exit.to_string());
+        match self.ask_if_known(request.patience(JOIN_WAIT)).await? {
+            Some(recorded) => self.recorded = recorded,
+            None if reports_exit => {
+                self.ask::<()>(Request::delete(&[PREFIX, "runs", &self.name, "attempts"])).await?;
+            }
+            None => {}
         }
-        self.notices().await.map(drop)
+        Ok(())
+    }
+
+    /// Says that no signal had arrived before the job's writes up to the number `checked`. Waits
+    /// for further writes, and returns the number of the newest.
+    ///
+    /// # Errors
+    /// The proxy does not answer, or no longer knows this start.
+    pub async fn check(&self, checked: u64) -> Result<u64, String> {
+        self.ask(self.post("check").query("checked", checked.to_string()).patience(CHECK_POLL))
+            .await
+    }
+
+    /// Closes the start of a job after a signal.
+    ///
+    /// # Errors
+    /// The proxy does not answer.
+    pub async fn interrupt(&self) -> Result<(), String> {
+        self.ask(self.post("interrupt")).await
+    }
+
+    /// Reports that the program has exited.
+    ///
+    /// # Errors
+    /// The proxy does not answer.
+    pub async fn end(&self, has_succeeded: bool) -> Result<Ending, String> {
+        let success = self.recorded.as_deref().filter(|_| has_succeeded);
+        let request = self.post("end").query_if("success", success).patience(JOURNAL_WAIT);
+        Ok(self.ask_if_known(request).await?.unwrap_or_default())
+    }
+
+    /// What can be done with the run. Without work that is left, this says only if it can be
+    /// undone.
+    ///
+    /// # Errors
+    /// The proxy or the gate does not answer.
+    pub async fn advice(&self, has_work_left: bool) -> Result<Advice, String> {
+        let request = Request::get(&[PREFIX, "runs", &self.name, "advice"])
+            .query_if("start", self.recorded.as_deref())
+            .query("job", self.is_job.to_string())
+            .query("work_left", has_work_left.to_string());
+        Ok(self.ask_if_known(request.patience(JOURNAL_WAIT)).await?.unwrap_or_default())
     }
 
     /// The holds and refusals since the previous call. The first call returns none.
@@ -117,8 +207,7 @@ impl Run {
     /// The CA cannot be read.
     pub fn environment(&self, config: &Config) -> Result<Vec<(&'static str, String)>, String> {
         let Self { name, client, address, .. } = self;
-        let attempt = self.attempt.as_ref().map(|id| format!("{ATTEMPT_SEPARATOR}{id}"));
-        let token = format!("{}{RUN_SEPARATOR}{name}{}", self.token, attempt.unwrap_or_default());
+        let token = self.token();
         // The agent's user can read the public files, but not the key.
         if !config.ca_dir.join(BUNDLE_FILE).exists() {
             authority(&config.ca_dir)?;
@@ -145,17 +234,42 @@ impl Run {
         Ok(variables)
     }
 
+    /// The client's token with the run and the start.
+    fn token(&self) -> String {
+        let shared = self.recorded.as_ref().filter(|start| *start != FIRST_START);
+        let id = self.attempt.clone().or_else(|| Some(format!("{SHARED_START}{}", shared?)));
+        let id = id.map(|id| format!("{ATTEMPT_SEPARATOR}{id}")).unwrap_or_default();
+        format!("{}{RUN_SEPARATOR}{}{id}", self.token, self.name)
+    }
+
+    fn post(&self, step: &str) -> Request {
+        Request::post(&[PREFIX, "runs", &self.name, step], &json!({}))
+    }
+
     async fn ask<T: DeserializeOwned>(&self, request: Request) -> Result<T, String> {
+        let unknown = || format!("{} does not answer like the proxy", self.address);
+        self.ask_if_known(request).await?.ok_or_else(unknown)
+    }
+
+    /// Returns `None` if the proxy is of a release without this route.
+    async fn ask_if_known<T: DeserializeOwned>(
+        &self,
+        request: Request,
+    ) -> Result<Option<T>, String> {
         let address = &self.address;
         let mut answer = self.proxy.send_raw(request).await.map_err(|error| {
             format!("the proxy at {address} does not answer ({error}); start it with `qgate proxy`")
         })?;
+        if answer.body["error"]["code"] == "bad_request" {
+            return Ok(None);
+        }
         if !answer.is_success() {
             let message = answer.text("message").unwrap_or("it gave no reason");
             return Err(message.trim_start_matches("Quorum Gate: ").to_owned());
         }
         let result = answer.body.get_mut("result").map(serde_json::Value::take);
         serde_json::from_value(result.unwrap_or_default())
+            .map(Some)
             .map_err(|error| format!("{address} does not answer like the proxy: {error}"))
     }
 }

@@ -3,7 +3,7 @@
 //! `server` accepts connections, `clients` authenticates them, and `plan` decides without any input
 //! or output whether a request reads or writes. `write` takes a write through the gate, and
 //! `upstream` adds the credentials. `resume` matches the writes of a restarted script with the
-//! earlier ones, and `control` serves `qgate proxy run`.
+//! earlier ones and keeps holds away from a job, and `control` serves `qgate proxy run`.
 //! Invariant: a request that is not declared as a read is sent only under an order of the gate.
 
 mod agent;
@@ -34,11 +34,12 @@ mod upstream;
 mod write;
 
 pub use answer::Refusal;
-pub use calls::Listed;
+pub use calls::{Beginning, Listed};
 pub use config::Config;
 pub use environment::Run;
 pub use notices::Notice;
 pub use openapi::service_from_openapi;
 pub use plan::{Outgoing, Plan, Write};
+pub use resume::{Advice, Begun, Ending};
 pub use server::Server;
 pub use service::{Service, shipped_service};

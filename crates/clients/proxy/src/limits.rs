@@ -52,6 +52,16 @@ pub(crate) const KEY_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 pub(crate) const KEY_LIFETIME_MAX: Duration = Duration::from_secs(90 * 24 * 60 * 60);
 /// How long after its first write a run can be resumed.
 pub(crate) const RESUME_DAYS: u64 = 7;
+/// How long a request of a job can be held. Its intent expires before that.
+pub(crate) const JOB_HOLD_WAIT: Duration = Duration::from_secs(31 * 24 * 60 * 60);
+/// How long a write of a job waits for `qgate proxy run` to say that it has got no signal.
+pub(crate) const CHECK_WAIT: Duration = Duration::from_secs(10);
+/// How long `qgate proxy run` waits in one request for the next write of its job.
+pub(crate) const CHECK_POLL: Duration = Duration::from_secs(20);
+/// How long a start that resumes nothing waits for the gate. Its reads do not need the gate.
+pub(crate) const JOIN_WAIT: Duration = Duration::from_secs(5);
+/// Resources of a run that are examined for a write that can be undone.
+pub(crate) const UNDO_CHECKS_MAX: usize = 16;
 /// Intents of a run that is resumed or listed.
 pub(crate) const RUN_INTENTS_MAX: usize = 100_000;
 /// Intents that are read at a time when a run is resumed.

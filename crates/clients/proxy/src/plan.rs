@@ -273,7 +273,7 @@ impl Service {
 
 impl Write {
     pub(crate) fn repeats(&self) -> Repeats<'_> {
-        Repeats { window: self.repeat_window, key: self.key_digest.as_deref() }
+        Repeats { run_start: None, window: self.repeat_window, key: self.key_digest.as_deref() }
     }
 
     /// Makes the gate hold it whatever the policy allows, with this reason.

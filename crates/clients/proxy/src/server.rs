@@ -372,7 +372,8 @@ impl Proxy {
         };
         let permit = self.writes.clone().try_acquire_owned().map_err(|_| Refusal::busy())?;
         let ((reply, answer), push) = (oneshot::channel(), write.push.clone());
-        let call = Call { write, caller, upstream, stopping: self.stopping.subscribe(), reply };
+        let stopping = self.stopping.subscribe();
+        let call = Call { write, caller, upstream, stopping, reply, ticket: None };
         // This future is dropped if the client disconnects, which must not interrupt a write.
         tokio::spawn(async move {
             call.run().await;
@@ -417,6 +418,10 @@ impl Proxy {
 
 fn notify(caller: &Caller, refusal: &Refusal) {
     caller.notify(refusal.code, &refusal.message, refusal.intent.as_deref());
+    // Such a request has not reached its job, and would have passed at another time.
+    if refusal.code == "busy" {
+        caller.close_job("the proxy was overloaded or stopping");
+    }
 }
 
 /// It is also logged, because clients do not show the body of a refused `CONNECT`.

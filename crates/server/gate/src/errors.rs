@@ -236,6 +236,7 @@ error_codes! {
     SettingsVersionMismatch: "settings_version_mismatch", 412;
     SignInFailed: "sign_in_failed", 400;
     StandingApprovalEnded: "standing_approval_ended", 409;
+    StartSuperseded: "start_superseded", 409;
     SubmitterInactive: "submitter_inactive", 409;
     TakeOverRefused: "take_over_refused", 409;
     TemporaryNamespace: "temporary_namespace", 409;

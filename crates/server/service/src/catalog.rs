@@ -50,6 +50,7 @@ const SECTIONS: &[(&str, &[Module])] = &[
     ),
     ("Sessions", &[sign_in::browser::operations, sign_in::access::operations]),
     ("Executions", &[executions::orders::operations, executions::workers::operations]),
+    ("Runs", &[executions::runs::operations]),
     ("Agents", &[admin::agents::operations]),
     (
         "Policies",

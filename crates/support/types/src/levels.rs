@@ -210,4 +210,6 @@ features! {
     Replacement = 18,
     /// The audit log has the key and the address of each submit, and the node of each write.
     Origins = 18,
+    /// A start of a run supersedes the earlier ones, and a finished job is remembered.
+    Jobs = 18,
 }

@@ -45,7 +45,7 @@ inventory! {
         ChangeGroup SetAgentStatus SetRole AskForRows KeepRows EndReading IssueOrder ClaimOrder
         Claim ReportOrder ReportAttempt Resolve TakeOver Freeze SettleFreezes Unfreeze Redact
         RetryLookups StartUndo AdvanceUndo RotateKey RaiseFeatureLevel RestoreCluster DoubtAll
-        ChangeCluster Announce NameApprovers;
+        ChangeCluster Announce NameApprovers ChangeRun;
     excluded "it stores what a running write does, and changes no intent":
         KeepEffect;
     excluded "it concerns authentication, and every step has a known caller":

@@ -1,17 +1,20 @@
 //! `qgate proxy`: the gate in front of any program's HTTP requests.
 
 mod script;
+mod summary;
 
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use proxy::{Config, Run, Server};
+use proxy::{Beginning, Begun, Config, Run, Server};
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::logging::{self, Log};
 use qgate_terminal::signals::StopSignals;
 use qgate_terminal::{output, shell};
+
+use self::summary::{ACCEPT_OPTION, list, say};
 
 const DEFAULT_CONFIG: &str = "proxy.yaml";
 
@@ -29,10 +32,14 @@ pub(crate) struct ProxyArgs {
 #[derive(Debug, Subcommand)]
 enum ProxyCommand {
     /// Run a program behind the proxy, and print its holds and its writes.
-    #[command(after_help = "Example: qgate proxy run --client billing-bot -- python3 refunds.py")]
+    #[command(after_help = "Example: qgate proxy run --job refunds-2027-01 -- python3 refunds.py")]
     Run {
         #[command(flatten)]
         run: RunArgs,
+        /// Name of this occurrence of a job, e.g. payroll-2027-01. The same command starts it,
+        /// resumes it, or does nothing once it has finished. Held requests wait for their decision
+        #[arg(long, value_name = "NAME", conflicts_with_all = ["run", "resume"])]
+        job: Option<String>,
         /// Program and its arguments, after `--`, e.g. python3 refunds.py
         #[arg(value_name = "COMMAND", last = true, required = true)]
         command: Vec<OsString>,
@@ -64,6 +71,9 @@ struct RunArgs {
     /// Run to start again without repeating its writes, e.g. import-7
     #[arg(long, value_name = "RUN", conflicts_with = "run")]
     resume: Option<String>,
+    /// With --job or --resume, go on although the previous start wrote after an error and failed
+    #[arg(long, conflicts_with = "run")]
+    accept_earlier_writes: bool,
     /// Address at which the program reaches the proxy, e.g. proxy.internal:4012
     #[arg(long, value_name = "HOST:PORT")]
     address: Option<String>,
@@ -80,16 +90,17 @@ pub(crate) async fn run(global: &Global, args: ProxyArgs) -> Outcome {
             let shipped = proxy::shipped_service(&name.unwrap_or_default());
             output::line(shipped.map_err(Failure::usage)?.trim_end());
         }
-        Some(ProxyCommand::Run { run, command }) => {
+        Some(ProxyCommand::Run { run, job, command }) => {
             let (config, options) = (load()?, run.options(&args.config));
-            let run = run.begin(&config).await?;
+            let Some(run) = run.begin(&config, job, true).await? else { return Ok(Exit::Done) };
             let variables = run.environment(&config).map_err(invalid)?;
             let code = script::run(run, variables, &options, &command).await?;
             std::process::exit(code);
         }
         Some(ProxyCommand::Env(run)) => {
             let config = load()?;
-            let variables = run.begin(&config).await?.environment(&config).map_err(invalid)?;
+            let Some(run) = run.begin(&config, None, false).await? else { return Ok(Exit::Done) };
+            let variables = run.environment(&config).map_err(invalid)?;
             if global.output().is_json() {
                 output::json(&variables.into_iter().collect());
             } else {
@@ -113,18 +124,59 @@ pub(crate) async fn run(global: &Global, args: ProxyArgs) -> Outcome {
 }
 
 impl RunArgs {
-    async fn begin(self, config: &Config) -> Result<Run, Failure> {
+    /// Returns `None` for a job that has finished.
+    async fn begin(
+        self,
+        config: &Config,
+        job: Option<String>,
+        reports_exit: bool,
+    ) -> Result<Option<Run>, Failure> {
         let client = self.client.as_deref().or(config.only_client());
         let client = client.ok_or_else(|| {
             Failure::usage("the file has several clients").next("name one with --client")
         })?;
-        let name = self.resume.clone().or(self.run).unwrap_or_else(client::fresh_key);
+        let (is_job, accepts_writes) = (job.is_some(), self.accept_earlier_writes);
+        let resumed = job.or(self.resume);
+        if accepts_writes && resumed.is_none() {
+            return Err(Failure::usage(format!("{ACCEPT_OPTION} needs --job or --resume")));
+        }
+        let name = resumed.clone().or(self.run.clone()).unwrap_or_else(client::fresh_key);
         let mut run =
             Run::new(config, client, &name, self.address.as_deref()).await.map_err(invalid)?;
-        if self.resume.is_some() {
-            run.resume().await.map_err(Failure::refused)?;
+        if resumed.is_none() {
+            if reports_exit {
+                run.join(true).await.map_err(Failure::refused)?;
+            } else if self.run.is_some() {
+                // The variables can be printed before the proxy is started.
+                let _ = run.join(false).await;
+            }
+            return Ok(Some(run));
         }
-        Ok(run)
+        let how = Beginning { is_job, reports_exit, accepts_writes };
+        let heading = "writes that the previous start made after an error";
+        match run.resume(how).await.map_err(Failure::refused)? {
+            Begun::Started { after_errors, .. } => {
+                if !after_errors.is_empty() {
+                    list(heading, &after_errors, usize::MAX);
+                }
+                Ok(Some(run))
+            }
+            Begun::Finished(at) => {
+                say(&format!("the job {name} has already finished, at {at}, so nothing was run"));
+                Ok(None)
+            }
+            Begun::Unaccepted(writes) => {
+                list(heading, &writes, usize::MAX);
+                Err(Failure::refused(format!(
+                    "{name} was not started. If these writes took back earlier ones, the script \
+                     would take those for done, because it gets their stored answers"
+                ))
+                .next(format!(
+                    "if they took nothing back, add {ACCEPT_OPTION}; otherwise do what is left \
+                     under a new name"
+                )))
+            }
+        }
     }
 
     /// The options that a resume of this run needs too.

@@ -1,43 +1,35 @@
-//! `qgate proxy run`: runs a program behind the proxy, and says what became of its writes.
+//! `qgate proxy run`: runs a program behind the proxy, and passes on its signals and its exit code.
 //!
-//! Invariant: the program keeps its standard streams, and everything else is printed on stderr.
+//! Invariant: the program keeps its standard streams, and the exit code is 0 for a job only if the
+//! ledger has it as finished.
 
-use std::collections::HashSet;
 use std::ffi::OsString;
-use std::io::{self, Write as _};
 use std::os::unix::process::ExitStatusExt as _;
+use std::pin::pin;
 use std::time::Duration;
 
-use proxy::{Listed, Notice, Run};
-use qgate_terminal::failure::Failure;
-use qgate_terminal::output::harmless;
-use qgate_terminal::shell;
+use proxy::{Ending, Run};
+use qgate_terminal::failure::{Exit, Failure};
 use qgate_terminal::signals::StopSignals;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
+use tokio::task::yield_now;
 use tokio::time::sleep;
 
-/// The pause between two requests for new holds.
-const NOTICES_PAUSE: Duration = Duration::from_millis(250);
-/// Intents that the summary lists of each kind.
-const LISTED_MAX: usize = 10;
+use super::summary::{Printer, say};
+
+/// The pause after the proxy could not be asked for the next write of a job.
+const CHECK_PAUSE: Duration = Duration::from_millis(250);
 /// A shell reports a process that a signal has ended as this plus the signal's number.
 const SIGNAL_BASE: i32 = 128;
 
-/// Prints each notice of a run once.
-struct Printer {
-    run: Run,
-    printed: HashSet<(String, String)>,
-}
-
-/// Runs a program, and returns its exit code. `options` are repeated in the command to resume.
+/// Runs a program, and returns the exit code. `options` are repeated in the command to go on.
 pub(super) async fn run(
-    mut run: Run,
+    run: Run,
     variables: Vec<(&'static str, String)>,
     options: &[String],
     command: &[OsString],
 ) -> Result<i32, Failure> {
-    run.start().await.map_err(Failure::refused)?;
     let mut signals = StopSignals::new()?;
     let spawned = Command::new(&command[0]).args(&command[1..]).envs(variables).spawn();
     let mut child = spawned.map_err(|error| {
@@ -45,20 +37,56 @@ pub(super) async fn run(
     })?;
     // This process may be killed before it prints its summary.
     say(&format!("this is the run {}", run.name()));
-    let mut printer = Printer { run, printed: HashSet::new() };
-    let status = loop {
-        tokio::select! {
-            status = child.wait() => break status,
-            name = signals.wait() => pass_on(name, &child),
-            () = printer.follow() => {}
+    let (mut printer, mut is_interrupted) = (Printer::new(run.clone()), false);
+    let status = {
+        let (mut notices, mut checks) = (pin!(printer.follow()), pin!(check_writes(&run)));
+        loop {
+            tokio::select! {
+                biased;
+                name = signals.wait() => {
+                    if run.is_job() {
+                        // If this fails, the writes are refused because nobody checks them.
+                        is_interrupted = true;
+                        let _ = run.interrupt().await;
+                    }
+                    pass_on(name, &child);
+                }
+                status = child.wait() => break status,
+                () = &mut checks, if run.is_job() && !is_interrupted => {}
+                () = &mut notices => {}
+            }
         }
     };
     let status = status.map_err(|error| Failure::refused(format!("lost the program: {error}")))?;
+    let mut is_finished = false;
+    let conclude = async {
+        let ending = run.end(status.success() && !is_interrupted).await;
+        let ending =
+            ending.unwrap_or_else(|why| Ending { why_not: Some(why), ..Ending::default() });
+        is_finished = ending.is_finished;
+        printer.summarise(&ending, status.success(), options, command).await;
+    };
     tokio::select! {
-        () = printer.summarise(options, command) => {}
+        () = conclude => {}
         _ = signals.wait() => {}
     }
+    if status.success() && run.is_job() && !is_finished {
+        return Ok(Exit::Refused as i32);
+    }
     Ok(status.code().or(status.signal().map(|signal| SIGNAL_BASE + signal)).unwrap_or(1))
+}
+
+/// Lets each write of a job go on. It never ends, and its caller polls it only without a signal.
+async fn check_writes(run: &Run) {
+    let mut checked = 0;
+    loop {
+        match run.check(checked).await {
+            Ok(arrived) => checked = arrived,
+            Err(_) => sleep(CHECK_PAUSE).await,
+        }
+        // A signal that the program has acted on must be seen before its write goes on.
+        yield_now().await;
+    }
 }
 
 fn pass_on(name: &str, child: &Child) {
@@ -83,74 +111,4 @@ fn is_in_foreground() -> bool {
 #[cfg(not(target_os = "linux"))]
 fn is_in_foreground() -> bool {
     std::fs::File::open("/dev/tty").is_ok()
-}
-
-impl Printer {
-    /// Never ends. The program's own requests show if the proxy is down.
-    async fn follow(&mut self) {
-        loop {
-            sleep(NOTICES_PAUSE).await;
-            let _ = self.print_notices().await;
-        }
-    }
-
-    async fn print_notices(&mut self) -> Result<(), String> {
-        for Notice { code, message, link } in self.run.notices().await? {
-            if self.printed.insert((code, link.clone().unwrap_or_else(|| message.clone()))) {
-                say(&message);
-                link.inspect(|link| note(&format!("  {}", harmless(link))));
-            }
-        }
-        Ok(())
-    }
-
-    async fn summarise(&mut self, options: &[String], command: &[OsString]) {
-        let name = self.run.name().to_owned();
-        let intents = match self.print_notices().await {
-            Ok(()) => self.run.intents().await,
-            Err(why) => Err(why),
-        };
-        // A hold that the program has joined belongs to another run until it is carried out.
-        let was_held = self.printed.iter().any(|(code, _)| code == "held");
-        match intents {
-            Ok(intents) if intents.is_empty() && !was_held => {
-                return say(&format!("{name} has no writes"));
-            }
-            Ok(intents) => {
-                let (written, others): (Vec<_>, Vec<_>) =
-                    intents.iter().partition(|intent| intent.phase == "succeeded");
-                list("written in this run", &written);
-                if !others.is_empty() {
-                    list("other writes of this run", &others);
-                }
-            }
-            Err(why) => say(&format!("cannot list the writes of {name}: {why}")),
-        }
-        let words = options.iter().cloned().chain(["--resume".into(), name.clone(), "--".into()]);
-        let words = words.chain(command.iter().map(|word| word.to_string_lossy().into_owned()));
-        let words: Vec<_> = words.map(|word| shell::word(&word)).collect();
-        say(&format!("to resume: qgate proxy run {}", words.join(" ")));
-        say(&format!("to undo:   qgate undo --run {name}"));
-    }
-}
-
-/// Prints the number of some intents, and the newest of them.
-fn list(heading: &str, intents: &[&Listed]) {
-    say(&format!("{heading}: {}", intents.len()));
-    let (earlier, newest) = intents.split_at(intents.len().saturating_sub(LISTED_MAX));
-    if !earlier.is_empty() {
-        note(&format!("  {} earlier ones, and then", earlier.len()));
-    }
-    for Listed { id, phase, resource, title, .. } in newest {
-        note(&harmless(&format!("  {id}  {phase}  {resource}  {title}")));
-    }
-}
-
-fn say(text: &str) {
-    note(&format!("qgate: {}", harmless(text)));
-}
-
-/// Prints a line in one write, so that the program's own output cannot divide it.
-fn note(text: &str) {
-    let _ = io::stderr().write_all(format!("{text}\n").as_bytes());
 }

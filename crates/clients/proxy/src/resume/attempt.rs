@@ -19,6 +19,8 @@ pub(super) struct Entry {
     pub(super) state: State,
     pub(super) has_diverged: bool,
     pub(super) may_be_skipped: bool,
+    /// Whether it followed an error, and a user has accepted that the script may not repeat it.
+    pub(super) is_accepted: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -82,6 +84,7 @@ struct Counted {
     id: String,
     is_awaited: bool,
     has_failed: bool,
+    was_given_back: bool,
 }
 
 #[derive(PartialEq, Eq)]
@@ -96,11 +99,12 @@ impl Attempt {
     pub(super) fn new(journal: Vec<Entry>) -> Self {
         let (mut groups, mut waiting) = (HashMap::<_, Group>::new(), Vec::new());
         for (is_passed, entry) in passed_failures(&journal).into_iter().zip(journal) {
-            let Entry { id, identity, state, has_diverged, may_be_skipped } = entry;
+            let Entry { id, identity, state, has_diverged, may_be_skipped, is_accepted } = entry;
             let group = groups.entry(identity).or_default();
             let is_awaited = !may_be_skipped
+                && !is_accepted
                 && (state == State::Started || (state == State::Waiting && !has_diverged));
-            let counted = Counted { id, is_awaited, has_failed: is_passed };
+            let counted = Counted { id, is_awaited, has_failed: is_passed, was_given_back: false };
             group.retry = None;
             match state {
                 State::Started if may_be_skipped => group.retry = Some(Retry::Allowed),
@@ -150,7 +154,7 @@ impl Attempt {
         if let Some(id) = key.and_then(|key| group.by_key.get(key)) {
             return Step::Earlier(id.clone());
         }
-        while let Some(Counted { id, is_awaited, has_failed }) = group.unmatched.pop_front() {
+        while let Some(Counted { id, is_awaited, has_failed, .. }) = group.unmatched.pop_front() {
             match key {
                 // No later write has had an effect, so it may succeed this time.
                 _ if has_failed && has_caught_up => continue,
@@ -182,7 +186,12 @@ impl Attempt {
         group.last_without_key.take_if(|(matched, _)| matched == id);
         if group.unmatched.iter().all(|other| other.id != id) {
             let id = id.to_owned();
-            group.unmatched.push_front(Counted { id, is_awaited: false, has_failed: false });
+            group.unmatched.push_front(Counted {
+                id,
+                is_awaited: false,
+                has_failed: false,
+                was_given_back: true,
+            });
         }
     }
 
@@ -190,6 +199,18 @@ impl Attempt {
     pub(crate) fn forget(&mut self, identity: Digest, id: &str) {
         let group = self.groups.entry(identity).or_default();
         group.last_without_key.take_if(|(matched, _)| matched == id);
+    }
+
+    /// The earlier writes that have started or still can, and that no write has stood for.
+    pub(super) fn not_repeated(&self) -> Vec<String> {
+        let unmatched = self.groups.values().flat_map(|group| &group.unmatched);
+        let earlier = unmatched.filter(|write| !write.has_failed && !write.was_given_back);
+        earlier.map(|write| write.id.clone()).collect()
+    }
+
+    /// Why it refuses all writes, if it does.
+    pub(super) fn why_stopped(&self) -> Option<String> {
+        self.stopped.clone()
     }
 
     /// Refuses all further writes.
@@ -223,6 +244,7 @@ mod tests {
             state: *state,
             has_diverged: false,
             may_be_skipped: false,
+            is_accepted: false,
         });
         let mut attempt = Attempt::new(entries.collect());
         let steps = writes.split(' ').map(|write| {

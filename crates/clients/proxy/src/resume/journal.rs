@@ -1,14 +1,17 @@
 //! The earlier writes of a run, as the ledger has them.
 
-use calls::{Gate, Phase, Sent};
+use std::collections::HashSet;
+
+use calls::{Gate, Listed, Listing, Phase, Sent, Starts};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use payloads::http::{DIVERGED, lasting_digest, lasting_metadata};
 use payloads::json::canonical;
 use serde_json::Value;
 use types::Digest;
 
+use super::after_errors::{Errors, PastWrite, after_errors};
 use super::attempt::{Entry, State};
-use super::cannot_resume;
+use super::starts::cannot_resume;
 use crate::answer::Refusal;
 use crate::limits::{JOURNAL_READS_MAX, RESUME_DAYS, RUN_INTENTS_MAX};
 
@@ -20,22 +23,84 @@ pub(crate) fn identity(resource: &str, action: &str, metadata: &Value, payload: 
     Digest::of_parts(&[resource.as_bytes(), action.as_bytes(), place.as_bytes(), &content.0])
 }
 
-/// The proxy's writes in a run, oldest first.
-pub(super) async fn read(gate: &Gate, run: &str) -> Result<Vec<Entry>, Refusal> {
-    let listed = gate.run(run, RUN_INTENTS_MAX).await?;
-    let listed = listed
-        .ok_or_else(|| cannot_resume(&format!("it has more than {RUN_INTENTS_MAX} writes")))?;
-    if listed.first().is_some_and(|first| first.age.as_secs() > RESUME_DAYS * 24 * 60 * 60) {
-        return Err(cannot_resume(&format!("its first write is over {RESUME_DAYS} days old")));
-    }
-    let reads = stream::iter(listed).map(|row| async move {
-        Ok::<_, client::Error>(gate.sent(&row.id).await?.and_then(entry))
-    });
-    let entries: Vec<_> = reads.buffered(JOURNAL_READS_MAX).try_collect().await?;
-    Ok(entries.into_iter().flatten().collect())
+/// The earlier writes of a run, oldest first.
+pub(super) struct Journal {
+    pub(super) entries: Vec<Entry>,
+    /// The writes that the latest start has made after an error, and that may take back others.
+    pub(super) after_errors: Vec<Listed>,
 }
 
-fn entry(Sent { intent, action, arguments }: Sent) -> Option<Entry> {
+/// Lists the intents of a run, and refuses a list that may lack some.
+pub(super) async fn list(
+    gate: &Gate,
+    run: &str,
+    starts: Option<&Starts>,
+    is_job: bool,
+) -> Result<Vec<Listed>, Refusal> {
+    let refuse = |why: &str| {
+        cannot_resume(&format!(
+            "{why}. Check what it has written, and do the rest under a new name"
+        ))
+    };
+    let agent = starts.map(|starts| starts.agent.as_str());
+    let listing = gate.run(run, agent, RUN_INTENTS_MAX).await?;
+    let Listing { intents, live_since_ms } =
+        listing.ok_or_else(|| refuse(&format!("it has more than {RUN_INTENTS_MAX} writes")))?;
+    if intents.first().is_some_and(|first| first.age.as_secs() > RESUME_DAYS * 24 * 60 * 60) {
+        return Err(refuse(&format!("its first write is over {RESUME_DAYS} days old")));
+    }
+    if starts.is_some_and(|starts| starts.is_erased) {
+        return Err(refuse("one of its writes was erased"));
+    }
+    let created_ms = starts.and_then(|starts| starts.created_ms);
+    if is_job && created_ms.is_some() && created_ms < live_since_ms {
+        return Err(refuse("its earlier writes may have moved to the archive"));
+    }
+    Ok(intents)
+}
+
+/// Reads the proxy's writes among the intents of a run.
+pub(super) async fn read(
+    gate: &Gate,
+    listed: Vec<Listed>,
+    starts: Option<&Starts>,
+    is_job: bool,
+) -> Result<Journal, Refusal> {
+    let reads = stream::iter(listed).map(|row| async move {
+        let sent = gate.sent(&row.id).await?;
+        Ok::<_, client::Error>(sent.and_then(entry).map(|(entry, past)| (row, entry, past)))
+    });
+    let found: Vec<_> = reads.buffered(JOURNAL_READS_MAX).try_collect().await?;
+    let (rows, mut entries, past): (Vec<_>, Vec<_>, Vec<_>) = found.into_iter().flatten().collect();
+    if is_job && let Some(at) = past.iter().position(|write| write.phase == Phase::Undone) {
+        let id = &rows[at].id;
+        let why = format!("its write {id} was undone. To do the job again, give it a new name");
+        return Err(cannot_resume(&why));
+    }
+    if let Some(accepted_ms) = starts.and_then(|starts| starts.accepted_ms) {
+        for at in after_errors(&past, Errors::ALL) {
+            entries[at].is_accepted = past[at].created_ms <= accepted_ms;
+        }
+    }
+    let was_job = starts.is_some_and(|starts| starts.is_job);
+    let since_ms = starts.and_then(|starts| starts.began_ms).unwrap_or_default();
+    let errors = Errors { since_ms, holds: !was_job, failures: was_job || is_job };
+    let after_errors = after_errors(&past, errors).into_iter().map(|at| rows[at].clone()).collect();
+    Ok(Journal { entries, after_errors })
+}
+
+impl Journal {
+    /// Lets the script leave out the writes that followed an error.
+    pub(super) fn accept(&mut self) {
+        let ids: HashSet<_> = self.after_errors.iter().map(|row| &row.id).collect();
+        for entry in &mut self.entries {
+            entry.is_accepted |= ids.contains(&entry.id);
+        }
+    }
+}
+
+fn entry(sent: Sent) -> Option<(Entry, PastWrite)> {
+    let Sent { intent, action, arguments, created_ms, changed_ms } = sent;
     let http = intent.origin.get("http")?;
     let state = match intent.phase {
         Phase::Held | Phase::Allowed => State::Waiting,
@@ -44,12 +109,23 @@ fn entry(Sent { intent, action, arguments }: Sent) -> Option<Entry> {
         Phase::Expired => State::Expired,
         _ => State::Started,
     };
-    Some(Entry {
-        identity: identity(&intent.tool, &action, &intent.origin, &arguments),
+    let identity = identity(&intent.tool, &action, &intent.origin, &arguments);
+    let past = PastWrite {
+        identity,
+        phase: intent.phase,
+        has_effect: state == State::Started,
+        is_reviewed: intent.is_reviewed,
+        created_ms,
+        changed_ms,
+    };
+    let entry = Entry {
+        identity,
         state,
         has_diverged: http[DIVERGED] == true,
         // Git sends no push for refs that are up to date.
         may_be_skipped: http["format"] == "git",
+        is_accepted: false,
         id: intent.id,
-    })
+    };
+    Some((entry, past))
 }

@@ -5,6 +5,7 @@
 //! Invariant: an approved write starts only for a client that is still waiting. Once it has
 //! started, it is finished and reported whatever the client does.
 
+mod in_job;
 mod resumed;
 
 use std::pin::pin;
@@ -13,7 +14,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 use calls::json::raw;
-use calls::{Claim, Intent, Order, Outcome, Phase, Submission};
+use calls::{Claim, Intent, Order, Outcome, Phase, Repeats, Submission, is_superseded};
 use payloads::http::DIVERGED;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -21,9 +22,10 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::answer::{Refusal, Response, StoredAnswer, no_content, replayed, whole, with_intent};
-use crate::clients::Caller;
+use crate::clients::{Caller, FIRST_START};
 use crate::limits::{REPORT_WAIT, RUNNING_WAIT, SUBMITS_MAX, TURN_WAIT};
 use crate::plan::Write;
+use crate::resume::{SUPERSEDED, Ticket, cannot_resume};
 use crate::upstream::{Connecting, Failure, Upstream};
 
 /// The longest single wait for a decision.
@@ -38,6 +40,8 @@ pub(crate) struct Call {
     pub(crate) stopping: watch::Receiver<bool>,
     /// Closed if the client has disconnected.
     pub(crate) reply: oneshot::Sender<Result<Response, Refusal>>,
+    /// Set once a job has admitted it.
+    pub(crate) ticket: Option<Ticket>,
 }
 
 /// How a request goes on if the gate has not stopped it.
@@ -48,7 +52,18 @@ enum Next {
 
 impl Call {
     pub(crate) async fn run(mut self) {
+        // If the start is unknown, `resume` refuses the write.
+        if let Ok(Some(start)) = self.caller.resumed() {
+            self.caller.start.clone_from(&start.recorded);
+            if let Some(job) = &start.job {
+                return Box::pin(self.run_in_job(&start, job)).await;
+            }
+        }
         let held_until = Instant::now() + self.upstream.service.wait;
+        self.serve(held_until).await;
+    }
+
+    async fn serve(mut self, held_until: Instant) {
         let next = match self.caller.attempt {
             Some(_) => Box::pin(self.resume(held_until)).await,
             None => self.ask(held_until).await,
@@ -71,7 +86,8 @@ impl Call {
                 () = self.reply.closed() => return Err(Refusal::busy()),
                 () = sleep(TURN_WAIT) => return Err(Refusal::busy()),
             };
-            if let Some(run) = &self.caller.run {
+            self.note_intent(None);
+            if let Some(run) = self.caller.run.as_ref().filter(|_| self.caller.start.is_none()) {
                 self.caller.agent.attempts.check_is_newest(run, self.caller.attempt.as_deref())?;
             }
             let (write, agent) = (&self.write, &self.caller.agent);
@@ -89,7 +105,7 @@ impl Call {
                 trace: None,
                 run: self.caller.run.as_deref(),
                 action: Some(&write.action),
-                repeats: Some(write.repeats()),
+                repeats: Some(self.repeats()),
             };
             let was_granted = &agent.was_granted;
             let connecting = was_granted.load(Relaxed).then(|| self.upstream.clone().connect());
@@ -98,15 +114,27 @@ impl Call {
             drop(turn);
             agent.note_writer(&write.resource, &intent);
             was_granted.store(order.is_some(), Relaxed);
+            let is_own = intent.joined_in.is_none_or(Phase::is_waiting);
+            self.note_intent(
+                (is_own && intent.phase != Phase::Duplicate).then_some(intent.id.as_str()),
+            );
             if let Some(order) = order {
                 return Ok(Next::Send(order, connecting.unwrap_or_default()));
             }
             drop(connecting);
+            if Box::pin(self.withdraw_diverged(&intent)).await? {
+                continue;
+            }
             if let Some(next) = self.follow(intent, held_until).await? {
                 return Ok(next);
             }
         }
         Err(Refusal::new("running", "Too many equal requests are running. This one did nothing."))
+    }
+
+    fn repeats(&self) -> Repeats<'_> {
+        let start = self.caller.start.as_deref().unwrap_or(FIRST_START);
+        Repeats { run_start: self.caller.run.as_ref().map(|_| start), ..self.write.repeats() }
     }
 
     /// Follows an intent until there is an answer. Returns `None` if the request must submit again.
@@ -118,6 +146,12 @@ impl Call {
         let (agent, joined_in) = (self.caller.agent.clone(), intent.joined_in);
         let is_own = joined_in.is_none_or(Phase::is_waiting);
         let patience = if is_own { self.upstream.service.timeout } else { RUNNING_WAIT };
+        // Giving up would close the start of a job.
+        let patience = if self.ticket.is_some() {
+            patience.max(self.upstream.service.timeout)
+        } else {
+            patience
+        };
         let (submitted_at, mut running_since) = (Instant::now(), None);
         let (mut has_started, mut is_announced, mut has_waited) = (false, false, false);
         while !self.reply.is_closed() && !*self.stopping.borrow() {
@@ -131,6 +165,7 @@ impl Call {
                 }
                 Phase::Held if !left.is_zero() => {
                     if !std::mem::replace(&mut is_announced, true) {
+                        self.ticket.iter().for_each(Ticket::mark_held);
                         self.caller.notify("held", &intent.described(), Some(&intent.id));
                     }
                     left.min(LONG_POLL)
@@ -189,7 +224,7 @@ impl Call {
             return Ok(Claim::Gone);
         }
         let (gate, run) = (&self.caller.agent.gate, self.caller.run.as_deref());
-        let claim = gate.claim(&intent.id, run, Some(self.write.repeats())).await;
+        let claim = gate.claim(&intent.id, run, Some(self.repeats())).await;
         claim.map_err(|error| {
             let mut refusal = Refusal::from(error).about(&intent.id);
             if intent.runs_on_approval {
@@ -232,7 +267,8 @@ impl Call {
             let is_told = message.contains(why);
             message.extend((!is_told).then(|| format!(" The request has no route: {why}.")));
         }
-        if let Some(run) = self.caller.run.as_ref().filter(|_| intent.phase == Phase::Held) {
+        let is_resumable = intent.phase == Phase::Held && self.ticket.is_none();
+        if let Some(run) = self.caller.run.as_ref().filter(|_| is_resumable) {
             message = format!(
                 "{message} To start a whole script again without repeating its earlier writes, \
                  use `qgate proxy run --resume {run}`."
@@ -331,6 +367,9 @@ impl Call {
 
 impl From<client::Error> for Refusal {
     fn from(error: client::Error) -> Self {
+        if is_superseded(&error) {
+            return cannot_resume(SUPERSEDED);
+        }
         if matches!(&error, client::Error::Refused(refusal) if refusal.status < 500) {
             return Self::new("gate_refused", calls::not_asked(error));
         }

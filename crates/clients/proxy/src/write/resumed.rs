@@ -7,6 +7,7 @@ use payloads::http::{DIVERGED, is_unmapped};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
+use types::Digest;
 
 use super::{Call, Next};
 use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
@@ -27,14 +28,13 @@ enum Earlier {
 
 impl Call {
     pub(super) async fn resume(&mut self, held_until: Instant) -> Result<Next, Refusal> {
-        let (run, id) = (self.caller.run.as_deref(), self.caller.attempt.as_deref());
-        let attempt = self.caller.agent.attempts.find(run.unwrap_or(""), id.unwrap_or(""))?;
-        let write = &self.write;
-        let payload: Value = serde_json::from_str(write.payload.get()).unwrap_or_default();
-        let identity = identity(&write.resource, &write.action, &write.metadata, &payload);
-        drop(payload);
+        let Some(start) = self.caller.resumed()? else { return self.ask(held_until).await };
+        let (attempt, write, identity) = (&start.attempt, &self.write, self.identity());
         let key = write.key_digest.as_deref();
         let step = attempt.lock().next(identity, key, write.repeat_window, Instant::now());
+        if let Step::Earlier(id) | Step::Failure(id) = &step {
+            self.note_intent(Some(id));
+        }
         let id = match step {
             Step::Earlier(id) => id,
             Step::New => return self.ask(held_until).await,
@@ -80,6 +80,25 @@ impl Call {
                 Err(refusal)
             }
         }
+    }
+
+    pub(super) fn identity(&self) -> Digest {
+        let write = &self.write;
+        let payload: Value = serde_json::from_str(write.payload.get()).unwrap_or_default();
+        identity(&write.resource, &write.action, &write.metadata, &payload)
+    }
+
+    /// Withdraws a hold that a start which is not resumed has joined, if only the other path of a
+    /// resumed one has caused it. Returns whether the write must be submitted again.
+    pub(super) async fn withdraw_diverged(&self, joined: &Intent) -> Result<bool, Refusal> {
+        let has_diverged = joined.origin["http"][DIVERGED] == true && joined.lacks_only_a_policy;
+        if self.caller.attempt.is_some() || !has_diverged {
+            return Ok(false);
+        }
+        let why = "Only a resumed start had it held, and its script has started without resuming";
+        self.caller.agent.gate.cancel(&joined.id, why).await?;
+        // The gate may have started it meanwhile.
+        Ok(self.read(&joined.id).await?.is_some_and(|intent| intent.phase == Phase::Cancelled))
     }
 
     async fn stand_for(&mut self, id: &str, held_until: Instant) -> Result<Earlier, Refusal> {
@@ -130,9 +149,13 @@ impl Call {
             _ if intent.changed_nothing => return Ok(Earlier::Nothing),
             _ if gate.is_run_by_gate(intent).await? => self.run_by_gate(intent).await?,
             _ => {
+                let how = match self.ticket {
+                    Some(_) => "as a job with a new name",
+                    None => "with `--run` in place of `--resume`",
+                };
                 let why = format!(
                     "the answer to its write {} was not stored. Make the script skip the writes up \
-                     to this one, and start it with `--run` in place of `--resume`",
+                     to this one, and start it {how}",
                     intent.id
                 );
                 return Ok(Earlier::Stops(why));

@@ -20,7 +20,7 @@ use crate::decide::retries::judge;
 use crate::decide::rules::policies;
 use crate::decide::transition::Transition;
 use crate::decide::undo::{advance, start};
-use crate::decide::{freezes, quotas, secrets};
+use crate::decide::{freezes, quotas, runs, secrets};
 use crate::forms::{Command, Envelope, Fault, Reply, Stop, check};
 use crate::query::Read;
 
@@ -145,6 +145,7 @@ fn run(ledger: &impl Read, stamp: Stamp, envelope: &Envelope) -> Result<Transiti
         Command::ChangeAccess(command) => access::change(ledger, stamp, envelope, command),
         Command::ChangeTokens(command) => secrets::change(ledger, stamp, command),
         Command::ReportSecrets(command) => secrets::report(ledger, command),
+        Command::ChangeRun(command) => runs::change(ledger, stamp, envelope, command),
         Command::Archive(command) => Ok(commands::run(ledger, stamp, command)?),
         Command::RaiseFeatureLevel(level) => {
             bootstrap::raise_feature_level(ledger, stamp, envelope, *level)

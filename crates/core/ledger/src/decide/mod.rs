@@ -19,6 +19,7 @@ pub(crate) mod release;
 mod retention;
 mod retries;
 pub(crate) mod rules;
+mod runs;
 mod sameness;
 mod secrets;
 mod transition;

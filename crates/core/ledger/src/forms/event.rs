@@ -31,6 +31,7 @@ use crate::forms::retention::RetentionEvent;
 use crate::forms::retries::RetryEvent;
 use crate::forms::rules::events::RulesEvent;
 use crate::forms::rules::policies::{PolicyHead, SourceFile};
+use crate::forms::runs::RunRow;
 use crate::forms::secrets::SecretEvent;
 
 /// Everything that can happen. Each is one audit leaf, unless it says otherwise.
@@ -128,6 +129,13 @@ pub enum Event {
     Rules(Box<RulesEvent>),
     /// See [`crate::forms::secrets::SecretEvent`].
     Secret(Box<SecretEvent>),
+    /// A program has begun or ended in a run. No leaf.
+    RunChanged {
+        /// Identifies the run and its agent.
+        id: Digest,
+        /// The run as it is now.
+        row: Box<RunRow>,
+    },
     /// A nonce was used; the decision that it came with has a leaf. No leaf of its own.
     NonceUsed {
         /// SHA-256 of its text.

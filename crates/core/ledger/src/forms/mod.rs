@@ -22,6 +22,7 @@ pub(crate) mod reply;
 pub mod retention;
 pub mod retries;
 pub mod rules;
+pub mod runs;
 pub mod sameness;
 pub mod secrets;
 pub mod table;

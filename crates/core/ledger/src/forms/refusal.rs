@@ -5,6 +5,7 @@ use alloc::string::String;
 use minicbor::{Decode, Encode};
 use policy::ProfileFault;
 use types::ids::ExecutionId;
+use types::limits::{FREEZES_MAX, KEYS_PER_AGENT_MAX, QUOTAS_MAX, STRING_BYTES_MAX};
 use types::{AgentId, AgentStatus, Digest, FreezeId, IntentId, LogTime, NodeId, Phase, Role};
 
 use crate::forms::intents::commands::{ReplayReason, RevisionFault};
@@ -14,8 +15,7 @@ use crate::forms::retention::RetentionRefusal;
 use crate::forms::rules::refusal::RuleRefusal;
 use crate::forms::words::{profile_says, waits, what_next};
 
-/// The reason of a refusal. The text is for people; the HTTP layer chooses status and shape by
-/// variant.
+/// The reason of a refusal. The text is for people; the HTTP layer chooses a status by variant.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode, thiserror::Error)]
 pub enum Refusal {
     /// The key is unknown, expired or of another namespace.
@@ -300,9 +300,8 @@ pub enum Refusal {
     /// The limit of valid keys of a principal is reached.
     #[n(40)]
     #[error(
-        "{id} has {} valid keys, which is the limit; rotate with a shorter overlap, \
-         or with none to end them all",
-        types::limits::KEYS_PER_AGENT_MAX
+        "{id} has {KEYS_PER_AGENT_MAX} valid keys, which is the limit; rotate with a shorter \
+         overlap, or with none to end them all"
     )]
     KeysFull {
         /// Whose.
@@ -373,8 +372,8 @@ pub enum Refusal {
     /// The limit of freezes is reached.
     #[n(46)]
     #[error(
-        "{} freezes are active, which is the limit; end one, or use one with a wider scope",
-        types::limits::FREEZES_MAX
+        "{FREEZES_MAX} freezes are active, which is the limit; end one, or use one with a wider \
+         scope"
     )]
     FreezesFull,
     /// The order has ended, so its worker must stop.
@@ -437,9 +436,8 @@ pub enum Refusal {
     /// Interfaces accept only shorter names.
     #[n(54)]
     #[error(
-        "a name in it has more than {} bytes, which the audit log has no room for; choose a \
-         shorter one",
-        types::limits::STRING_BYTES_MAX
+        "a name in it has more than {STRING_BYTES_MAX} bytes, which the audit log has no room for; \
+         choose a shorter one"
     )]
     NameTooLong,
     /// The payload stays as it was.
@@ -460,8 +458,7 @@ pub enum Refusal {
     /// Operators have set as many quotas as there may be.
     #[n(62)]
     #[error(
-        "this namespace has {} quotas; remove some, or set one for all in its policy",
-        types::limits::QUOTAS_MAX
+        "this namespace has {QUOTAS_MAX} quotas; remove some, or set one for all in its policy"
     )]
     QuotasFull,
     /// Redactions and legal holds.
@@ -496,4 +493,8 @@ pub enum Refusal {
     #[n(80)]
     #[error("the archive changed while the request was waiting; send it again")]
     ArchiveOutdated,
+    /// Another start of the run has taken the place of this one.
+    #[n(90)]
+    #[error("another start of this run has superseded this one; stop, and let that one finish")]
+    StartSuperseded,
 }

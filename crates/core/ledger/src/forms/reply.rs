@@ -19,6 +19,7 @@ use crate::forms::intents::votes::Vote;
 use crate::forms::people::rows::{DelegationRow, StandingRow};
 use crate::forms::refusal::Refusal;
 use crate::forms::retention::{LegalHold, Redacted};
+use crate::forms::runs::RunRow;
 
 /// Every reply. Numbers are never reused: replies are kept ten minutes and travel between nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
@@ -220,6 +221,9 @@ pub enum Reply {
         #[n(1)]
         is_complete: bool,
     },
+    /// A run as it is now.
+    #[n(60)]
+    Run(#[n(0)] Box<RunRow>),
 }
 
 /// An intent after a decision on many.

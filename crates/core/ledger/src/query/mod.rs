@@ -19,6 +19,7 @@ mod read;
 pub(crate) mod retention;
 pub(crate) mod retries;
 pub(crate) mod rules;
+pub(crate) mod runs;
 pub(crate) mod sameness;
 pub(crate) mod secrets;
 pub(crate) mod state;
@@ -83,6 +84,7 @@ pub use self::retries::{
 pub use self::rules::budgets::{BudgetPage, BudgetState, budget_page};
 pub use self::rules::evidence::{lookups, lookups_of_leaf, lookups_until};
 pub use self::rules::policies::policy_set;
+pub use self::runs::run;
 pub use self::sameness::keys::{is_known as knows_request, request_body};
 pub use self::sameness::rejections::{
     RejectedRequests, RequestDigests, rejected_before, rejected_requests,

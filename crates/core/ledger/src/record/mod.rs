@@ -17,6 +17,7 @@ mod quotas;
 mod retention;
 mod retries;
 mod rules;
+mod runs;
 mod sameness;
 mod secrets;
 mod trial;
@@ -146,6 +147,7 @@ impl<R: Read> Recorder<R> {
             Event::Quota(event) => self.record_quota(stamp, namespace, event),
             Event::People(event) => self.record_people(stamp, namespace, event),
             Event::Rules(event) => self.record_rules(stamp, namespace, event),
+            Event::RunChanged { id, row } => self.run_changed(namespace, id, row),
             Event::Secret(event) => self.record_secret(stamp, namespace, event),
             Event::Sink(event) => self.record_sink(stamp, namespace, event),
             Event::DestinationPausedOrResumed { destination, row } => {

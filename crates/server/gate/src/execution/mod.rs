@@ -11,6 +11,7 @@ pub(crate) mod judged_fields;
 pub(crate) mod notify;
 pub(crate) mod pending;
 pub(crate) mod run;
+pub(crate) mod run_starts;
 pub(crate) mod secrets;
 pub(crate) mod submit_claim;
 pub(crate) mod value_rules;

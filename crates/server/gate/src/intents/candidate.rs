@@ -113,6 +113,7 @@ impl Candidate {
             refuses_twins: request.refuses_twins.then_some(true),
             continues: request.continues,
             repeats: request.repeats,
+            run_start: request.run_start,
             trace,
             labels,
             identity: (identity != SubmitIdentity::default()).then(|| Box::new(identity)),
@@ -366,6 +367,8 @@ pub struct SubmitRequest {
     pub context: Option<Value>,
     /// See [`crate::run_name`]. It is no part of the call's identity either.
     pub run: Option<String>,
+    /// See [`Submit::run_start`]. It needs [`types::Feature::Jobs`].
+    pub run_start: Option<ledger::forms::runs::StartId>,
     /// Joins an equal intent that is still open.
     pub joins: bool,
     /// Claims the intent if policy allows it; see [`crate::Gate::new_submit_claim`].

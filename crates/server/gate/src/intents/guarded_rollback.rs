@@ -71,6 +71,7 @@ pub(crate) fn request(
         claim: None,
         refuses_twins: false,
         continues: None,
+        run_start: None,
         repeats: None,
         request_key: None,
         identity: ledger::forms::intents::SubmitIdentity::default(),

@@ -201,6 +201,7 @@ pub(crate) fn rollback_request(
         claim: None,
         refuses_twins: false,
         continues: None,
+        run_start: None,
         repeats: None,
         request_key: None,
         identity: ledger::forms::intents::SubmitIdentity::default(),

@@ -341,6 +341,11 @@ fn headers(route: &Operation) -> impl Iterator<Item = (&'static str, &'static st
             "The conversation or job that the intents belong to, percent-encoded.",
         ),
         (
+            submits || route.id == "executeIntent",
+            "Gate-Run-Start",
+            "Refuses the request unless this is the present `start` of its run.",
+        ),
+        (
             is_versioned,
             "If-Match",
             "Applies the change only if the set of documents is still at this version.",

@@ -1,6 +1,7 @@
 //! Execution orders, for agents and for workers.
 
 pub(crate) mod orders;
+pub(crate) mod runs;
 pub(crate) mod submit_claim;
 pub(crate) mod work;
 pub(crate) mod workers;

@@ -20,6 +20,7 @@ use crate::access::permission::{Permission, Scope};
 use crate::access::principal::{Principal, execution_id, unauthorized, unknown_order};
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
+use crate::executions::runs::header_start;
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::intents::submit::{header_run, read_repeats};
@@ -70,7 +71,11 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let lease_ms = read_lease(&mut fields, field!(ExecuteRequest, lease))?;
     // A caller that sends a digest, for example, must not assume that the order is bound to it.
     fields.nothing_else(&IGNORED_IN_EXECUTIONS)?;
-    let starter = Starter { run: header_run(&call.headers), repeats: read_repeats(&call).await? };
+    let starter = Starter {
+        run: header_run(&call.headers),
+        repeats: read_repeats(&call).await?,
+        run_start: header_start(&call).await?,
+    };
     let issued = call
         .app
         .gate

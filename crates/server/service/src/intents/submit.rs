@@ -21,6 +21,7 @@ use crate::access::permission::Permission;
 use crate::audit::proofs::proof_of;
 use crate::compat::approval_asks::refuse_unmet;
 use crate::compat::spellings::{refuse_misspelled, respell_by};
+use crate::executions::runs::header_start;
 use crate::executions::submit_claim::ClaimHeaders;
 use crate::executions::work::Work;
 use crate::intents::ended::{self, Ended};
@@ -105,6 +106,7 @@ async fn submit(
     let (mut request, extras) = read_request(call, body, spelling).await?;
     span.set(traces::RESOURCE, || request.proposal.destination.clone());
     request.run = request.run.take().or_else(|| header_run(&call.headers));
+    request.run_start = header_start(call).await?;
     request.claim = headers.claim(&call.app)?;
     let claimed_resource = headers.asks_for_claim().then(|| request.proposal.destination.clone());
     let answer = match call.app.gate.submit_in_turn(&call.caller, request, Some(&mut turn)).await {
@@ -320,6 +322,7 @@ pub(crate) fn read(body: JsonBody, spelling: Spelling) -> Result<SubmitRequest, 
         claim: None,
         refuses_twins: false,
         continues: None,
+        run_start: None,
         repeats: None,
         request_key,
         identity: ledger::forms::intents::SubmitIdentity::default(),

@@ -93,6 +93,7 @@ pub(crate) fn refused(refusal: &Refusal) -> Problem {
             problem(ErrorCode::WindowHeld).with(|body| &mut body.held_by, first.to_string())
         }
         Refusal::LookupUnavailable(_) => problem(ErrorCode::LookupUnavailable),
+        Refusal::StartSuperseded => problem(ErrorCode::StartSuperseded),
         Refusal::NotInDoubt { phase, .. } => problem(ErrorCode::NotInDoubt)
             .with(|body| &mut body.status, phase.status())
             .with(|body| &mut body.phase, phase.name()),

@@ -1,6 +1,7 @@
 //! Random steps. Each is chosen with the model's state in view, so that few of them are wasted.
 
 mod approvers;
+mod jobs;
 mod outages;
 mod pauses;
 mod standing;
@@ -87,6 +88,7 @@ impl Steps {
         let has_runs = Feature::RunApprovals.is_on_at(level) && dice.percent(20);
         if has_runs {
             makers.push((15, Self::approve_run));
+            makers.extend(Feature::Jobs.is_on_at(level).then_some((3, Self::restart_job as Maker)));
         }
         if Feature::NamedApprovers.is_on_at(level) {
             let chosen = ON_APPROVERS.into_iter().filter(|(share, ..)| dice.percent(*share));

@@ -110,6 +110,9 @@ impl Model {
                     self.bind(*mode, answer);
                 }
             }
+            Event::SupersededStartTried { is_refused } => {
+                Guarantee::Duplicates.forbids(!is_refused, "a superseded start went on")?;
+            }
             Event::UndoStarted { name, request, selected, has_whole_rule } => {
                 self.undo_started(*name, *request, selected, *has_whole_rule)?;
             }

@@ -10,6 +10,10 @@ pub(crate) enum Event {
         mode: SubmitMode,
         answer: Answer,
     },
+    /// A superseded start has tried to submit or to claim.
+    SupersededStartTried {
+        is_refused: bool,
+    },
     UndoStarted {
         name: Name,
         request: Request,

@@ -10,10 +10,19 @@ pub(crate) type Name = usize;
 pub(crate) const STARTER: Reviewer = Reviewer::Cat;
 pub(crate) const STARTER_AS_AGENT: usize = 2;
 
+/// The run that can be superseded. Its calls of the mode [`SubmitMode::Once`] name their start.
+pub(crate) const JOB: u8 = 1;
+
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Step {
     Submit(Name, Request, SubmitMode),
     SubmitBatch(Vec<(Name, Request)>),
+    /// A new start of this agent's job supersedes the earlier ones.
+    Supersede(usize),
+    /// The first start of a job submits this request, after it was superseded.
+    SubmitSuperseded(Request),
+    /// It claims this payout.
+    ClaimSuperseded(Name),
     RollBack {
         original: Name,
         rollback: Name,

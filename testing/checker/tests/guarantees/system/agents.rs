@@ -7,6 +7,7 @@ use ledger::forms::Reply;
 use serde_json::json;
 use types::{Digest, Feature, PayloadKind, Proposal};
 
+use super::runs::run_name;
 use super::views::phase;
 use super::{Submitted, System, accepted, answered, json};
 use crate::scenario::*;
@@ -22,6 +23,7 @@ impl System {
         let mode = if mode.joins() && !has_repeats { SubmitMode::Join } else { mode };
         let mut body =
             SubmitRequest { joins: mode.joins(), repeats: repeats(mode), ..body(request) };
+        body.run_start = self.present_start(request, mode);
         if mode == SubmitMode::Claim {
             body.claim = answered(self.gate.new_submit_claim(Digest::of(b"nonce"), None));
         }
@@ -112,7 +114,7 @@ pub(super) fn repeats(mode: SubmitMode) -> Option<ledger::forms::intents::Repeat
     })
 }
 
-fn body(request: Request) -> SubmitRequest {
+pub(super) fn body(request: Request) -> SubmitRequest {
     let has = |extra| request.extra == Some(extra);
     SubmitRequest {
         proposal: Proposal {
@@ -142,7 +144,8 @@ fn body(request: Request) -> SubmitRequest {
         claim: None,
         refuses_twins: false,
         continues: None,
-        run: request.run.map(|run| format!("run-{run}")),
+        run_start: None,
+        run: request.run.map(run_name),
         repeats: None,
         request_key: None,
         identity: ledger::forms::intents::SubmitIdentity::default(),

@@ -83,8 +83,10 @@ impl System {
             let (agent, mode) =
                 (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
             let call = self.intents[&name].mode;
+            let run_start = self.present_start(request, call);
             let starter = ledger::forms::execution::Starter {
-                run: None,
+                run: run_start.map(|_| super::runs::run_name(JOB)),
+                run_start,
                 repeats: super::agents::repeats(call),
             };
             let order =

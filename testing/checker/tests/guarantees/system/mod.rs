@@ -13,6 +13,7 @@ mod json;
 mod log;
 mod positions;
 mod reviewers;
+mod runs;
 mod setup;
 mod undo;
 mod views;
@@ -126,6 +127,9 @@ impl System {
         match *step {
             Step::Submit(name, request, mode) => self.submit(name, request, mode).await,
             Step::SubmitBatch(ref requests) => self.submit_batch(requests).await,
+            Step::Supersede(agent) => self.supersede(agent).await,
+            Step::SubmitSuperseded(request) => self.submit_superseded(request).await,
+            Step::ClaimSuperseded(name) => self.claim_superseded(name).await,
             Step::RollBack { original, rollback } => self.roll_back(original, rollback).await,
             Step::StartUndo(name) => self.start_undo(name).await,
             Step::UndoCall { undo, call } => self.undo_call(undo, call).await,

@@ -13,5 +13,6 @@ pub(crate) mod removals;
 pub(crate) mod repeats;
 pub(crate) mod resent;
 pub(crate) mod revisions;
+pub(crate) mod runs;
 pub(crate) mod users;
 pub(crate) mod windows;

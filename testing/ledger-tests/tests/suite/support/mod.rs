@@ -220,6 +220,7 @@ impl Node {
             claim: None,
             refuses_twins: request["refuses_twins"].as_bool(),
             continues: None,
+            run_start: None,
             labels: None,
             identity: None,
             address: request["address"].as_str().map(|text| text.parse::<IpAddr>().unwrap().into()),

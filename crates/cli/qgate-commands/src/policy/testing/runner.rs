@@ -190,6 +190,7 @@ impl<'a> Runner<'a> {
             claim: None,
             refuses_twins: None,
             continues: None,
+            run_start: None,
             repeats: None,
             shadow: None,
             trace: None,

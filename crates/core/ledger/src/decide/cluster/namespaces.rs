@@ -126,6 +126,7 @@ fn stays_inside(command: &Command) -> bool {
             | Command::SetRole(_)
             | Command::ApplyPolicies(_)
             | Command::IssueOrder(_)
+            | Command::ChangeRun(_)
             | Command::ClaimOrder(_)
             | Command::Heartbeat(_)
             | Command::ReportOrder(_)

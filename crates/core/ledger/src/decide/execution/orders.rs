@@ -22,6 +22,7 @@ use crate::decide::intents::expired::too_late;
 use crate::decide::release::context::{Context, Stored};
 use crate::decide::release::review::Claimant;
 use crate::decide::release::{self, Request, Verdict};
+use crate::decide::runs;
 use crate::decide::sameness::repeats::started_by;
 use crate::decide::transition::Transition;
 use crate::decide::undo::guarded_rollback;
@@ -54,6 +55,10 @@ pub(crate) fn issue_order(
     let head = state::head(ledger, envelope.namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
     if head.agent != caller.id && caller.role != Role::Admin {
         return Err(Refusal::NotYours { id }.into());
+    }
+    if let Some(starter) = &command.starter {
+        let context = Context { ledger, namespace: envelope.namespace, stamp };
+        runs::check_start(&context, caller.id, starter.run.as_deref(), starter.run_start)?;
     }
     let lease = command.lease_ms.map(|span_ms| Lease::starting(stamp.time, span_ms));
     hand_out(ledger, stamp, envelope.namespace, &caller, &head, command, lease)

@@ -25,12 +25,13 @@ use crate::decide::transition::Transition;
 use crate::forms::intents::{LinkRow, OpenEvent};
 use crate::forms::outward::OutwardEvent;
 use crate::forms::rules::RulesEvent;
+use crate::forms::runs::run_key;
 use crate::forms::sameness::{IdempotencyKeyRow, ReplyRow, RequestKeyRow, WindowRow};
 use crate::forms::table::due::{DueKind, changed_mark};
 use crate::forms::{Effect, Event, Fault, Reply, Stop, elsewhere, table};
 use crate::query::sameness::windows::{self, is_open, window};
 use crate::query::sameness::{keys, rejections};
-use crate::query::{Direction, Read, outward, state};
+use crate::query::{Direction, Read, outward, runs, state};
 
 /// Answers that are kept longer are due at whole seconds, so that they share rows of the schedule.
 const DUE_AGAIN_GRID_MS: u64 = 1_000;
@@ -226,6 +227,13 @@ fn end_of(
             done.events.extend(workers::check_early_claims(ledger, at, now)?);
             None
         }
+        DueKind::RunEnd => match runs::stored(ledger, namespace, &digest(subject))? {
+            Some(row) if now < row.kept_until => {
+                done.events.push(kept_longer(namespace, kind, subject, row.kept_until));
+                None
+            }
+            row => row.map(|_| run_key(namespace, &digest(subject))),
+        },
         DueKind::Changed => None,
         DueKind::Reply => over(ledger, reply_key(subject), |bytes| {
             Ok(now >= decode::<ReplyRow>(bytes, "kept reply")?.kept_until)

@@ -30,12 +30,13 @@ use crate::decide::sameness::recognise::{self, Recognition, recognise};
 use crate::decide::sameness::submission::Submission;
 use crate::decide::transition::Transition;
 use crate::decide::undo::rollback;
-use crate::decide::{self, trial};
+use crate::decide::{self, runs, trial};
 use crate::forms::cluster::TargetKey;
 use crate::forms::intents::{Content, Decision, HELD_BEFORE_RESTORE, Head, Submit, Submitted};
 use crate::forms::previews::{PreviewEvent, RowsWanted};
 use crate::forms::quotas::QuotaEvent;
 use crate::forms::rules::RulesEvent;
+use crate::forms::runs::{RUN_PRECAUTION_MS, StartId};
 use crate::forms::undo::UndoPart;
 use crate::forms::{Effect, Envelope, Event, Fault, Refusal, Reply, Stop};
 use crate::query::archive::catalog::may_be_archived;
@@ -82,6 +83,8 @@ pub(crate) fn submit(
         return Err(Refusal::Quota(Box::new(exhausted)).into());
     }
     let context = Context { ledger, namespace, stamp };
+    let run = command.labels.as_ref().and_then(|labels| labels.run.as_deref());
+    runs::check_start(&context, agent.id, run, command.run_start)?;
     let identity = identity_of(ledger, command)?;
     let submission = Submission { command, agent: &agent, credential: key.id, identity };
     let Recognition { settled, twins } =
@@ -201,8 +204,8 @@ pub(crate) fn evidence(command: &Submit) -> Option<Event> {
     (!answers.is_empty() || command.context.is_some()).then(|| Event::Rules(Box::new(recorded())))
 }
 
-/// How long a key or the repeat window of a submit lasts at most, if it has one. Keys do not count
-/// if the target recognises a retry itself.
+/// How long a key or the repeat window of a submit lasts at most, if it has one. The earlier
+/// writes of a job count as keys. Keys do not count if the target recognises a retry itself.
 pub(crate) fn longest_key_ms(
     ledger: &impl Read,
     envelope: &Envelope,
@@ -210,6 +213,8 @@ pub(crate) fn longest_key_ms(
     target_key: Option<TargetKey>,
 ) -> Result<Option<u64>, Fault> {
     let repeats = command.repeats.map(|repeats| repeats.window_ms.max(REQUEST_KEY_KEPT_MS));
+    let superseding = command.run_start.filter(|start| *start != StartId::FIRST);
+    let repeats = repeats.max(superseding.map(|_| RUN_PRECAUTION_MS));
     if target_key.is_some_and(|key| key.in_use_since.is_some()) {
         return Ok(repeats);
     }

@@ -89,6 +89,7 @@ fn can_stay(ledger: &dyn Read, envelope: &Envelope) -> Result<bool, Fault> {
         | Command::ApplyPolicies(_)
         | Command::SignIn(_)
         | Command::EndKeySession(_)
+        | Command::ChangeRun(_)
         | Command::SignOut => return Ok(true),
         _ => None,
     };

@@ -57,7 +57,7 @@ tables! {
         DuplicateCount ApprovalWaits Nodes FreezeMarks Breakers AuditKeys LabelIndexes Prunings
         Quotas QuotaUse ScopeSubmits Groups Delegations Identities RecentRefusals UsesRestrictions
         SinkCursors Sinks Cosigned OAuthTokens SecretWaits TwinIndex AccountChunks AccountValues
-        AuditSegments IntentSegments OrderSegments RetiredObjects StaleSegments;
+        AuditSegments IntentSegments OrderSegments RetiredObjects StaleSegments Runs;
 }
 
 /// The owner of a row, or of the lower bound of a scan.

@@ -36,6 +36,7 @@ use crate::forms::quotas::SetQuota;
 use crate::forms::retention::{LiftLegalHold, PlaceLegalHold, Redact};
 use crate::forms::retries::RetryLookups;
 use crate::forms::rules::policies::ApplyPolicies;
+use crate::forms::runs::ChangeRun;
 use crate::forms::secrets::{ChangeTokens, ReportSecrets};
 use crate::forms::undo::{AdvanceUndo, StartUndo};
 
@@ -276,6 +277,9 @@ pub enum Command {
     /// A node has found that another cluster has replaced this one; from feature level 18 on.
     #[n(160)]
     RecordSuccessor(#[n(0)] Box<RecordSuccessor>),
+    /// A program begins or ends in a run of its agent; from feature level 18 on.
+    #[n(170)]
+    ChangeRun(#[n(0)] Box<ChangeRun>),
 }
 
 /// An `Idempotency-Key` header: per credential and route; same body means same canonical JSON. A

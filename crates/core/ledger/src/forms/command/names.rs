@@ -77,6 +77,7 @@ fn are_short(command: &Command) -> bool {
         | Command::ChangeStanding(_)
         | Command::SignOut
         | Command::EndKeySession(_)
+        | Command::ChangeRun(_)
         | Command::Approve(_)
         | Command::Reject(_)
         | Command::Cancel(_)

@@ -140,6 +140,7 @@ commands! {
     ReportSecrets      "report_secrets"       Leader  Continues  Never
     Archive            "archive"              Client  Continues  Never
     KeepEffect         "keep_effect"          Leader  Continues  Never
+    ChangeRun          "change_run"           Client  Continues  Always
 }
 
 impl Command {

@@ -10,6 +10,7 @@ use types::{Digest, Effect, ExecutionId, IntentId, LogIndex, NodeId};
 
 use crate::forms::execution::rows::KeptStates;
 use crate::forms::intents::commands::Repeats;
+use crate::forms::runs::StartId;
 
 /// See [`crate::forms::Command::TakeOver`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -160,6 +161,9 @@ pub struct Starter {
     /// It replaces the intent's repeat window and key.
     #[n(1)]
     pub repeats: Option<Repeats>,
+    /// It gets no order unless this is the present start of its run; from feature level 18 on.
+    #[n(2)]
+    pub run_start: Option<StartId>,
 }
 
 /// See [`crate::forms::intents::Submit::claim`].

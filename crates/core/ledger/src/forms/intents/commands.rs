@@ -13,6 +13,7 @@ use crate::forms::execution::commands::SubmitClaim;
 use crate::forms::intents::address::CallerAddress;
 use crate::forms::intents::labels::Labels;
 use crate::forms::intents::votes::{Identities, VoteChannel};
+use crate::forms::runs::StartId;
 
 /// Which later submits repeat this one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Encode, Decode)]
@@ -110,6 +111,10 @@ pub struct Submit {
     /// Where the request came from; from feature level 18 on.
     #[n(17)]
     pub address: Option<CallerAddress>,
+    /// Creates and joins no intent unless this is the present start of its run; from feature
+    /// level 18 on.
+    #[n(18)]
+    pub run_start: Option<StartId>,
 }
 
 /// See [`crate::forms::Command::Approve`].

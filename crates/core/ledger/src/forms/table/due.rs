@@ -69,6 +69,8 @@ pub enum DueKind {
     EarlyClaims = 73,
     /// A delegation begins; subject: its id. The tick brings reads on an idle cluster to that time.
     DelegationStart = 74,
+    /// The row of a run may have expired; subject: its digest.
+    RunEnd = 75,
 }
 
 /// A row that a tick deletes without reading it.
@@ -108,6 +110,7 @@ impl DueKind {
             Self::Changed,
             Self::EarlyClaims,
             Self::DelegationStart,
+            Self::RunEnd,
         ]
         .into_iter()
         .find(|kind| *kind as u8 == byte)
@@ -137,6 +140,7 @@ impl DueKind {
             | Self::Account
             | Self::AccountValue
             | Self::WindowRemoval
+            | Self::RunEnd
             | Self::LinkEnd => 32,
             Self::KeyRemoval => 40,
             Self::Changed | Self::EarlyClaims => 1,

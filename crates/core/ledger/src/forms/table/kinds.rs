@@ -205,6 +205,8 @@ pub enum Table {
     RetiredObjects = 163,
     /// Cluster: the intent segments that have copies of recalled intents.
     StaleSegments = 164,
+    /// The starts of runs, by the digest of agent and name.
+    Runs = 170,
 }
 
 /// Rows of [`Table::Meta`].

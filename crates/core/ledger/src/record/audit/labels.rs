@@ -89,7 +89,11 @@ impl<R: Read> Recorder<R> {
     ) -> Result<(), Fault> {
         let Some(index) = label_index(&self.ledger, namespace)? else { return Ok(()) };
         let Content { labels, address, .. } = self.content(namespace, head)?;
-        for fingerprint in labels.unwrap_or_default().fingerprints {
+        let labels = labels.unwrap_or_default();
+        if let Some(run) = &labels.run {
+            self.mark_run_erased(namespace, head.agent, run)?;
+        }
+        for fingerprint in labels.fingerprints {
             self.set_term(namespace, Term::label(&index, fingerprint), head.first_leaf, false)?;
         }
         self.erase_address(namespace, head.first_leaf, address)

@@ -1,0 +1,118 @@
+//! The starts of one run, as the ledger has them.
+
+use client::{Error, Request};
+
+use crate::gate::Gate;
+use crate::run::unix_ms;
+
+/// What the ledger remembers of a run. Times are Unix milliseconds.
+#[derive(Debug, Clone)]
+pub struct Starts {
+    /// The id of its agent.
+    pub agent: String,
+    /// The only start that may write.
+    pub present: String,
+    /// When the first one was recorded.
+    pub created_ms: Option<i64>,
+    /// When a superseding start last ran its program.
+    pub began_ms: Option<i64>,
+    /// Whether only a job has run since then.
+    pub is_job: bool,
+    /// Whether a program since then has failed, or is still running.
+    pub has_unfinished: bool,
+    /// When a user last accepted the writes that followed an error.
+    pub accepted_ms: Option<i64>,
+    /// When it finished as a job, as a text for people.
+    pub finished_at: Option<String>,
+    /// Whether one of its intents was redacted.
+    pub is_erased: bool,
+}
+
+/// How a program is started.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Beginning {
+    /// Whether it runs as a job.
+    pub is_job: bool,
+    /// Whether its exit with 0 will be reported.
+    pub reports_exit: bool,
+    /// Whether its user accepts the earlier writes that followed an error.
+    pub accepts_writes: bool,
+}
+
+/// Whether the gate has refused a request because another start has taken over its run.
+pub fn is_superseded(error: &Error) -> bool {
+    matches!(error, Error::Refused(refusal) if refusal.is("start_superseded"))
+}
+
+impl Gate {
+    /// Returns `None` if the gate's release or its feature level is too old to record starts.
+    pub async fn starts(&self, run: &str) -> Result<Option<Starts>, Error> {
+        if_recorded(self.fetch_starts(Request::get(&["v1", "runs", run])).await)
+    }
+
+    /// Adds a program to the present start. Returns `None` as [`Gate::starts`] does.
+    pub async fn join_start(&self, run: &str) -> Result<Option<Starts>, Error> {
+        if_recorded(self.change_run(run, "join", api::RunRequest::default()).await)
+    }
+
+    /// Makes a new start. From now on the gate refuses the submits and claims of earlier ones.
+    pub async fn supersede(&self, run: &str) -> Result<Starts, Error> {
+        self.change_run(run, "supersede", api::RunRequest::default()).await
+    }
+
+    /// Records that a new start runs its program.
+    pub async fn begin_start(&self, run: &str, start: &str, how: Beginning) -> Result<(), Error> {
+        let body = api::RunRequest {
+            start: Some(start.to_owned()),
+            job: Some(how.is_job),
+            reports_exit: Some(how.reports_exit),
+            accepts_writes: Some(how.accepts_writes),
+            ..Default::default()
+        };
+        self.change_run(run, "begin", body).await.map(drop)
+    }
+
+    /// Records that a program has exited with 0, which finishes a job.
+    pub async fn record_success(&self, run: &str, start: &str, is_job: bool) -> Result<(), Error> {
+        let (start, job) = (Some(start.to_owned()), Some(is_job));
+        let body = api::RunRequest { start, job, ..Default::default() };
+        self.change_run(run, "succeed", body).await.map(drop)
+    }
+
+    async fn change_run(
+        &self,
+        run: &str,
+        action: &str,
+        body: api::RunRequest,
+    ) -> Result<Starts, Error> {
+        let body = api::RunRequest { action: action.to_owned(), ..body };
+        self.fetch_starts(Request::post(&["v1", "runs", run], &body)).await
+    }
+
+    async fn fetch_starts(&self, request: Request) -> Result<Starts, Error> {
+        let run: api::Run = self.client.fetch(request).await?.data;
+        let ms = |time: Option<String>| time.as_deref().map(unix_ms).transpose();
+        Ok(Starts {
+            agent: run.agent_id,
+            present: run.start,
+            created_ms: ms(run.created_at)?,
+            began_ms: ms(run.began_at)?,
+            is_job: run.job,
+            has_unfinished: run.unfinished > 0,
+            accepted_ms: ms(run.accepted_at)?,
+            finished_at: run.finished_at,
+            is_erased: run.erased,
+        })
+    }
+}
+
+fn if_recorded(answer: Result<Starts, Error>) -> Result<Option<Starts>, Error> {
+    match answer {
+        Err(Error::Refused(refusal))
+            if refusal.status == 404 || refusal.is("feature_level_too_low") =>
+        {
+            Ok(None)
+        }
+        answer => answer.map(Some),
+    }
+}

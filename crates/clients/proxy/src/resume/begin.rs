@@ -1,0 +1,121 @@
+//! Beginning a start of a run.
+//!
+//! Invariant: a resumed start reads its journal only after the earlier starts can add nothing to
+//! it. The ledger forgets how they have ended only once this one may run its program.
+
+use calls::{Beginning, Listed, Starts};
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::attempt::Attempt;
+use super::journal;
+use super::starts::{Start, cannot_resume};
+use crate::agent::Agent;
+use crate::answer::Refusal;
+use crate::limits::{GATE_REQUESTS_MAX, JOIN_WAIT};
+
+/// Whether a resumed run may run its program.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Begun {
+    /// It may.
+    Started {
+        /// Names the start in the program's token.
+        attempt: String,
+        /// Names it in the ledger, unless the gate is too old.
+        recorded: Option<String>,
+        /// The writes that the previous start has made after an error.
+        after_errors: Vec<Listed>,
+    },
+    /// The job has finished, at this time.
+    Finished(String),
+    /// The previous start has made these writes after an error, and has not succeeded.
+    Unaccepted(Vec<Listed>),
+}
+
+/// Lets a program write beside the others of a run. Returns their start, if the gate names it.
+pub(crate) async fn join(agent: &Agent, run: &str, reports_exit: bool) -> Option<String> {
+    let starts = if reports_exit {
+        agent.attempts.end(run);
+        timeout(JOIN_WAIT, agent.gate.join_start(run)).await
+    } else {
+        timeout(JOIN_WAIT, agent.gate.starts(run)).await
+    };
+    starts.ok()?.ok()?.map(|starts| starts.present)
+}
+
+/// Begins a start in place of all earlier ones.
+pub(crate) async fn resume(agent: &Agent, run: &str, how: Beginning) -> Result<Begun, Refusal> {
+    let starts = match agent.gate.starts(run).await? {
+        None if how.is_job => {
+            return Err(cannot_resume(
+                "`--job` needs a gate with feature level 18. Upgrade its nodes, and then run \
+                 `qgate cluster raise-level`. Until then, use `--run` and `--resume`",
+            ));
+        }
+        None => None,
+        Some(Starts { finished_at: Some(at), .. }) if how.is_job => return Ok(Begun::Finished(at)),
+        Some(earlier) => {
+            // A start that cannot resume the run should not stop the programs that work in it.
+            list(agent, run, Some(&earlier), how).await?;
+            Some(agent.gate.supersede(run).await?)
+        }
+    };
+    let recorded = starts.as_ref().map(|starts| starts.present.clone());
+    let start = agent.attempts.replace(run, recorded, how.is_job);
+    let begun = prepare(agent, run, &start, starts.as_ref(), how).await;
+    if !matches!(begun, Ok(Begun::Started { .. })) {
+        agent.attempts.discard(&start);
+    }
+    begun
+}
+
+async fn prepare(
+    agent: &Agent,
+    run: &str,
+    start: &Start,
+    starts: Option<&Starts>,
+    how: Beginning,
+) -> Result<Begun, Refusal> {
+    match starts {
+        Some(Starts { finished_at: Some(at), .. }) if how.is_job => {
+            return Ok(Begun::Finished(at.clone()));
+        }
+        Some(_) => {}
+        // An earlier start may still be running. Its last submits must be in the journal.
+        None => {
+            drop(agent.turns.acquire_many(u32::try_from(GATE_REQUESTS_MAX).unwrap_or(1)).await);
+        }
+    }
+    let listed = list(agent, run, starts, how).await?;
+    let mut journal = journal::read(&agent.gate, listed, starts, how.is_job).await?;
+    let has_any = !journal.after_errors.is_empty();
+    let accepts_writes = how.accepts_writes && has_any;
+    if accepts_writes {
+        journal.accept();
+    } else if has_any && (how.is_job || starts.is_some_and(|starts| starts.has_unfinished)) {
+        return Ok(Begun::Unaccepted(journal.after_errors));
+    }
+    if let Some(recorded) = &start.recorded {
+        agent.gate.begin_start(run, recorded, Beginning { accepts_writes, ..how }).await?;
+    }
+    *start.attempt.lock() = Attempt::new(journal.entries);
+    let (attempt, recorded) = (start.id.clone(), start.recorded.clone());
+    Ok(Begun::Started { attempt, recorded, after_errors: journal.after_errors })
+}
+
+async fn list(
+    agent: &Agent,
+    run: &str,
+    starts: Option<&Starts>,
+    how: Beginning,
+) -> Result<Vec<Listed>, Refusal> {
+    let listed = journal::list(&agent.gate, run, starts, how.is_job).await?;
+    // A run has no intent yet if its first write has joined the hold of another run.
+    if !how.is_job && listed.is_empty() && !agent.notices.has_hold(run) {
+        return Err(cannot_resume(&format!(
+            "this client has no writes in {run}; check the name, or start a new run"
+        )));
+    }
+    Ok(listed)
+}

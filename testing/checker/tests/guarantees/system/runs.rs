@@ -1,0 +1,54 @@
+//! The starts of the agents' jobs.
+
+use gate::SubmitRequest;
+use ledger::forms::execution::Starter;
+use ledger::forms::runs::{RunAction, StartId};
+use ledger::query;
+use types::Feature;
+
+use super::agents::{body, repeats};
+use super::{NS, Submitted, System, accepted, answered};
+use crate::scenario::*;
+
+pub(super) fn run_name(run: u8) -> String {
+    format!("run-{run}")
+}
+
+impl System {
+    pub(super) async fn supersede(&mut self, agent: usize) -> Option<()> {
+        answered(self.gate.has_feature(Feature::Jobs)).then_some(())?;
+        let (agent, action) =
+            (&self.principals.agents[agent], RunAction::Supersede(self.gate.new_start_id()));
+        accepted(self.gate.change_run(agent, &run_name(JOB), action, None).await).map(drop)
+    }
+
+    pub(super) async fn submit_superseded(&mut self, request: Request) -> Option<()> {
+        let mode = SubmitMode::Once(None);
+        self.present_start(request, mode).filter(|start| *start != StartId::FIRST)?;
+        let (repeats, run_start) = (repeats(mode), Some(StartId::FIRST));
+        let body = SubmitRequest { joins: true, repeats, run_start, ..body(request) };
+        let reply = accepted(self.gate.submit(&self.principals.agents[request.agent], body).await);
+        self.emit(Event::SupersededStartTried { is_refused: reply.is_none() })
+    }
+
+    pub(super) async fn claim_superseded(&mut self, name: Name) -> Option<()> {
+        let Submitted { id, request, .. } = *self.intents.get(&name)?;
+        let mode = SubmitMode::Once(None);
+        self.present_start(request, mode).filter(|start| *start != StartId::FIRST)?;
+        let run = Some(run_name(JOB));
+        let starter = Starter { run, repeats: repeats(mode), run_start: Some(StartId::FIRST) };
+        let (agent, usual) =
+            (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
+        let order = answered(self.gate.issue_order(agent, id, usual, None, &starter, None).await);
+        let is_refused = accepted(Ok(order.answer)).is_none();
+        self.emit(Event::SupersededStartTried { is_refused })
+    }
+
+    /// The start that a call names, if it belongs to a job.
+    pub(super) fn present_start(&self, request: Request, mode: SubmitMode) -> Option<StartId> {
+        let is_job = request.run == Some(JOB) && matches!(mode, SubmitMode::Once(_));
+        (is_job && answered(self.gate.has_feature(Feature::Jobs))).then_some(())?;
+        let agent = self.principals.agents[request.agent].agent.id;
+        Some(self.query(|state| query::run(state, NS, agent, &run_name(JOB))).start)
+    }
+}
