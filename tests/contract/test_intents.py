@@ -200,6 +200,26 @@ def test_queue(gate: Gate) -> None:
     gate.delete("/v1/groups/finance")
 
 
+def test_runs(gate: Gate) -> None:
+    gate.apply(POLICY)
+    path = "/v1/runs/payroll"
+    gate.get(path, by="agent")
+    first = gate.post(path, {"action": "join"}, by="agent")["start"]
+    second = gate.post(path, {"action": "supersede"}, by="agent")["start"]
+    begin = {"action": "begin", "job": True, "reports_exit": True, "accepts_writes": True}
+    gate.post(path, {**begin, "start": first}, by="agent", status=409)
+    gate.post(path, {**begin, "start": second}, by="agent")
+    gate.post(path, begin, by="agent", status=400)
+
+    intent = {"resource": "open.a"}
+    old, new = ({"Gate-Run": "payroll", "Gate-Run-Start": start} for start in (first, second))
+    gate.post("/v1/intents", intent, by="agent", headers=old, status=409)
+    allowed = gate.post("/v1/intents", intent, by="agent", headers=new, record=False)["intent_id"]
+    gate.post(f"/v1/intents/{allowed}/execute", {}, by="agent", headers=old, status=409)
+    gate.post(path, {"action": "succeed", "start": second, "job": True}, by="agent")
+    gate.get(path, by="admin")
+
+
 def test_executions(gate: Gate) -> None:
     gate.apply(POLICY)
     path = gate.submit("held.a", {"id": 1})

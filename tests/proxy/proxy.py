@@ -117,8 +117,8 @@ class Proxy:
     def run(self, *command: str, **env: str) -> Program:
         return Program(self.processes, list(command), self.client_env | env)
 
-    def script(self, *command: str, resume: str | None = None) -> Script:
-        options = ["--resume", resume] if resume else []
+    def script(self, *command: str, resume: str | None = None, job: str | None = None) -> Script:
+        options = ["--resume", resume] if resume else ["--job", job] if job else []
         words = [QGATE, "proxy", "run", *options, "--", *command]
         return Script(self.processes, words, CLIENT_SECRET)
 

@@ -54,18 +54,18 @@ def test_one_decision_lets_the_good_updates_through_but_not_a_blank(
     gate = Gate(processes, packs)
     proxy = example_proxy(processes, gate, salesforce)
 
-    def start(new_scores: dict[str, int], run: str | None = None) -> Script:
+    def start(new_scores: dict[str, int], job: str | None = None) -> Script:
         (tmp_path / "scores.json").write_text(json.dumps(new_scores))
         command = [sys.executable, str(EXAMPLE / "update_scores.py"), "scores.json"]
-        return proxy.script("env", *map("=".join, LOGIN.items()), *command, resume=run)
+        return proxy.script("env", *map("=".join, LOGIN.items()), *command, job=job)
 
     good = dict.fromkeys(salesforce.contacts, 80)
     middle = (100 + count) // 2
     with_gap = good.copy()
     del with_gap[list(good)[middle]]
 
-    first = start(with_gap)
-    over_limit = first.expect_refusal()
+    first = start(with_gap, "scores-1")
+    over_limit = first.says(r"/#/intent/(\w+)\n")
     assert scores(salesforce) == {80: 100, 70: count - 100}
     decision = re.search(r"^qgate standing create .*", (EXAMPLE / "README.md").read_text(), re.M)
     assert decision
@@ -73,16 +73,15 @@ def test_one_decision_lets_the_good_updates_through_but_not_a_blank(
     reviewer = gate.env() | {"QGATE_API_KEY": gate.reviewer_key}
     proxy.shell(decision[0], INTENT=over_limit, DIGEST=digest, **reviewer).expect_success()
 
-    second = start(with_gap, first.run)
-    blank = second.expect_refusal()
+    blank = first.says(r"This empties a field.*\n.*/#/intent/(\w+)\n")
     assert gate.intent(blank)["phase"] == "held"
-    second.says("^qgate: .*This empties a field")
     assert scores(salesforce) == {80: middle, 70: count - middle}
 
     gate.ask(f"/v1/intents/{blank}/reject", {"reason": "The score is missing."})
-    third = start(good, first.run)
-    third.expect_success()
-    third.says(f"^qgate: written in this run: {count}$")
+    first.expect_refusal()
+    second = start(good, "scores-1")
+    second.expect_success()
+    second.says(f"^qgate: written in this run: {count}$")
     assert (scores(salesforce), salesforce.updates) == ({80: count}, count)
 
     # The decision covers no other run.
