@@ -203,7 +203,6 @@ def test_queue(gate: Gate) -> None:
 def test_runs(gate: Gate) -> None:
     gate.apply(POLICY)
     path = "/v1/runs/payroll"
-    gate.get(path, by="agent")
     first = gate.post(path, {"action": "join"}, by="agent")["start"]
     second = gate.post(path, {"action": "supersede"}, by="agent")["start"]
     begin = {"action": "begin", "job": True, "reports_exit": True, "accepts_writes": True}
@@ -217,7 +216,8 @@ def test_runs(gate: Gate) -> None:
     allowed = gate.post("/v1/intents", intent, by="agent", headers=new, record=False)["intent_id"]
     gate.post(f"/v1/intents/{allowed}/execute", {}, by="agent", headers=old, status=409)
     gate.post(path, {"action": "succeed", "start": second, "job": True}, by="agent")
-    gate.get(path, by="admin")
+    gate.get(path, by="agent")
+    gate.get(path, by="admin", status=404)
 
 
 def test_executions(gate: Gate) -> None:

@@ -205,6 +205,29 @@ def test_writes_after_a_rejection_or_a_failure_must_be_accepted(
     assert received(vendor) == f"{before} last"
 
 
+def test_failure_is_not_replayed_once_its_write_has_succeeded(shop: Proxy, vendor: Vendor) -> None:
+    assert told(start(shop, "locked pause last")) == "409 2"
+    shop.script(*ORDERS, "unlock").expect_success()
+    second = start(shop, "locked a pause last", f"--job pay {ACCEPT}")
+    second.says("paused")
+    kill(second.process)
+    (shop.processes.directory / "go").touch()
+    start(shop, "locked a pause last").expect_success()
+    assert received(vendor) == "locked reverse unlock locked a last"
+
+
+def test_new_job_withdraws_the_hold_of_another_path(
+    shop: Proxy, shop_gate: Gate, vendor: Vendor
+) -> None:
+    assert told(start(shop, "a large", TIMEOUT="1")) == "1 timeout closed"
+    second = start(shop, "b")
+    diverged = second.says(LINK)
+    second.process.terminate()
+    second.says("give the job a new name")
+    start(shop, "b", "--job rest").expect_success()
+    assert (shop_gate.intent(diverged)["phase"], received(vendor)) == ("cancelled", "a b")
+
+
 def test_failure_that_a_later_start_gets_past_needs_no_option(shop: Proxy, vendor: Vendor) -> None:
     def orders(*texts: str) -> Script:
         return shop.script(*ORDERS, *texts, job="pay")

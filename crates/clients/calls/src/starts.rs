@@ -45,19 +45,20 @@ pub fn is_superseded(error: &Error) -> bool {
 }
 
 impl Gate {
-    /// Returns `None` if the gate's release or its feature level is too old to record starts.
+    /// Returns `None` if no start is recorded, or the gate's release or feature level is too old.
     pub async fn starts(&self, run: &str) -> Result<Option<Starts>, Error> {
         if_recorded(self.fetch_starts(Request::get(&["v1", "runs", run])).await)
     }
 
-    /// Adds a program to the present start. Returns `None` as [`Gate::starts`] does.
+    /// Adds a program to the present start. Returns `None` if the gate is too old.
     pub async fn join_start(&self, run: &str) -> Result<Option<Starts>, Error> {
         if_recorded(self.change_run(run, "join", api::RunRequest::default()).await)
     }
 
     /// Makes a new start. From now on the gate refuses the submits and claims of earlier ones.
-    pub async fn supersede(&self, run: &str) -> Result<Starts, Error> {
-        self.change_run(run, "supersede", api::RunRequest::default()).await
+    /// Returns `None` if it is too old for that.
+    pub async fn supersede(&self, run: &str) -> Result<Option<Starts>, Error> {
+        if_recorded(self.change_run(run, "supersede", api::RunRequest::default()).await)
     }
 
     /// Records that a new start runs its program.

@@ -168,12 +168,12 @@ impl RunArgs {
             Begun::Unaccepted(writes) => {
                 list(heading, &writes, usize::MAX);
                 Err(Failure::refused(format!(
-                    "{name} was not started. If these writes took back earlier ones, the script \
-                     would take those for done, because it gets their stored answers"
+                    "{name} was not started, because these writes may have taken back or replaced \
+                     others, and the script would not learn of that"
                 ))
                 .next(format!(
-                    "if they took nothing back, add {ACCEPT_OPTION}; otherwise do what is left \
-                     under a new name"
+                    "if they did neither, add {ACCEPT_OPTION}; otherwise do what is left under a \
+                     new name"
                 )))
             }
         }

@@ -108,11 +108,13 @@ impl Printer {
         let mut choice = vec![option, self.run.name()];
         if !advice.unaccepted.is_empty() {
             list("writes that followed an error", &advice.unaccepted, LISTED_MAX);
-            say("go on only if none of them took back an earlier write");
+            say("go on only if none of them took back or replaced another write");
             choice.push(ACCEPT_OPTION);
         }
         say(&format!("{label} {}", line(&choice)));
-        if advice.has_diverged {
+        if advice.has_diverged && self.run.is_job() {
+            say("or, if the script skips what it has written, give the job a new name");
+        } else if advice.has_diverged {
             let line = line(&["--run", self.run.name()]);
             say(&format!("or, if the script skips what it has written: {line}"));
         }

@@ -220,12 +220,13 @@ impl Attempt {
 }
 
 /// For each write, whether it failed and the script went on to another one, perhaps after retries
-/// that failed too.
+/// that failed too. Accepted writes have replaced none, so they do not count.
 fn passed_failures(journal: &[Entry]) -> Vec<bool> {
-    let mut passed = vec![false; journal.len()];
-    for (at, pair) in journal.windows(2).enumerate().rev() {
-        let went_on = pair[0].identity != pair[1].identity || passed[at + 1];
-        passed[at] = pair[0].state == State::Refused && went_on;
+    let (mut passed, mut next) = (vec![false; journal.len()], None::<usize>);
+    for (at, entry) in journal.iter().enumerate().rev().filter(|(_, entry)| !entry.is_accepted) {
+        let went_on = |next: usize| journal[next].identity != entry.identity || passed[next];
+        passed[at] = entry.state == State::Refused && next.is_some_and(went_on);
+        next = Some(at);
     }
     passed
 }

@@ -46,21 +46,19 @@ pub(crate) async fn join(agent: &Agent, run: &str, reports_exit: bool) -> Option
 
 /// Begins a start in place of all earlier ones.
 pub(crate) async fn resume(agent: &Agent, run: &str, how: Beginning) -> Result<Begun, Refusal> {
-    let starts = match agent.gate.starts(run).await? {
-        None if how.is_job => {
-            return Err(cannot_resume(
-                "`--job` needs a gate with feature level 18. Upgrade its nodes, and then run \
-                 `qgate cluster raise-level`. Until then, use `--run` and `--resume`",
-            ));
-        }
-        None => None,
-        Some(Starts { finished_at: Some(at), .. }) if how.is_job => return Ok(Begun::Finished(at)),
-        Some(earlier) => {
-            // A start that cannot resume the run should not stop the programs that work in it.
-            list(agent, run, Some(&earlier), how).await?;
-            Some(agent.gate.supersede(run).await?)
-        }
-    };
+    let earlier = agent.gate.starts(run).await?;
+    if let Some(finished) = finished(earlier.as_ref(), how) {
+        return Ok(finished);
+    }
+    // A start that cannot resume the run should not stop the programs that work in it.
+    list(agent, run, earlier.as_ref(), how).await?;
+    let starts = agent.gate.supersede(run).await?;
+    if how.is_job && starts.is_none() {
+        return Err(cannot_resume(
+            "`--job` needs a gate with feature level 18. Upgrade its nodes, and then run `qgate \
+             cluster raise-level`. Until then, use `--run` and `--resume`",
+        ));
+    }
     let recorded = starts.as_ref().map(|starts| starts.present.clone());
     let start = agent.attempts.replace(run, recorded, how.is_job);
     let begun = prepare(agent, run, &start, starts.as_ref(), how).await;
@@ -77,15 +75,12 @@ async fn prepare(
     starts: Option<&Starts>,
     how: Beginning,
 ) -> Result<Begun, Refusal> {
-    match starts {
-        Some(Starts { finished_at: Some(at), .. }) if how.is_job => {
-            return Ok(Begun::Finished(at.clone()));
-        }
-        Some(_) => {}
+    if let Some(finished) = finished(starts, how) {
+        return Ok(finished);
+    }
+    if starts.is_none() {
         // An earlier start may still be running. Its last submits must be in the journal.
-        None => {
-            drop(agent.turns.acquire_many(u32::try_from(GATE_REQUESTS_MAX).unwrap_or(1)).await);
-        }
+        drop(agent.turns.acquire_many(u32::try_from(GATE_REQUESTS_MAX).unwrap_or(1)).await);
     }
     let listed = list(agent, run, starts, how).await?;
     let mut journal = journal::read(&agent.gate, listed, starts, how.is_job).await?;
@@ -102,6 +97,10 @@ async fn prepare(
     *start.attempt.lock() = Attempt::new(journal.entries);
     let (attempt, recorded) = (start.id.clone(), start.recorded.clone());
     Ok(Begun::Started { attempt, recorded, after_errors: journal.after_errors })
+}
+
+fn finished(starts: Option<&Starts>, how: Beginning) -> Option<Begun> {
+    starts.filter(|_| how.is_job)?.finished_at.clone().map(Begun::Finished)
 }
 
 async fn list(

@@ -30,10 +30,7 @@ impl Call {
             }
         };
         if let Err(why) = admitted {
-            let message = format!(
-                "Nothing was sent, because this start of the job is closed: {why}. Start the job \
-                 again with the same command."
-            );
+            let message = format!("Nothing was sent: this start of the job is closed, as {why}.");
             let _ = self.reply.send(Err(Refusal::new("closed", message)));
             return;
         }
@@ -72,7 +69,11 @@ async fn deliver(
     match answer {
         None => ticket.mark_unanswered(GAVE_UP.into()),
         Some(Err(refusal)) if !OUTCOMES.contains(&refusal.code) => {
-            ticket.mark_unanswered(format!("a write was answered with `{}`", refusal.code));
+            ticket.mark_unanswered(match refusal.code {
+                // Nothing else ends the wait of a job for a decision.
+                "held" => "the gate or the proxy became unavailable during a hold".into(),
+                code => format!("a write was answered with `{code}`"),
+            });
             let _ = client.send(Err(refusal));
         }
         Some(answer) => {

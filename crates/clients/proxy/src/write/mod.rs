@@ -261,8 +261,11 @@ impl Call {
                 intent.id, intent.rules, self.upstream.service.idempotency_header
             );
         } else if self.write.metadata["http"][DIVERGED] == true {
-            message += " If a field changes at each start, add it to the route's `ignore`. If the \
-                        script skips what it has written, start it with `--run`.";
+            message = format!(
+                "{message} If a field changes at each start, add it to the route's `ignore`. If \
+                 the script skips what it has written, start it {}.",
+                self.how_to_start_afresh()
+            );
         } else if let Some(why) = self.write.metadata["http"]["why_unmapped"].as_str() {
             let is_told = message.contains(why);
             message.extend((!is_told).then(|| format!(" The request has no route: {why}.")));

@@ -88,11 +88,20 @@ impl Call {
         identity(&write.resource, &write.action, &write.metadata, &payload)
     }
 
-    /// Withdraws a hold that a start which is not resumed has joined, if only the other path of a
-    /// resumed one has caused it. Returns whether the write must be submitted again.
+    /// Completes the advice to start a script that skips its earlier writes.
+    pub(super) fn how_to_start_afresh(&self) -> &'static str {
+        match self.ticket {
+            Some(_) => "as a job with a new name",
+            None => "with `--run` in place of `--resume`",
+        }
+    }
+
+    /// Withdraws a hold that this write has joined, if only the other path of a resumed script has
+    /// caused it, and this is no resume of that run. Returns whether the write must submit again.
     pub(super) async fn withdraw_diverged(&self, joined: &Intent) -> Result<bool, Refusal> {
         let has_diverged = joined.origin["http"][DIVERGED] == true && joined.lacks_only_a_policy;
-        if self.caller.attempt.is_some() || !has_diverged {
+        let is_resume = self.caller.attempt.is_some() && self.caller.run == joined.run;
+        if is_resume || !has_diverged || self.write.metadata["http"][DIVERGED] == true {
             return Ok(false);
         }
         let why = "Only a resumed start had it held, and its script has started without resuming";
@@ -149,10 +158,7 @@ impl Call {
             _ if intent.changed_nothing => return Ok(Earlier::Nothing),
             _ if gate.is_run_by_gate(intent).await? => self.run_by_gate(intent).await?,
             _ => {
-                let how = match self.ticket {
-                    Some(_) => "as a job with a new name",
-                    None => "with `--run` in place of `--resume`",
-                };
+                let how = self.how_to_start_afresh();
                 let why = format!(
                     "the answer to its write {} was not stored. Make the script skip the writes up \
                      to this one, and start it {how}",

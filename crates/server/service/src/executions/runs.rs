@@ -46,7 +46,12 @@ async fn read(call: Authed) -> Answered<api::Run> {
     call.app.gate.need_feature(Feature::Jobs, "reading the starts of a run").await?;
     let name = run_name(&call)?;
     call.answer(|state, reader, _| {
-        Ok(view(reader.id, &query::run(state, reader.namespace, reader.id, &name)?))
+        let row = query::run(state, reader.namespace, reader.id, &name)?;
+        if row.created_at.is_none() {
+            let message = "the gate remembers no start of this run by this agent";
+            return Err(Problem::not_found("Run not found", message));
+        }
+        Ok(view(reader.id, &row))
     })
     .await
 }
@@ -55,28 +60,22 @@ async fn change(call: Authed, Json(body, _): Json<RunRequest>) -> Answered<api::
     let (gate, name, request_key) = (&call.app.gate, run_name(&call)?, request_key(&call, &body)?);
     let mut fields = Fields::of(body.value);
     let action = fields.string(field!(RunRequest, action))?;
-    let mut start = || {
-        let start = fields.string(field!(RunRequest, start))?.as_deref().and_then(parse_start);
-        start.ok_or_else(|| Problem::invalid(field!(RunRequest, start), EXPECTED_START))
-    };
+    let start = fields.string(field!(RunRequest, start))?.as_deref().and_then(parse_start);
+    let start = start.ok_or_else(|| Problem::invalid(field!(RunRequest, start), EXPECTED_START));
+    let is_job = fields.flag(field!(RunRequest, job))?;
+    let reports_exit = fields.flag(field!(RunRequest, reports_exit))?;
+    let accepts_writes = fields.flag(field!(RunRequest, accepts_writes))?;
+    fields.nothing_else(&[])?;
     let action = match action.as_deref() {
         Some("join") => RunAction::Join,
         Some("supersede") => RunAction::Supersede(gate.new_start_id()),
-        Some("begin") => RunAction::Begin {
-            start: start()?,
-            is_job: fields.flag(field!(RunRequest, job))?,
-            reports_exit: fields.flag(field!(RunRequest, reports_exit))?,
-            accepts_writes: fields.flag(field!(RunRequest, accepts_writes))?,
-        },
-        Some("succeed") => {
-            RunAction::Succeed { start: start()?, is_job: fields.flag(field!(RunRequest, job))? }
-        }
+        Some("begin") => RunAction::Begin { start: start?, is_job, reports_exit, accepts_writes },
+        Some("succeed") => RunAction::Succeed { start: start?, is_job },
         _ => {
             let message = "expected join, supersede, begin or succeed";
             return Err(Problem::invalid(field!(RunRequest, action), message));
         }
     };
-    fields.nothing_else(&[])?;
     let answer = gate.change_run(&call.caller, &name, action, request_key).await?;
     let Reply::Run(row) = answer.unwrapped().0 else { return Err(not_accepted(&answer)) };
     Ok(Answer::ok(&view(call.caller.agent.id, row)).committed(&answer))

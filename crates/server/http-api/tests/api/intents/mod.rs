@@ -20,6 +20,7 @@ pub(crate) mod reads;
 pub(crate) mod replays;
 mod round_trips;
 pub(crate) mod rules;
+mod run_starts;
 pub(crate) mod sameness;
 pub(crate) mod search;
 pub(crate) mod selections;
