@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill
+from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, until
 from proxy import CLIENT_SECRET, Proxy, Script, gate_with_policy, proxy_for_service
 from test_resume import ORDERS, POLICY, SHOP, received, told
 from vendor import Vendor
@@ -165,6 +165,16 @@ def test_start_ends_with_its_proxy(shop: Proxy, vendor: Vendor) -> None:
     (shop.processes.directory / "go").touch()
     assert (exit_code(first), received(vendor)) == (1, "debit")
     follow_advice(shop, first).expect_success()
+    assert received(vendor) == "debit last"
+
+
+def test_script_that_outlives_qgate_makes_no_write(shop: Proxy, vendor: Vendor) -> None:
+    first = start(shop, "debit pause last")
+    first.says("paused")
+    first.process.kill()
+    (shop.processes.directory / "go").touch()
+    until(lambda: "told closed" in first.process.log.read_text(), "the refusal")
+    start(shop, "debit pause last").expect_success()
     assert received(vendor) == "debit last"
 
 

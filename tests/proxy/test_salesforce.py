@@ -125,8 +125,11 @@ def test_update_has_a_preview_and_can_be_undone(
     assert "204 no content" in first and "qgate-replayed" not in first
     assert "204 no content" in repeat and "qgate-replayed: true" in repeat
 
+    run = proxy.client_env["QGATE_RUN"]
+    proxy.shell(f"qgate proxy run --run {run} -- true").says(f"to undo: +qgate undo --run {run}$")
+
     # Under this pack, whoever starts an undo cannot approve it.
-    options = ["--run", proxy.client_env["QGATE_RUN"], "--yes", "--no-approve", "--no-wait"]
+    options = ["--run", run, "--yes", "--no-approve", "--no-wait"]
     qgate(gate.second_reviewer_key, "undo", *options, status=AWAITS_APPROVAL)
     [undo] = gate.intents("qgate")
     undo_id = undo["id"]
