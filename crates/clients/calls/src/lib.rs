@@ -11,6 +11,7 @@ pub mod names;
 mod nonces;
 mod open;
 mod order;
+mod repeat;
 mod run;
 mod starts;
 mod told;

@@ -35,7 +35,9 @@ pub(crate) async fn answer(
     let flag = |name: &str| value(name) == Some("true");
     let body: Value = match (method.as_str(), &segments[..]) {
         ("GET", ["runs", run]) => {
-            json!(gate.run(run, None, RUN_INTENTS_MAX).await?.map(|listing| listing.intents))
+            let listing = gate.run(run, None, RUN_INTENTS_MAX).await;
+            let listing = listing.map_err(|error| without_a_write(error.into()))?;
+            json!(listing.map(|listing| listing.intents))
         }
         ("GET", ["runs", run, "notices"]) => json!(agent.notices.after(run, number("after"))),
         ("POST", ["runs", run, "join"]) => json!(join(agent, run, flag("reports_exit")).await),

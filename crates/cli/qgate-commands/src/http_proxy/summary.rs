@@ -73,9 +73,18 @@ impl Printer {
                 !has_succeeded || !self.printed.is_empty() || intents.iter().any(Listed::is_waiting)
             }
         };
-        // After an outage, the next start makes the same checks.
         let advice = if is_listed { self.run.advice(has_work_left).await.ok() } else { None };
-        let advice = advice.unwrap_or_default();
+        let Some(advice) = advice else {
+            // Any command might need the option, or be refused.
+            let option = if is_job { "--job" } else { "--resume" };
+            if has_work_left {
+                say(&format!(
+                    "cannot tell what is left. Once the proxy and the gate answer, a start with \
+                     {option} {name} goes on, or says what it needs"
+                ));
+            }
+            return;
+        };
         if has_work_left && !ending.is_stuck {
             self.advise_start(&advice, &intents, options, command);
         }

@@ -21,6 +21,7 @@ use crate::access::principal::{Principal, execution_id, unauthorized, unknown_or
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
 use crate::executions::runs::header_start;
+use crate::executions::target_key::{if_supported, read_repeat_within_ms, read_target_key};
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
 use crate::intents::submit::{header_run, read_repeats};
@@ -75,6 +76,8 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
         run: header_run(&call.headers),
         repeats: read_repeats(&call).await?,
         run_start: header_start(&call).await?,
+        target_key: if_supported(&call.app, read_target_key(&call.headers)?)?,
+        repeat_within_ms: if_supported(&call.app, read_repeat_within_ms(&call.headers)?)?,
     };
     let issued = call
         .app

@@ -88,6 +88,7 @@ impl System {
                 run: run_start.map(|_| super::runs::run_name(JOB)),
                 run_start,
                 repeats: super::agents::repeats(call),
+                ..Default::default()
             };
             let order =
                 answered(self.gate.issue_order(agent, id, mode, None, &starter, None).await);

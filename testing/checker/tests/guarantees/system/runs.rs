@@ -36,7 +36,12 @@ impl System {
         let mode = SubmitMode::Once(None);
         self.present_start(request, mode).filter(|start| *start != StartId::FIRST)?;
         let run = Some(run_name(JOB));
-        let starter = Starter { run, repeats: repeats(mode), run_start: Some(StartId::FIRST) };
+        let starter = Starter {
+            run,
+            repeats: repeats(mode),
+            run_start: Some(StartId::FIRST),
+            ..Starter::default()
+        };
         let (agent, usual) =
             (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
         let order = answered(self.gate.issue_order(agent, id, usual, None, &starter, None).await);

@@ -164,6 +164,13 @@ pub struct Starter {
     /// It gets no order unless this is the present start of its run; from feature level 18 on.
     #[n(2)]
     pub run_start: Option<StartId>,
+    /// See [`crate::forms::execution::OrderRow::target_key`].
+    #[n(4)]
+    pub target_key: Option<String>,
+    /// Asks to repeat a write in doubt whose first order is younger than this, in milliseconds;
+    /// from feature level 18 on.
+    #[n(5)]
+    pub repeat_within_ms: Option<u64>,
 }
 
 /// See [`crate::forms::intents::Submit::claim`].
@@ -184,6 +191,9 @@ pub struct SubmitClaim {
     /// The digest of a random value that tells this caller from others who repeat the submit.
     #[n(4)]
     pub nonce: Digest,
+    /// See [`crate::forms::execution::OrderRow::target_key`].
+    #[n(5)]
+    pub target_key: Option<String>,
 }
 
 /// See [`crate::forms::Command::ReportOrder`].
