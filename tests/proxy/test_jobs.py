@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, until
+from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, send, until
 from proxy import CLIENT_SECRET, Proxy, Script, gate_with_policy, proxy_for_service
 from test_resume import ORDERS, POLICY, SHOP, received, told
 from vendor import Vendor
@@ -298,6 +298,22 @@ def test_job_with_an_erased_write_is_refused(shop: Proxy, shop_gate: Gate, vendo
     second = start(shop, "debit large")
     second.says("one of its writes was erased")
     assert (exit_code(second), received(vendor)) == (1, "debit")
+
+
+def test_job_whose_writes_may_be_archived_is_refused(processes: Processes, vendor: Vendor) -> None:
+    (policies := processes.directory / "policies").mkdir()
+    (policies / "gates.yaml").write_text(POLICY)
+    gate = Gate(processes, policies, options=["--archive-after", "1"])
+    shop = proxy_for_service(processes, gate, "shop", SHOP, vendor.server_port)
+    assert told(start(shop, "debit large", TIMEOUT="1")) == "1 timeout closed"
+    # Without a key, nothing keeps a finished intent on the node.
+    intent = {"resource": "orders", "payload": {"text": "other"}}
+    headers = {"Authorization": f"Bearer {gate.agent_key}"}
+    other = json.load(send(f"{gate.endpoints[0]}/v1/intents", intent, headers))["intent_id"]
+    gate.ask(f"/v1/intents/{other}/cancel", {}, method="POST")
+    until(lambda: "live_since" in gate.ask("/v1/intents"), "the archive")
+    start(shop, "debit large").says("may have moved to the archive")
+    start(shop, "new", "--job other").expect_success()
 
 
 def test_job_with_an_undone_write_is_refused(processes: Processes, vendor: Vendor) -> None:

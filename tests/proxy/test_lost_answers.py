@@ -185,18 +185,19 @@ def test_revised_write_is_repeated_after_a_freeze(shop: Shop, shop_gate: Gate, b
     assert bank.requests == [("k", b'{"text":"medium"}')] * 2
 
 
+@pytest.mark.parametrize("job", [None, "pay"])
 def test_script_with_new_keys_is_finished_after_its_proxy_was_killed(
-    shop: Shop, bank: Bank
+    shop: Shop, bank: Bank, job: str | None
 ) -> None:
     bank.faults = ["stall"]
     command = ["sh", "-c", 'NOW=$$ exec "$@"', "sh", *ORDERS, "lost", "next"]
-    first = shop.proxy.script(*command)
+    first = shop.proxy.script(*command, job=job)
     run = first.run
     until(lambda: bank.writes, "the write")
     kill(first.process)
     shop.proxy.kill_and_restart()
 
-    second = shop.proxy.script(*command, resume=run)
+    second = shop.proxy.script(*command, resume=None if job else run, job=job)
     second.expect_success()
     assert second.lines("told ") == ["1", "2"]
     assert (bank.requests[0], len(bank.requests)) == (bank.requests[1], 3)

@@ -62,6 +62,8 @@ pub(crate) struct Intent {
     /// Whether its last attempt ended between two requests.
     pub(super) has_paused: bool,
     pub(super) has_resumed: bool,
+    /// When it was first claimed, if that was with a key that the bank honours.
+    pub(super) key_sent_at: Option<Seconds>,
     pub(super) was_stopped_halfway: bool,
     pub(super) is_joinable: bool,
     /// Whether a gate with `visible_to` has applied to it. No edit or revision undoes that.
@@ -150,6 +152,7 @@ impl Intent {
             first_lookup: None,
             has_paused: false,
             has_resumed: false,
+            key_sent_at: None,
             was_stopped_halfway: false,
             is_joinable: false,
             is_restricted: false,

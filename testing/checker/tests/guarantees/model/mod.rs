@@ -113,6 +113,10 @@ impl Model {
             Event::SupersededStartTried { is_refused } => {
                 Guarantee::Duplicates.forbids(!is_refused, "a superseded start went on")?;
             }
+            Event::StartedWithKey(name) => self.intent(*name).key_sent_at = Some(self.now.time),
+            Event::RepeatTried { name, has_same_key, is_granted } => {
+                self.repeat_tried(*name, *has_same_key, *is_granted)?;
+            }
             Event::UndoStarted { name, request, selected, has_whole_rule } => {
                 self.undo_started(*name, *request, selected, *has_whole_rule)?;
             }

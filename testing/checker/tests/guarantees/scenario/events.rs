@@ -14,6 +14,13 @@ pub(crate) enum Event {
     SupersededStartTried {
         is_refused: bool,
     },
+    /// The claim that has just started this intent had a key that the bank honours.
+    StartedWithKey(Name),
+    RepeatTried {
+        name: Name,
+        has_same_key: bool,
+        is_granted: bool,
+    },
     UndoStarted {
         name: Name,
         request: Request,

@@ -23,6 +23,11 @@ pub(crate) enum Step {
     SubmitSuperseded(Request),
     /// It claims this payout.
     ClaimSuperseded(Name),
+    /// The agent asks for another order of a payout in doubt, within a window of the first.
+    RepeatLost {
+        intent: Name,
+        has_same_key: bool,
+    },
     RollBack {
         original: Name,
         rollback: Name,

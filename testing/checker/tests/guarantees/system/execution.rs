@@ -87,6 +87,7 @@ impl System {
             let starter = ledger::forms::execution::Starter {
                 run: run_start.map(|_| super::runs::run_name(JOB)),
                 run_start,
+                target_key: run_start.map(|_| super::runs::TARGET_KEY.into()),
                 repeats: super::agents::repeats(call),
                 ..Default::default()
             };
@@ -96,6 +97,9 @@ impl System {
             (!request.is_rollback()).then_some(())?;
             let is_issued = matches!(order.answer.reply, Reply::Order(_));
             self.claimed(name, is_issued)?;
+            if is_issued && run_start.is_some() {
+                self.emit(Event::StartedWithKey(name));
+            }
             return match call {
                 SubmitMode::Once(key) if is_issued => self.emit(Event::StartedOnce(name, key)),
                 _ => Some(()),

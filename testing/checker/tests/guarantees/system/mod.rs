@@ -130,6 +130,9 @@ impl System {
             Step::Supersede(agent) => self.supersede(agent).await,
             Step::SubmitSuperseded(request) => self.submit_superseded(request).await,
             Step::ClaimSuperseded(name) => self.claim_superseded(name).await,
+            Step::RepeatLost { intent, has_same_key } => {
+                self.repeat_lost(intent, has_same_key).await
+            }
             Step::RollBack { original, rollback } => self.roll_back(original, rollback).await,
             Step::StartUndo(name) => self.start_undo(name).await,
             Step::UndoCall { undo, call } => self.undo_call(undo, call).await,

@@ -1,14 +1,18 @@
-//! The starts of the agents' jobs.
+//! The starts of the agents' jobs, and their repeats of writes whose answers were lost.
 
 use gate::SubmitRequest;
 use ledger::forms::execution::Starter;
 use ledger::forms::runs::{RunAction, StartId};
 use ledger::query;
-use types::Feature;
+use types::{Feature, IntentId};
 
 use super::agents::{body, repeats};
+use super::views::phase;
 use super::{NS, Submitted, System, accepted, answered};
 use crate::scenario::*;
+
+/// The key with which a job claims its payouts.
+pub(super) const TARGET_KEY: &str = "key";
 
 pub(super) fn run_name(run: u8) -> String {
     format!("run-{run}")
@@ -42,11 +46,27 @@ impl System {
             run_start: Some(StartId::FIRST),
             ..Starter::default()
         };
-        let (agent, usual) =
-            (&self.principals.agents[request.agent], ledger::decide::USUAL_MODE.into());
-        let order = answered(self.gate.issue_order(agent, id, usual, None, &starter, None).await);
-        let is_refused = accepted(Ok(order.answer)).is_none();
+        let is_refused = !self.is_issued(request.agent, id, &starter).await;
         self.emit(Event::SupersededStartTried { is_refused })
+    }
+
+    pub(super) async fn repeat_lost(&mut self, name: Name, has_same_key: bool) -> Option<()> {
+        let Submitted { id, request, .. } = *self.intents.get(&name)?;
+        (request.resource == Resource::Payout && !request.is_rollback()).then_some(())?;
+        (phase(&self.head(name)?) == Phase::InDoubt).then_some(())?;
+        let starter = Starter {
+            target_key: Some(if has_same_key { TARGET_KEY } else { "another key" }.into()),
+            repeat_within_ms: Some(WINDOW * 1_000),
+            ..Starter::default()
+        };
+        let is_granted = self.is_issued(request.agent, id, &starter).await;
+        self.emit(Event::RepeatTried { name, has_same_key, is_granted })
+    }
+
+    async fn is_issued(&self, agent: usize, id: IntentId, starter: &Starter) -> bool {
+        let (agent, mode) = (&self.principals.agents[agent], ledger::decide::USUAL_MODE.into());
+        let order = answered(self.gate.issue_order(agent, id, mode, None, starter, None).await);
+        accepted(Ok(order.answer)).is_some()
     }
 
     /// The start that a call names, if it belongs to a job.
