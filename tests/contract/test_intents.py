@@ -215,6 +215,9 @@ def test_runs(gate: Gate) -> None:
     gate.post("/v1/intents", intent, by="agent", headers=old, status=409)
     allowed = gate.post("/v1/intents", intent, by="agent", headers=new, record=False)["intent_id"]
     gate.post(f"/v1/intents/{allowed}/execute", {}, by="agent", headers=old, status=409)
+    gate.post(path, {"action": "fail", "start": second}, by="agent")
+    gate.post(path, {"action": "fail", "start": second, "left_out_from_ms": 1}, by="agent")
+    gate.post(path, {**begin, "start": second}, by="agent")
     gate.post(path, {"action": "succeed", "start": second, "job": True}, by="agent")
     gate.get(path, by="agent")
     gate.get(path, by="admin", status=404)

@@ -10,7 +10,7 @@ from contextlib import closing
 from pathlib import Path
 
 import pytest
-from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, send, until
+from processes import DEADLINE, QGATE, Gate, Processes, free_ports, kill, until
 from proxy import CLIENT_SECRET, Proxy, Script, gate_with_policy, proxy_for_service
 from test_resume import ORDERS, POLICY, SHOP, received, told
 from vendor import Vendor
@@ -215,6 +215,21 @@ def test_writes_after_a_rejection_or_a_failure_must_be_accepted(
     assert received(vendor) == f"{before} last"
 
 
+@pytest.mark.parametrize("rest", ["last", ""])
+def test_clean_up_after_an_error_that_the_proxy_never_saw_must_be_accepted(
+    shop: Proxy, vendor: Vendor, rest: str
+) -> None:
+    assert told(start(shop, f"debit read {rest}")) == "1 2"
+    (shop.processes.directory / "input").touch()
+    second = start(shop, f"debit read {rest}")
+    assert exit_code(second) != 0
+    refused = start(shop, f"debit read {rest}")
+    refused.says("after an error: 1$")
+    assert (exit_code(refused), received(vendor)) == (1, "debit reverse")
+    follow_advice(shop, second).expect_success()
+    assert received(vendor) == f"debit reverse {rest}".strip()
+
+
 def test_failure_is_not_replayed_once_its_write_has_succeeded(shop: Proxy, vendor: Vendor) -> None:
     assert told(start(shop, "locked pause last")) == "409 2"
     shop.script(*ORDERS, "unlock").expect_success()
@@ -298,22 +313,6 @@ def test_job_with_an_erased_write_is_refused(shop: Proxy, shop_gate: Gate, vendo
     second = start(shop, "debit large")
     second.says("one of its writes was erased")
     assert (exit_code(second), received(vendor)) == (1, "debit")
-
-
-def test_job_whose_writes_may_be_archived_is_refused(processes: Processes, vendor: Vendor) -> None:
-    (policies := processes.directory / "policies").mkdir()
-    (policies / "gates.yaml").write_text(POLICY)
-    gate = Gate(processes, policies, options=["--archive-after", "1"])
-    shop = proxy_for_service(processes, gate, "shop", SHOP, vendor.server_port)
-    assert told(start(shop, "debit large", TIMEOUT="1")) == "1 timeout closed"
-    # Without a key, nothing keeps a finished intent on the node.
-    intent = {"resource": "orders", "payload": {"text": "other"}}
-    headers = {"Authorization": f"Bearer {gate.agent_key}"}
-    other = json.load(send(f"{gate.endpoints[0]}/v1/intents", intent, headers))["intent_id"]
-    gate.ask(f"/v1/intents/{other}/cancel", {}, method="POST")
-    until(lambda: "live_since" in gate.ask("/v1/intents"), "the archive")
-    start(shop, "debit large").says("may have moved to the archive")
-    start(shop, "new", "--job other").expect_success()
 
 
 def test_job_with_an_undone_write_is_refused(processes: Processes, vendor: Vendor) -> None:

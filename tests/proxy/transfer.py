@@ -6,7 +6,7 @@ Variables change how it handles errors:
     RETRY    after a time-out it repeats the request, with the `same` key or a `new` one
     SWALLOW  it exits with 0 after an error
 
-For the text "pause", it waits until the file `go` exists.
+For the text "pause", it waits until the file `go` exists. For "read", it reads `input`.
 """
 
 import os
@@ -54,6 +54,8 @@ try:
     for word in sys.argv[1:]:
         if word == "pause":
             pause()
+        elif word == "read":
+            Path("input").read_text()
         else:
             post(word)
 except (OSError, KeyboardInterrupt):

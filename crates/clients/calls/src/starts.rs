@@ -26,6 +26,12 @@ pub struct Starts {
     pub finished_at: Option<String>,
     /// Whether one of its intents was redacted.
     pub is_erased: bool,
+    /// When a job's program last failed by itself.
+    pub failed_ms: Option<i64>,
+    /// The time of the first write that a later start has left out, until a user accepts that.
+    pub left_out_from_ms: Option<i64>,
+    /// The first and the last time of the writes that starts may leave out.
+    pub optional_ms: Option<(i64, i64)>,
 }
 
 /// How a program is started.
@@ -80,6 +86,20 @@ impl Gate {
         self.change_run(run, "succeed", body).await.map(drop)
     }
 
+    /// Records that a job's program has failed by itself, or else that it has left out the writes
+    /// of such a start from this time on.
+    pub async fn record_failure(
+        &self,
+        run: &str,
+        start: &str,
+        left_out_from_ms: Option<i64>,
+    ) -> Result<(), Error> {
+        let left_out_from_ms = left_out_from_ms.map(i64::unsigned_abs);
+        let start = Some(start.to_owned());
+        let body = api::RunRequest { start, left_out_from_ms, ..Default::default() };
+        self.change_run(run, "fail", body).await.map(drop)
+    }
+
     async fn change_run(
         &self,
         run: &str,
@@ -103,6 +123,9 @@ impl Gate {
             accepted_ms: ms(run.accepted_at)?,
             finished_at: run.finished_at,
             is_erased: run.erased,
+            failed_ms: ms(run.failed_at)?,
+            left_out_from_ms: ms(run.left_out_from)?,
+            optional_ms: ms(run.optional_from)?.zip(ms(run.optional_until)?),
         })
     }
 }

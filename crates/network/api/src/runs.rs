@@ -8,9 +8,10 @@ use utoipa::ToSchema;
 pub struct RunRequest {
     /// `join` adds a program to the present start. `supersede` makes a new start, and refuses the
     /// earlier ones from then on. `begin` says that the new start runs its program. `succeed`
-    /// records that a program has exited with 0.
+    /// records that a program has exited with 0, and `fail` that a job's program has failed
+    /// by itself.
     pub action: String,
-    /// The caller's start, which `begin` and `succeed` need.
+    /// The caller's start, which `begin`, `succeed` and `fail` need.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<String>,
     /// With `begin`, the start is that of a job. With `succeed`, the job has finished.
@@ -22,6 +23,10 @@ pub struct RunRequest {
     /// With `begin`, the user has accepted the earlier writes that followed an error.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub accepts_writes: Option<bool>,
+    /// With `fail`, the program has instead left out writes of a start that had failed by itself.
+    /// This is the time of the first one, in Unix milliseconds.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub left_out_from_ms: Option<u64>,
 }
 
 /// What the gate remembers of the starts of one of the caller's runs.
@@ -50,4 +55,16 @@ pub struct Run {
     pub finished_at: Option<String>,
     /// Whether one of its intents was redacted, and is therefore missing from its list.
     pub erased: bool,
+    /// When a job's program last failed by itself.
+    #[schema(required, format = DateTime)]
+    pub failed_at: Option<String>,
+    /// The time of the first write that a later start has left out, until a user accepts that.
+    #[schema(required, format = DateTime)]
+    pub left_out_from: Option<String>,
+    /// The time of the first write that a user has allowed starts to leave out.
+    #[schema(required, format = DateTime)]
+    pub optional_from: Option<String>,
+    /// The time up to which they may leave out writes.
+    #[schema(required, format = DateTime)]
+    pub optional_until: Option<String>,
 }

@@ -153,7 +153,7 @@ impl RunArgs {
             return Ok(Some(run));
         }
         let how = Beginning { is_job, reports_exit, accepts_writes };
-        let heading = "writes that the previous start made after an error";
+        let heading = "writes that an earlier start may have made after an error";
         match run.resume(how).await.map_err(Failure::refused)? {
             Begun::Started { after_errors, .. } => {
                 if !after_errors.is_empty() {

@@ -110,13 +110,16 @@ impl Printer {
             format!("qgate proxy run {}", words.join(" "))
         };
         for Listed { id, .. } in intents.iter().filter(|intent| intent.phase == "in_doubt") {
-            say(&format!("{id} is in doubt, and the next start cannot pass it while it is"));
+            say(&format!(
+                "{id} has an unknown outcome. The next start repeats it if its service honours \
+                 idempotency keys, and otherwise says what it needs"
+            ));
         }
         let (label, option) =
             if self.run.is_job() { ("to go on:", "--job") } else { ("to resume:", "--resume") };
         let mut choice = vec![option, self.run.name()];
         if !advice.unaccepted.is_empty() {
-            list("writes that followed an error", &advice.unaccepted, LISTED_MAX);
+            list("writes that may have followed an error", &advice.unaccepted, LISTED_MAX);
             say("go on only if none of them took back or replaced another write");
             choice.push(ACCEPT_OPTION);
         }

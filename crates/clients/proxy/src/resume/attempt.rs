@@ -21,6 +21,8 @@ pub(super) struct Entry {
     pub(super) may_be_skipped: bool,
     /// Whether it followed an error, and a user has accepted that the script may not repeat it.
     pub(super) is_accepted: bool,
+    /// When it was submitted, if it may be the clean-up of a start that has failed by itself.
+    pub(super) suspect_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -60,6 +62,10 @@ pub(crate) struct Attempt {
     /// The writes that the script must still repeat before it has caught up.
     awaited: usize,
     stopped: Option<String>,
+    /// The possible clean-ups that the script has not repeated, with the times of their submits.
+    suspects: HashMap<String, i64>,
+    /// Whether the script has tried a new write before it had repeated those.
+    has_strayed: bool,
 }
 
 /// The writes that are equal to each other.
@@ -97,9 +103,12 @@ enum Retry {
 
 impl Attempt {
     pub(super) fn new(journal: Vec<Entry>) -> Self {
+        let suspects = journal.iter().filter(|entry| !entry.is_accepted && !entry.may_be_skipped);
+        let suspects = suspects.filter_map(|it| Some((it.id.clone(), it.suspect_ms?))).collect();
         let (mut groups, mut waiting) = (HashMap::<_, Group>::new(), Vec::new());
         for (is_passed, entry) in passed_failures(&journal).into_iter().zip(journal) {
-            let Entry { id, identity, state, has_diverged, may_be_skipped, is_accepted } = entry;
+            let Entry { id, identity, state, has_diverged, may_be_skipped, is_accepted, .. } =
+                entry;
             let group = groups.entry(identity).or_default();
             let is_awaited = !may_be_skipped
                 && !is_accepted
@@ -133,7 +142,7 @@ impl Attempt {
             let counted = group.unmatched.iter().filter(|write| write.is_awaited).count();
             counted + usize::from(group.retry == Some(Retry::Awaited))
         });
-        Self { awaited: awaited.sum(), groups, stopped: None }
+        Self { awaited: awaited.sum(), groups, stopped: None, suspects, has_strayed: false }
     }
 
     /// Matches a write. Without a key, it repeats an equal one for the time of `window`.
@@ -162,6 +171,7 @@ impl Attempt {
                 Some(key) => drop(group.by_key.insert(key.to_owned(), id.clone())),
                 None => group.last_without_key = Some((id.clone(), now)),
             }
+            self.suspects.remove(&id);
             self.awaited -= usize::from(is_awaited);
             return Step::Earlier(id);
         }
@@ -208,6 +218,17 @@ impl Attempt {
         earlier.map(|write| write.id.clone()).collect()
     }
 
+    /// Whether the script may make a new write. It may not while it leaves out a possible clean-up.
+    pub(crate) fn admit_new_write(&mut self) -> bool {
+        self.has_strayed |= !self.suspects.is_empty();
+        !self.has_strayed
+    }
+
+    /// The time of the first possible clean-up that the script has gone past.
+    pub(super) fn left_out_from_ms(&self, has_reached_its_end: bool) -> Option<i64> {
+        self.suspects.values().copied().min().filter(|_| self.has_strayed || has_reached_its_end)
+    }
+
     /// Why it refuses all writes, if it does.
     pub(super) fn why_stopped(&self) -> Option<String> {
         self.stopped.clone()
@@ -246,6 +267,7 @@ mod tests {
             has_diverged: false,
             may_be_skipped: false,
             is_accepted: false,
+            suspect_ms: None,
         });
         let mut attempt = Attempt::new(entries.collect());
         let steps = writes.split(' ').map(|write| {

@@ -16,6 +16,10 @@ use super::starts::{SUPERSEDED, Start};
 use crate::answer::Refusal;
 use crate::limits::{JOIN_WAIT, RUN_INTENTS_MAX, UNDO_CHECKS_MAX};
 
+/// Why a start may make no new write, and cannot finish its job.
+pub(crate) const LEFT_OUT: &str =
+    "the script has left out writes of a start that failed, and these may have been a clean-up";
+
 /// How a start has ended.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub struct Ending {
@@ -63,6 +67,18 @@ pub(crate) async fn end(
     let (closed, is_stuck) = (start.job.as_ref().and_then(|job| job.end()), stopped.is_some());
     let mut ending =
         Ending { is_finished: false, why_not: stopped.or(closed), is_stuck, not_repeated };
+    if let (Some(_), Some(recorded)) = (&start.job, &start.recorded) {
+        let is_open = ending.why_not.is_none();
+        let left_out = start.attempt.lock().left_out_from_ms(is_open && success.is_some());
+        if left_out.is_some() {
+            ending.why_not = Some(LEFT_OUT.into());
+        }
+        if (left_out.is_some() || (is_open && success.is_none()))
+            && let Err(error) = gate.record_failure(run, recorded, left_out).await
+        {
+            tracing::warn!(run, %error, "cannot record how a start has failed");
+        }
+    }
     if let Some(recorded) = success.filter(|_| ending.why_not.is_none()) {
         match gate.record_success(run, recorded, start.job.is_some()).await {
             Ok(()) => ending.is_finished = start.job.is_some(),

@@ -1,6 +1,6 @@
 //! The earlier writes of a run, as the ledger has them.
 
-use std::collections::HashSet;
+use std::collections::{BTreeSet, HashSet};
 
 use calls::{Gate, Listed, Listing, Phase, Sent, Starts};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
@@ -26,7 +26,8 @@ pub(crate) fn identity(resource: &str, action: &str, metadata: &Value, payload: 
 /// The earlier writes of a run, oldest first.
 pub(super) struct Journal {
     pub(super) entries: Vec<Entry>,
-    /// The writes that the latest start has made after an error, and that may take back others.
+    /// The writes that the latest start has made after an error, and those of a failed start that
+    /// a later one has left out. They may take back others.
     pub(super) after_errors: Vec<Listed>,
 }
 
@@ -85,7 +86,21 @@ pub(super) async fn read(
     let was_job = starts.is_some_and(|starts| starts.is_job);
     let since_ms = starts.and_then(|starts| starts.began_ms).unwrap_or_default();
     let errors = Errors { since_ms, holds: !was_job, failures: was_job || is_job };
-    let after_errors = after_errors(&past, errors).into_iter().map(|at| rows[at].clone()).collect();
+    let mut found = BTreeSet::from_iter(after_errors(&past, errors));
+    if let Some(Starts { failed_ms: Some(failed_ms), left_out_from_ms, optional_ms, .. }) = starts {
+        for (at, (entry, write)) in entries.iter_mut().zip(&past).enumerate() {
+            let ms = write.created_ms;
+            if !write.has_effect || ms > *failed_ms {
+                continue;
+            }
+            entry.is_accepted |= optional_ms.is_some_and(|(from, to)| (from..=to).contains(&ms));
+            entry.suspect_ms = is_job.then_some(ms);
+            if !entry.is_accepted && left_out_from_ms.is_some_and(|from| from <= ms) {
+                found.insert(at);
+            }
+        }
+    }
+    let after_errors = found.into_iter().map(|at| rows[at].clone()).collect();
     Ok(Journal { entries, after_errors })
 }
 
@@ -125,6 +140,7 @@ fn entry(sent: Sent) -> Option<(Entry, PastWrite)> {
         // Git sends no push for refs that are up to date.
         may_be_skipped: http["format"] == "git",
         is_accepted: false,
+        suspect_ms: None,
         id: intent.id,
     };
     Some((entry, past))

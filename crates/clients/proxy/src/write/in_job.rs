@@ -30,8 +30,7 @@ impl Call {
             }
         };
         if let Err(why) = admitted {
-            let message = format!("Nothing was sent: this start of the job is closed, as {why}.");
-            let _ = self.reply.send(Err(Refusal::new("closed", message)));
+            let _ = self.reply.send(Err(closed(&why)));
             return;
         }
         // The call may be busy with the gate or the service when its client gives up.
@@ -52,6 +51,10 @@ impl Call {
             ticket.stands_for(id);
         }
     }
+}
+
+pub(super) fn closed(why: &str) -> Refusal {
+    Refusal::new("closed", format!("Nothing was sent: this start of the job is closed, as {why}."))
 }
 
 /// The job learns of an answer before the script can act on it.

@@ -9,11 +9,12 @@ use serde_json::Value;
 use tokio::time::Instant;
 use types::Digest;
 
+use super::in_job::closed;
 use super::lost::Repeat;
 use super::{Call, Next};
 use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
 use crate::limits::SUBMITS_MAX;
-use crate::resume::{Step, cannot_resume, identity};
+use crate::resume::{LEFT_OUT, Step, cannot_resume, identity};
 
 const WHY_DIVERGED: &str = "the resumed script takes another path than before, so this may be one \
                             of its earlier writes, perhaps with other values";
@@ -35,6 +36,10 @@ impl Call {
         let step = attempt.lock().next(identity, key, write.repeat_window, Instant::now());
         if let Step::Earlier(id) | Step::Failure(id) = &step {
             self.note_intent(Some(id));
+        }
+        if matches!(step, Step::New | Step::Diverged) && !attempt.lock().admit_new_write() {
+            self.caller.close_job(LEFT_OUT);
+            return Err(closed(LEFT_OUT));
         }
         let id = match step {
             Step::Earlier(id) => id,

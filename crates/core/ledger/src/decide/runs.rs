@@ -5,7 +5,7 @@
 
 use alloc::boxed::Box;
 
-use types::{AgentId, Role, Stamp};
+use types::{AgentId, LogTime, Role, Stamp};
 
 use crate::decide::access::credential::principal_who;
 use crate::decide::release::context::Context;
@@ -29,7 +29,11 @@ pub(crate) fn change(
     let id = run_id(agent.id, &command.name);
     let old = runs::stored(ledger, envelope.namespace, &id)?.unwrap_or_default();
     let mut row = match command.action {
-        RunAction::Begin { start, .. } | RunAction::Succeed { start, .. } if start != old.start => {
+        RunAction::Begin { start, .. }
+        | RunAction::Succeed { start, .. }
+        | RunAction::Fail { start, .. }
+            if start != old.start =>
+        {
             return Err(Refusal::StartSuperseded.into());
         }
         RunAction::Join => {
@@ -40,9 +44,10 @@ pub(crate) fn change(
             began_at: Some(now),
             is_job,
             unfinished: reports_exit.into(),
-            accepted_at: accepts_writes.then_some(now).or(old.accepted_at),
-            ..old
+            ..if accepts_writes { accepted(old, now) } else { old }
         },
+        RunAction::Fail { left_out_from: None, .. } => RunRow { failed_at: Some(now), ..old },
+        RunAction::Fail { left_out_from, .. } => RunRow { left_out_from, ..old },
         RunAction::Succeed { is_job, .. } => RunRow {
             unfinished: old.unfinished.saturating_sub(1),
             finished_at: old.finished_at.or(is_job.then_some(now)),
@@ -71,4 +76,11 @@ pub(crate) fn check_start(
         return Err(Refusal::StartSuperseded.into());
     }
     Ok(())
+}
+
+/// A row has room for one period of optional writes, so a further one extends it.
+fn accepted(old: RunRow, now: LogTime) -> RunRow {
+    let first = |from: LogTime| old.optional_writes.map_or(from, |(first, _)| first.min(from));
+    let optional_writes = old.left_out_from.map(first).zip(old.failed_at).or(old.optional_writes);
+    RunRow { accepted_at: Some(now), left_out_from: None, optional_writes, ..old }
 }

@@ -68,6 +68,16 @@ pub enum RunAction {
         #[n(1)]
         is_job: bool,
     },
+    /// A job's program has failed by itself, so its last writes may be a clean-up.
+    #[n(4)]
+    Fail {
+        /// Its start.
+        #[n(0)]
+        start: StartId,
+        /// Set if it has instead left out writes of such a start: the time of the first one.
+        #[n(1)]
+        left_out_from: Option<LogTime>,
+    },
 }
 
 /// A run of one agent. A run without a row has the default one.
@@ -100,6 +110,16 @@ pub struct RunRow {
     /// When the row is removed.
     #[n(8)]
     pub kept_until: LogTime,
+    /// When a job's program last failed by itself.
+    #[n(9)]
+    pub failed_at: Option<LogTime>,
+    /// A later start has left out writes from this time up to that failure, and a user has not
+    /// accepted that yet.
+    #[n(10)]
+    pub left_out_from: Option<LogTime>,
+    /// The first and the last time of the writes that a user has allowed starts to leave out.
+    #[n(11)]
+    pub optional_writes: Option<(LogTime, LogTime)>,
 }
 
 impl StartId {

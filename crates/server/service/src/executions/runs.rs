@@ -6,7 +6,7 @@ use api::{RunRequest, field};
 use ledger::forms::Reply;
 use ledger::forms::runs::{RunAction, RunRow, StartId};
 use ledger::query;
-use types::{AgentId, Feature, Role};
+use types::{AgentId, Feature, LogTime, Role};
 
 use crate::access::permission::Permission;
 use crate::operation::{Operation, READ, get, post};
@@ -21,6 +21,8 @@ use crate::response::times::iso;
 
 const OWN_RUNS: Permission =
     Permission::role(Role::may_submit, "only a key of role agent or admin has runs");
+/// The end of the year 9998, which every reader of a time accepts.
+const TIME_MS_MAX: u64 = 253_370_764_799_999;
 const EXPECTED_START: &str = "expected the `start` of the run, as the gate has sent it";
 
 pub(crate) fn operations() -> Vec<Operation> {
@@ -65,14 +67,18 @@ async fn change(call: Authed, Json(body, _): Json<RunRequest>) -> Answered<api::
     let is_job = fields.flag(field!(RunRequest, job))?;
     let reports_exit = fields.flag(field!(RunRequest, reports_exit))?;
     let accepts_writes = fields.flag(field!(RunRequest, accepts_writes))?;
+    let left_out_from = fields.whole(field!(RunRequest, left_out_from_ms), TIME_MS_MAX)?;
     fields.nothing_else(&[])?;
     let action = match action.as_deref() {
         Some("join") => RunAction::Join,
         Some("supersede") => RunAction::Supersede(gate.new_start_id()),
         Some("begin") => RunAction::Begin { start: start?, is_job, reports_exit, accepts_writes },
         Some("succeed") => RunAction::Succeed { start: start?, is_job },
+        Some("fail") => {
+            RunAction::Fail { start: start?, left_out_from: left_out_from.map(LogTime) }
+        }
         _ => {
-            let message = "expected join, supersede, begin or succeed";
+            let message = "expected join, supersede, begin, succeed or fail";
             return Err(Problem::invalid(field!(RunRequest, action), message));
         }
     };
@@ -101,5 +107,9 @@ fn view(agent: AgentId, row: &RunRow) -> api::Run {
         accepted_at: row.accepted_at.map(iso),
         finished_at: row.finished_at.map(iso),
         erased: row.is_erased,
+        failed_at: row.failed_at.map(iso),
+        left_out_from: row.left_out_from.map(iso),
+        optional_from: row.optional_writes.map(|(from, _)| iso(from)),
+        optional_until: row.optional_writes.map(|(_, until)| iso(until)),
     }
 }

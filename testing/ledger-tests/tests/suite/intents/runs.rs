@@ -77,8 +77,15 @@ fn starts_of_runs_have_stable_bytes() {
         finished_at: Some(LogTime(5)),
         is_erased: false,
         kept_until: LogTime(6),
+        failed_at: Some(LogTime(8)),
+        left_out_from: Some(LogTime(9)),
+        optional_writes: Some((LogTime(10), LogTime(11))),
     };
-    assert_eq!(hex(&encode(&Reply::Run(Box::new(row)))), "82183c8189070102f5030405f406");
+    assert_eq!(hex(&encode(&Reply::Run(Box::new(row)))), "82183c818c070102f5030405f4060809820a0b");
+    assert_eq!(
+        hex(&encode(&RunAction::Fail { start, left_out_from: Some(LogTime(1)) })),
+        "8204820701"
+    );
     assert_eq!(hex(&encode(&Refusal::StartSuperseded)), "82185a80");
     let starter = Starter { run_start: Some(start), ..Starter::default() };
     assert_eq!(hex(&encode(&starter)), "83f6f607");
