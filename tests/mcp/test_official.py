@@ -102,7 +102,9 @@ def test_the_typescript_client_follows_a_held_call_as_a_task(processes, gate, co
         task = call("held_sum", {"a": 1, "b": 2})["task"]
         gate.approve(task["taskId"], payload={"a": 1, "b": 5})
         ended = call(taskId=task["taskId"])
-    assert (ended["status"], ended["result"]["structuredContent"]) == ("completed", {"result": 6})
+    structured = ended["result"]["structuredContent"]
+    assert (ended["status"], structured["result"]) == ("completed", 6)
+    assert '{"a":1,"b":5}' in structured["quorum-gate/note"]
 
 
 @pytest.mark.parametrize("mode", ["auto", "legacy"])

@@ -2,6 +2,7 @@
 
 shop.py JOURNAL [http [CERTIFICATE KEY]]. What a tool does is in its name, after `held_` or `read_`.
 With SHOP_ISSUER in the environment, it needs access tokens of that issuer.
+With SHOP_OUTPUT_SCHEMA, its results have `structuredContent`, and its held tools have that schema.
 """
 
 import json
@@ -25,13 +26,20 @@ PAGES = {
         ]
     },
 }
+OUTPUT_SCHEMA = os.environ.get("SHOP_OUTPUT_SCHEMA")
+if OUTPUT_SCHEMA:
+    PAGES["2"]["tools"] += [
+        {"name": name, "inputSchema": ANY, "outputSchema": json.loads(OUTPUT_SCHEMA)}
+        for name in ("held_write", "held_fail", "held_job")
+    ]
 released = threading.Event()
 responses = queue.Queue()
 sessions = set()
 
 
 def text(value):
-    return {"content": [{"type": "text", "text": value}]}
+    structured = {"structuredContent": {"said": value}} if OUTPUT_SCHEMA else {}
+    return {"content": [{"type": "text", "text": value}], **structured}
 
 
 def call(params, notify):

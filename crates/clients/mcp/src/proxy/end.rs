@@ -8,6 +8,7 @@ use hyper::StatusCode;
 use serde_json::Value;
 use serde_json::value::RawValue;
 
+use super::caller::Caller;
 use super::results;
 use super::state::State;
 use crate::wire::message::{self, HEADER_MISMATCH, PARSE_ERROR, UNSUPPORTED_VERSION};
@@ -80,43 +81,46 @@ impl End {
     }
 
     /// The response for the client. If it has a result, that names the intent.
-    pub(super) fn for_client(&self, order: &Order) -> Object {
-        let response = self.explained(order);
-        match response.has("result") && !response.has("error") {
-            true => {
-                response.editing("result", |it| results::naming(it, &order.intent, self.phase()))
-            }
-            false => response,
+    pub(super) async fn for_client(
+        &self,
+        state: &State,
+        caller: &Caller,
+        tool: &str,
+        order: &Order,
+    ) -> Object {
+        let revised = order.is_revised.then(|| revision(&order.arguments));
+        let warning = matches!(self.outcome.effect, Effect::Unknown | Effect::Failed)
+            .then(|| failed(&order.intent));
+        let response = self.response.clone().unwrap_or_else(|| self.unanswered(order));
+        if response.has("error") {
+            let notes: Vec<String> = warning.into_iter().chain(revised).collect();
+            return if notes.is_empty() { response } else { noting_error(response, &notes) };
         }
+        let mut result = response.object("result");
+        if let Some(warning) = warning.filter(|_| self.response.is_some()) {
+            result = results::noting(result, &warning);
+        }
+        let result = results::annotated(state, caller, tool, result, revised.as_slice()).await;
+        response.with("result", &results::naming(result, &order.intent, self.phase()))
     }
 
-    /// The server's response, with a note where the model must know more than it says.
-    fn explained(&self, order: &Order) -> Object {
-        let revised = order.is_revised.then(|| revision(&order.arguments));
-        let Some(response) = self.response.clone() else {
-            let why = self.outcome.result.text("message").unwrap_or_default();
-            let mut text = match self.outcome.effect {
-                Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
-                _ => format!("{} Cause: {why}.", in_doubt(&order.intent)),
-            };
-            let said = self.outcome.result.raw("error");
-            text.extend(said.map(|said| format!(" The server said: {said}")));
-            text.extend(revised.map(|revised| format!(" {revised}")));
-            let result = results::failure(&text).with("resultType", "complete");
-            return message::result(&Value::Null, &result);
+    /// The response that stands for the server's if that has sent none.
+    fn unanswered(&self, order: &Order) -> Object {
+        let why = self.outcome.result.text("message").unwrap_or_default();
+        let mut text = match self.outcome.effect {
+            Effect::Nothing => format!("Nothing was done: {why}. The call may be repeated."),
+            _ => format!("{} Cause: {why}.", in_doubt(&order.intent)),
         };
-        let has_failed = matches!(self.outcome.effect, Effect::Unknown | Effect::Failed);
-        let notes = has_failed.then(|| failed(&order.intent)).into_iter().chain(revised);
-        let note = notes.collect::<Vec<_>>().join(" ");
-        if note.is_empty() {
-            return response;
-        }
-        match response.has("error") {
-            true => response.editing("error", |error| {
-                let message = error.text("message").unwrap_or_default();
-                error.with("message", &format!("{message} ({note})"))
-            }),
-            false => response.editing("result", |result| results::noting(result, &note)),
-        }
+        let said = self.outcome.result.raw("error");
+        text.extend(said.map(|said| format!(" The server said: {said}")));
+        message::result(&Value::Null, &results::failure(&text).with("resultType", "complete"))
     }
+}
+
+/// A response whose error has these notes at the end of its message.
+fn noting_error(response: Object, notes: &[String]) -> Object {
+    response.editing("error", |error| {
+        let message = error.text("message").unwrap_or_default();
+        error.with("message", &format!("{message} ({})", notes.join(" ")))
+    })
 }

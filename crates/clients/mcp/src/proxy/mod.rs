@@ -20,6 +20,7 @@ mod sessions;
 mod settings;
 mod spans;
 mod state;
+mod structured;
 mod submit;
 mod tasks;
 mod tools;

@@ -1,9 +1,9 @@
 //! Results of tools that the proxy makes: from an intent's state, or from what was reported.
 //!
 //! Invariant: all but a success have `isError`. That is true, and clients then do not check them
-//! against the tool's `outputSchema`. So has a success that would fail this check.
+//! against the tool's `outputSchema`. So has a success whose notes do not fit that schema.
 
-use calls::json::{Object, Raw, raw};
+use calls::json::{Object, Raw};
 use calls::{Intent, Phase};
 use client::Error;
 use serde_json::{Value, json};
@@ -11,57 +11,71 @@ use serde_json::{Value, json};
 use super::caller::Caller;
 use super::identity::Source;
 use super::state::State;
+use super::structured::{self, OutputSchema, text_block};
 use super::tools;
+use crate::wire::message::CALL;
 
 /// The member of `_meta` that names the intent for programs.
 const META_INTENT: &str = "quorum-gate/intent";
 
+const WRITE_AGAIN: &str = "If you mean to write a second time, make the call once more.";
+
 /// The result of an intent's call, or why there is none.
 pub(super) async fn of(state: &State, caller: &Caller, intent: &Intent) -> Result<Object, Error> {
     let intent = &state.corrected(intent.clone());
-    let result = match intent.phase {
+    let (result, mut notes) = match intent.phase {
         Phase::Succeeded | Phase::Failed | Phase::InDoubt => {
             let kept = state.kept.lock().get(&intent.id);
             let stored = match kept {
                 Some(kept) => kept,
                 None => state.gate.result(intent).await?,
             };
-            let result = reported(intent, &stored);
-            if is_servers(&stored) {
-                result
-            } else {
-                acceptable(state, caller, intent, result).await
-            }
+            reported(intent, &stored)
         }
-        _ => failure(&status(state, caller, intent)),
+        _ => (failure(&status(state, caller, intent)), Vec::new()),
     };
+    let is_repeat = !intent.is_new && caller.params.is("name", &intent.tool);
+    // After a restart, the caller that made the call cannot be told from one that joined it.
+    let is_shared = intent.was_joined || state.deliveries.has_joined(caller.client, &intent.id);
+    let is_replayed =
+        (is_repeat || is_shared) && matches!(intent.phase, Phase::Succeeded | Phase::Failed);
+    if is_repeat {
+        notes.extend(repeat_note(intent));
+    } else if is_replayed && caller.method != CALL {
+        // A repeat that became a task has not been told that it is one.
+        notes.push(format!(
+            "Several equal calls have shared {}, and the tool was called only once for all of \
+             them. {WRITE_AGAIN}",
+            intent.id
+        ));
+    }
+    let result = annotated(state, caller, &intent.tool, result, &notes).await;
     // After a failure, a late success may still have to answer a repeat.
     if matches!(intent.phase, Phase::Succeeded | Phase::Undone) {
         state.deliveries.deliver(caller, &intent.id);
     }
     let result = naming(result, &intent.id, intent.phase);
-    Ok(if !intent.is_new && caller.params.is("name", &intent.tool) {
-        repeated(result, intent)
-    } else if intent.was_joined || state.deliveries.has_joined(caller.client, &intent.id) {
-        // After a restart, the caller that made the call cannot be told from one that joined it.
-        replayed(result, intent)
-    } else {
-        result
-    })
+    Ok(if is_replayed { replayed(result) } else { result })
 }
 
-/// A client would replace a success that lacks the promised structure with an error of its own, and
-/// the model would then repeat the write.
-async fn acceptable(state: &State, caller: &Caller, intent: &Intent, result: Object) -> Object {
-    if intent.phase != Phase::Succeeded
-        || !caller.params.is("name", &intent.tool)
-        || !tools::definition(state, &caller.peer, &intent.tool).await.has_output_schema
-    {
+/// A result of this tool with notes that the caller's model must see.
+pub(super) async fn annotated(
+    state: &State,
+    caller: &Caller,
+    tool: &str,
+    result: Object,
+    notes: &[String],
+) -> Object {
+    if notes.is_empty() {
         return result;
     }
-    let note = "The write was made, so do not retry it. This is marked as an error only because \
-                the tool's own result was not recorded.";
-    noting(result, note).with("isError", &true)
+    // The result tool has no output schema, whereas a task's result has that of the task's tool.
+    let is_result_tool = caller.params.is("name", &state.settings.result_tool);
+    let schema = match is_result_tool || structured::is_unstructured(&result) {
+        true => OutputSchema::Absent,
+        false => tools::definition(state, &caller.peer, tool).await.output_schema,
+    };
+    structured::with_notes(result, notes, schema)
 }
 
 /// A result that names its intent for programs.
@@ -116,27 +130,23 @@ fn status(state: &State, caller: &Caller, intent: &Intent) -> String {
     )
 }
 
-/// The result for a call that repeats this intent's, and has no write of its own.
-fn repeated(result: Object, intent: &Intent) -> Object {
+/// The note for a call that repeats this intent's, and has no write of its own.
+fn repeat_note(intent: &Intent) -> Option<String> {
     let id = &intent.id;
-    let note = match intent.phase {
-        Phase::Succeeded | Phase::Failed => format!(
+    match intent.phase {
+        Phase::Succeeded | Phase::Failed => Some(format!(
             "This is the recorded result of the equal call {id}. The tool was not called again. \
-             If you mean to write a second time, make the call once more."
-        ),
+             {WRITE_AGAIN}"
+        )),
         phase if phase.is_pending() => {
-            format!("{id} is an earlier, equal call. This call adds no second write.")
+            Some(format!("{id} is an earlier, equal call. This call adds no second write."))
         }
-        _ => return result,
-    };
-    replayed(noting(result, &note), intent)
+        _ => None,
+    }
 }
 
 /// Tells programs that an outcome is that of an earlier call.
-fn replayed(result: Object, intent: &Intent) -> Object {
-    if !matches!(intent.phase, Phase::Succeeded | Phase::Failed) {
-        return result;
-    }
+fn replayed(result: Object) -> Object {
     let marked = |named: Object| named.with("replayed", &true);
     result.editing("_meta", |meta| meta.editing(META_INTENT, marked))
 }
@@ -167,27 +177,27 @@ pub(super) fn unreadable(error: &Error) -> Object {
 /// With one more text at the end of its content.
 pub(super) fn noting(result: Object, text: &str) -> Object {
     let mut content: Vec<Raw> = result.get("content").unwrap_or_default();
-    content.push(raw(&json!({"type": "text", "text": text})));
+    content.push(text_block(text));
     result.with("content", &content)
 }
 
-fn reported(intent: &Intent, stored: &Value) -> Object {
+/// The server's result, which is empty if there is none, and the notes that belong to it.
+fn reported(intent: &Intent, stored: &Value) -> (Object, Vec<String>) {
     let has_failed = intent.phase != Phase::Succeeded;
-    let mut result = if is_servers(stored) {
+    let (result, mut notes) = if is_servers(stored) {
         let result = Object::of(&stored["value"]);
-        if has_failed { noting(result, &intent.described()) } else { result }
+        (if has_failed { noting(result, &intent.described()) } else { result }, Vec::new())
     } else {
         // The proxy's own note, the server's error, or what a connector or a person reported.
         let detail = stored["message"].as_str().filter(|_| stored.get("error").is_none());
         let detail = detail.map(str::to_owned);
         let detail = detail.or_else(|| stored.is_object().then(|| stored.to_string()));
         let detail = detail.map(|detail| format!(" Reported: {detail}")).unwrap_or_default();
-        noting(Object::default(), &(intent.described() + &detail))
+        let text = intent.described() + &detail;
+        if has_failed { (failure(&text), Vec::new()) } else { (Object::default(), vec![text]) }
     };
-    if let Some(revision) = &intent.revision {
-        result = noting(result, revision);
-    }
-    if has_failed { result.with("isError", &true) } else { result }
+    notes.extend(intent.revision.clone());
+    (if has_failed { result.with("isError", &true) } else { result }, notes)
 }
 
 /// Whether what was reported has the server's own result.

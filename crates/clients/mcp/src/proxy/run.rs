@@ -77,7 +77,7 @@ pub(super) async fn carry_out(state: &Arc<State>, order: Order, tool: &str, call
     let is_reported = end.report(state, &order).await;
     if let Some(mut caller) = run.caller {
         caller.note(&order.intent, end.phase());
-        let response = end.for_client(&order);
+        let response = end.for_client(state, &caller, tool, &order).await;
         if end.phase() != Phase::InDoubt {
             state.deliveries.deliver(&caller, &order.intent);
         }
@@ -104,6 +104,17 @@ pub(super) fn resume(state: &State, intent: &str, caller: Caller) -> Option<Call
         Some(call) => call.resume.send(caller).err(),
         None => Some(caller),
     }
+}
+
+/// A response that creates a task, with an intent's task in place of the server's.
+fn with_task_id(response: Object, peer: &Peer, intent: &str) -> Object {
+    let renamed = |task: Object| {
+        task.with("taskId", intent).with("status", "working").without("result").without("error")
+    };
+    response.editing("result", |result| match peer.is_stateless() {
+        true => renamed(result),
+        false => result.editing("task", renamed),
+    })
 }
 
 impl Run<'_> {
@@ -135,10 +146,15 @@ impl Run<'_> {
                 false => result.get("task").filter(|_| self.caller().params.has("task")),
             };
             if let Some(task) = task {
-                let is_attended = self.caller().sender != Sender::Proxy;
-                // The client gets the result from the server's task.
                 let (state, order) = (self.state, self.order);
-                state.deliveries.deliver(self.caller(), &order.intent);
+                let is_attended = self.caller().sender != Sender::Proxy && !order.is_revised;
+                if order.is_revised {
+                    // The result of the server's own task would not mention the revision.
+                    end.response = end.response.map(|it| with_task_id(it, &peer, &order.intent));
+                } else {
+                    // The client gets the result from the server's task.
+                    state.deliveries.deliver(self.caller(), &order.intent);
+                }
                 self.answer_early(end).await;
                 return self.await_task(&peer, task, is_attended).await;
             }

@@ -21,6 +21,7 @@ use super::kept::Kept;
 use super::notes::{Kind, Notes};
 use super::sessions::Sessions;
 use super::settings::{ProxySettings, RunOn};
+use super::structured::OutputSchema;
 use super::turns::Turns;
 use crate::limits::{CALLS_MAX, LATE_ANSWERS_MAX, TAKEOVER_WAIT, WATCHED_MAX};
 use crate::tasks::Tasks;
@@ -81,8 +82,7 @@ pub(super) struct Definition {
     pub(super) headers: Vec<(String, Vec<String>)>,
     /// Whether it runs only as a task of revision 2025-11-25.
     pub(super) needs_task: bool,
-    /// Whether clients may refuse a success that has no `structuredContent`.
-    pub(super) has_output_schema: bool,
+    pub(super) output_schema: OutputSchema,
 }
 
 /// When an allowed intent is tried.

@@ -5,6 +5,7 @@ use calls::names::is_tool_name;
 use serde_json::{Value, json};
 
 use super::state::{Definition, State};
+use super::structured::OutputSchema;
 use crate::limits::{RESULT_WAIT_MAX, TOOL_PAGES_MAX, TOOLS_MAX};
 use crate::upstream::{Peer, Request, Upstream};
 use crate::users::UserId;
@@ -108,8 +109,8 @@ async fn mirrored(state: &State, tool: &str, request: &Request) -> Vec<(String, 
 
 fn learn(state: &State, user: Option<&UserId>, tool: &Object) -> Definition {
     let needs_task = tool.object("execution").is("taskSupport", "required");
-    let has_output_schema = tool.object("outputSchema").has("type");
-    let mut definition = Definition { headers: Vec::new(), needs_task, has_output_schema };
+    let output_schema = OutputSchema::from_tool(tool);
+    let mut definition = Definition { headers: Vec::new(), needs_task, output_schema };
     let schema: Value = tool.get("inputSchema").unwrap_or_default();
     find_headers(&schema, &[], &mut definition.headers);
     let mut tools = state.tools.lock();
