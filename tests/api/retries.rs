@@ -47,8 +47,10 @@ fn the_advice_after_a_lost_answer_makes_no_second_change() {
     for words in [&submit[..], &batch, &["agent", "register", "bot"]] {
         let before = count(words[0]);
         let advice = String::from_utf8(run(&lossy, words).stderr).unwrap();
-        let key =
-            advice.split("--idempotency-key '").nth(1).and_then(|rest| rest.split('\'').next());
+        let key = advice
+            .split("--idempotency-key ")
+            .nth(1)
+            .and_then(|rest| rest.split([' ', ';']).next());
         let again = run(node, &[words, &["--idempotency-key", key.expect(&advice)]].concat());
         assert!(again.status.success(), "{again:?}");
         assert_eq!(count(words[0]), before + 1, "{words:?}");

@@ -1,6 +1,7 @@
 """`qgate proxy run`, and scripts that start again without repeating their writes."""
 
 import json
+import os
 import shlex
 import signal
 import sys
@@ -84,6 +85,19 @@ def test_run_prints_holds_writes_and_a_command_that_resumes_it(
     second.expect_success()
     assert (told(second), received(vendor)) == ("1 2 3", "it's small large last")
     second.says(r"^qgate: written in this run: 3$")
+
+
+def test_pasted_resume_has_the_original_arguments(
+    shop: Proxy, shop_gate: Gate, tmp_path: Path
+) -> None:
+    arguments = [b"two\nlines\n", "no\u00a0break!".encode(), b"\x1b[2J", b"caf\xe9", b"-n", b""]
+    seen = tmp_path / "arguments"
+    script = f'printf "%s\\0" "$@" >{shlex.quote(str(seen))}; {shlex.join([*ORDERS, "large"])}'
+    first = shop.script("sh", "-c", script, "sh", *map(os.fsdecode, arguments))
+    shop_gate.approve(first.expect_refusal())
+    seen.unlink()
+    shop.shell(first.says(r"^qgate: to resume: (.*)")).expect_success()
+    assert seen.read_bytes().split(b"\0")[:-1] == arguments
 
 
 def test_hold_is_printed_while_the_script_waits(

@@ -4,6 +4,7 @@ mod contexts;
 mod intents;
 mod names;
 mod output;
+mod pasting;
 mod people;
 mod selections;
 

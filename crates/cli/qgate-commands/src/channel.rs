@@ -7,6 +7,7 @@ use client::Request;
 use qgate_terminal::failure::{Exit, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{Column, cell};
+use qgate_terminal::shell;
 
 use crate::setting;
 use crate::setting::{ChangeArgs, Kind};
@@ -121,7 +122,8 @@ async fn deliveries(global: &Global, args: DeliveriesArgs) -> Outcome {
     let output = global.output();
     output.rows(&answer.body, &answer.data.deliveries, DELIVERIES);
     if let Some(next) = answer.data.next {
-        output.say(&format!("\nmore: qgate channel deliveries {} --before {next}", args.name));
+        let name = shell::operand(&args.name);
+        output.say(&format!("\nmore: qgate channel deliveries --before {next} {name}"));
     }
     Ok(Exit::Done)
 }

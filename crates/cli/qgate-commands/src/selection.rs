@@ -144,6 +144,5 @@ pub(crate) fn as_options(selection: &api::Selection) -> String {
 }
 
 pub(crate) fn as_option(name: &str, value: &str) -> String {
-    let word = shell::word(&harmless(value));
-    format!(" --{name}{}{word}", if value.starts_with('-') { '=' } else { ' ' })
+    format!(" {}", shell::option(name, value))
 }

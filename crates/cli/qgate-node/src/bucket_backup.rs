@@ -10,6 +10,7 @@ use jiff::Timestamp;
 use qgate_terminal::failure::{Failure, Outcome};
 use qgate_terminal::output::{Output, harmless, note};
 use qgate_terminal::runtime::block_on;
+use qgate_terminal::shell;
 use replica::{BackupError, BackupKind, ListedBackup, ReadProgress};
 use types::LogTime;
 
@@ -58,10 +59,9 @@ pub(crate) fn directory_url(path: &Path) -> Option<String> {
 }
 
 pub(crate) fn needs_url(from: &Path) -> Failure {
-    Failure::usage("--from is not a valid URL, which a continuous backup needs").next(format!(
-        "write --from {}",
-        directory_url(from).as_deref().unwrap_or(bucket::URL_FORMS)
-    ))
+    let url = directory_url(from).map(|url| shell::word(&url));
+    Failure::usage("--from is not a valid URL, which a continuous backup needs")
+        .next(format!("write --from {}", url.as_deref().unwrap_or(bucket::URL_FORMS)))
 }
 
 /// Prints progress every few seconds, and at the end of each stage.
@@ -130,7 +130,7 @@ fn remedy(error: &BackupError) -> Option<&'static str> {
 }
 
 fn choice(backup: &ListedBackup) -> String {
-    format!("\n  --cluster {}\n      {}", harmless(&backup.folder), describe(backup))
+    format!("\n  {}\n      {}", shell::option("cluster", &backup.folder), describe(backup))
 }
 
 fn describe(backup: &ListedBackup) -> String {

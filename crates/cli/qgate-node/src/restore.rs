@@ -9,8 +9,9 @@ use std::time::Duration;
 use ledger::forms::cluster::RestoreOptions;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files;
-use qgate_terminal::output::{Column, Output, cell, harmless, note};
+use qgate_terminal::output::{Column, Output, cell, note};
 use qgate_terminal::recovery::{BeginArgs, ForceNewArgs, RestoreArgs};
+use qgate_terminal::shell;
 use replica::{
     BucketSource, ListedBackup, RestoreError, RestoreReason, Restored, Source, StoreError,
     restore_cluster, restore_from_bucket,
@@ -136,10 +137,11 @@ impl NewNode {
             Ok(Some(ListedBackup { folder, last_upload, .. })) => note(&format!(
                 "warning: the backup is newer than the surviving node, and its last upload was at \
                  {}. To keep its changes, do not start this node: empty {}, and run `qgate cluster \
-                 restore` with `--from {url} --cluster {}`",
+                 restore` with `{} {}`",
                 last_upload.map(time_text).unwrap_or_default(),
-                self.config.data_dir.display(),
-                harmless(&folder),
+                shell::path(&self.config.data_dir),
+                shell::option("from", url),
+                shell::option("cluster", &folder),
             )),
             Err(why) => note(&format!(
                 "warning: the surviving node cannot be compared with the backup at {url}, which \
@@ -161,7 +163,8 @@ impl NewNode {
             "data_dir": self.config.data_dir.display().to_string(),
         });
         output.fields(&body, &body, BEGUN);
-        let start = format!("start it with `qgate serve --config {}`", self.config_file.display());
+        let config = shell::path(&self.config_file);
+        let start = format!("start it with `qgate serve --config {config}`");
         if self.words.options.is_rehearsal {
             return note(&format!(
                 "{start}; as a rehearsal, it sends and uploads nothing, and cannot take over"

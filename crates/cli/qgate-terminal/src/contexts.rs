@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::failure::Failure;
 use crate::files::{self, Readable};
 use crate::output::harmless;
+use crate::shell;
 
 const FILE_BYTES_MAX: usize = 1024 * 1024;
 
@@ -52,7 +53,7 @@ impl Contexts {
         let (name, unread) = (path.display(), |error: io::Error| Failure::usage(error.to_string()));
         if fs::metadata(&path).map_err(unread)?.permissions().mode() & 0o077 != 0 {
             return Err(Failure::usage(format!("{name} is accessible to other users"))
-                .next(format!("protect the keys in it with: chmod 600 '{name}'")));
+                .next(format!("protect the keys in it with: chmod 600 {}", shell::path(&path))));
         }
         Self::parse(&files::read(&path, FILE_BYTES_MAX).map_err(unread)?).map_err(|what| {
             Failure::usage(format!("{name}:{what}"))

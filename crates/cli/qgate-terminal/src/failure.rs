@@ -185,7 +185,7 @@ fn next_if_open(key: &str) -> String {
 
 /// The flag that repeats a command under its key, quoted for a shell.
 pub fn key_flag(key: &str) -> String {
-    format!("--idempotency-key {}", crate::shell::quoted(key))
+    crate::shell::option("idempotency-key", key)
 }
 
 fn next_without_quorum(refusal: &Refusal) -> String {

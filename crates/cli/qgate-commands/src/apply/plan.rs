@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use client::{Client, Method, Request};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::names::list_agents;
-use qgate_terminal::shell::word;
+use qgate_terminal::shell;
 use serde_json::{Map, Value, json};
 use types::limits::{GROUPS_MAX, SETTINGS_MAX, SINKS_MAX};
 
@@ -209,8 +209,8 @@ impl Planner<'_> {
             let message = format!(
                 "this file is missing, but its policy is in force; keep the policy with `qgate \
                  policy show {} > {}`, or use --prune if you have renamed or deleted it",
-                word(id),
-                word(&path.to_string_lossy())
+                shell::operand(id),
+                shell::path(&path)
             );
             self.report.problems.push(problem_at_top(&path, message));
         }

@@ -127,7 +127,7 @@ impl Printer {
             Err(why) => say(&format!("cannot list the writes of {name}: {why}")),
         }
         let words = options.iter().cloned().chain(["--resume".into(), name.clone(), "--".into()]);
-        let words = words.chain(command.iter().map(|word| word.to_string_lossy().into_owned()));
+        let words = words.map(OsString::from).chain(command.iter().cloned());
         let words: Vec<_> = words.map(|word| shell::word(&word)).collect();
         say(&format!("to resume: qgate proxy run {}", words.join(" ")));
         say(&format!("to undo:   qgate undo --run {name}"));

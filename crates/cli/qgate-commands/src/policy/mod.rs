@@ -19,6 +19,7 @@ use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::{Global, PolicyDirectory};
 use qgate_terminal::names::Names;
 use qgate_terminal::output::{Column, cell, harmless, json as print_json, line, note};
+use qgate_terminal::shell;
 use yaml_reader::Problem;
 
 use crate::policy::init::InitArgs;
@@ -113,7 +114,7 @@ pub(crate) async fn run(global: &Global, command: PolicyCommand) -> Outcome {
 pub fn checked(sources: &Sources) -> Result<policy_compiler::Compiled, Failure> {
     sources.compile().map_err(|problems| {
         problems.iter().for_each(|problem| note(&shown(problem)));
-        let place = sources.directory.display();
+        let place = shell::path(&sources.directory);
         Failure::refused(format!("{} problem(s) in {place}; nothing was applied", problems.len()))
             .next(format!("correct the lines above, then run `qgate policy lint {place}`"))
     })

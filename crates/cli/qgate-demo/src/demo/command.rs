@@ -12,6 +12,7 @@ use qgate_node::config::secret_sources::Secret;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::output::Output;
 use qgate_terminal::runtime::block_on;
+use qgate_terminal::shell;
 use qgate_terminal::signals::StopSignals;
 use tempfile::TempDir;
 
@@ -73,8 +74,7 @@ async fn run(output: Output, args: DemoArgs) -> Outcome {
     }
     report.close();
     if let (Some(keep), false) = (&args.keep, output.is_json()) {
-        let (data, policies) = (keep.display(), home.policies());
-        let policies = policies.display();
+        let (data, policies) = (shell::path(keep), shell::path(&home.policies()));
         output.say(&format!("See its data: qgate dev --data {data} --policies {policies}"));
     }
     played.map_err(|failure| Failure { exit: Exit::Refused, ..failure })?;

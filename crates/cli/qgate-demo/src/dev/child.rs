@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use qgate_terminal::failure::Failure;
 use qgate_terminal::output::{harmless, note};
+use qgate_terminal::shell;
 use qgate_terminal::signals::STOP_AT_EOF;
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{ChildStdin, Command};
@@ -116,7 +117,7 @@ impl Child {
         format!(
             "node {} ended ({how}); start it again with: qgate serve --config {}",
             self.id,
-            self.config.display()
+            shell::path(&self.config)
         )
     }
 

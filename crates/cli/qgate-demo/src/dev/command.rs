@@ -21,6 +21,7 @@ use qgate_terminal::files;
 use qgate_terminal::output::{line, note};
 use qgate_terminal::profile::note_development_build;
 use qgate_terminal::runtime::block_on;
+use qgate_terminal::shell;
 use qgate_terminal::signals::StopSignals;
 use tokio::time::Instant;
 
@@ -398,9 +399,9 @@ fn banner(file: &DevFile, env: &Path, policies: &str) -> String {
     );
     let all: Vec<&str> = file.nodes.iter().map(|node| node.http.as_str()).collect();
     let log = env.with_file_name("node-1").join("node.log");
-    let log = log.display();
-    let (all, env) = (all.join(" "), env.display());
-    let trust = file.ca_file.as_ref().map(|path| format!(" --cacert '{}'", path.display()));
+    let log = shell::path(&log);
+    let (all, env) = (all.join(" "), shell::path(env));
+    let trust = file.ca_file.as_ref().map(|path| format!(" --cacert {}", shell::path(path)));
     let trust = trust.unwrap_or_default();
     format!(
         "\

@@ -12,6 +12,7 @@ use qgate_commands::{Sources, apply_set, checked, shown};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files::Readable;
 use qgate_terminal::output::{harmless, note};
+use qgate_terminal::shell;
 use serde::{Deserialize, Serialize};
 use types::Digest;
 
@@ -124,10 +125,10 @@ impl DevDir {
         if compiled.is_some_and(|compiled| active.digest == Some(compiled.set.digest.to_string())) {
             return Ok(in_force);
         }
-        let directory = directory.display();
+        let directory = shell::path(&directory);
         Ok(format!(
             "{in_force}\nThey differ from {directory}; to apply that:\n  \
-             QGATE_API_KEY=$QGATE_ADMIN_KEY qgate policy apply '{directory}'"
+             QGATE_API_KEY=$QGATE_ADMIN_KEY qgate policy apply {directory}"
         ))
     }
 

@@ -328,9 +328,9 @@ fn env_of(file: &DevFile) -> String {
         ("AUDITOR_KEY", auditor_key),
         ("ADMIN_KEY", admin_key),
     ];
-    let ca = file.ca_file.as_ref().map(|path| path.to_string_lossy().into_owned());
-    let lines = lines.into_iter().chain(ca.as_ref().map(|path| ("CA_FILE", path)));
-    lines.map(|(name, value)| format!("export QGATE_{name}={}\n", quoted(value))).collect()
+    let lines = lines.into_iter().map(|(name, value)| (name, quoted(value)));
+    let lines = lines.chain(file.ca_file.as_ref().map(|path| ("CA_FILE", quoted(path))));
+    lines.map(|(name, value)| format!("export QGATE_{name}={value}\n")).collect()
 }
 
 fn broken(error: &io::Error) -> Failure {

@@ -14,7 +14,7 @@ use qgate_terminal::authority_dir::write;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::files::{self, Readable};
 use qgate_terminal::output::{Output, harmless, json, line};
-use qgate_terminal::shell::{quoted, word};
+use qgate_terminal::shell::{self, quoted};
 
 use self::nodes::{Host, Node};
 
@@ -117,16 +117,14 @@ fn env(nodes: &[Node], admin_key: &ApiKey) -> String {
 }
 
 fn print(output: Output, directory: &Path, names: &[OsString], nodes: &[Node]) {
-    // `cd` would take a leading dash for an option.
-    let is_like_option = directory.to_string_lossy().starts_with('-');
-    let place = if is_like_option { Path::new(".").join(directory) } else { directory.to_owned() };
     let serve = |node: &Node| {
-        let home = if node.host.is_loopback() { place.join(&node.home) } else { node.home.clone() };
-        format!("qgate serve --config {}", word(&home.join("node.yaml").to_string_lossy()))
+        let home =
+            if node.host.is_loopback() { directory.join(&node.home) } else { node.home.clone() };
+        format!("qgate serve --config {}", shell::path(&home.join("node.yaml")))
     };
     let start: Vec<String> = nodes.iter().map(serve).collect();
     let then = [
-        format!("cd {}", word(&place.to_string_lossy())),
+        format!("cd {}", shell::path(directory)),
         ". secrets/admin.env".to_owned(),
         "qgate health --ready --wait 60s".to_owned(),
         "qgate policy test policies".to_owned(),

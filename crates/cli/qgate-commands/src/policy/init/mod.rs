@@ -15,6 +15,7 @@ use policy_compiler::SourceFile;
 use qgate_terminal::failure::{Exit, Failure, Outcome};
 use qgate_terminal::global::Global;
 use qgate_terminal::output::{harmless, json as print_json, line, note};
+use qgate_terminal::shell;
 use serde_json::json;
 
 use self::files::Draft;
@@ -93,13 +94,14 @@ pub(crate) async fn run(global: &Global, args: &InitArgs) -> Outcome {
         print_json(&json!({ "files": paths }));
         return Ok(Exit::Done);
     }
-    paths.iter().for_each(|path| line(&format!("wrote {path}")));
+    paths.iter().for_each(|path| line(&harmless(&format!("wrote {path}"))));
     note(&if args.mcp {
-        format!("review the rules, then run the server behind `qgate mcp --name {}`", args.name)
+        let name = shell::option("name", &args.name);
+        format!("review the rules, then run the server behind `qgate mcp {name}`")
     } else if args.from_intents {
-        format!("review the schemas, then run `qgate policy lint {}`", args.directory.display())
+        format!("review the schemas, then run `qgate policy lint {}`", shell::path(&args.directory))
     } else {
-        format!("edit the rules, then run `qgate policy test {}`", args.directory.display())
+        format!("edit the rules, then run `qgate policy test {}`", shell::path(&args.directory))
     });
     Ok(Exit::Done)
 }

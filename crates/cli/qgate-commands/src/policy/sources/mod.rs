@@ -14,6 +14,7 @@ use policy_compiler::{Compiled, SourceFile};
 use qgate_terminal::failure::Failure;
 use qgate_terminal::files;
 use qgate_terminal::output::harmless;
+use qgate_terminal::shell;
 use serde_json::{Map, Value, json};
 use types::limits::POLICY_BYTES_MAX;
 use types::text;
@@ -207,7 +208,7 @@ impl Sources {
     pub(crate) fn test_command(&self) -> String {
         let is_here = self.directory.as_os_str().is_empty();
         let directory = if is_here { Path::new(".") } else { &self.directory };
-        harmless(&format!("qgate policy test {}", directory.display()))
+        format!("qgate policy test {}", shell::path(directory))
     }
 
     /// Files that lost their indentation, with it restored where that is certain.
