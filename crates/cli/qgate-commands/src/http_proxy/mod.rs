@@ -179,12 +179,12 @@ impl RunArgs {
         }
     }
 
-    /// The options that a resume of this run needs too.
+    /// The options that a resume of this run needs too, quoted for a shell.
     fn options(&self, config: &Path) -> Vec<String> {
-        let config = (config != Path::new(DEFAULT_CONFIG)).then(|| config.display().to_string());
-        let all = [("--config", &config), ("--client", &self.client), ("--address", &self.address)];
-        let given = all.into_iter().filter_map(|(name, value)| Some([name.into(), value.clone()?]));
-        given.flatten().collect()
+        let config = (config != Path::new(DEFAULT_CONFIG)).then(|| shell::option("config", config));
+        let client = self.client.as_ref().map(|client| shell::option("client", client));
+        let address = self.address.as_ref().map(|address| shell::option("address", address));
+        [config, client, address].into_iter().flatten().collect()
     }
 }
 

@@ -89,7 +89,7 @@ impl Printer {
             self.advise_start(&advice, &intents, options, command);
         }
         if advice.has_gate_write || intents.iter().any(Listed::is_waiting) {
-            say(&format!("to undo:   qgate undo --run {name}"));
+            say(&format!("to undo:   qgate undo {}", shell::option("run", self.run.name())));
         }
     }
 
@@ -103,10 +103,9 @@ impl Printer {
         if let Some(obstacle) = &advice.obstacle {
             return say(obstacle);
         }
-        let line = |choice: &[&str]| {
-            let given = options.iter().map(String::as_str).chain(choice.iter().copied());
-            let mut words: Vec<_> = given.chain(["--"]).map(shell::word).collect();
-            words.extend(command.iter().map(|word| shell::word(&*word.to_string_lossy())));
+        let line = |choice: &[String]| {
+            let mut words = [options, choice, &["--".to_owned()]].concat();
+            words.extend(command.iter().map(shell::word));
             format!("qgate proxy run {}", words.join(" "))
         };
         for Listed { id, .. } in intents.iter().filter(|intent| intent.phase == "in_doubt") {
@@ -116,18 +115,18 @@ impl Printer {
             ));
         }
         let (label, option) =
-            if self.run.is_job() { ("to go on:", "--job") } else { ("to resume:", "--resume") };
-        let mut choice = vec![option, self.run.name()];
+            if self.run.is_job() { ("to go on:", "job") } else { ("to resume:", "resume") };
+        let mut choice = vec![shell::option(option, self.run.name())];
         if !advice.unaccepted.is_empty() {
             list("writes that may have followed an error", &advice.unaccepted, LISTED_MAX);
             say("go on only if none of them took back or replaced another write");
-            choice.push(ACCEPT_OPTION);
+            choice.push(ACCEPT_OPTION.to_owned());
         }
         say(&format!("{label} {}", line(&choice)));
         if advice.has_diverged && self.run.is_job() {
             say("or, if the script skips what it has written, give the job a new name");
         } else if advice.has_diverged {
-            let line = line(&["--run", self.run.name()]);
+            let line = line(&[shell::option("run", self.run.name())]);
             say(&format!("or, if the script skips what it has written: {line}"));
         }
     }
