@@ -281,7 +281,12 @@ impl Service {
 impl Write {
     pub(crate) fn repeats(&self) -> Repeats<'_> {
         let target_key = self.target_key.as_ref().map(|key| key.text.as_str());
-        Repeats { window: self.repeat_window, key: self.key_digest.as_deref(), target_key }
+        Repeats {
+            run_start: None,
+            window: self.repeat_window,
+            key: self.key_digest.as_deref(),
+            target_key,
+        }
     }
 
     /// Makes the gate hold it whatever the policy allows, with this reason.

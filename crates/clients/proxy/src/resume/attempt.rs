@@ -19,6 +19,10 @@ pub(super) struct Entry {
     pub(super) state: State,
     pub(super) has_diverged: bool,
     pub(super) may_be_skipped: bool,
+    /// Whether it followed an error, and a user has accepted that the script may not repeat it.
+    pub(super) is_accepted: bool,
+    /// When it was submitted, if it may be the clean-up of a start that has failed by itself.
+    pub(super) suspect_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,6 +62,10 @@ pub(crate) struct Attempt {
     /// The writes that the script must still repeat before it has caught up.
     awaited: usize,
     stopped: Option<String>,
+    /// The possible clean-ups that the script has not repeated, with the times of their submits.
+    suspects: HashMap<String, i64>,
+    /// Whether the script has tried a new write before it had repeated those.
+    has_strayed: bool,
 }
 
 /// The writes that are equal to each other.
@@ -82,6 +90,7 @@ struct Counted {
     id: String,
     is_awaited: bool,
     has_failed: bool,
+    was_given_back: bool,
 }
 
 #[derive(PartialEq, Eq)]
@@ -94,13 +103,17 @@ enum Retry {
 
 impl Attempt {
     pub(super) fn new(journal: Vec<Entry>) -> Self {
+        let suspects = journal.iter().filter(|entry| !entry.is_accepted && !entry.may_be_skipped);
+        let suspects = suspects.filter_map(|it| Some((it.id.clone(), it.suspect_ms?))).collect();
         let (mut groups, mut waiting) = (HashMap::<_, Group>::new(), Vec::new());
         for (is_passed, entry) in passed_failures(&journal).into_iter().zip(journal) {
-            let Entry { id, identity, state, has_diverged, may_be_skipped } = entry;
+            let Entry { id, identity, state, has_diverged, may_be_skipped, is_accepted, .. } =
+                entry;
             let group = groups.entry(identity).or_default();
             let is_awaited = !may_be_skipped
+                && !is_accepted
                 && (state == State::Started || (state == State::Waiting && !has_diverged));
-            let counted = Counted { id, is_awaited, has_failed: is_passed };
+            let counted = Counted { id, is_awaited, has_failed: is_passed, was_given_back: false };
             group.retry = None;
             match state {
                 State::Started if may_be_skipped => group.retry = Some(Retry::Allowed),
@@ -129,7 +142,7 @@ impl Attempt {
             let counted = group.unmatched.iter().filter(|write| write.is_awaited).count();
             counted + usize::from(group.retry == Some(Retry::Awaited))
         });
-        Self { awaited: awaited.sum(), groups, stopped: None }
+        Self { awaited: awaited.sum(), groups, stopped: None, suspects, has_strayed: false }
     }
 
     /// Matches a write. Without a key, it repeats an equal one for the time of `window`.
@@ -150,7 +163,7 @@ impl Attempt {
         if let Some(id) = key.and_then(|key| group.by_key.get(key)) {
             return Step::Earlier(id.clone());
         }
-        while let Some(Counted { id, is_awaited, has_failed }) = group.unmatched.pop_front() {
+        while let Some(Counted { id, is_awaited, has_failed, .. }) = group.unmatched.pop_front() {
             match key {
                 // No later write has had an effect, so it may succeed this time.
                 _ if has_failed && has_caught_up => continue,
@@ -158,6 +171,7 @@ impl Attempt {
                 Some(key) => drop(group.by_key.insert(key.to_owned(), id.clone())),
                 None => group.last_without_key = Some((id.clone(), now)),
             }
+            self.suspects.remove(&id);
             self.awaited -= usize::from(is_awaited);
             return Step::Earlier(id);
         }
@@ -182,7 +196,12 @@ impl Attempt {
         group.last_without_key.take_if(|(matched, _)| matched == id);
         if group.unmatched.iter().all(|other| other.id != id) {
             let id = id.to_owned();
-            group.unmatched.push_front(Counted { id, is_awaited: false, has_failed: false });
+            group.unmatched.push_front(Counted {
+                id,
+                is_awaited: false,
+                has_failed: false,
+                was_given_back: true,
+            });
         }
     }
 
@@ -192,6 +211,29 @@ impl Attempt {
         group.last_without_key.take_if(|(matched, _)| matched == id);
     }
 
+    /// The earlier writes that have started or still can, and that no write has stood for.
+    pub(super) fn not_repeated(&self) -> Vec<String> {
+        let unmatched = self.groups.values().flat_map(|group| &group.unmatched);
+        let earlier = unmatched.filter(|write| !write.has_failed && !write.was_given_back);
+        earlier.map(|write| write.id.clone()).collect()
+    }
+
+    /// Whether the script may make a new write. It may not while it leaves out a possible clean-up.
+    pub(crate) fn admit_new_write(&mut self) -> bool {
+        self.has_strayed |= !self.suspects.is_empty();
+        !self.has_strayed
+    }
+
+    /// The time of the first possible clean-up that the script has gone past.
+    pub(super) fn left_out_from_ms(&self, has_reached_its_end: bool) -> Option<i64> {
+        self.suspects.values().copied().min().filter(|_| self.has_strayed || has_reached_its_end)
+    }
+
+    /// Why it refuses all writes, if it does.
+    pub(super) fn why_stopped(&self) -> Option<String> {
+        self.stopped.clone()
+    }
+
     /// Refuses all further writes.
     pub(crate) fn stop(&mut self, why: &str) {
         self.stopped.get_or_insert_with(|| why.to_owned());
@@ -199,12 +241,13 @@ impl Attempt {
 }
 
 /// For each write, whether it failed and the script went on to another one, perhaps after retries
-/// that failed too.
+/// that failed too. Accepted writes have replaced none, so they do not count.
 fn passed_failures(journal: &[Entry]) -> Vec<bool> {
-    let mut passed = vec![false; journal.len()];
-    for (at, pair) in journal.windows(2).enumerate().rev() {
-        let went_on = pair[0].identity != pair[1].identity || passed[at + 1];
-        passed[at] = pair[0].state == State::Refused && went_on;
+    let (mut passed, mut next) = (vec![false; journal.len()], None::<usize>);
+    for (at, entry) in journal.iter().enumerate().rev().filter(|(_, entry)| !entry.is_accepted) {
+        let went_on = |next: usize| journal[next].identity != entry.identity || passed[next];
+        passed[at] = entry.state == State::Refused && next.is_some_and(went_on);
+        next = Some(at);
     }
     passed
 }
@@ -223,6 +266,8 @@ mod tests {
             state: *state,
             has_diverged: false,
             may_be_skipped: false,
+            is_accepted: false,
+            suspect_ms: None,
         });
         let mut attempt = Attempt::new(entries.collect());
         let steps = writes.split(' ').map(|write| {

@@ -20,6 +20,7 @@ use crate::access::permission::{Permission, Scope};
 use crate::access::principal::{Principal, execution_id, unauthorized, unknown_order};
 use crate::approvals::evidence::{EvidenceKey, evidence};
 use crate::compat::spellings::respell_by;
+use crate::executions::runs::header_start;
 use crate::executions::target_key::{if_supported, read_repeat_within_ms, read_target_key};
 use crate::executions::work::{Work, order_view, read_lease};
 use crate::intents::read::intent_id;
@@ -74,6 +75,7 @@ async fn execute(call: Authed, Json(body, _): Json<ExecuteRequest>) -> Answered<
     let starter = Starter {
         run: header_run(&call.headers),
         repeats: read_repeats(&call).await?,
+        run_start: header_start(&call).await?,
         target_key: if_supported(&call.app, read_target_key(&call.headers)?)?,
         repeat_within_ms: if_supported(&call.app, read_repeat_within_ms(&call.headers)?)?,
     };

@@ -10,6 +10,17 @@ pub(crate) enum Event {
         mode: SubmitMode,
         answer: Answer,
     },
+    /// A superseded start has tried to submit or to claim.
+    SupersededStartTried {
+        is_refused: bool,
+    },
+    /// The claim that has just started this intent had a key that the bank honours.
+    StartedWithKey(Name),
+    RepeatTried {
+        name: Name,
+        has_same_key: bool,
+        is_granted: bool,
+    },
     UndoStarted {
         name: Name,
         request: Request,
