@@ -18,7 +18,10 @@ from . import wire
 from .drivers import ENTRANCES
 from .drivers.base import World, tool_of
 from .group import Result, play_group
+from .jobs.campaign import play_jobs
+from .jobs.player import MODES
 from .relay import Relay
+from .report import SHOWN_OF_A_KIND_MAX, show
 from .staff import Staff
 from .story import HELD_ABOVE, Destination, Story, generate
 from .target import Target
@@ -36,19 +39,19 @@ gates:
 """
 _STORIES, _STORIES_LONG = 10, 30
 _GROUP_STORIES_MAX = 100
-_SHOWN_OF_A_KIND_MAX = 2
+_NAMES = (*ENTRANCES, *MODES)
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="scripts/test-stories", description=__doc__)
     count = _STORIES_LONG if os.environ.get("QGATE_LONG") else _STORIES
-    parser.add_argument("entrances", nargs="*", metavar="ENTRANCE", help=", ".join(ENTRANCES))
+    parser.add_argument("entrances", nargs="*", metavar="ENTRANCE", help=", ".join(_NAMES))
     parser.add_argument("--stories", type=int, default=count, help="for each entrance")
     parser.add_argument("--seed", type=int, default=1, help="of the first story")
     parser.add_argument("--verbose", action="store_true", help="print every story")
     options = parser.parse_args()
-    if unknown := set(options.entrances) - set(ENTRANCES):
-        parser.error(f"no entrance {', '.join(unknown)}; choose from {', '.join(ENTRANCES)}")
+    if unknown := set(options.entrances) - set(_NAMES):
+        parser.error(f"no entrance {', '.join(unknown)}; choose from {', '.join(_NAMES)}")
     if options.stories < 1 or options.seed < 0:
         parser.error("--stories must be at least 1, and --seed at least 0")
     # So that the gate and the clients are stopped.
@@ -79,13 +82,18 @@ async def _play_all(gate: DevGate, options: argparse.Namespace) -> int:
         document = {"kind": "rest", "read": record, "write": record, "concurrency": 256}
         document["execute"] = destination.value
         await world.staff.put_destination(f"*.{tool_of(destination)}", document)
-    return sum([await _play(world, name, options) for name in options.entrances or ENTRANCES])
+    seeds, failures = range(options.seed, options.seed + options.stories), 0
+    for name in options.entrances or (*ENTRANCES, "job"):
+        if name in MODES:
+            failures += await play_jobs(world, name, seeds, options.verbose)
+        else:
+            failures += await _play(world, name, seeds, options.verbose)
+    return failures
 
 
-async def _play(world: World, entrance: str, options: argparse.Namespace) -> int:
+async def _play(world: World, entrance: str, seeds: range, is_verbose: bool) -> int:
     """Returns the number of failed stories."""
     driver, began = ENTRANCES[entrance], time.monotonic()
-    seeds = range(options.seed, options.seed + options.stories)
     kinds: Counter[str] = Counter()
     played = writes = failures = 0
     for first in range(0, len(seeds), _GROUP_STORIES_MAX):
@@ -94,7 +102,7 @@ async def _play(world: World, entrance: str, options: argparse.Namespace) -> int
             for result in await play_group(world, driver, group):
                 found = {violation.kind for violation in result.violations}
                 kinds.update(found)
-                if options.verbose or any(kinds[kind] <= _SHOWN_OF_A_KIND_MAX for kind in found):
+                if is_verbose or any(kinds[kind] <= SHOWN_OF_A_KIND_MAX for kind in found):
                     _show(result)
                 played += 1
                 writes += len(result.history.writes)
@@ -115,16 +123,8 @@ def _groups(stories: list[Story]) -> Iterator[list[Story]]:
 
 def _show(result: Result) -> None:
     story = result.story
-    print(f"\n== {story.entrance} ({story.abilities.variant}), seed {story.seed}")
-    sections = {
-        "violations": [f"{one.kind}: {one.detail}" for one in result.violations],
-        "steps": story.describe(),
-        "evidence": result.history.lines,
-        "repeat": [f"scripts/test-stories {story.entrance} --seed {story.seed} --stories 1"],
-    }
-    for title, lines in sections.items():
-        print(f"{title}:", *lines or ["none"], sep="\n    ")
-    print(flush=True)
+    sections = {"steps": story.describe(), "evidence": result.history.lines}
+    show(story.entrance, story.abilities.variant, story.seed, result.violations, sections)
 
 
 if __name__ == "__main__":

@@ -59,6 +59,16 @@ class Staff:
     async def refuse(self, intent: str, verb: str) -> None:
         await self._ask(self._reviewer, f"/v1/intents/{intent}/{verb}", {"reason": "a story"})
 
+    async def resolve(self, intent: str, has_written: bool) -> None:
+        body = {"outcome": "succeeded"} if has_written else {"outcome": "failed", "effect": "none"}
+        path = f"/v1/intents/{intent}/resolve"
+        await self._ask(self._reviewer, path, body | {"reason": "a story"})
+
+    async def intents(self, agent: Agent, phase: str) -> list[Document]:
+        path = f"/v1/intents?agent={agent.id}&phase={phase}&limit=1000"
+        rows = (await self._ask(self._admin, path))["intents"]
+        return [await self._ask(self._admin, f"/v1/intents/{row['id']}") for row in rows]
+
     async def roll_back(self, agent: Agent, intent: str) -> None:
         """Requests, approves, claims and reports a rollback."""
         rollback = await self._ask(agent.key, f"/v1/intents/{intent}/rollback", {})
@@ -73,9 +83,7 @@ class Staff:
 
     async def end_leases(self, agent: Agent) -> None:
         """Leaves the writes of killed clients in doubt at once, as their leases would later."""
-        path = f"/v1/intents?agent={agent.id}&phase=claimed&limit=1000"
-        for row in (await self._ask(self._admin, path))["intents"]:
-            intent = await self._ask(self._admin, f"/v1/intents/{row['id']}")
+        for intent in await self.intents(agent, "claimed"):
             # A report that was sent just before the kill may still arrive first.
             with suppress(RefusedError):
                 await self._report(intent["execution_id"], "in_doubt")

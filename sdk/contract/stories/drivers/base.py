@@ -78,9 +78,8 @@ class Request:
         return self.story.abilities.variant
 
 
-class Driver(ABC):
-    variants: ClassVar[tuple[Abilities, ...]]
-    """A story takes one of these at random."""
+class Processes:
+    """The processes, tasks and servers that act as one agent."""
 
     def __init__(self, world: World, agent: Agent) -> None:
         self.world, self.agent = world, agent
@@ -88,10 +87,6 @@ class Driver(ABC):
         self._processes: list[Process] = []
         self._tasks: set[asyncio.Task[Any]] = set()
         self._servers: dict[str, asyncio.Future[asyncio.Server]] = {}
-
-    @abstractmethod
-    async def call(self, request: Request) -> Told:
-        """If this is cancelled, it cancels the call as the entrance's clients do."""
 
     async def kill(self) -> None:
         """Kills all processes. The next call starts new ones, with the agent's current key."""
@@ -152,6 +147,9 @@ class Driver(ABC):
     async def start_server(self, *arguments: str, says: str = "listening on", **env: str) -> int:
         """Starts `qgate`, and returns the port in the first line of its log that `says` this."""
         process = await self.start([self.world.qgate, *arguments], env, log=STDOUT)
+        return await self.port_in_log(process, says)
+
+    async def port_in_log(self, process: Process, says: str) -> int:
         assert process.stdout
         log = ""
         while line := (await process.stdout.readline()).decode():
@@ -159,7 +157,16 @@ class Driver(ABC):
                 self.spawn(process.stdout.read())
                 return int(address[1])
             log += line
-        raise RuntimeError(f"qgate {arguments[0]} did not start:\n{log}")
+        raise RuntimeError(f"qgate did not start:\n{log}")
+
+
+class Driver(Processes, ABC):
+    variants: ClassVar[tuple[Abilities, ...]]
+    """A story takes one of these at random."""
+
+    @abstractmethod
+    async def call(self, request: Request) -> Told:
+        """If this is cancelled, it cancels the call as the entrance's clients do."""
 
 
 class Lines:
