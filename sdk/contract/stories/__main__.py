@@ -18,7 +18,7 @@ from . import wire
 from .drivers import ENTRANCES
 from .drivers.base import World, tool_of
 from .group import Result, play_group
-from .jobs.campaign import play_jobs
+from .jobs.campaign import FIXED_SEEDS, play_jobs
 from .jobs.player import MODES
 from .relay import Relay
 from .report import SHOWN_OF_A_KIND_MAX, show
@@ -44,14 +44,17 @@ _NAMES = (*ENTRANCES, *MODES)
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="scripts/test-stories", description=__doc__)
-    count = _STORIES_LONG if os.environ.get("QGATE_LONG") else _STORIES
     parser.add_argument("entrances", nargs="*", metavar="ENTRANCE", help=", ".join(_NAMES))
-    parser.add_argument("--stories", type=int, default=count, help="for each entrance")
-    parser.add_argument("--seed", type=int, default=1, help="of the first story")
+    parser.add_argument("--stories", type=int, help="for each entrance")
+    parser.add_argument("--seed", type=int, help="of the first story")
     parser.add_argument("--verbose", action="store_true", help="print every story")
     options = parser.parse_args()
     if unknown := set(options.entrances) - set(_NAMES):
         parser.error(f"no entrance {', '.join(unknown)}; choose from {', '.join(_NAMES)}")
+    options.is_default = options.stories is None and options.seed is None
+    if options.stories is None:
+        options.stories = _STORIES_LONG if os.environ.get("QGATE_LONG") else _STORIES
+    options.seed = 1 if options.seed is None else options.seed
     if options.stories < 1 or options.seed < 0:
         parser.error("--stories must be at least 1, and --seed at least 0")
     # So that the gate and the clients are stopped.
@@ -85,7 +88,8 @@ async def _play_all(gate: DevGate, options: argparse.Namespace) -> int:
     seeds, failures = range(options.seed, options.seed + options.stories), 0
     for name in options.entrances or (*ENTRANCES, "job"):
         if name in MODES:
-            failures += await play_jobs(world, name, seeds, options.verbose)
+            chosen = sorted({*seeds, *FIXED_SEEDS}) if options.is_default else seeds
+            failures += await play_jobs(world, name, chosen, options.verbose)
         else:
             failures += await _play(world, name, seeds, options.verbose)
     return failures

@@ -33,7 +33,7 @@ class Client:
         try:
             return self._exchange("GET", f"/read/{what}", None, {})
         except OSError as error:
-            self.tell(event="read failed", error=str(error))
+            self.tell(event="cannot read", error=str(error))
             raise
 
     def post(self, step: int, name: str, amount: int) -> str:
@@ -111,7 +111,7 @@ def main() -> None:
     try:
         runpy.run_path(sys.argv[1], {"post": client.post, "get": client.get})
     except BaseException as error:
-        client.tell(event="fails", error=repr(error))
+        client.tell(event="raises", error=repr(error))
         raise
     client.pause(event="ends")
 

@@ -5,18 +5,21 @@ from __future__ import annotations
 import asyncio
 import time
 from collections import Counter
+from collections.abc import Sequence
 
 from ..drivers.base import World
 from ..judge import Violation
 from ..report import SHOWN_OF_A_KIND_MAX, show
 from .judge import judge
 from .player import Player
-from .story import generate
+from .story import Event, generate
 
-_STORIES_AT_ONCE = 14
+FIXED_SEEDS = (*range(1, len(Event) + 1), 79, 1203)
+"""Each event, a failed write that a later start makes, and two starts at the same small write."""
+_STORIES_AT_ONCE = 16
 
 
-async def play_jobs(world: World, mode: str, seeds: range, is_verbose: bool) -> int:
+async def play_jobs(world: World, mode: str, seeds: Sequence[int], is_verbose: bool) -> int:
     """Returns the number of failed stories."""
     began, slots = time.monotonic(), asyncio.Semaphore(_STORIES_AT_ONCE)
     failed: dict[str, list[int]] = {}
@@ -37,7 +40,9 @@ async def play_jobs(world: World, mode: str, seeds: range, is_verbose: bool) -> 
         for kind in kinds:
             failed.setdefault(kind, []).append(seed)
         evidence = player.evidence
-        totals.update(starts=len(evidence.starts), writes=len(evidence.writes), failed=bool(kinds))
+        totals.update(
+            starts=len(evidence.starts), writes=len(evidence.writes), failed=min(len(kinds), 1)
+        )
         if is_verbose or any(len(failed[kind]) <= SHOWN_OF_A_KIND_MAX for kind in kinds):
             sections = {
                 "script": job.source.splitlines(),

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Iterable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from ..judge import Violation
 from ..story import HELD_ABOVE
-from .script import Outcome, Write
+from .script import Outcome, Write, takes_back
 from .story import Job, Keys
 
 
@@ -42,6 +42,8 @@ class Evidence:
     """Whether the operator was told to make the script skip some writes."""
     has_failed_by_itself: bool = False
     """Whether the story ended because undisturbed starts failed at the story's refusal."""
+    was_given_up: bool = False
+    """Whether it ended because the operator was shown a write that took back an earlier one."""
 
     @property
     def accepted(self) -> list[Write]:
@@ -65,7 +67,11 @@ def judge(job: Job, evidence: Evidence) -> list[Violation]:
 def _target_is_as_after_one_run(job: Job, evidence: Evidence) -> Iterator[Violation]:
     has_finished = any(start.exit_code == 0 for start in evidence.starts)
     outcomes = [outcome for outcome in job.outcomes() if outcome.succeeds]
-    if not has_finished:
+    if evidence.was_given_up:
+        # The failed start may have been interrupted in its clean-up.
+        refused = job.outcomes()[0]
+        outcomes = [replace(refused, writes=refused.writes[: len(evidence.writes)])]
+    elif not has_finished:
         outcomes = [outcome for outcome in job.outcomes() if _fails_for_good(job, outcome)]
         if not (outcomes and evidence.has_failed_by_itself):
             yield Violation("job cannot be finished", f"after {len(evidence.starts)} starts")
@@ -95,7 +101,7 @@ def _matches(job: Job, evidence: Evidence, outcome: Outcome) -> bool:
     if evidence.writes == outcome.writes:
         return True
     # A write can succeed after the script has reacted to its refusal, if the operator accepts that.
-    if not (job.refusal and not job.refusal.is_lasting and evidence.accepted):
+    if not job.is_refused_once or not evidence.accepted or takes_back(evidence.accepted):
         return False
     written, expected = Counter(evidence.writes), Counter(outcome.writes)
     return written == expected | Counter(evidence.accepted)
@@ -118,7 +124,7 @@ def _large_writes_were_approved(evidence: Evidence) -> Iterator[Violation]:
 
 def _people_are_not_asked_needlessly(job: Job, evidence: Evidence) -> Iterator[Violation]:
     # A start that leaves the earlier path is held by design. Only these scripts have a reason to.
-    may_diverge = job.skips_its_writes or (job.refusal is not None and not job.refusal.is_lasting)
+    may_diverge = job.skips_its_writes or job.is_refused_once
     small = [write for write in evidence.held if write.amount <= HELD_ABOVE]
     if small and not may_diverge:
         yield Violation("needless hold", f"the policy allows {_list(small)}")

@@ -20,6 +20,7 @@ from ..staff import Agent, Document
 from .judge import Evidence
 from .proxy import Proxy
 from .reviewer import Reviewer
+from .script import takes_back
 from .shop import Shop
 from .start import LiveStart
 from .story import Event, Job, Keys, Trouble
@@ -96,11 +97,16 @@ class Player:
             expires = trouble and trouble.event is Event.EXPIRY
             await self._proxies[0].start("2s" if expires else "1h")
             start, command = self._prepare(self._proxies[0], trouble)
-            start.record.was_advised = command == self._advised
+            start.record.was_advised = self._accepts or command == self._advised
             await asyncio.wait_for(self._play_start(start, command), _START_SECONDS_MAX)
             if start.record.has_run:
                 del troubles[:1]
                 own_failures += not start.was_disturbed
+            # Where the refusal lasts, each start takes the same path, so accepting does no harm.
+            if self._job.is_refused_once and takes_back(start.record.asks_to_accept or []):
+                self.note("the operator does not accept these writes")
+                self.evidence.was_given_up = True
+                break
             await self._follow_advice(self._starts[-1])
         self.evidence.has_failed_by_itself = own_failures == 2
         # The script of a killed `run` may still be waiting for a review.

@@ -60,6 +60,12 @@ def read(what: str, writes: list[Write]) -> int:
     return STOCK if what == "stock" else sum(write.name == what for write in writes)
 
 
+def takes_back(writes: list[Write]) -> bool:
+    """Whether one of these writes takes back a write that came before them all."""
+    kinds = [write.name.partition("-")[0] for write in writes]
+    return "refund" in kinds or kinds.count("unlock") > kinds.count("lock")
+
+
 class Author:
     """Writes a script from the patterns with which real scripts handle errors."""
 

@@ -114,9 +114,7 @@ class LiveStart:
             # The gate is back in time for any clean-up.
             self._end_outage()
         elif error:
-            self._note(
-                f"has a script whose {event}: {error}" if "read" in event else f"raises {error}"
-            )
+            self._note(f"{event}: {error}")
         if "pause" in message:
             moment = {"sends": Moment.BEFORE, "ends": Moment.END}.get(event)
             self._stage.spawn(self._go_on(moment, self._pause))

@@ -60,7 +60,8 @@ class Trouble:
 
     def __str__(self) -> str:
         step = f", from step {self.step} on" if self.step else ""
-        review = f"; the review comes {self.review.value}" if self.moment is Moment.HELD else ""
+        is_reviewed = self.moment is Moment.HELD and self.event is not Event.EXPIRY
+        review = f"; the review comes {self.review.value}" if is_reviewed else ""
         return f"{self.event.value} {self.moment.value}{step}{review}"
 
 
@@ -95,6 +96,10 @@ class Job:
         return [run_once(self.source, self.refusal.write, times=1), run_once(self.source)]
 
     @property
+    def is_refused_once(self) -> bool:
+        return self.refusal is not None and not self.refusal.is_lasting
+
+    @property
     def skips_its_writes(self) -> bool:
         return "if not get(" in self.source
 
@@ -125,7 +130,7 @@ _LATER_EVENTS = (
 
 def generate(seed: int) -> Job:
     chance = random.Random(f"job {seed}")
-    keys = chance.choice(list(Keys))
+    keys = list(Keys)[(seed + seed // len(Event)) % len(Keys)]
     is_refused, is_lasting = chance.random() < 0.35, chance.random() < 0.5
     # A receipt counts the earlier writes, whose number a refusal changes.
     source = Author(chance, chance.random() < 0.5, uses_receipts=not is_refused).write()

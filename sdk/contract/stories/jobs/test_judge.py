@@ -10,6 +10,7 @@ from .script import Write, run_once
 from .story import Event, Job, Keys, Refusal, generate
 
 DEBIT, CREDIT, REFUND = Write("debit", 9), Write("credit", 900), Write("refund", 9)
+NOTICE = Write("job-failed", 0)
 TRANSFER = Job("""
 post(1, "debit", 9)
 try:
@@ -23,7 +24,7 @@ REJECTED_ONCE = replace(TRANSFER, refusal=Refusal(CREDIT, is_lasting=False))
 PAYMENTS = Job('post(1, "debit", 9)\npost(2, "credit", 900)')
 SKIPPING = Job('if not get("debit"): post(1, "debit", 9)\npost(2, "credit", 900)')
 FAILED = Start(exit_code=1, has_run=True)
-ASKS = Start(exit_code=1, asks_to_accept=[REFUND])
+ASKS = Start(exit_code=1, asks_to_accept=[NOTICE])
 LATER = Start(exit_code=0, is_after_finish=True, writes_at_exit=2)
 
 
@@ -37,8 +38,9 @@ def failed(*writes: Write) -> Evidence:
     return Evidence([FAILED, FAILED], list(writes), was_refused=True, has_failed_by_itself=True)
 
 
-def accepted(*writes: Write) -> Evidence:
-    return replace(finished(*writes, earlier=ASKS), was_refused=True)
+def accepted(*writes: Write, listed: Write = NOTICE) -> Evidence:
+    asks = replace(ASKS, asks_to_accept=[listed])
+    return replace(finished(*writes, earlier=asks), was_refused=True)
 
 
 GOOD = finished(DEBIT, CREDIT)
@@ -75,13 +77,22 @@ class JudgeTest(unittest.TestCase):
             (once, failed(DEBIT), "job cannot be finished"),
         )
 
-    def test_only_the_accepted_writes_are_excused(self) -> None:
+    def test_only_accepted_writes_that_take_nothing_back_are_excused(self) -> None:
+        after_refund = accepted(DEBIT, REFUND, CREDIT, listed=REFUND)
         self.check(
-            (REJECTED_ONCE, accepted(DEBIT, REFUND, CREDIT), None),
-            (REJECTED_ONCE, finished(DEBIT, REFUND, CREDIT), "script took another path"),
-            (REJECTED_ONCE, accepted(DEBIT, REFUND, REFUND, CREDIT), "script took another path"),
-            (REJECTED_ONCE, accepted(DEBIT, REFUND, DEBIT, CREDIT), "write is repeated"),
-            (TRANSFER, accepted(DEBIT, REFUND, CREDIT), "script took another path"),
+            (REJECTED_ONCE, accepted(DEBIT, NOTICE, CREDIT), None),
+            (REJECTED_ONCE, finished(DEBIT, NOTICE, CREDIT), "script took another path"),
+            (REJECTED_ONCE, accepted(DEBIT, NOTICE, NOTICE, CREDIT), "script took another path"),
+            (REJECTED_ONCE, accepted(DEBIT, NOTICE, DEBIT, CREDIT), "write is repeated"),
+            (REJECTED_ONCE, after_refund, "script took another path"),
+            (TRANSFER, accepted(DEBIT, NOTICE, CREDIT), "script took another path"),
+        )
+
+    def test_job_that_is_given_up_must_be_as_after_its_failed_run(self) -> None:
+        given_up = Evidence([FAILED], [DEBIT, REFUND], was_refused=True, was_given_up=True)
+        self.check(
+            (REJECTED_ONCE, given_up, None),
+            (REJECTED_ONCE, replace(given_up, writes=[DEBIT, REFUND, REFUND]), "write is repeated"),
         )
 
     def test_finished_job_must_run_nothing(self) -> None:
