@@ -61,9 +61,9 @@ def read(what: str, writes: list[Write]) -> int:
 
 
 def takes_back(writes: list[Write]) -> bool:
-    """Whether one of these writes takes back a write that came before them all."""
+    """Whether one of these writes takes back or replaces a write that came before them all."""
     kinds = [write.name.partition("-")[0] for write in writes]
-    return "refund" in kinds or kinds.count("unlock") > kinds.count("lock")
+    return "refund" in kinds or "substitute" in kinds or kinds.count("unlock") > kinds.count("lock")
 
 
 class Author:

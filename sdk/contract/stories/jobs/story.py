@@ -117,6 +117,8 @@ _MOMENTS = {
     Event.OUTAGE: (*_ANY_TIME, Moment.BEFORE, Moment.END),
     Event.GATE_ANSWER_LOST: (Moment.BEFORE,),
     Event.TARGET_ANSWER_LOST: (Moment.AT_TARGET,),
+    # Between two requests the proxy cannot see it, and so cannot tell clean-up from other writes.
+    Event.SIGNAL_SCRIPT: (Moment.HELD, Moment.HELD, Moment.AT_TARGET),
     Event.KILL_RUN: (*_ANY_TIME, Moment.END),
     Event.KILL_PROXY: (*_ANY_TIME, Moment.AT_TARGET, Moment.END),
     Event.SECOND_START: (*_ANY_TIME, Moment.BEFORE, Moment.END),
