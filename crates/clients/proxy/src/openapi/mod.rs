@@ -2,11 +2,15 @@
 //!
 //! Invariant: only GET and HEAD become reads. An operation that gets no route is held.
 
-use std::collections::BTreeSet;
+mod resources;
+mod servers;
+
+use std::collections::{BTreeSet, HashMap};
 
 use serde_json::{Value, json};
-use url::Url;
 
+use self::resources::{Named, resources};
+use self::servers::Server;
 use crate::config::is_plain;
 use crate::pattern::Pattern;
 use crate::service::Service;
@@ -14,8 +18,7 @@ use crate::service::Service;
 const METHODS: [&str; 8] = ["get", "head", "post", "put", "patch", "delete", "options", "trace"];
 /// References that are followed from one to the next.
 const REFERENCES_MAX: usize = 16;
-/// Characters of the part of a resource that names its operation.
-const OPERATION_CHARS_MAX: usize = 120;
+const HELD: &str = "No route, and so held";
 /// The documents of large services exceed the library's default.
 const YAML_NODES_MAX: usize = 10_000_000;
 
@@ -27,7 +30,18 @@ struct Draft<'d> {
     headers: BTreeSet<&'d str>,
     /// Each line of `routes`, after the key by which it is sorted.
     routes: Vec<(Vec<u8>, String)>,
-    skipped: Vec<String>,
+    /// Comments on operations that get no route of their own.
+    remarks: Vec<String>,
+}
+
+struct Operation<'d> {
+    method: &'static str,
+    path: &'d str,
+    /// What the document says about its path.
+    item: &'d Value,
+    value: &'d Value,
+    /// Those that it has in place of the document's.
+    servers: Option<Vec<Server>>,
 }
 
 /// The service file for a document in JSON or YAML. Its resources begin with `name`.
@@ -42,12 +56,15 @@ pub fn service_from_openapi(name: &str, text: &str) -> Result<String, String> {
     let is_openapi = document.get("openapi").or(document.get("swagger")).is_some();
     let paths = document["paths"].as_object().filter(|paths| is_openapi && !paths.is_empty());
     let paths = paths.ok_or("it is no OpenAPI document with `paths`")?;
-    let (origin, base) = server(&document);
-    let (formats, headers, routes, skipped) = Default::default();
-    let mut draft = Draft { document: &document, name, formats, headers, routes, skipped };
+    let (formats, headers, routes, remarks) = Default::default();
+    let mut draft = Draft { document: &document, name, formats, headers, routes, remarks };
+    let main = Server::from_document(&document);
+    let mut operations = Vec::new();
     for (path, item) in paths.iter().filter(|(path, _)| !path.starts_with("x-")) {
-        draft.add_path(&format!("{base}{path}"), item);
+        operations.extend(draft.operations(path, item));
     }
+    let origin = origin(&main, &operations);
+    draft.add_routes(&operations, &main, origin.as_deref());
     let file = draft.into_file(origin.as_deref());
     let placeholder = if origin.is_some() { "" } else { "origin: https://service.example\n" };
     Service::from_yaml(name, &format!("{file}{placeholder}"))?;
@@ -55,32 +72,84 @@ pub fn service_from_openapi(name: &str, text: &str) -> Result<String, String> {
 }
 
 impl<'d> Draft<'d> {
-    fn add_path(&mut self, path: &str, item: &'d Value) {
+    fn operations(&mut self, path: &'d str, item: &'d Value) -> Vec<Operation<'d>> {
         let item = resolve(self.document, item);
         if item.get("$ref").is_some() {
-            self.skipped.push(format!("{path:?}, which is described in another file"));
+            self.remarks.push(format!("{HELD}: {path:?}, which is described in another file"));
         }
-        let template = template(path);
-        for (method, operation) in METHODS.iter().filter_map(|it| Some((it, item.get(it)?))) {
-            let pattern = format!("{} {template}", method.to_uppercase());
-            if path.contains(['*', '#']) || Pattern::parse(&pattern).is_none() {
-                self.skipped.push(format!("{} {path:?}", method.to_uppercase()));
+        let found = METHODS.into_iter().filter_map(|method| {
+            let value = item.get(method)?;
+            let servers = Server::overrides(self.document, item, value);
+            Some(Operation { method, path, item, value, servers })
+        });
+        found.collect()
+    }
+
+    fn add_routes(&mut self, operations: &[Operation<'d>], main: &Server, origin: Option<&str>) {
+        let (mut writes, mut names, mut shapes) = (Vec::new(), Vec::new(), HashMap::new());
+        for operation in operations {
+            let Some(pattern) = self.pattern(operation, main, origin) else { continue };
+            if let Some(first) = shapes.get(&shape(&pattern)).filter(|_| !operation.is_read()) {
+                let remark = format!("Counts as {first:?}, which has the same URLs: {pattern:?}");
+                self.remarks.push(remark);
+            }
+            shapes.entry(shape(&pattern)).or_insert_with(|| pattern.clone());
+            let keys = self.keys(operation);
+            if operation.is_read() {
+                self.add_route(&pattern, "read: true");
                 continue;
             }
-            let keys = self.keys(method, path, item, operation);
-            // Routes are tried in order, so a literal segment comes before a parameter.
-            let rank = |segment: &str| match segment.find(['{', '*']) {
-                None => 0,
-                Some(0) if segment.ends_with('}') => 2,
-                Some(_) => 1,
-            };
-            let line = format!("  - {{ match: {}, {keys} }}\n", json!(pattern));
-            self.routes.push((template.split('/').map(rank).collect(), line));
+            let line = format!("{} {}{}", operation.method, main.base, operation.path);
+            names.push(Named { id: operation.value["operationId"].as_str(), line });
+            writes.push((pattern, keys));
+        }
+        for ((pattern, mut keys), resource) in writes.into_iter().zip(resources(self.name, &names))
+        {
+            keys.insert(0, format!("resource: {resource}"));
+            self.add_route(&pattern, &keys.join(", "));
         }
     }
 
-    /// The keys of an operation's route, apart from `match`.
-    fn keys(&mut self, method: &str, path: &str, item: &'d Value, operation: &'d Value) -> String {
+    /// The pattern of an operation's route. If it can have none, the file says why.
+    fn pattern(
+        &mut self,
+        operation: &Operation<'_>,
+        main: &Server,
+        origin: Option<&str>,
+    ) -> Option<String> {
+        let (method, path) = (operation.method.to_uppercase(), operation.path);
+        let mut server = main;
+        if let Some(own) = &operation.servers {
+            let Some(found) = own.iter().find(|server| server.is_at(origin)) else {
+                let url = &own.first()?.url;
+                self.remarks.push(format!("Needs another service, for {url:?}: {method} {path:?}"));
+                return None;
+            };
+            server = found;
+        }
+        let path = format!("{}{path}", server.base);
+        let pattern = format!("{method} {}", template(&path));
+        if path.contains(['*', '#']) || Pattern::parse(&pattern).is_none() {
+            self.remarks.push(format!("{HELD}: {method} {path:?}"));
+            return None;
+        }
+        Some(pattern)
+    }
+
+    fn add_route(&mut self, pattern: &str, keys: &str) {
+        // Routes are tried in order, so a literal segment comes before a parameter.
+        let rank = |segment: &str| match segment.find(['{', '*']) {
+            None => 0,
+            Some(0) if segment.ends_with('}') => 2,
+            Some(_) => 1,
+        };
+        let line = format!("  - {{ match: {}, {keys} }}\n", json!(pattern));
+        self.routes.push((pattern.split('/').map(rank).collect(), line));
+    }
+
+    /// The keys of a write's route, apart from `match` and `resource`.
+    fn keys(&mut self, found: &Operation<'d>) -> Vec<String> {
+        let (item, operation) = (found.item, found.value);
         let document = self.document;
         let parameters = |place: &'static str| {
             let all = [item, operation].into_iter().flat_map(|owner| items(&owner["parameters"]));
@@ -88,13 +157,10 @@ impl<'d> Draft<'d> {
             all.filter(move |one| one["in"] == place).filter_map(|one| one["name"].as_str())
         };
         self.headers.extend(parameters("header"));
-        if matches!(method, "get" | "head") {
-            return "read: true".into();
+        let mut keys = Vec::new();
+        if found.is_read() {
+            return keys;
         }
-        let id = operation["operationId"].as_str().map(words).filter(|id| !id.is_empty());
-        let id = id.unwrap_or_else(|| words(&format!("{method} {path}")));
-        let resource = format!("{}.{id:.OPERATION_CHARS_MAX$}", self.name);
-        let mut keys = vec![format!("resource: {}", resource.trim_end_matches(['.', '_']))];
         let query: BTreeSet<_> = parameters("query").collect();
         keys.extend((!query.is_empty()).then(|| format!("query: {}", json!(query))));
         let content = resolve(document, &operation["requestBody"])["content"].as_object();
@@ -106,7 +172,7 @@ impl<'d> Draft<'d> {
         self.formats.extend(formats);
         let lists = self.lists(item, operation);
         keys.extend((!lists.is_empty()).then(|| format!("lists: {}", json!(lists))));
-        keys.join(", ")
+        keys
     }
 
     /// The arrays of a form, whose names a client repeats unless the document says otherwise.
@@ -137,7 +203,7 @@ impl<'d> Draft<'d> {
         ];
         file.push(match origin {
             Some(origin) => format!("origin: {}\n", json!(origin)),
-            None => "# The document names no server, so set `origin`.\n".into(),
+            None => "# The document names no server for HTTP, so set `origin`.\n".into(),
         });
         file.push(format!("credentials: {}\n", self.credentials()));
         if !self.headers.is_empty() {
@@ -147,7 +213,7 @@ impl<'d> Draft<'d> {
         file.extend(
             (!self.formats.is_empty()).then(|| format!("formats: {}\n", json!(self.formats))),
         );
-        file.extend(self.skipped.iter().map(|what| format!("# No route, and so held: {what}\n")));
+        file.extend(self.remarks.iter().map(|remark| format!("# {remark}\n")));
         self.routes.sort_by(|(one, _), (other, _)| one.cmp(other));
         file.push(if self.routes.is_empty() { "routes: []\n" } else { "routes:\n" }.into());
         file.extend(self.routes.into_iter().map(|(_, line)| line));
@@ -174,6 +240,30 @@ impl<'d> Draft<'d> {
     }
 }
 
+impl Operation<'_> {
+    fn is_read(&self) -> bool {
+        matches!(self.method, "get" | "head")
+    }
+}
+
+/// That of the document's server. If no operation is there, it is that of the first one's server.
+fn origin(main: &Server, operations: &[Operation<'_>]) -> Option<String> {
+    let is_there = |operation: &Operation<'_>| {
+        let servers = operation.servers.as_ref();
+        servers.is_none_or(|own| own.iter().any(|server| server.is_at(main.origin.as_deref())))
+    };
+    if operations.iter().any(is_there) {
+        return main.origin.clone();
+    }
+    let mut servers = operations.iter().flat_map(|operation| operation.servers.iter().flatten());
+    servers.find_map(|server| server.origin.clone()).or_else(|| main.origin.clone())
+}
+
+/// Equal for patterns that match the same requests.
+fn shape(pattern: &str) -> String {
+    pattern.trim_end_matches('/').split(['{', '}']).step_by(2).collect::<Vec<_>>().join("*")
+}
+
 fn parse(text: &str) -> Result<Value, String> {
     if text.trim_start().starts_with('{') {
         return serde_json::from_str(text).map_err(|error| format!("its JSON is invalid: {error}"));
@@ -185,24 +275,6 @@ fn parse(text: &str) -> Result<Value, String> {
     };
     serde_yaml::from_str_with_options(text, options)
         .map_err(|error| format!("its YAML is invalid: {error}"))
-}
-
-/// The origin of the first server, if the document names one, and the path below it.
-fn server(document: &Value) -> (Option<String>, String) {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let first = &document["servers"][0];
-    let mut url = match document["host"].as_str() {
-        Some(host) => format!("https://{host}{}", text(&document["basePath"])),
-        None => text(first.get("url").unwrap_or(&document["basePath"])),
-    };
-    for (name, variable) in first["variables"].as_object().into_iter().flatten() {
-        url = url.replace(&format!("{{{name}}}"), &text(&variable["default"]));
-    }
-    let (origin, path) = match Url::parse(&url) {
-        Ok(whole) => (Some(whole.origin().ascii_serialization()), whole.path().to_owned()),
-        Err(_) => (None, Some(url).filter(|url| url.starts_with('/')).unwrap_or_default()),
-    };
-    (origin, path.trim_end_matches('/').to_owned())
 }
 
 /// A path as a pattern, in which a segment has at most one parameter, with a plain name.
@@ -218,13 +290,6 @@ fn template(path: &str) -> String {
         }
     };
     path.split('/').map(segment).collect::<Vec<_>>().join("/")
-}
-
-/// The plain words of a text, with dots between them.
-fn words(text: &str) -> String {
-    let parts =
-        text.split(|letter: char| !letter.is_ascii_alphanumeric() && !"_-".contains(letter));
-    parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(".")
 }
 
 fn format_of(media: &str) -> &'static str {
