@@ -14,9 +14,9 @@ from .judge import judge
 from .player import Player
 from .story import Event, generate
 
-FIXED_SEEDS = (*range(1, len(Event) + 1), 79, 1203)
-"""Each event, a failed write that a later start makes, and two starts at the same small write."""
-_STORIES_AT_ONCE = 16
+FIXED_SEEDS = (*range(1, len(Event) + 1), 68, 79, 152, 1069, 1203)
+"""Each event, and then stories that have found faults."""
+_STORIES_AT_ONCE = 20
 
 
 async def play_jobs(world: World, mode: str, seeds: Sequence[int], is_verbose: bool) -> int:

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from ..judge import Violation
 from ..story import HELD_ABOVE
 from .script import Outcome, Write, takes_back
-from .story import Job, Keys
+from .story import Event, Job, Keys
 
 
 @dataclass
@@ -67,10 +67,9 @@ def judge(job: Job, evidence: Evidence) -> list[Violation]:
 def _target_is_as_after_one_run(job: Job, evidence: Evidence) -> Iterator[Violation]:
     has_finished = any(start.exit_code == 0 for start in evidence.starts)
     outcomes = [outcome for outcome in job.outcomes() if outcome.succeeds]
-    if evidence.was_given_up:
+    if evidence.was_given_up and (detour := job.detour()):
         # The failed start may have been interrupted in its clean-up.
-        refused = job.outcomes()[0]
-        outcomes = [replace(refused, writes=refused.writes[: len(evidence.writes)])]
+        outcomes = [replace(detour, writes=detour.writes[: len(evidence.writes)])]
     elif not has_finished:
         outcomes = [outcome for outcome in job.outcomes() if _fails_for_good(job, outcome)]
         if not (outcomes and evidence.has_failed_by_itself):
@@ -100,8 +99,8 @@ def _fails_for_good(job: Job, outcome: Outcome) -> bool:
 def _matches(job: Job, evidence: Evidence, outcome: Outcome) -> bool:
     if evidence.writes == outcome.writes:
         return True
-    # A write can succeed after the script has reacted to its refusal, if the operator accepts that.
-    if not job.is_refused_once or not evidence.accepted or takes_back(evidence.accepted):
+    # A write can succeed after the script has reacted to an error, if the operator accepts that.
+    if not job.detour() or not evidence.accepted or takes_back(evidence.accepted):
         return False
     written, expected = Counter(evidence.writes), Counter(outcome.writes)
     return written == expected | Counter(evidence.accepted)
@@ -128,7 +127,10 @@ def _people_are_not_asked_needlessly(job: Job, evidence: Evidence) -> Iterator[V
     small = [write for write in evidence.held if write.amount <= HELD_ABOVE]
     if small and not may_diverge:
         yield Violation("needless hold", f"the policy allows {_list(small)}")
-    if not evidence.was_refused and any(one.asks_to_accept is not None for one in evidence.starts):
+    # If a script fails by itself, any write that a later start leaves out may have been a clean-up.
+    is_killed = any(trouble.event is Event.KILL_SCRIPT for trouble in job.troubles)
+    may_ask = evidence.was_refused or job.detour() or (is_killed and job.skips_its_writes)
+    if not may_ask and any(start.asks_to_accept is not None for start in evidence.starts):
         yield Violation("needless option", "no write was rejected or has failed")
     if evidence.was_edited and job.honours_keys and job.keys is not Keys.NONE:
         yield Violation("needless edit", "the target would have answered a repeat of the key")

@@ -103,7 +103,7 @@ class Player:
                 del troubles[:1]
                 own_failures += not start.was_disturbed
             # Where the refusal lasts, each start takes the same path, so accepting does no harm.
-            if self._job.is_refused_once and takes_back(start.record.asks_to_accept or []):
+            if self._job.detour() and takes_back(start.record.asks_to_accept or []):
                 self.note("the operator does not accept these writes")
                 self.evidence.was_given_up = True
                 break

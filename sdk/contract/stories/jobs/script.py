@@ -34,23 +34,31 @@ class Outcome:
     writes_after_refusal: bool = False
 
 
-def run_once(source: str, refused: Write | None = None, times: float = math.inf) -> Outcome:
-    """Every write is made at once, except that the first `times` requests for one are refused."""
+def run_once(
+    source: str, refused: Write | None = None, times: float = math.inf, signal: float = math.inf
+) -> Outcome:
+    """Every write is made at once, except that the first `times` requests for one are refused.
+
+    A signal interrupts the first request from the step `signal` on.
+    """
     outcome, refusals = Outcome(), 0
 
     def post(step: int, name: str, amount: int) -> str:
-        nonlocal refusals
+        nonlocal refusals, signal
+        if step >= signal:
+            signal = math.inf
+            raise SystemExit
         outcome.sent.append((step, write := Write(name, amount)))
         if write == refused and refusals < times:
             refusals += 1
             raise OSError("refused")
         outcome.writes.append(write)
         outcome.writes_after_refusal |= refusals > 0
-        return f"receipt-{len(outcome.writes)}"
+        return last_receipt(outcome.writes)
 
     try:
         exec(source, {"post": post, "get": lambda what: read(what, outcome.writes)})
-    except OSError:
+    except (OSError, SystemExit):
         outcome.succeeds = False
     return outcome
 
@@ -58,6 +66,11 @@ def run_once(source: str, refused: Write | None = None, times: float = math.inf)
 def read(what: str, writes: list[Write]) -> int:
     """The stock, or the number of writes with this name."""
     return STOCK if what == "stock" else sum(write.name == what for write in writes)
+
+
+def last_receipt(writes: list[Write]) -> str:
+    """It tells equal writes apart, and does not depend on other writes."""
+    return f"{writes[-1].name}.{writes.count(writes[-1])}"
 
 
 def takes_back(writes: list[Write]) -> bool:

@@ -8,7 +8,7 @@ from ..history import History
 from ..story import HELD_ABOVE
 from ..wire import Message
 from .judge import Evidence
-from .script import Write, read
+from .script import Write, last_receipt, read
 from .story import Job
 
 
@@ -47,7 +47,7 @@ class Shop:
             self._history.note(f"the target declines {write}")
             return {"ok": False}
         self._evidence.writes.append(write)
-        self.receipts[write] = f"receipt-{len(self._evidence.writes)}"
+        self.receipts[write] = last_receipt(self._evidence.writes)
         self._history.note(f"the target writes {write} as {self.receipts[write]}")
         answer = {"ok": True, "receipt": self.receipts[write]}
         if key and self._job.honours_keys:

@@ -95,6 +95,16 @@ class Job:
             return [run_once(self.source, self.refusal.write)]
         return [run_once(self.source, self.refusal.write, times=1), run_once(self.source)]
 
+    def detour(self) -> Outcome | None:
+        """A run with an error that the script handles, and that later starts do not meet again."""
+        if self.is_refused_once:
+            return self.outcomes()[0]
+        for trouble in self.troubles:
+            # The proxy cannot see this signal, and so lets the clean-up pass.
+            if (trouble.event, trouble.moment) == (Event.SIGNAL_SCRIPT, Moment.BEFORE):
+                return run_once(self.source, signal=trouble.step)
+        return None
+
     @property
     def is_refused_once(self) -> bool:
         return self.refusal is not None and not self.refusal.is_lasting
@@ -117,7 +127,6 @@ _MOMENTS = {
     Event.OUTAGE: (*_ANY_TIME, Moment.BEFORE, Moment.END),
     Event.GATE_ANSWER_LOST: (Moment.BEFORE,),
     Event.TARGET_ANSWER_LOST: (Moment.AT_TARGET,),
-    # Between two requests the proxy cannot see it, and so cannot tell clean-up from other writes.
     Event.SIGNAL_SCRIPT: (Moment.HELD, Moment.HELD, Moment.AT_TARGET),
     Event.KILL_RUN: (*_ANY_TIME, Moment.END),
     Event.KILL_PROXY: (*_ANY_TIME, Moment.AT_TARGET, Moment.END),
@@ -134,7 +143,7 @@ def generate(seed: int) -> Job:
     chance = random.Random(f"job {seed}")
     keys = list(Keys)[(seed + seed // len(Event)) % len(Keys)]
     is_refused, is_lasting = chance.random() < 0.35, chance.random() < 0.5
-    # A receipt counts the earlier writes, whose number a refusal changes.
+    # Stories with a refusal spend their few steps on the patterns that handle errors.
     source = Author(chance, chance.random() < 0.5, uses_receipts=not is_refused).write()
     writes = run_once(source).writes
     large = [write for write in writes if write.amount > HELD_ABOVE] or writes
@@ -149,6 +158,9 @@ def generate(seed: int) -> Job:
     troubles: list[Trouble] = []
     for event in events:
         moment = chance.choice(_MOMENTS.get(event, _ANY_TIME))
+        # The model knows one reason for a clean-up in each story.
+        if event is Event.SIGNAL_SCRIPT and not troubles and not refusal:
+            moment = chance.choice((Moment.BEFORE, Moment.BEFORE, moment))
         # Earlier steps are replayed, and so are neither held nor sent to the target again.
         first = 0 if moment is Moment.BEFORE or not troubles else troubles[-1].step
         steps = [

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from .judge import Evidence, Start, judge
 from .script import Write, run_once
-from .story import Event, Job, Keys, Refusal, generate
+from .story import Event, Job, Keys, Moment, Refusal, Trouble, generate
 
 DEBIT, CREDIT, REFUND = Write("debit", 9), Write("credit", 900), Write("refund", 9)
 NOTICE = Write("job-failed", 0)
@@ -21,6 +21,7 @@ except BaseException:
 """)
 REJECTED = replace(TRANSFER, refusal=Refusal(CREDIT, is_lasting=True))
 REJECTED_ONCE = replace(TRANSFER, refusal=Refusal(CREDIT, is_lasting=False))
+SIGNALLED = replace(TRANSFER, troubles=(Trouble(Event.SIGNAL_SCRIPT, Moment.BEFORE, step=2),))
 PAYMENTS = Job('post(1, "debit", 9)\npost(2, "credit", 900)')
 SKIPPING = Job('if not get("debit"): post(1, "debit", 9)\npost(2, "credit", 900)')
 FAILED = Start(exit_code=1, has_run=True)
@@ -92,6 +93,9 @@ class JudgeTest(unittest.TestCase):
         given_up = Evidence([FAILED], [DEBIT, REFUND], was_refused=True, was_given_up=True)
         self.check(
             (REJECTED_ONCE, given_up, None),
+            (SIGNALLED, given_up, None),
+            (SIGNALLED, finished(DEBIT, REFUND, CREDIT), "script took another path"),
+            (TRANSFER, given_up, "job cannot be finished"),
             (REJECTED_ONCE, replace(given_up, writes=[DEBIT, REFUND, REFUND]), "write is repeated"),
         )
 
