@@ -1,6 +1,6 @@
 """How long the first page of a long review queue takes, compared with release 0.2.0.
 
-    python3 benches/queue_page.py --gate target/debug/qgate \\
+    python3 benches/queue_page.py --gate "$(scripts/build-commit "$(git rev-parse HEAD)")" \\
         --release "$(scripts/build-commit f03a59e)"
 
 Each build gets one node with the same held and previewed changes of a price. The builds then start
