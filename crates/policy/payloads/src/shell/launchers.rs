@@ -44,8 +44,11 @@ pub(super) fn guesses<'a>(
 fn quoted_line<'t>(programs: &KnownPrograms, text: &'t str) -> Option<&'t str> {
     let value = text.split_once('=').filter(|_| text.starts_with('-')).map(|(_, value)| value);
     let line = value.unwrap_or(text).trim_start();
-    let (first, _) = line.split_once(char::is_whitespace)?;
-    names_program(programs, first).then_some(line)
+    let (first, rest) = line.split_once(char::is_whitespace)?;
+    // The values of leading assignments can have spaces, so only the parser can find their end.
+    let follows_assignment =
+        first.contains('=') && rest.split_whitespace().any(|word| names_program(programs, word));
+    (names_program(programs, first) || follows_assignment).then_some(line)
 }
 
 /// Whether a word names a known program, also as in `/usr/bin/git` or `mkfs.ext4`.
