@@ -230,6 +230,32 @@ def test_clean_up_after_an_error_that_the_proxy_never_saw_must_be_accepted(
     assert received(vendor) == f"debit reverse {rest}".strip()
 
 
+def test_revision_is_named_in_the_summary(shop: Proxy, shop_gate: Gate, vendor: Vendor) -> None:
+    job = start(shop, "debit large")
+    held = job.says(LINK)
+    shop_gate.approve(held, payload={"text": "medium"})
+    job.expect_success()
+    job.says(rf"a reviewer's values instead of the program's: 1\n  {held} ")
+    assert received(vendor) == "debit medium"
+
+
+def test_equal_writes_without_keys_go_on_once_their_route_says_so(
+    shop: Proxy, vendor: Vendor
+) -> None:
+    post = """curl --fail --json '{"text": "debit"}' https://shop.test/orders"""
+    line = "qgate proxy run --job pay -- sh -c " + shlex.quote(f"{post} && {post}")
+    first = shop.shell(line)
+    first.says("set `repeats: true` on their route")
+    assert exit_code(first) != 0 and received(vendor) == "debit"
+
+    config = json.loads(shop.config.read_text())
+    config["services"]["shop"]["routes"][0]["repeats"] = True
+    shop.config.write_text(json.dumps(config))
+    shop.kill_and_restart()
+    shop.shell(line).expect_success()
+    assert received(vendor) == "debit debit"
+
+
 def test_failure_is_not_replayed_once_its_write_has_succeeded(shop: Proxy, vendor: Vendor) -> None:
     assert told(start(shop, "locked pause last")) == "409 2"
     shop.script(*ORDERS, "unlock").expect_success()

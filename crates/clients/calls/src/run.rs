@@ -31,6 +31,9 @@ pub struct Listed {
     pub resource: String,
     /// A summary of its payload.
     pub title: String,
+    /// Whether a reviewer has changed its payload.
+    #[serde(default)]
+    pub is_revised: bool,
     /// The time since it was submitted.
     #[serde(skip)]
     pub age: Duration,
@@ -112,6 +115,7 @@ fn listed(api::ListedIntent { summary, description, .. }: api::ListedIntent) -> 
         phase: summary.phase.as_str().to_owned(),
         resource: summary.resource,
         title: description.title,
+        is_revised: summary.revision > 1,
         age: age.ok().and_then(|age| age.try_into().ok()).unwrap_or_default(),
     }
 }

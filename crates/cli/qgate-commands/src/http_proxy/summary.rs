@@ -88,7 +88,8 @@ impl Printer {
         if has_work_left && !ending.is_stuck {
             self.advise_start(&advice, &intents, options, command);
         }
-        if advice.has_gate_write || intents.iter().any(Listed::is_waiting) {
+        // An undo also withdraws holds, but the next start of a job would submit them again.
+        if advice.has_gate_write || (!is_job && intents.iter().any(Listed::is_waiting)) {
             say(&format!("to undo:   qgate undo {}", shell::option("run", self.run.name())));
         }
     }
@@ -119,7 +120,8 @@ impl Printer {
         let mut choice = vec![shell::option(option, self.run.name())];
         if !advice.unaccepted.is_empty() {
             list("writes that may have followed an error", &advice.unaccepted, LISTED_MAX);
-            say("go on only if none of them took back or replaced another write");
+            say("if one of them took back or replaced another write, as a refund does, DO NOT go \
+                 on: that other write would count as made. Do what is left under a new name");
             choice.push(ACCEPT_OPTION.to_owned());
         }
         say(&format!("{label} {}", line(&choice)));
@@ -148,6 +150,10 @@ fn list_writes(intents: &[Listed], ending: &Ending) {
     list("written in this run", &written, LISTED_MAX);
     if !others.is_empty() {
         list("other writes of this run", &others, LISTED_MAX);
+    }
+    let revised = Vec::from_iter(written.iter().filter(|intent| intent.is_revised).cloned());
+    if !revised.is_empty() {
+        list("written with a reviewer's values instead of the program's", &revised, LISTED_MAX);
     }
     let not_repeated: HashSet<_> = ending.not_repeated.iter().collect();
     written.extend(others);

@@ -29,6 +29,9 @@ use crate::plan::Write;
 use crate::resume::{SUPERSEDED, Ticket, cannot_resume};
 use crate::upstream::{Connecting, Failure, Upstream};
 
+const DECLARE_REPEATS: &str =
+    "If a program makes equal writes on purpose, set `repeats: true` on their route.";
+
 /// The longest single wait for a decision.
 const LONG_POLL: Duration = Duration::from_secs(30);
 /// The wait for a step that ends no long poll, such as a preview.
@@ -259,7 +262,8 @@ impl Call {
         if intent.is_in_repeat_window {
             message = format!(
                 "Refused as a repeat of {}: {}. This request did nothing. If it is a retry, stop. \
-                 If you mean to write again, wait until then or send a new value in the header {}.",
+                 If you mean to write again, wait until then or send a new value in the header {}. \
+                 {DECLARE_REPEATS}",
                 intent.id, intent.rules, self.upstream.service.idempotency_header
             );
         } else if self.write.metadata["http"][DIVERGED] == true {

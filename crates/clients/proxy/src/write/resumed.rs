@@ -11,7 +11,7 @@ use types::Digest;
 
 use super::in_job::closed;
 use super::lost::Repeat;
-use super::{Call, Next};
+use super::{Call, DECLARE_REPEATS, Next};
 use crate::answer::{Refusal, StoredAnswer, replayed, whole, with_intent};
 use crate::limits::SUBMITS_MAX;
 use crate::resume::{LEFT_OUT, Step, cannot_resume, identity};
@@ -67,7 +67,9 @@ impl Call {
                 return self.ask(held_until).await;
             }
             Step::Repeat(id) => {
-                let message = format!("Refused as a repeat of {id}. This request did nothing.");
+                let message = format!(
+                    "Refused as a repeat of {id}. This request did nothing. {DECLARE_REPEATS}"
+                );
                 return Err(Refusal::new("duplicate", message).about(&id));
             }
             Step::Stopped(why) => return Err(cannot_resume(&why)),
