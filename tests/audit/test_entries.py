@@ -74,6 +74,8 @@ def test_a_sink_gets_the_same_entries_and_they_verify(gate, tmp_path):
     lines = {line.get("sequence"): line for line in map(json.loads, file.read_text().splitlines())}
     # Nothing could erase the address from a sink.
     assert [entry.pop("submitted_from") for entry in own] == 3 * ["127.0.0.1"]
+    # The released verifier refuses a line with a member that it does not know.
+    assert all(entry.pop("submitted_with").startswith("key_") for entry in own)
     for entry in [*own, expected[-1]]:
         line = lines[entry["sequence"]]
         assert line == entry | {"leaf_hash": line["leaf_hash"]}
