@@ -9,27 +9,27 @@ hooks: [docs/site/hooks.py]
 # present address of a page that a release names.
 not_in_nav: |
   /development/
-  //audit.md
-  //benchmarks.md
-  //cluster.md
-  //deployment.md
-  //destinations.md
-  //glossary.md
-  //grpc.md
-  //guides/agents/chat.md
-  //guides/agents/grpc.md
-  //guides/audit/sinks.md
-  //guides/operate/archive.md
-  //guides/operate/cluster.md
-  //guides/operate/configuration.md
-  //guides/operate/encryption.md
-  //guides/operate/workloads.md
-  //guides/policy/expressions.md
-  //guides/policy/files.md
-  //operations.md
-  //policies.md
-  //recovery.md
-  //rules/testing.md
+  /audit.md
+  /benchmarks.md
+  /cluster.md
+  /deployment.md
+  /destinations.md
+  /glossary.md
+  /grpc.md
+  /guides/agents/chat.md
+  /guides/agents/grpc.md
+  /guides/audit/sinks.md
+  /guides/operate/archive.md
+  /guides/operate/cluster.md
+  /guides/operate/configuration.md
+  /guides/operate/encryption.md
+  /guides/operate/workloads.md
+  /guides/policy/expressions.md
+  /guides/policy/files.md
+  /operations.md
+  /policies.md
+  /recovery.md
+  /rules/testing.md
 
 strict: true
 validation:
