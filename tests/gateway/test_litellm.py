@@ -4,11 +4,20 @@ import re
 from pathlib import Path
 
 import pytest
-from agent import Agent, connect
+from agent import Agent, Answer, connect
 from deployment import Deployment
 from guide import PAGE, shows
 from mcp import MCPError
 from processes import kill, send
+
+
+def assert_replayed(repeat: Answer, intent: str, amount: int) -> None:
+    """The shop's output schema has no room for a note, so a replay is marked as an error."""
+    assert (repeat.is_error, repeat.structured) == (True, None)
+    assert repeat.text.startswith("The write was made, so do not repeat it.")
+    assert "The tool was not called again" in repeat.text
+    assert repeat.text.endswith(f'{{"refunded":{amount}}}')
+    assert repeat.intent == {"id": intent, "phase": "succeeded", "replayed": True}
 
 
 def test_guide_names_the_tested_version() -> None:
@@ -60,9 +69,7 @@ def test_held_call_runs_once_after_approval(shop: Deployment, agent: Agent) -> N
 
     shop.review("qgate intent approve", intent)
     shop.wait_for("order-held", "succeeded")
-    repeat = agent.refund("order-held", 500)
-    assert (repeat.is_error, repeat.structured) == (False, {"refunded": 500})
-    assert "The tool was not called again" in repeat.text
+    assert_replayed(agent.refund("order-held", 500), intent, 500)
     # The proxy's messages name this tool without LiteLLM's prefix.
     for tool in "shop-gate_result", "gate_result":
         assert agent.call(tool, {"intent_id": intent}).structured == {"refunded": 500}, tool
@@ -132,7 +139,5 @@ def test_running_and_held_calls_survive_a_restart_of_the_gateway(shop: Deploymen
 
     with connect(shop.key) as agent:
         for order, amount, intent in ("order-running", 50, running), ("order-waiting", 500, held):
-            repeat = agent.refund(order, amount)
-            assert repeat.intent == {"id": intent, "phase": "succeeded", "replayed": True}
-            assert repeat.structured == {"refunded": amount}
+            assert_replayed(agent.refund(order, amount), intent, amount)
             assert shop.refunded(order) == [amount]
