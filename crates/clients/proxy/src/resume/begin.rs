@@ -88,7 +88,7 @@ async fn prepare(
     let accepts_writes = how.accepts_writes && has_any;
     if accepts_writes {
         journal.accept();
-    } else if has_any && (how.is_job || starts.is_some_and(|starts| starts.has_unfinished)) {
+    } else if has_any && journal::needs_acceptance(starts, how.is_job) {
         return Ok(Begun::Unaccepted(journal.after_errors));
     }
     if let Some(recorded) = &start.recorded {
@@ -109,7 +109,8 @@ async fn list(
     starts: Option<&Starts>,
     how: Beginning,
 ) -> Result<Vec<Listed>, Refusal> {
-    let listed = journal::list(&agent.gate, run, starts, how.is_job).await?;
+    let listing = journal::list(&agent.gate, run, starts).await?;
+    let listed = journal::require_complete(listing, starts, how.is_job)?;
     // A run has no intent yet if its first write has joined the hold of another run.
     if !how.is_job && listed.is_empty() && !agent.notices.has_hold(run) {
         return Err(cannot_resume(&format!(

@@ -123,9 +123,10 @@ pub(crate) struct Asker<'a> {
 pub(crate) async fn advise(gate: &Gate, run: &str, asker: Asker<'_>) -> Result<Advice, Refusal> {
     let starts = gate.starts(run).await?;
     let (starts, mut advice) = (starts.as_ref(), Advice::default());
-    let agent = starts.map(|starts| starts.agent.as_str());
-    let listing = gate.run(run, agent, RUN_INTENTS_MAX).await?.unwrap_or_default();
-    advice.has_gate_write = has_gate_write(gate, &listing.intents).await?;
+    let listing = journal::list(gate, run, starts).await?;
+    if let Some(listing) = &listing {
+        advice.has_gate_write = has_gate_write(gate, &listing.intents).await?;
+    }
     if !asker.has_work_left {
         return Ok(advice);
     }
@@ -133,14 +134,14 @@ pub(crate) async fn advise(gate: &Gate, run: &str, asker: Asker<'_>) -> Result<A
         return Ok(Advice { obstacle: Some(SUPERSEDED.into()), ..advice });
     }
     let read = async {
-        let listed = journal::list(gate, run, starts, asker.is_job).await?;
+        let listed = journal::require_complete(listing, starts, asker.is_job)?;
         journal::read(gate, listed, starts, asker.is_job).await
     };
     match read.await {
         Ok(journal) => {
             let mut waiting = journal.entries.iter().filter(|entry| entry.state == State::Waiting);
             advice.has_diverged = waiting.any(|entry| entry.has_diverged);
-            if asker.is_job || starts.is_some_and(|starts| starts.has_unfinished) {
+            if journal::needs_acceptance(starts, asker.is_job) {
                 advice.unaccepted = journal.after_errors;
             }
         }

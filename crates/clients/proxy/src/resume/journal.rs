@@ -31,10 +31,18 @@ pub(super) struct Journal {
     pub(super) after_errors: Vec<Listed>,
 }
 
-/// Lists the intents of a run, and refuses a list that may lack some.
+/// Lists the intents of a run. Returns `None` if there are too many.
 pub(super) async fn list(
     gate: &Gate,
     run: &str,
+    starts: Option<&Starts>,
+) -> Result<Option<Listing>, client::Error> {
+    gate.run(run, starts.map(|starts| starts.agent.as_str()), RUN_INTENTS_MAX).await
+}
+
+/// The intents of a listing, which is refused if it may lack some.
+pub(super) fn require_complete(
+    listing: Option<Listing>,
     starts: Option<&Starts>,
     is_job: bool,
 ) -> Result<Vec<Listed>, Refusal> {
@@ -43,8 +51,6 @@ pub(super) async fn list(
             "{why}. Check what it has written, and do the rest under a new name"
         ))
     };
-    let agent = starts.map(|starts| starts.agent.as_str());
-    let listing = gate.run(run, agent, RUN_INTENTS_MAX).await?;
     let Listing { intents, live_since_ms } =
         listing.ok_or_else(|| refuse(&format!("it has more than {RUN_INTENTS_MAX} writes")))?;
     if intents.first().is_some_and(|first| first.age.as_secs() > RESUME_DAYS * 24 * 60 * 60) {
@@ -58,6 +64,11 @@ pub(super) async fn list(
         return Err(refuse("its earlier writes may have moved to the archive"));
     }
     Ok(intents)
+}
+
+/// Whether the next start needs its user to accept any writes that followed an error.
+pub(super) fn needs_acceptance(starts: Option<&Starts>, is_job: bool) -> bool {
+    is_job || starts.is_some_and(|starts| starts.has_unfinished)
 }
 
 /// Reads the proxy's writes among the intents of a run.
