@@ -104,8 +104,9 @@ async fn a_replaced_cluster_sends_nothing_until_an_operator_goes_back_to_it() {
     let outcome = json!({ "outcome": "succeeded", "reason": "the other cluster has paid it" });
     old.reviewer.post(&["v1", "intents", &payout, "resolve"], &outcome).await.unwrap();
     old.admin.post(&["v1", "cluster", "end-precaution"], &json!({})).await.unwrap();
-    assert_eq!(rehearse(&old, &[]).1["cluster_id"], old_id);
     reach_every_place(&old, &requests, "old").await;
+    // It sends nothing until its backup records the return, so a restore now chooses it.
+    assert_eq!(rehearse(&old, &[]).1["cluster_id"], old_id);
     assert_mode(&old, "production").await;
     requests.lock().unwrap().clear();
     new.start_again().await;
