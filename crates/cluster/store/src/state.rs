@@ -6,6 +6,7 @@
 //! only up to [`StateStore::flushed_index`].
 
 mod backup;
+mod buffer;
 mod changes;
 mod compaction;
 mod damage;
@@ -21,6 +22,7 @@ mod rewrite;
 mod row_map;
 mod scan;
 mod snapshot;
+mod stored;
 mod versions;
 
 use std::ops::ControlFlow;
@@ -75,6 +77,8 @@ pub struct AppliedMeta {
 /// What was written, and how much of it a crash would lose.
 struct Written {
     applied: Option<AppliedMeta>,
+    /// The position of the database. Later entries are in the buffer.
+    stored: Option<AppliedMeta>,
     unflushed_bytes: u64,
     unflushed_deletions: usize,
     flushed: Option<u64>,
@@ -88,7 +92,15 @@ impl Written {
         let applied = generation.applied()?;
         let flushed = applied.as_ref().map(|applied| applied.index);
         let pass = Pass::resumed(generation)?;
-        Ok(Self { applied, unflushed_bytes: 0, unflushed_deletions: 0, flushed, pass, erasure })
+        Ok(Self {
+            stored: applied.clone(),
+            applied,
+            unflushed_bytes: 0,
+            unflushed_deletions: 0,
+            flushed,
+            pass,
+            erasure,
+        })
     }
 }
 
@@ -135,12 +147,55 @@ impl StateStore {
         })
     }
 
-    /// Writes rows atomically together with the index up to which they are applied.
+    /// Writes rows atomically together with the index up to which they are applied. Reads see them
+    /// at once, although they may wait in a buffer.
     ///
     /// # Errors
     /// If the write fails; the node must stop then.
     pub fn write(&self, writes: &Writes, applied: &AppliedMeta) -> Result<(), StoreError> {
         let mut written = self.written.lock();
+        let generation = self.generation();
+        let writing = Timer::begin(&self.meters.write_seconds);
+        if !generation.buffer.add(writes, applied.index) {
+            self.empty_buffer(&mut written)?;
+            if !generation.buffer.add(writes, applied.index) {
+                self.store(&mut written, writes, applied)?;
+            }
+        }
+        writing.done();
+        // A restart replays every write, including those that never reach the database.
+        written.unflushed_bytes += writes.byte_count() as u64;
+        written.unflushed_deletions += writes.deletion_count();
+        written.applied = Some(applied.clone());
+        Ok(())
+    }
+
+    /// Moves the buffered rows to the database, where scans find them faster. They are durable only
+    /// after a flush.
+    ///
+    /// # Errors
+    /// If the write fails; the node must stop then.
+    pub fn store_buffer(&self) -> Result<(), StoreError> {
+        self.empty_buffer(&mut self.written.lock())
+    }
+
+    fn empty_buffer(&self, written: &mut Written) -> Result<(), StoreError> {
+        let generation = self.generation();
+        let buffered = generation.buffer.content();
+        if let Some(applied) = buffered.applied.and(written.applied.clone()) {
+            self.store(written, &buffered.rows, &applied)?;
+            generation.buffer.clear();
+        }
+        Ok(())
+    }
+
+    /// Makes one write of the database.
+    fn store(
+        &self,
+        written: &mut Written,
+        writes: &Writes,
+        applied: &AppliedMeta,
+    ) -> Result<(), StoreError> {
         let generation = self.generation();
         let mut rows = writes.sorted();
         if Bug::LeafDropped.is_planted() {
@@ -148,9 +203,8 @@ impl StateStore {
         }
         let mut hot_rows: Vec<_> =
             rows.iter().filter(|(key, _)| hot::is_cached(key)).copied().collect();
-        let writing = Timer::begin(&self.meters.write_seconds);
         let mut changes = Changes::default();
-        generation::add_applied(&mut changes, applied, written.applied.as_ref());
+        generation::add_applied(&mut changes, applied, written.stored.as_ref());
         let level = writes.get(&table::meta(Meta::FeatureLevel)).flatten();
         let begins = level.is_some_and(|level| generation.add_format_of(&mut changes, level));
         if begins && !rewrite::finds_plain_row(&generation)? {
@@ -164,16 +218,13 @@ impl StateStore {
         changes.add_rows(&generation, &rows)?;
         crash_point("state.write.before");
         generation.hot.writing();
-        let bytes = generation.store(changes)?;
-        writing.done();
+        generation.store(changes)?;
         if Bug::HotRowsStale.is_planted() {
             hot_rows.clear();
         }
         generation.hot.written(&hot_rows, applied.index);
         crash_point("state.write.after");
-        written.unflushed_bytes += bytes;
-        written.unflushed_deletions += rows.iter().filter(|(_, value)| value.is_none()).count();
-        written.applied = Some(applied.clone());
+        written.stored = Some(applied.clone());
         Ok(())
     }
 
@@ -206,7 +257,7 @@ impl StateStore {
             || applied.saturating_sub(flushed) >= FLUSH_ENTRIES
     }
 
-    /// Bytes that the next flush has to write.
+    /// Bytes that were written since the last flush.
     #[must_use]
     pub fn unflushed_bytes(&self) -> u64 {
         self.written.lock().unflushed_bytes
@@ -218,7 +269,8 @@ impl StateStore {
     /// If the flush fails; nothing counts as flushed then.
     pub fn flush(&self) -> Result<(), StoreError> {
         let (applied, bytes, deletions) = {
-            let written = self.written.lock();
+            let mut written = self.written.lock();
+            self.empty_buffer(&mut written)?;
             let applied = written.applied.as_ref().map(|applied| applied.index);
             (applied, written.unflushed_bytes, written.unflushed_deletions)
         };
@@ -310,6 +362,13 @@ impl StateStore {
 
     fn generation(&self) -> Arc<Generation> {
         self.live.read().clone()
+    }
+}
+
+impl Drop for StateStore {
+    /// The database flushes its rows when it closes. After a failure, the log still has them.
+    fn drop(&mut self) {
+        _ = self.store_buffer();
     }
 }
 

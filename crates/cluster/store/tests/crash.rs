@@ -52,11 +52,14 @@ fn work_on_log(dir: &Path) {
     promise("purged 4500");
 }
 
-/// State: writes, a flush, a checkpoint, writes.
+/// State: writes, a flush, a checkpoint, writes. The last ones stay in the buffer.
 fn work_on_state(dir: &Path) {
     let state = StateStore::open(dir, &MASTER).expect("open");
     for index in 0..20 {
         common::write(&state, index);
+        if index % 4 == 2 {
+            state.store_buffer().expect("store");
+        }
         if index == 9 {
             state.flush().expect("flush");
             promise("flushed 9");

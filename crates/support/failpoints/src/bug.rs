@@ -91,11 +91,13 @@ pub enum Bug {
     ArchiveSkipsReadBack,
     /// Intents move to the archive although they have changed since their upload.
     ArchiveIgnoresDigest,
+    /// A deletion cancels a row in the state's buffer, although the database has an older value.
+    BufferCancelsStoredRow,
 }
 
 impl Bug {
     /// All of them.
-    pub const ALL: [Self; 43] = [
+    pub const ALL: [Self; 44] = [
         Self::ReadsOwnState,
         Self::ReadsWithoutRound,
         Self::ReadsUnapplied,
@@ -139,6 +141,7 @@ impl Bug {
         Self::UploadAssumedStored,
         Self::ArchiveSkipsReadBack,
         Self::ArchiveIgnoresDigest,
+        Self::BufferCancelsStoredRow,
     ];
 
     /// Its name on the command line.
@@ -187,6 +190,7 @@ impl Bug {
             Self::UploadAssumedStored => "upload-assumed-stored",
             Self::ArchiveSkipsReadBack => "archive-skips-read-back",
             Self::ArchiveIgnoresDigest => "archive-ignores-digest",
+            Self::BufferCancelsStoredRow => "buffer-cancels-stored-row",
             Self::ForkSigned => "fork-signed",
         }
     }

@@ -1,5 +1,5 @@
 //! Keeps restarts short and the log bounded: flushes, snapshots, and with them purges. Also checks
-//! the free disk space.
+//! the free disk space, and empties the state's buffer, which slows down scans.
 //!
 //! Invariant: a snapshot flushes the state before Raft learns of it, and Raft purges only entries
 //! before a snapshot, so nothing leaves the log that is needed after a power failure.
@@ -39,11 +39,19 @@ pub(crate) async fn run(core: Arc<Core>) {
             () = tokio::time::sleep(INTERVAL) => {}
         }
         let looking = core.clone();
-        let look = move || looking.disk.look(&looking.config.data_dir);
+        let look = move || {
+            looking.disk.look(&looking.config.data_dir);
+            looking.state.store_buffer()
+        };
         // A check that panicked leaves the last result.
-        _ = platform::blocking(look).await;
+        let stored = platform::blocking(look).await;
         if core.disk.is_at_end() {
             return strain::stop_without_room(&core).await;
+        }
+        if let Ok(Err(error)) = stored {
+            tracing::error!(%error, "cannot write the state, stopping");
+            core.fail(error.to_string());
+            return;
         }
         if (quiet.is_time_to_flush(core.state.unflushed_bytes()) || core.state.needs_flush())
             && let Err(error) = flush(&core).await

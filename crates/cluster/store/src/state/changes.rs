@@ -8,8 +8,8 @@ use std::borrow::Cow;
 use crate::engine::{DB, ReadOptions, WriteBatch, family};
 use crate::error::{Context as _, StoreError};
 
-use super::generation::{Generation, META, ROW_FAMILIES, family_of};
-use super::layout::{self, Form, Paging, SINGLES};
+use super::generation::{Generation, META};
+use super::layout::{self, Form, Paging, ROW_FAMILIES, SINGLES, family_of};
 use super::page::{self, Page, SLOTS, Slot};
 
 /// The most bytes that a batch has around a row under 16 KiB.

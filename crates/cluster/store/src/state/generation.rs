@@ -25,18 +25,13 @@ use crate::keyring::{Keyring, MasterKey};
 use super::AppliedMeta;
 use super::Damage;
 use super::SnapshotFile;
+use super::buffer::Buffer;
 use super::changes::Changes;
 use super::hot::Hot;
-use super::layout;
+use super::layout::{self, ROW_FAMILIES, family_of};
 use super::rewrite::Rewrite;
 use super::versions::Versions;
 
-/// Column families of rows, in the order of [`family_of`].
-pub(super) const ROW_FAMILIES: [&str; 7] = [
-    "rows", // All that is small.
-    "intents", "contents", PAYLOADS, "leaves", "replies", "terms",
-];
-const PAYLOADS: &str = "payloads";
 /// Where a submit looks for its windows and keys, its id and its reply.
 const PROBED: [&str; 3] = ["rows", "intents", "replies"];
 /// Column family of this node's own data, such as the applied entry and the membership.
@@ -52,29 +47,6 @@ pub(super) const FORMAT: u64 = 9;
 const GUARDED_FORMAT: u64 = 10;
 /// Rows in the forms of [`super::layout`], from [`types::Feature::Encryption`] on.
 const ENCRYPTED_FORMAT: u64 = 11;
-
-/// The column family of a row. Stored replies are few, and every command looks for one that does
-/// not exist: in a small family that is fast. Tables that make up most of the bytes and grow at
-/// their end are separate, each in its own family: while one namespace is busy their table files
-/// hardly overlap, so that compaction moves them to the second level unchanged, and a row is
-/// inserted in memory next to the last one.
-pub(super) fn family_of(key: &[u8]) -> usize {
-    const INTENTS: u8 = Table::Intents as u8;
-    const CONTENTS: u8 = Table::Contents as u8;
-    const PAYLOADS: u8 = Table::Payloads as u8;
-    const LEAVES: u8 = Table::Leaves as u8;
-    const REPLIES: u8 = Table::Replies as u8;
-    const TERMS: u8 = Table::LeafTerms as u8;
-    match key.get(4) {
-        Some(&INTENTS) => 1,
-        Some(&CONTENTS) => 2,
-        Some(&PAYLOADS) => 3,
-        Some(&LEAVES) => 4,
-        Some(&REPLIES) => 5,
-        Some(&TERMS) => 6,
-        _ => 0,
-    }
-}
 
 /// The number of a generation; its directory is `state/gen-<n>`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
@@ -130,6 +102,7 @@ pub(super) struct Generation {
     is_encrypted: AtomicBool,
     /// Cleared after the last row of an encrypted table has lost its plain form, and never set.
     has_plain_rows: AtomicBool,
+    pub(super) buffer: Buffer,
     pub(super) hot: Hot,
     pub(super) policies: Versions<PolicySet>,
     pub(super) destinations: Versions<Vec<Destination>>,
@@ -162,6 +135,7 @@ impl Generation {
             current: ReadOptions::default(),
             is_encrypted: AtomicBool::new(is_encrypted),
             has_plain_rows: AtomicBool::new(has_plain_rows || !is_encrypted),
+            buffer: Buffer::default(),
             hot: Hot::default(),
             policies: Versions::default(),
             destinations: Versions::default(),

@@ -1,7 +1,8 @@
 //! In-memory cache of the rows that nearly every command reads: active policies, keys, principals,
 //! counters, the accounts of budgets. A smaller part keeps the intents that callers have read.
 //!
-//! Promise: a cached row equals the stored one; a write that changes it changes both.
+//! Promise: a cached row equals the one in the database; a write that changes it changes both.
+//! Newer rows are in the [buffer](super::buffer), which is read first.
 //! Invariant: a row that was read is cached only if nothing was written meanwhile, and a view uses
 //! the cache only until the next write.
 

@@ -1,11 +1,18 @@
-//! Where the rows of the ledger are in the database, from format 11 on.
+//! Where the rows of the ledger are in the database.
 //!
-//! A row has one of three [`Form`]s, each with its own range of keys. The ledger sees none of
-//! this: its rows, and so the hash of the state, are the same in every format.
+//! From format 11 on, a row has one of three [`Form`]s, each with its own range of keys. The ledger
+//! sees none of this: its rows, and so the hash of the state, are the same in every format.
 //! Invariant: the form of a row follows from its key alone, and a table is encrypted unless it is
 //! listed in [`PLAIN`]. docs/development/decisions/0010-what-a-submit-costs.md gives the reasons.
 
 use ledger::forms::table::Table;
+
+/// Column families of rows, in the order of [`family_of`].
+pub(super) const ROW_FAMILIES: [&str; 7] = [
+    "rows", // All that is small.
+    "intents", "contents", PAYLOADS, "leaves", "replies", "terms",
+];
+const PAYLOADS: &str = "payloads";
 
 /// Begins the key of a row that is encrypted on its own. No namespace begins with it.
 pub(super) const SINGLES: u8 = 0xfe;
@@ -52,6 +59,29 @@ pub(super) struct Paging {
     at: usize,
     /// The bytes after it.
     suffix: &'static [u8],
+}
+
+/// The column family of a row. Stored replies are few, and every command looks for one that does
+/// not exist: in a small family that is fast. Tables that make up most of the bytes and grow at
+/// their end are separate, each in its own family: while one namespace is busy their table files
+/// hardly overlap, so that compaction moves them to the second level unchanged, and a row is
+/// inserted in memory next to the last one.
+pub(super) fn family_of(key: &[u8]) -> usize {
+    const INTENTS: u8 = Table::Intents as u8;
+    const CONTENTS: u8 = Table::Contents as u8;
+    const PAYLOADS: u8 = Table::Payloads as u8;
+    const LEAVES: u8 = Table::Leaves as u8;
+    const REPLIES: u8 = Table::Replies as u8;
+    const TERMS: u8 = Table::LeafTerms as u8;
+    match key.get(4) {
+        Some(&INTENTS) => 1,
+        Some(&CONTENTS) => 2,
+        Some(&PAYLOADS) => 3,
+        Some(&LEAVES) => 4,
+        Some(&REPLIES) => 5,
+        Some(&TERMS) => 6,
+        _ => 0,
+    }
 }
 
 /// The tables to which every submit adds a row whose number follows that of the previous submit.

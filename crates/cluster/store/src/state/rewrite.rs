@@ -16,8 +16,8 @@ use crate::error::{Context as _, StoreError};
 use crate::keyring::{KeyNumber, key_number};
 
 use super::changes::Changes;
-use super::generation::{self, Generation, ROW_FAMILIES};
-use super::layout::{self, Form, PREFIX_BYTES, SINGLES};
+use super::generation::{self, Generation};
+use super::layout::{self, Form, PREFIX_BYTES, ROW_FAMILIES, SINGLES};
 use super::{StateStore, Written, page};
 
 const META_REWRITE: &[u8] = b"rewrite";

@@ -10,8 +10,7 @@ use crate::engine::DBRawIterator;
 use crate::error::{Context as _, StoreError};
 use crate::keyring::Keyring;
 
-use super::generation::{ROW_FAMILIES, family_of};
-use super::layout::{self, Form, PAGES, Paging, SINGLES};
+use super::layout::{self, Form, PAGES, Paging, ROW_FAMILIES, SINGLES, family_of};
 use super::page::{self, Page, SLOTS, Slot};
 
 /// The rows with `from <= key < to`, in one direction.

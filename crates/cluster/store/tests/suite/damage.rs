@@ -153,6 +153,7 @@ fn damage_that_a_compaction_finds_is_recorded() {
     node.state.erase_from_tables(0).unwrap_err();
     assert_eq!(node.check(), None);
     assert!(node.state.damage().what().is_some());
-    let refused = node.state.write(&ledger::forms::Writes::default(), &applied(2)).unwrap_err();
+    node.state.write(&ledger::forms::Writes::default(), &applied(2)).unwrap();
+    let refused = node.state.store_buffer().unwrap_err();
     assert!(store::reports_damage(&refused.to_string()), "{refused}");
 }

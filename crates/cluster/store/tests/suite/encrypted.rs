@@ -21,6 +21,7 @@ enum Step {
     /// Raises the level; after the first time, it is a rotation.
     Raise,
     Rewrite(usize),
+    StoreBuffer,
     Reopen,
 }
 
@@ -48,6 +49,7 @@ fn any_step() -> impl Strategy<Value = Step> {
         6 => vec((any_key(), prop::option::weighted(0.7, length)), 0..40).prop_map(Step::Write),
         2 => Just(Step::Raise),
         4 => (1..12_usize).prop_map(Step::Rewrite),
+        3 => Just(Step::StoreBuffer),
         1 => Just(Step::Reopen),
     ]
 }
@@ -92,6 +94,7 @@ proptest! {
                 },
                 Step::Raise => writes = raise_level(),
                 Step::Rewrite(steps) => (0..steps).for_each(|_| _ = store.rewrite_some().unwrap()),
+                Step::StoreBuffer => store.store_buffer().unwrap(),
                 Step::Reopen => {
                     store.flush().unwrap();
                     drop(store);

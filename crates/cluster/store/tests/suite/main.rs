@@ -1,6 +1,7 @@
 //! The log and the state on real files, and the script that compiles RocksDB.
 #![cfg(test)]
 
+mod buffer;
 #[path = "../common/mod.rs"]
 mod common;
 mod compiler;

@@ -1,5 +1,7 @@
 //! Views of the state while it is written.
 
+use std::sync::mpsc::{TryRecvError, channel};
+
 use ledger::forms::Writes;
 use ledger::forms::table::Table;
 use ledger::query::{Direction, Read};
@@ -8,7 +10,8 @@ use store::state::StateStore;
 use crate::common::{MASTER, applied, key};
 use crate::state::scan;
 
-/// Views share a cache of some rows, and of the absence of freezes.
+/// Views share a cache of some rows, and of the absence of freezes. Another thread keeps moving
+/// rows from the buffer to the database.
 #[test]
 fn views_see_whole_writes_while_they_share_cached_rows() {
     const WRITES: u64 = 20_000;
@@ -38,9 +41,18 @@ fn views_see_whole_writes_while_they_share_cached_rows() {
                 store.write(&writes, &applied(index)).expect("write");
             }
         });
+        let (done, is_done) = channel::<()>();
+        let store = &store;
+        threads.spawn(move || {
+            while is_done.try_recv() == Err(TryRecvError::Empty) {
+                store.store_buffer().expect("stored");
+                store.with_view(look).expect("view");
+            }
+        });
         while !writer.is_finished() {
             store.with_view(look).expect("view");
         }
+        drop(done);
     });
     assert_eq!(store.with_view(look).expect("view"), Some(WRITES));
 }

@@ -10,6 +10,7 @@ use core::hash::{BuildHasher, Hasher};
 use core::ops::{Bound, Range};
 use core::{fmt, iter};
 
+use failpoints::Bug;
 use hashbrown::{DefaultHashBuilder, HashTable};
 
 /// Bytes of a key that say which table it is of: namespace and table.
@@ -46,6 +47,8 @@ struct Row {
     previous: Option<usize>,
     /// It is no write any more.
     is_removed: bool,
+    /// The row is known not to have existed before its first write.
+    is_new: bool,
 }
 
 impl Writes {
@@ -56,7 +59,7 @@ impl Writes {
     }
 
     /// Makes room for more rows, with keys and values of this many bytes in all.
-    pub(crate) fn reserve(&mut self, more_rows: usize, more_bytes: usize) {
+    pub fn reserve(&mut self, more_rows: usize, more_bytes: usize) {
         let Self { bytes, rows, by_key, hasher, .. } = self;
         bytes.reserve(more_bytes);
         rows.reserve(more_rows);
@@ -65,6 +68,21 @@ impl Writes {
 
     /// Writes a row, or deletes it.
     pub fn insert(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.insert_row(key, value, false);
+    }
+
+    /// Adds the writes that were made after these, apart from their chores.
+    pub fn append(&mut self, later: &Self) {
+        for row in later.rows.iter().filter(|row| !row.is_removed) {
+            let (key, value) = later.show(row);
+            let is_new = row.is_new || Bug::BufferCancelsStoredRow.is_planted();
+            self.insert_row(key, value, is_new);
+        }
+    }
+
+    /// `is_new` counts only for the first write of a key.
+    #[inline]
+    fn insert_row(&mut self, key: &[u8], value: Option<&[u8]>, is_new: bool) {
         let value = value.map(|value| self.keep(value));
         let hash = hash_of(&self.hasher, key);
         if let Some(at) = self.find(hash, key) {
@@ -75,7 +93,7 @@ impl Writes {
         }
         let (at, kept) = (self.rows.len(), self.keep(key));
         let previous = self.by_table.insert(prefix_of(key), at);
-        self.rows.push(Row { key: kept, value, previous, is_removed: false });
+        self.rows.push(Row { key: kept, value, previous, is_removed: false, is_new });
         let Self { bytes, rows, by_key, hasher, .. } = self;
         let rehash = |at: &usize| hash_of(hasher, key_of(bytes, rows, *at));
         by_key.insert_unique(hash, at, rehash);
@@ -89,21 +107,36 @@ impl Writes {
     }
 
     /// The number of keys that were ever written.
-    pub(crate) fn len(&self) -> usize {
+    #[must_use]
+    pub fn key_count(&self) -> usize {
         self.rows.len()
     }
 
-    /// Removes the writes that `others` has too.
-    pub(crate) fn remove_equal(&mut self, others: &Self) {
-        for (key, value) in others.rows.iter().map(|row| others.show(row)) {
-            let at = self.find(hash_of(&self.hasher, key), key);
-            if let Some(at) = at.filter(|at| self.show(&self.rows[*at]).1 == value) {
-                self.rows[at].is_removed = true;
+    /// The bytes of all keys and values, including values that were replaced.
+    #[must_use]
+    pub fn byte_count(&self) -> usize {
+        self.bytes.len()
+    }
+
+    /// The number of rows that are deleted.
+    #[must_use]
+    pub fn deletion_count(&self) -> usize {
+        self.rows.iter().filter(|row| !row.is_removed && row.value.is_none()).count()
+    }
+
+    /// Takes some rows as they were before these writes. Removes the writes that leave such a row
+    /// as it was, and notes which rows are new.
+    pub(crate) fn compare_with(&mut self, before: &Self) {
+        for (key, value) in before.rows.iter().map(|row| before.show(row)) {
+            if let Some(at) = self.find(hash_of(&self.hasher, key), key) {
+                self.rows[at].is_removed = self.show(&self.rows[at]).1 == value;
+                self.rows[at].is_new = value.is_none();
             }
         }
     }
 
-    /// All rows in key order, in which a database writes them fastest.
+    /// All rows in key order, in which a database writes them fastest. A new row that was deleted
+    /// again is left out.
     #[must_use]
     pub fn sorted(&self) -> Vec<(&[u8], Option<&[u8]>)> {
         let mut found = Vec::with_capacity(self.rows.len());
@@ -134,7 +167,8 @@ impl Writes {
     /// The rows of a table, newest first.
     fn table(&self, newest: usize) -> impl Iterator<Item = (&[u8], Option<&[u8]>)> {
         let rows = iter::successors(self.rows.get(newest), |row| self.rows.get(row.previous?));
-        rows.filter(|row| !row.is_removed).map(|row| self.show(row))
+        let is_cancelled = |row: &Row| row.is_new && row.value.is_none();
+        rows.filter(move |row| !row.is_removed && !is_cancelled(row)).map(|row| self.show(row))
     }
 
     #[inline]

@@ -65,7 +65,7 @@ pub use self::outward::{
     Serving, channel_deliveries, delivery, executor, pending_deliveries, runnable, serving,
     waiting_orders, webhook,
 };
-pub use self::overlay::Overlay;
+pub use self::overlay::{Overlay, scan_over};
 pub use self::people::grants::{
     delegations, group, groups, principal_of, standing_approval, standing_approvals,
 };

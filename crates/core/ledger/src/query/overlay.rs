@@ -110,13 +110,15 @@ impl<R: Read> Overlay<R> {
 
     /// All writes so far, except those that are known to change nothing.
     pub fn into_writes(mut self) -> Writes {
-        self.writes.remove_equal(self.stored.get_mut());
+        self.writes.compare_with(self.stored.get_mut());
         self.writes
     }
 
     fn remember(&self, key: &[u8], row: Option<&[u8]>) {
         let mut stored = self.stored.borrow_mut();
-        if stored.len() < STORED_ROWS_MAX && row.is_none_or(|row| row.len() <= STORED_BYTES_MAX) {
+        if stored.key_count() < STORED_ROWS_MAX
+            && row.is_none_or(|row| row.len() <= STORED_BYTES_MAX)
+        {
             stored.insert(key, row);
         }
     }
@@ -150,14 +152,7 @@ impl<R: Read> Read for Overlay<R> {
         direction: Direction,
         visit: &mut Visit<'_>,
     ) -> Result<(), Fault> {
-        if from >= to {
-            return Ok(());
-        }
-        let over = self.writes.range(from, to).into_iter();
-        match direction {
-            Direction::Ascending => self.merge(over, from, to, direction, visit),
-            Direction::Descending => self.merge(over.rev(), from, to, direction, visit),
-        }
+        scan_over(&self.writes, &self.base, from, to, direction, visit)
     }
 
     fn compiled(&self, namespace: NamespaceId, version: u64) -> Result<Arc<PolicySet>, Fault> {
@@ -187,50 +182,62 @@ impl<R: Read> Read for Overlay<R> {
     }
 }
 
-impl<R: Read> Overlay<R> {
-    fn merge<'w>(
-        &self,
-        over: impl Iterator<Item = (&'w [u8], Option<&'w [u8]>)>,
-        from: &[u8],
-        to: &[u8],
-        direction: Direction,
-        visit: &mut Visit<'_>,
-    ) -> Result<(), Fault> {
-        let mut over = over.peekable();
-        let mut ended = false;
-        let before = |written: &[u8], stored: &[u8]| match direction {
-            Direction::Ascending => written < stored,
-            Direction::Descending => written > stored,
-        };
-        self.base.scan(from, to, direction, &mut |key, value| {
-            while let Some((written, row)) = over.next_if(|(written, _)| before(written, key)) {
-                if let Some(row) = row
-                    && visit(written, row).is_break()
-                {
-                    ended = true;
-                    return ControlFlow::Break(());
-                }
-            }
-            let flow = match over.next_if(|(written, _)| *written == key) {
-                Some((_, None)) => ControlFlow::Continue(()),
-                Some((written, Some(row))) => visit(written, row),
-                None => visit(key, value),
-            };
-            ended = flow.is_break();
-            flow
-        })?;
-        if ended {
-            return Ok(());
-        }
-        for (written, row) in over {
+/// Scans a base with writes over it.
+///
+/// # Errors
+/// [`Fault`] if the base cannot be read.
+pub fn scan_over(
+    writes: &Writes,
+    base: &dyn Read,
+    from: &[u8],
+    to: &[u8],
+    direction: Direction,
+    visit: &mut Visit<'_>,
+) -> Result<(), Fault> {
+    if from >= to {
+        return Ok(());
+    }
+    let mut over = writes.range(from, to);
+    if over.is_empty() {
+        return base.scan(from, to, direction, visit);
+    }
+    if direction == Direction::Descending {
+        over.reverse();
+    }
+    let mut over = over.into_iter().peekable();
+    let mut ended = false;
+    let before = |written: &[u8], stored: &[u8]| match direction {
+        Direction::Ascending => written < stored,
+        Direction::Descending => written > stored,
+    };
+    base.scan(from, to, direction, &mut |key, value| {
+        while let Some((written, row)) = over.next_if(|(written, _)| before(written, key)) {
             if let Some(row) = row
                 && visit(written, row).is_break()
             {
-                break;
+                ended = true;
+                return ControlFlow::Break(());
             }
         }
-        Ok(())
+        let flow = match over.next_if(|(written, _)| *written == key) {
+            Some((_, None)) => ControlFlow::Continue(()),
+            Some((written, Some(row))) => visit(written, row),
+            None => visit(key, value),
+        };
+        ended = flow.is_break();
+        flow
+    })?;
+    if ended {
+        return Ok(());
     }
+    for (written, row) in over {
+        if let Some(row) = row
+            && visit(written, row).is_break()
+        {
+            break;
+        }
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -262,6 +269,36 @@ mod tests {
             prop_assert_eq!(after, expected);
             for (key, row) in writes.sorted() {
                 prop_assert_ne!(base.0.get(key).map(Vec::as_slice), row);
+            }
+        }
+
+        /// Each batch has a few such steps, and is appended to the batches before it.
+        #[test]
+        fn appended_writes_delete_only_rows_that_the_base_has(
+            before in prop::collection::btree_map(0..6_u8, 0..3_u8, 0..6),
+            batches in prop::collection::vec(
+                prop::collection::vec((0..6_u8, option::weighted(0.5, 0..3_u8)), 0..4),
+                0..12,
+            ),
+        ) {
+            let rows = before.iter().map(|(key, row)| ([*key].into(), [*row].into()));
+            let base = MapState(rows.collect());
+            let (mut all, mut expected) = (Writes::new(), base.clone());
+            for steps in batches {
+                let mut overlay = Overlay::new(expected.clone());
+                for (key, row) in steps {
+                    overlay.get(&[key]).unwrap();
+                    overlay.write(&[key], row.as_ref().map(core::slice::from_ref));
+                }
+                let writes = overlay.into_writes();
+                expected.write(&writes);
+                all.append(&writes);
+            }
+            let mut after = base.clone();
+            after.write(&all);
+            prop_assert_eq!(after, expected);
+            for (key, row) in all.sorted() {
+                prop_assert!(row.is_some() || base.0.contains_key(key));
             }
         }
     }
