@@ -1,4 +1,4 @@
-//! A cache of the decoded rows that most commands of a session read, such as an agent and its key.
+//! A cache of the decoded rows that a session reads again and again: agents, keys, open intents.
 //!
 //! Invariant: an entry follows from the bytes of one row, and every write of that row removes it.
 
@@ -13,6 +13,9 @@ use types::codec::decode;
 use crate::forms::Fault;
 use crate::forms::table::inline::InlineKey;
 use crate::query::read::Read;
+
+/// A full cache is emptied, so that a command that reads many intents does not keep them all.
+const ROWS_MAX: usize = 1_024;
 
 /// The cache of an [`Overlay`](crate::query::Overlay).
 #[derive(Default)]
@@ -39,9 +42,13 @@ impl DecodedRows {
         }
     }
 
-    fn insert(&self, key: &InlineKey, row: Option<Rc<dyn Any>>) {
+    pub(super) fn insert(&self, key: &InlineKey, row: Option<Rc<dyn Any>>) {
         self.tables.set(self.tables.get() | table_bit(key));
-        self.rows.borrow_mut().insert(*key, row);
+        let mut rows = self.rows.borrow_mut();
+        if rows.len() >= ROWS_MAX {
+            rows.clear();
+        }
+        rows.insert(*key, row);
     }
 }
 
@@ -101,6 +108,7 @@ mod tests {
             let mut ledger = Overlay::new(base);
             for (written, value, read) in steps {
                 match value {
+                    Some(value) if value % 2 == 0 => ledger.put_decoded(&keys[written], value),
                     Some(value) => ledger.put_encoded(keys[written], &value),
                     None => ledger.delete(keys[written]),
                 }

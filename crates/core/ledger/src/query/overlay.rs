@@ -5,8 +5,10 @@
 //! Invariant: the base does not change while an overlay exists.
 
 use alloc::borrow::Cow;
+use alloc::rc::Rc;
 use alloc::sync::Arc;
 use alloc::vec::Vec;
+use core::any::Any;
 use core::cell::RefCell;
 use core::ops::ControlFlow;
 
@@ -15,6 +17,7 @@ use policy::PolicySet;
 use types::codec::{decode, encode_into};
 use types::{Channel, Destination, NamespaceId};
 
+use crate::forms::table::inline::InlineKey;
 use crate::forms::{Chores, Fault, Hashing, Writes, table};
 use crate::query::decoded::DecodedRows;
 use crate::query::read::{Direction, Read, Visit};
@@ -73,6 +76,12 @@ impl<R: Read> Overlay<R> {
         encode_into(&mut bytes, value);
         self.put(key, &bytes);
         self.encoded = bytes;
+    }
+
+    /// The same, and keeps the value for the next read. Its bytes must decode to an equal value.
+    pub(crate) fn put_decoded(&mut self, key: &InlineKey, value: impl Any + Encode<()>) {
+        self.put_encoded(key, &value);
+        self.decoded.insert(key, Some(Rc::new(value)));
     }
 
     /// Writes a row.

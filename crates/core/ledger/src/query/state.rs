@@ -133,7 +133,7 @@ pub fn agent(
     namespace: NamespaceId,
     id: AgentId,
 ) -> Result<Option<AgentRow>, Fault> {
-    row(ledger, &table::agent(namespace, id), |bytes| decode(bytes, "agent"))
+    Ok(decoded::row(ledger, &inline::agent(namespace, id), "agent")?.map(Rc::unwrap_or_clone))
 }
 
 /// Every principal of a namespace, oldest first, from `after` on, at most `limit`.
@@ -179,7 +179,7 @@ pub fn head(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<Option<Head>, Fault> {
-    row(ledger, &inline::intent(namespace, id), |bytes| decode(bytes, "intent"))
+    Ok(decoded::row(ledger, &inline::intent(namespace, id), "intent")?.map(Rc::unwrap_or_clone))
 }
 
 /// The head of an intent that another row names.
@@ -188,7 +188,17 @@ pub(crate) fn expect_head(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<Head, Fault> {
-    head(ledger, namespace, id)?.ok_or_else(|| missing("an intent"))
+    shared_head(ledger, namespace, id).map(Rc::unwrap_or_clone)
+}
+
+/// The same without a copy.
+pub(crate) fn shared_head(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    id: IntentId,
+) -> Result<Rc<Head>, Fault> {
+    decoded::row(ledger, &inline::intent(namespace, id), "intent")?
+        .ok_or_else(|| missing("an intent"))
 }
 
 /// The proposal in a revision of an intent, and its judgement.
@@ -216,9 +226,26 @@ pub(crate) fn shared_content(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Rc<Content>, Fault> {
+    Ok(shared_row(ledger, namespace, head)?.content.clone())
+}
+
+/// A [`ContentRow`] without its payload.
+pub(crate) struct SharedRow {
+    content: Rc<Content>,
+    pub(crate) windows: Vec<(Digest, u64)>,
+}
+
+pub(crate) fn shared_row(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Rc<SharedRow>, Fault> {
     let key = inline::content(namespace, head.id, head.revision);
-    decoded::derived(ledger, &key, |bytes| Ok(decode::<ContentRow>(bytes, "content")?.content))?
-        .ok_or_else(|| missing("an intent's content"))
+    let shared = decoded::derived(ledger, &key, |bytes| {
+        let ContentRow { content, windows, .. } = decode(bytes, "content")?;
+        Ok(SharedRow { content: Rc::new(content), windows })
+    })?;
+    shared.ok_or_else(|| missing("an intent's content"))
 }
 
 pub(crate) fn content_row(

@@ -36,9 +36,7 @@ impl Gate {
             if was_allowed && is_void {
                 return Ok(Holdup { reason: Some("ended"), frozen_by: None });
             }
-            let resource =
-                query::content(state, namespace, id, head.revision)?.proposal.destination;
-            Ok(query::holdup(state, namespace, &head, &resource, progress.time)?)
+            Ok(query::holdup(state, namespace, &head, progress.time)?)
         })?;
         Ok(holdup)
     }

@@ -171,7 +171,7 @@ pub(super) async fn read_rows(
         let equal = call.app.gate.equals().of(state, namespace, (&head, &content))?;
         let void_votes = decide::void_votes(state, namespace, &head, progress.time)?;
         let resource = &content.proposal.destination;
-        let holdup = query::holdup(state, namespace, &head, resource, progress.time)?;
+        let holdup = query::holdup(state, namespace, &head, progress.time)?;
         let waiting_for = call.app.gate.waiting_for(state, progress, namespace, &head)?;
         let (gate, waiting) = (&call.app.gate, waiting_for.as_ref());
         let too_few = equals::too_few(gate, state, progress, namespace, &head, &content, waiting)?;

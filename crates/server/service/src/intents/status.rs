@@ -20,8 +20,7 @@ pub(crate) fn read_status(
     waiting_for: Option<api::WaitingFor>,
     now: LogTime,
 ) -> Result<api::IntentStatus, Problem> {
-    let content = query::content(state, namespace, head.id, head.revision)?;
-    let holdup = query::holdup(state, namespace, head, &content.proposal.destination, now)?;
+    let holdup = query::holdup(state, namespace, head, now)?;
     Ok(api::IntentStatus {
         id: head.id.to_string(),
         status: head.phase.status().into(),

@@ -115,7 +115,7 @@ fn a_report_holds_back_the_intents_that_were_waiting() {
     let mut scene = Scene::of(true);
     let held_back = |scene: &Scene, intent: IntentId| {
         let head = scene.node.head(intent);
-        query::holdup(&scene.node.state, NS, &head, "phone", scene.node.now).unwrap().reason
+        query::holdup(&scene.node.state, NS, &head, scene.node.now).unwrap().reason
     };
     let (deposed, earlier, ordered) = (scene.epoch, scene.allowed(1), scene.allowed(2));
     scene.ask(ordered);

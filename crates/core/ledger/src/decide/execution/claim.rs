@@ -342,7 +342,7 @@ pub(crate) fn report_attempt(
     if order.executor.is_none() || order.report.is_some() {
         return Err(Refusal::AlreadyReported { id: order.id }.into());
     }
-    let head = state::expect_head(ledger, namespace, order.intent)?;
+    let head = state::shared_head(ledger, namespace, order.intent)?;
     let runs = matches!(head.phase, Phase::Claimed | Phase::InDoubt) && !order.waits();
     if order.status == OrderStatus::InDoubt && (!runs || head.execution != Some(order.id)) {
         return Ok(late(stamp, namespace, &order, command));

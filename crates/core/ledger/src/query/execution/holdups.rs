@@ -29,12 +29,11 @@ pub struct Holdup {
     pub frozen_by: Option<FreezeId>,
 }
 
-/// What holds back an intent for this resource.
+/// What holds back an intent.
 pub fn holdup(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     head: &Head,
-    resource: &str,
     now: LogTime,
 ) -> Result<Holdup, Fault> {
     if head.phase.is_terminal() {
@@ -53,7 +52,7 @@ pub fn holdup(
         _ if has_place && before_it(ledger, namespace, head)?.is_some() => Some("not_its_turn"),
         _ if waits_for_lookup(ledger, head)? => Some("lookup_unavailable"),
         _ if !is_running && is_under_way(ledger, namespace, head)? => {
-            of_destination(ledger, namespace, head, resource)?
+            of_destination(ledger, namespace, head)?
         }
         _ => None,
     };
@@ -83,8 +82,8 @@ fn of_destination(
     ledger: &(impl Read + ?Sized),
     namespace: NamespaceId,
     head: &Head,
-    resource: &str,
 ) -> Result<Option<&'static str>, Fault> {
+    let resource = &state::shared_content(ledger, namespace, head)?.proposal.destination;
     let Some(serving) = outward::serving(ledger, namespace, resource)? else { return Ok(None) };
     if head.phase != Phase::Claimed && breaker(ledger, namespace, &serving)?.is_some() {
         return Ok(Some("destination_paused"));

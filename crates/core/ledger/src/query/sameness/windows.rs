@@ -133,7 +133,7 @@ pub(crate) fn windows(
     if !head.has_windows {
         return Ok(Vec::new());
     }
-    let kept = state::content_row(ledger, namespace, head.id, head.revision)?.windows;
+    let kept = state::shared_row(ledger, namespace, head)?.windows.clone();
     if !kept.is_empty() {
         return Ok(kept);
     }

@@ -47,7 +47,7 @@ impl<R: Read> Recorder<R> {
         let Some(id) = intent else {
             return self.append(stamp, namespace, actor, None, body, detail);
         };
-        let head = state::expect_head(&self.ledger, namespace, id)?;
+        let head = state::shared_head(&self.ledger, namespace, id)?;
         let content = state::shared_content(&self.ledger, namespace, &head)?;
         let previous = Some(self.last_leaf(namespace, &head)?);
         let terms = self.intent_terms(&head, &content);
@@ -143,8 +143,7 @@ impl<R: Read> Recorder<R> {
         for ((namespace, id), leaf) in core::mem::take(&mut self.last_leaves) {
             let head = state::head(&self.ledger, namespace, id)?;
             if let Some(head) = head.filter(|head| head.last_leaf.is_some()) {
-                let head = Head { last_leaf: Some(leaf), ..head };
-                self.ledger.put_encoded(inline::intent(namespace, id), &head);
+                self.put_head(namespace, Head { last_leaf: Some(leaf), ..head })?;
             }
         }
         Ok(())

@@ -1,6 +1,8 @@
 //! Recording decisions on intents and changes of their phase: head, lists, windows, leaf.
 
-use types::codec::decode;
+use alloc::format;
+
+use types::codec::{decode, encode};
 use types::{Digest, Feature, LogTime, NamespaceId, Phase, Stamp};
 
 use crate::forms::Fault;
@@ -229,7 +231,16 @@ impl<R: Read> Recorder<R> {
             }
         }
         self.mark(&mut head, stamp, phase)?;
-        self.ledger.put_encoded(inline::intent(namespace, id), &head);
+        self.put_head(namespace, head)
+    }
+
+    /// Writes a head, and hands it on to the next steps of the session, which then need not decode
+    /// it. Nodes end their sessions at different entries, so it must equal what they would decode.
+    pub(crate) fn put_head(&mut self, namespace: NamespaceId, head: Head) -> Result<(), Fault> {
+        if self.is_checked && decode::<Head>(&encode(&head), "intent")? != head {
+            return Err(Fault(format!("the head of {} changes when it is stored", head.id)));
+        }
+        self.ledger.put_decoded(&inline::intent(namespace, head.id), head);
         Ok(())
     }
 

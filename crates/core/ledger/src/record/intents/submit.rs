@@ -114,7 +114,7 @@ impl<R: Read> Recorder<R> {
             };
             self.put_window(stamp.time, namespace, &window.fingerprint, &row)?;
         }
-        self.ledger.put_encoded(inline::intent(namespace, id), &head);
+        self.put_head(namespace, head.clone())?;
         self.submitted_leaves(
             stamp,
             namespace,

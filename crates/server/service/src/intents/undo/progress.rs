@@ -200,14 +200,12 @@ fn obstacle(
     if other.step_of().is_none() {
         return Ok(Some(format!("the end of {id}, which is still running")));
     }
-    let resource = query::content(state, namespace, id, other.revision)?.proposal.destination;
-    let holdup = query::holdup(state, namespace, other, &resource, now)?;
+    let holdup = query::holdup(state, namespace, other, now)?;
     if holdup.reason == Some("not_its_turn")
         && let Some(first) = query::before_it(state, namespace, other)?
         && let Some(head) = query::head(state, namespace, first)?
     {
-        let resource = query::content(state, namespace, first, head.revision)?.proposal.destination;
-        let holdup = query::holdup(state, namespace, &head, &resource, now)?;
+        let holdup = query::holdup(state, namespace, &head, now)?;
         let why = match (holdup.frozen_by, holdup.reason) {
             _ if head.phase == Phase::InDoubt => " and is in doubt; resolve it to continue".into(),
             (Some(freeze), _) => format!(" and is frozen by {freeze}; cancel it to continue"),
@@ -220,7 +218,8 @@ fn obstacle(
         (Some(freeze), _) => Some(format!("the end of the freeze {freeze}")),
         (None, Some(reason)) => Some(format!("{id}, which is held back: {reason}")),
         _ if other.phase == Phase::Allowed && other.runs_by.is_none() => {
-            Some(format!("a worker that restores calls to {resource}"))
+            let content = query::content(state, namespace, id, other.revision)?;
+            Some(format!("a worker that restores calls to {}", content.proposal.destination))
         }
         _ => None,
     })
