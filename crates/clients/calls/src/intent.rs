@@ -150,6 +150,12 @@ pub struct Intent {
 }
 
 impl Intent {
+    /// Whether the submit has created it, or has joined it before it started.
+    #[must_use]
+    pub fn is_own(&self) -> bool {
+        self.joined_in.is_none_or(Phase::is_waiting)
+    }
+
     /// An intent of which only the phase and the reasons are known.
     pub(crate) fn new(id: String, tool: String, phase: Phase, rules: String) -> Self {
         Self {

@@ -216,7 +216,7 @@ impl Checks {
         caller: &mut Caller,
     ) -> Result<Order, String> {
         let ends = Instant::now() + caller.wait;
-        let is_own = intent.joined_in.is_none_or(Phase::is_waiting);
+        let is_own = intent.is_own();
         let mut is_gates_write = is_own && intent.runs_on_approval;
         caller.if_late = intent.runs_on_approval.then(|| intent.may_still_run());
         tokio::select! {

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 
 use calls::{Gate, Listed, Listing, Phase, Sent, Starts};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
-use payloads::http::{DIVERGED, lasting_digest, lasting_metadata};
+use payloads::http::{has_diverged, lasting_digest, lasting_metadata};
 use payloads::json::canonical;
 use serde_json::Value;
 use types::Digest;
@@ -147,7 +147,7 @@ fn entry(sent: Sent) -> Option<(Entry, PastWrite)> {
     let entry = Entry {
         identity,
         state,
-        has_diverged: http[DIVERGED] == true,
+        has_diverged: has_diverged(&intent.origin),
         // Git sends no push for refs that are up to date.
         may_be_skipped: http["format"] == "git",
         is_accepted: false,

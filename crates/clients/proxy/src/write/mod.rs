@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use calls::json::raw;
 use calls::{Claim, Intent, Order, Outcome, Phase, Repeats, Submission, is_superseded};
-use payloads::http::DIVERGED;
+use payloads::http::has_diverged;
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::sync::{oneshot, watch};
@@ -118,9 +118,8 @@ impl Call {
             drop(turn);
             agent.note_writer(&write.resource, &intent);
             was_granted.store(order.is_some(), Relaxed);
-            let is_own = intent.joined_in.is_none_or(Phase::is_waiting);
             self.note_intent(
-                (is_own && intent.phase != Phase::Duplicate).then_some(intent.id.as_str()),
+                (intent.is_own() && intent.phase != Phase::Duplicate).then_some(intent.id.as_str()),
             );
             if let Some(order) = order {
                 return Ok(Next::Send(order, connecting.unwrap_or_default()));
@@ -148,7 +147,7 @@ impl Call {
         held_until: Instant,
     ) -> Result<Option<Next>, Refusal> {
         let (agent, joined_in) = (self.caller.agent.clone(), intent.joined_in);
-        let is_own = joined_in.is_none_or(Phase::is_waiting);
+        let is_own = intent.is_own();
         let patience = if is_own { self.upstream.service.timeout } else { self.running_wait() };
         // Giving up would close the start of a job.
         let patience = if self.ticket.is_some() {
@@ -266,7 +265,7 @@ impl Call {
                  {DECLARE_REPEATS}",
                 intent.id, intent.rules, self.upstream.service.idempotency_header
             );
-        } else if self.write.metadata["http"][DIVERGED] == true {
+        } else if has_diverged(&self.write.metadata) {
             message = format!(
                 "{message} If a field changes at each start, add it to the route's `ignore`. If \
                  the script skips what it has written, start it {}.",

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use calls::{Effect, Intent, Phase};
-use payloads::http::{DIVERGED, is_unmapped};
+use payloads::http::{DIVERGED, has_diverged, is_unmapped};
 use serde::Deserialize as _;
 use serde_json::Value;
 use tokio::time::Instant;
@@ -107,9 +107,9 @@ impl Call {
     /// Withdraws a hold that this write has joined, if only the other path of a resumed script has
     /// caused it, and this is no resume of that run. Returns whether the write must submit again.
     pub(super) async fn withdraw_diverged(&self, joined: &Intent) -> Result<bool, Refusal> {
-        let has_diverged = joined.origin["http"][DIVERGED] == true && joined.lacks_only_a_policy;
+        let is_needless = has_diverged(&joined.origin) && joined.lacks_only_a_policy;
         let is_resume = self.caller.attempt.is_some() && self.caller.run == joined.run;
-        if is_resume || !has_diverged || self.write.metadata["http"][DIVERGED] == true {
+        if is_resume || !is_needless || has_diverged(&self.write.metadata) {
             return Ok(false);
         }
         let why = "Only a resumed start had it held, and its script has started without resuming";

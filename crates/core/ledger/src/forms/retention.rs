@@ -11,6 +11,9 @@ use types::{AgentId, IntentId, LegalHoldId, LogIndex, LogTime, Phase, Salt, glob
 use crate::forms::archive::catalog::ArchiveEvent;
 use crate::forms::intents::head::Head;
 
+/// One day of log time, in milliseconds.
+pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
+
 /// See [`crate::forms::Command::PlaceLegalHold`].
 #[derive(Debug, Clone, PartialEq, Eq, Encode, Decode)]
 pub struct PlaceLegalHold {

@@ -7,9 +7,9 @@ use alloc::vec::Vec;
 use minicbor::{Decode, Encode};
 use types::{AgentId, Digest, LogTime, NamespaceId};
 
+use crate::forms::retention::DAY_MS;
 use crate::forms::table::{Table, with_digest};
 
-const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 /// How long the row of a run outlasts its last change, in milliseconds.
 pub const RUN_KEPT_MS: u64 = 90 * DAY_MS;
 /// How long after a restore the writes of a job or a resumed run are held, in milliseconds. The

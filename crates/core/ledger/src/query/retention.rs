@@ -11,6 +11,7 @@ use types::{Feature, LegalHoldId, LogTime, NamespaceId};
 
 use crate::forms::Fault;
 use crate::forms::intents::{Content, Head};
+pub use crate::forms::retention::DAY_MS;
 use crate::forms::retention::{LegalHold, PruningRow};
 use crate::forms::table::{self, Meta, Table};
 use crate::query::read::{Direction, Read};
@@ -72,9 +73,6 @@ pub fn legal_holds(
     })?;
     broken.map_or(Ok(holds), |error| Err(error.into()))
 }
-
-/// One day of log time, in milliseconds.
-pub const DAY_MS: u64 = 24 * 60 * 60 * 1_000;
 
 /// The progress of pruning in a namespace.
 pub(crate) fn pruning(

@@ -106,11 +106,17 @@ pub fn lasting_digest(payload: &Value, metadata: &Value) -> Option<Digest> {
     Some(Digest::of(canonical(&rest).as_bytes()))
 }
 
+/// Whether the metadata of a write has the mark [`DIVERGED`].
+#[must_use]
+pub fn has_diverged(metadata: &Value) -> bool {
+    metadata["http"][DIVERGED] == true
+}
+
 /// The canonical metadata of a [`DIVERGED`] write without the marks that have it held, so that it
 /// stays equal to the same write without them.
 #[must_use]
 pub fn lasting_metadata(metadata: &Value) -> Option<String> {
-    let mut rest = (metadata["http"][DIVERGED] == true).then(|| metadata.clone())?;
+    let mut rest = has_diverged(metadata).then(|| metadata.clone())?;
     let marks = [DIVERGED, "unmapped", "why_unmapped"];
     rest["http"].as_object_mut()?.retain(|name, _| !marks.contains(&name.as_str()));
     Some(canonical(&rest))
