@@ -228,10 +228,16 @@ bench-cluster: $(BUILD_GATE) ## compare three nodes with three members of etcd; 
 	@$(STAGE) bench-cluster cargo bench --workspace $(CARGO_FLAGS) --bench three_nodes -- \
 		--gate $(GATE) --etcd $(abspath $(or $(ETCD),$(TARGET)/etcd/etcd)) $(BENCH)
 
-.PHONY: bench-executed
-bench-executed: tools-postgresql $(BUILD_GATE) ## compare executed writes with an outbox in replicated PostgreSQL; BENCH='--rounds 1' changes a run
-	@$(STAGE) bench-executed cargo bench --workspace $(CARGO_FLAGS) --bench executed -- \
-		--gate $(GATE) $(BENCH)
+.PHONY: bench-executed install-restate
+WITH_RESTATE := $(if $(filter 0,$(RESTATE)),,benches/with-restate)
+BENCH_EXECUTED := cargo bench --workspace $(CARGO_FLAGS) --bench executed
+bench-executed: tools-postgresql $(if $(WITH_RESTATE),install-restate) $(BUILD_GATE) ## compare executed writes with an outbox in replicated PostgreSQL and with Restate; RESTATE=0 leaves Restate out; BENCH='--rounds 1' changes a run
+	@# Beside Restate, Cargo has no network from which to fetch crates.
+	@$(STAGE) build-bench $(BENCH_EXECUTED) --no-run
+	@$(STAGE) bench-executed $(WITH_RESTATE) $(BENCH_EXECUTED) -- --gate $(GATE) $(BENCH)
+
+install-restate: tools-restate
+	@$(STAGE) install-restate benches/with-restate
 
 .PHONY: bench-cost
 bench-cost: $(BUILD_GATE) ## compare the processor time of an intent with that of the older binary in BEFORE

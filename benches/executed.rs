@@ -1,5 +1,5 @@
 //! Executed writes, from the submit to the recorded outcome: three nodes compared with an outbox in
-//! PostgreSQL with two synchronous standbys.
+//! PostgreSQL with two synchronous standbys, and with three nodes of Restate.
 //!
 //! `cargo bench --workspace --bench executed -- --help` lists the options. Each measurement starts
 //! a new system, so that none pays for another's background work. Promise: a run fails unless every
@@ -26,6 +26,8 @@ mod outbox;
 mod postgres_server;
 #[path = "common/process.rs"]
 mod process;
+#[path = "executed/restate.rs"]
+mod restate;
 #[path = "common/run.rs"]
 mod run;
 #[path = "executed/steady.rs"]
@@ -51,7 +53,7 @@ use crate::numbers::{quotient_down, quotient_up};
 use crate::outbox::Duties;
 use crate::timing::Figures;
 
-/// Compares the writes that three nodes execute with those of an outbox in PostgreSQL.
+/// Compares the writes that three nodes execute with an outbox in PostgreSQL and with Restate.
 #[derive(Debug, Parser)]
 pub(crate) struct Options {
     /// Writes of each measurement, after a tenth as many to warm up
@@ -72,20 +74,28 @@ pub(crate) struct Options {
     /// Frozen intents of another destination
     #[arg(long, default_value_t = 20_000, value_parser = value_parser!(u64).range(1..))]
     frozen: u64,
-    /// Writes that each system has stored before its steady state is measured
+    /// Writes that the gate and the outbox have stored before their steady state is measured
     #[arg(long, default_value_t = 1_000_000)]
     stored: u64,
+    /// Writes of a round in the steady state; Restate's rounds have a sixth as many
+    // The default takes about as long as a window lasts, or longer.
+    #[arg(long, default_value_t = 60_000, value_parser = value_parser!(u64).range(1..))]
+    round_writes: u64,
     /// Makes only one of the comparisons
     #[arg(long)]
     only: Option<Comparison>,
     #[command(flatten)]
     place: run::CommonArgs,
+    #[command(flatten)]
+    restate: Option<restate::Programs>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, ValueEnum)]
 enum Comparison {
-    /// Writes a second in the steady state, against an outbox with the same duties
+    /// Writes a second in the steady state, against an outbox and Restate with the same duties
     Steady,
+    /// The steady state of the gate alone
+    Gate,
     /// Writes a second of a new cluster, against the plain outbox
     Outbox,
     /// Processor time, against accepted intents and beside frozen ones
@@ -99,6 +109,7 @@ enum Case {
     BesideFrozen,
     Executed,
     Outbox { claim_rows: u16 },
+    Restate,
 }
 
 fn main() -> ExitCode {
@@ -116,16 +127,23 @@ async fn run(options: &Options) -> Result<()> {
             options.concurrency
         );
     }
+    if options.restate.is_some() {
+        // Restate comes last, so its own check would fail only after minutes.
+        restate::require_only_loopback()?;
+    }
     let Options { writes, callers, concurrency, place, .. } = options;
     println!("machine      {}", Machine::of(place.home("executed-")?.path())?);
     println!("build        {}", place.build()?);
     println!("load         {writes} writes, {callers} callers, {concurrency} calls at once");
     println!("times        processor time for each write; `bench` is the callers, the target and");
-    println!("             the outbox's workers, and `other` is the rest of the machine");
-    if options.only != Some(Comparison::Steady) {
+    println!(
+        "             the outbox's workers, `service` is the code that Restate's servers call,"
+    );
+    println!("             and `other` is the rest of the machine");
+    if matches!(options.only, None | Some(Comparison::Outbox | Comparison::Cost)) {
         compare_new_systems(options).await?;
     }
-    if options.only.is_none_or(|only| only == Comparison::Steady) {
+    if matches!(options.only, None | Some(Comparison::Steady | Comparison::Gate)) {
         compare_steady_states(options).await?;
     }
     Ok(())
@@ -155,15 +173,29 @@ async fn compare_steady_states(options: &Options) -> Result<()> {
     println!("\nsteady state of the gate, with {stored} stored writes");
     let of_gate = gate::steady(options, place.home("executed-")?.path()).await?;
     let mut medians = BTreeMap::from([(Case::Executed, Figures::median(&of_gate))]);
+    if options.only != Some(Comparison::Gate) {
+        medians.append(&mut measure_other_steady_states(options).await?);
+    }
+    println!("\nsteady state, median of {rounds} rounds (ratios are rounded against the gate)");
+    print_summary(&medians, *frozen);
+    Ok(())
+}
+
+async fn measure_other_steady_states(options: &Options) -> Result<BTreeMap<Case, Figures>> {
+    let (mut medians, Options { stored, place, .. }) = (BTreeMap::new(), options);
     for &claim_rows in &options.claims {
         let (case, home) = (Case::Outbox { claim_rows }, place.home("executed-")?);
         println!("\nsteady state of the {case}, with {stored} stored writes");
         let of_outbox = outbox::executed(options, home.path(), claim_rows, Duties::Steady).await?;
         medians.insert(case, Figures::median(&of_outbox));
     }
-    println!("\nsteady state, median of {rounds} rounds (ratios are rounded against the gate)");
-    print_summary(&medians, *frozen);
-    Ok(())
+    if let Some(programs) = &options.restate {
+        println!("\nsteady state of Restate, in a new cluster");
+        let of_restate =
+            restate::steady(options, programs, place.home("executed-")?.path()).await?;
+        medians.insert(Case::Restate, Figures::median(&of_restate));
+    }
+    Ok(medians)
 }
 
 fn cases(options: &Options) -> Vec<Case> {
@@ -188,6 +220,7 @@ async fn measure(options: &Options, case: Case) -> Result<Figures> {
             let rounds = outbox::executed(options, home.path(), claim_rows, Duties::Plain).await?;
             Ok(Figures::median(&rounds))
         }
+        Case::Restate => unreachable!("Restate is measured only in the steady state"),
     }
 }
 
@@ -208,7 +241,7 @@ fn print_summary(medians: &BTreeMap<Case, Figures>, frozen: u64) {
                 "processor time, beside {frozen} frozen intents / beside none: {}",
                 quotient_up(other.servers_ns, gate.servers_ns)
             ),
-            Case::Outbox { .. } => println!(
+            Case::Outbox { .. } | Case::Restate => println!(
                 "writes a second, gate / {case}: {}",
                 quotient_down(gate.per_second, other.per_second)
             ),
@@ -223,6 +256,7 @@ impl fmt::Display for Case {
             Self::BesideFrozen => f.pad("gate, beside frozen"),
             Self::Executed => f.pad("gate"),
             Self::Outbox { claim_rows } => f.pad(&format!("outbox with claims of {claim_rows}")),
+            Self::Restate => f.pad("Restate"),
         }
     }
 }

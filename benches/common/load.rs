@@ -100,20 +100,31 @@ pub(crate) async fn counted<C: Caller>(
     numbers: &Numbers,
     calls: u64,
 ) -> Result<u64> {
+    Ok(u64::try_from(timed(callers, numbers, calls).await?.len())?)
+}
+
+/// The same, but returns the latency of each call.
+pub(crate) async fn timed<C: Caller>(
+    callers: &mut Vec<C>,
+    numbers: &Numbers,
+    calls: u64,
+) -> Result<Latencies> {
     let count = u64::try_from(callers.len())?;
     let each = calls.div_ceil(count.max(1));
     let mut tasks = JoinSet::new();
     for mut caller in callers.drain(..) {
         let numbers = numbers.clone();
         tasks.spawn(async move {
+            let mut latencies = Latencies::default();
             for _ in 0..each {
+                let sent = Instant::now();
                 caller.call(numbers.next()).await?;
+                latencies.add(sent.elapsed());
             }
-            Ok((caller, Latencies::default()))
+            Ok((caller, latencies))
         });
     }
-    joined(tasks, callers).await?;
-    Ok(each * count)
+    joined(tasks, callers).await
 }
 
 /// Calls are due at this rate, whether earlier ones are answered or not.

@@ -173,6 +173,11 @@ pub(crate) fn resident_kib(process: u32) -> Option<u64> {
     kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmRSS")
 }
 
+/// The most resident memory that a process has had.
+pub(crate) fn peak_resident_kib(process: u32) -> Option<u64> {
+    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmHWM")
+}
+
 /// The number in a line such as `MemTotal: 1024 kB`.
 fn kib(table: &str, name: &str) -> Option<u64> {
     after(table, name)?.split_whitespace().next()?.parse().ok()

@@ -1,16 +1,19 @@
 //! The gate's side: three nodes, with or without an `http` destination for the submitted intents.
 
 use std::path::Path;
+use std::time::Instant;
 
 use anyhow::{Context, Result};
 use client::{Client, Method, Request};
+use rustix::process::Signal;
 use serde_json::json;
 
 use crate::Options;
 use crate::callers::{RESOURCE, Submits};
 use crate::gates::{FLUSHED_AFTER, Gates};
 use crate::load::{Caller, Numbers, counted};
-use crate::steady::{self, priced_payload};
+use crate::machine::peak_resident_kib;
+use crate::steady::{self, Plan, priced_payload};
 use crate::target::{Target, plain_payload};
 use crate::timing::{Figures, Load, wait_for_count};
 
@@ -52,15 +55,21 @@ pub(crate) async fn steady(options: &Options, home: &Path) -> Result<Vec<Figures
     let (target, policies) = (Target::start().await?, home.join("policies"));
     std::fs::create_dir(&policies)?;
     std::fs::write(policies.join("gates.yaml"), steady::policy())?;
-    let gates = Gates::with_policies(&options.place.gate, home, &policies);
+    let mut gates = Gates::with_policies(&options.place.gate, home, &policies);
     let admin = gates.client("/admin_key");
     put_destinations(options, &admin, &target).await?;
 
     let callers = gates.submits(gates.leader().await, options.callers).await?;
     let mut load = Load::new(callers.into_iter().map(PricedSubmits).collect());
     let finished = async |writes| wait_until_executed(&target, &admin, writes).await;
-    let rounds =
-        steady::rounds(options, &mut load, options.stored, &gates.processes(), finished).await?;
+    let plan = Plan { stored: options.stored, round_writes: options.round_writes };
+    let rounds = steady::rounds(options, &mut load, plan, &gates.processes(), finished).await?;
+    let p99_us = Figures::median(&rounds).submit_p99_ns.div_ceil(1_000);
+    println!("  p99 of a submit, median of the rounds: {p99_us} us");
+    let peak_kib = gates.processes().into_iter().filter_map(peak_resident_kib).max();
+    let peak_mib = peak_kib.context("the memory of the nodes cannot be read")?.div_ceil(1_024);
+    println!("  peak resident memory of the largest node: {peak_mib} MiB");
+    print_restart(&mut gates).await;
     drop(gates);
     target.verify(load.submitted, priced_payload).await?;
     Ok(rounds)
@@ -70,6 +79,18 @@ impl Caller for PricedSubmits {
     async fn call(&mut self, number: u64) -> Result<()> {
         self.0.submit_allowed(&priced_payload(number)).await
     }
+}
+
+async fn print_restart(gates: &mut Gates) {
+    let nodes = gates.nodes();
+    gates.kill(&nodes, Signal::KILL);
+    let began = Instant::now();
+    nodes.iter().for_each(|node| gates.start_again(*node));
+    for node in nodes {
+        gates.ready(node).await;
+    }
+    let ms = began.elapsed().as_micros().div_ceil(1_000);
+    println!("  restart of all nodes after SIGKILL, until all are ready: {ms} ms");
 }
 
 async fn wait_until_executed(target: &Target, admin: &Client, writes: u64) -> Result<()> {

@@ -20,7 +20,7 @@ use crate::http::{HttpConnection, random_key};
 use crate::load::Caller;
 use crate::machine::family;
 use crate::postgres_server::{Installed, Server, settings};
-use crate::steady::{self, priced_payload};
+use crate::steady::{self, Plan, priced_payload};
 use crate::target::{Target, plain_payload};
 use crate::timing::{Figures, Load, wait_for_count};
 
@@ -123,7 +123,10 @@ pub(crate) async fn executed(
     let measured = async {
         match duties {
             Duties::Plain => Ok(vec![load.measure_warm(options.writes, &servers, finished).await?]),
-            Duties::Steady => steady::rounds(options, &mut load, 0, &servers, finished).await,
+            Duties::Steady => {
+                let plan = Plan { stored: 0, round_writes: options.round_writes };
+                steady::rounds(options, &mut load, plan, &servers, finished).await
+            }
         }
     };
     let rounds = tokio::select! {

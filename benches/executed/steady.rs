@@ -1,5 +1,5 @@
-//! The steady state: both systems have the same duties, have stored many writes, and expire dedup
-//! windows and budget bookings as fast as they get new ones.
+//! The steady state: all systems have the same duties, and their dedup windows and budget bookings
+//! end as fast as they get new ones. The gate and the outbox have also stored many writes.
 
 use std::time::{Duration, Instant};
 
@@ -11,11 +11,9 @@ use crate::load::Caller;
 use crate::timing::{Figures, Load};
 
 /// How long a dedup window and a booking last.
-const WINDOW: Duration = Duration::from_secs(20);
+pub(crate) const WINDOW: Duration = Duration::from_secs(20);
 const CUSTOMERS: u64 = 50_000;
-const BUDGET: u64 = 1_000;
-/// The writes of one round. They take about as long as a window lasts, or longer.
-const ROUND_WRITES: u64 = 60_000;
+pub(crate) const BUDGET: u64 = 1_000;
 
 /// Deletes the windows that have ended, and takes expired bookings out of the totals.
 pub(crate) const EXPIRE: [&str; 2] = [
@@ -25,6 +23,14 @@ pub(crate) const EXPIRE: [&str; 2] = [
      from (select customer, sum(cost) as cost from expired group by customer) as freed
      where budgets.customer = freed.customer",
 ];
+
+/// How many writes a system gets.
+#[derive(Clone, Copy)]
+pub(crate) struct Plan {
+    /// The least number before a round counts.
+    pub(crate) stored: u64,
+    pub(crate) round_writes: u64,
+}
 
 /// The payload of the other benchmarks, with a customer and a cost.
 pub(crate) fn priced_payload(number: u64) -> String {
@@ -87,19 +93,19 @@ end $$"
     )
 }
 
-/// Runs the load until `stored` writes are stored and the first windows have expired, and then
+/// Runs the load until the planned writes are stored and the first windows have expired, and then
 /// measures each round. `finished` is that of [`Load::measure`].
 pub(crate) async fn rounds<C: Caller>(
     options: &Options,
     load: &mut Load<C>,
-    stored: u64,
+    plan: Plan,
     servers: &[u32],
     finished: impl AsyncFn(u64) -> Result<()>,
 ) -> Result<Vec<Figures>> {
     let (began, mut rounds) = (Instant::now(), Vec::new());
     while rounds.len() < options.rounds as usize {
-        let is_steady = load.submitted >= stored && began.elapsed() >= WINDOW;
-        let figures = load.measure(ROUND_WRITES, servers, &finished).await?;
+        let is_steady = load.submitted >= plan.stored && began.elapsed() >= WINDOW;
+        let figures = load.measure(plan.round_writes, servers, &finished).await?;
         let stage = if is_steady { "measured" } else { "filling" };
         println!("  {stage:<9}{:>9} writes   {figures}", load.submitted);
         rounds.extend(is_steady.then_some(figures));

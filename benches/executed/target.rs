@@ -1,4 +1,4 @@
-//! The HTTP service that both systems write to. It answers at once and keeps every body. It ignores
+//! The HTTP service that all systems write to. It answers at once and keeps every body. It ignores
 //! idempotency keys, so that a repeated call is noticed.
 
 use std::collections::HashMap;
@@ -39,10 +39,13 @@ impl Target {
         Ok(Self { address, bodies, _server: server })
     }
 
+    pub(crate) async fn calls(&self) -> Result<u64> {
+        Ok(u64::try_from(self.bodies.lock().await.len())?)
+    }
+
     /// Waits for this many calls. Unlike polling a system, that does not slow the system down.
     pub(crate) async fn wait_for_calls(&self, calls: u64) -> Result<()> {
-        let count = async || Ok(u64::try_from(self.bodies.lock().await.len())?);
-        wait_for_count("calls at the target", calls, count).await
+        wait_for_count("calls at the target", calls, async || self.calls().await).await
     }
 
     /// Checks that the payload of each write arrived exactly once, and that nothing else did.

@@ -5,18 +5,20 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
 
-use crate::load::{Caller, Numbers, counted};
+use crate::load::{Caller, Numbers, timed};
 use crate::machine::{NS_PER_TICK, Ticks};
 use crate::numbers::median;
 
 const POLL_EVERY: Duration = Duration::from_millis(5);
 /// A count that does not change for this long fails the run.
-const STALL_MAX: Duration = Duration::from_secs(30);
+pub(crate) const STALL_MAX: Duration = Duration::from_secs(30);
 
 /// The result of a measurement. Processor times are those of one write.
 pub(crate) struct Figures {
     pub(crate) per_second: u64,
+    pub(crate) submit_p99_ns: u64,
     pub(crate) servers_ns: u64,
+    service_ns: u64,
     bench_ns: u64,
     other_ns: u64,
 }
@@ -26,11 +28,13 @@ pub(crate) struct Load<C> {
     callers: Vec<C>,
     numbers: Numbers,
     pub(crate) submitted: u64,
+    /// A process that the servers call to do a part of their work.
+    pub(crate) service: Option<u32>,
 }
 
 impl<C: Caller> Load<C> {
     pub(crate) fn new(callers: Vec<C>) -> Self {
-        Self { callers, numbers: Numbers::default(), submitted: 0 }
+        Self { callers, numbers: Numbers::default(), submitted: 0, service: None }
     }
 
     /// Warms up with a tenth of the writes, and then measures.
@@ -54,18 +58,23 @@ impl<C: Caller> Load<C> {
     ) -> Result<Figures> {
         let bench = [std::process::id()];
         let (servers_before, bench_before) = (Ticks::read(servers), Ticks::read(&bench));
+        let service_before = Ticks::read(self.service.as_slice());
         let began = Instant::now();
-        let writes = counted(&mut self.callers, &self.numbers, writes).await?;
+        let latencies = timed(&mut self.callers, &self.numbers, writes).await?;
+        let writes = u64::try_from(latencies.len())?;
         self.submitted += writes;
         finished(self.submitted).await?;
         let took_us = u64::try_from(began.elapsed().as_micros())?;
         let (server_ticks, rest_ticks) = Ticks::read(servers).since(&servers_before);
         let (bench_ticks, _) = Ticks::read(&bench).since(&bench_before);
+        let (service_ticks, _) = Ticks::read(self.service.as_slice()).since(&service_before);
         Ok(Figures {
             per_second: writes * 1_000_000 / took_us.max(1),
+            submit_p99_ns: latencies.quantiles().p99_ns,
             servers_ns: server_ticks * NS_PER_TICK / writes,
+            service_ns: service_ticks * NS_PER_TICK / writes,
             bench_ns: bench_ticks * NS_PER_TICK / writes,
-            other_ns: rest_ticks.saturating_sub(bench_ticks) * NS_PER_TICK / writes,
+            other_ns: rest_ticks.saturating_sub(bench_ticks + service_ticks) * NS_PER_TICK / writes,
         })
     }
 }
@@ -75,7 +84,9 @@ impl Figures {
         let of = |field: fn(&Self) -> u64| median(&rounds.iter().map(field).collect::<Vec<_>>());
         Self {
             per_second: of(|round| round.per_second),
+            submit_p99_ns: of(|round| round.submit_p99_ns),
             servers_ns: of(|round| round.servers_ns),
+            service_ns: of(|round| round.service_ns),
             bench_ns: of(|round| round.bench_ns),
             other_ns: of(|round| round.other_ns),
         }
@@ -84,10 +95,13 @@ impl Figures {
 
 impl fmt::Display for Figures {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [servers, bench, other] =
-            [self.servers_ns, self.bench_ns, self.other_ns].map(|ns| ns.div_ceil(1_000));
-        let rate = self.per_second;
-        write!(f, "{rate:>6}/s; servers {servers} us, bench {bench} us, other {other} us")
+        let times_ns = [self.servers_ns, self.service_ns, self.bench_ns, self.other_ns];
+        let [servers, service, bench, other] = times_ns.map(|ns| ns.div_ceil(1_000));
+        write!(f, "{:>6}/s; servers {servers} us, ", self.per_second)?;
+        if service > 0 {
+            write!(f, "service {service} us, ")?;
+        }
+        write!(f, "bench {bench} us, other {other} us")
     }
 }
 
