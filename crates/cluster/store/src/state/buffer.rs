@@ -75,12 +75,12 @@ mod tests {
 
     #[test]
     fn it_refuses_writes_beyond_either_limit() {
-        let accepted = |write: fn(u64) -> (Vec<u8>, Option<Vec<u8>>)| {
+        let accepted = |write: fn(u64) -> Writes| {
             let buffer = Buffer::default();
-            (0..10_000).take_while(|index| buffer.add(&[write(*index)].into(), *index)).count()
+            (0..10_000).take_while(|index| buffer.add(&write(*index), *index)).count()
         };
-        assert_eq!(accepted(|index| (index.to_be_bytes().into(), None)), KEYS_MAX);
+        assert_eq!(accepted(|index| [(index.to_be_bytes().into(), None)].into()), KEYS_MAX);
         // A value that was replaced still takes memory.
-        assert_eq!(accepted(|_| (Vec::new(), Some(vec![0; 1_024]))), BYTES_MAX / 1_024);
+        assert_eq!(accepted(|_| [(Vec::new(), Some(vec![0; 1_024]))].into()), BYTES_MAX / 1_024);
     }
 }
