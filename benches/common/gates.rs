@@ -3,7 +3,7 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 use client::Client;
@@ -85,6 +85,19 @@ impl Gates {
     pub(crate) fn kill(&mut self, nodes: &[u64], signal: Signal) {
         nodes.iter().for_each(|node| self.cluster.signal(*node, signal));
         nodes.iter().for_each(|node| self.cluster.gone(*node));
+    }
+
+    /// Kills and restarts these nodes. Returns the milliseconds until each of them is ready.
+    pub(crate) async fn restart_ms(&mut self, nodes: &[u64]) -> Vec<u128> {
+        self.kill(nodes, Signal::KILL);
+        let began = Instant::now();
+        nodes.iter().for_each(|node| self.start_again(*node));
+        let mut times = Vec::new();
+        for node in nodes {
+            self.ready(*node).await;
+            times.push(began.elapsed().as_micros().div_ceil(1_000));
+        }
+        times
     }
 
     pub(crate) fn start_again(&mut self, node: u64) {

@@ -170,12 +170,16 @@ fn ticks_of(process: u32) -> Option<u64> {
 
 /// The resident memory of a process.
 pub(crate) fn resident_kib(process: u32) -> Option<u64> {
-    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmRSS")
+    status_kib(process, "VmRSS")
 }
 
 /// The most resident memory that a process has had.
 pub(crate) fn peak_resident_kib(process: u32) -> Option<u64> {
-    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, "VmHWM")
+    status_kib(process, "VmHWM")
+}
+
+fn status_kib(process: u32, name: &str) -> Option<u64> {
+    kib(&fs::read_to_string(format!("/proc/{process}/status")).ok()?, name)
 }
 
 /// The number in a line such as `MemTotal: 1024 kB`.

@@ -1,11 +1,9 @@
 //! The gate's side: three nodes, with or without an `http` destination for the submitted intents.
 
 use std::path::Path;
-use std::time::Instant;
 
 use anyhow::{Context, Result};
 use client::{Client, Method, Request};
-use rustix::process::Signal;
 use serde_json::json;
 
 use crate::Options;
@@ -69,7 +67,8 @@ pub(crate) async fn steady(options: &Options, home: &Path) -> Result<Vec<Figures
     let peak_kib = gates.processes().into_iter().filter_map(peak_resident_kib).max();
     let peak_mib = peak_kib.context("the memory of the nodes cannot be read")?.div_ceil(1_024);
     println!("  peak resident memory of the largest node: {peak_mib} MiB");
-    print_restart(&mut gates).await;
+    let restart_ms = gates.restart_ms(&gates.nodes()).await;
+    println!("  restart of all nodes after SIGKILL, until each is ready: {restart_ms:?} ms");
     drop(gates);
     target.verify(load.submitted, priced_payload).await?;
     Ok(rounds)
@@ -79,18 +78,6 @@ impl Caller for PricedSubmits {
     async fn call(&mut self, number: u64) -> Result<()> {
         self.0.submit_allowed(&priced_payload(number)).await
     }
-}
-
-async fn print_restart(gates: &mut Gates) {
-    let nodes = gates.nodes();
-    gates.kill(&nodes, Signal::KILL);
-    let began = Instant::now();
-    nodes.iter().for_each(|node| gates.start_again(*node));
-    for node in nodes {
-        gates.ready(node).await;
-    }
-    let ms = began.elapsed().as_micros().div_ceil(1_000);
-    println!("  restart of all nodes after SIGKILL, until all are ready: {ms} ms");
 }
 
 async fn wait_until_executed(target: &Target, admin: &Client, writes: u64) -> Result<()> {

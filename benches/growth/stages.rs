@@ -123,15 +123,7 @@ async fn restart(gates: &mut Gates, stored: u64) -> Result<()> {
         ("the leader", vec![gates.leader().await]),
         ("all nodes", gates.nodes()),
     ] {
-        gates.kill(&nodes, Signal::KILL);
-        let began = Instant::now();
-        nodes.iter().for_each(|node| gates.start_again(*node));
-        let mut times: Vec<Duration> = Vec::new();
-        for node in &nodes {
-            gates.ready(*node).await;
-            times.push(began.elapsed());
-        }
-        let ms: Vec<u128> = times.iter().map(|time| time.as_micros().div_ceil(1_000)).collect();
+        let ms = gates.restart_ms(&nodes).await;
         println!("  {name}: {ms:?} ms");
     }
     Ok(())

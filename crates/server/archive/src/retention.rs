@@ -6,8 +6,9 @@ use std::collections::BTreeMap;
 use gate::Gate;
 use ledger::forms::Fault;
 use ledger::forms::archive::IntentSegment;
+use ledger::forms::retention::DAY_MS;
 use ledger::query::archive::{self, View};
-use ledger::query::{self, DAY_MS, Read};
+use ledger::query::{self, Read};
 use types::ids::unix_ms_of;
 use types::{IntentId, LegalHoldId, LogTime, NamespaceId};
 

@@ -49,16 +49,12 @@ pub(crate) async fn run(core: Arc<Core>) {
             return strain::stop_without_room(&core).await;
         }
         if let Ok(Err(error)) = stored {
-            tracing::error!(%error, "cannot write the state, stopping");
-            core.fail(error.to_string());
-            return;
+            return fail(&core, &error);
         }
         if (quiet.is_time_to_flush(core.state.unflushed_bytes()) || core.state.needs_flush())
             && let Err(error) = flush(&core).await
         {
-            tracing::error!(%error, "cannot flush the state, stopping");
-            core.fail(error.to_string());
-            return;
+            return fail(&core, &error);
         }
         if Bug::PurgeAheadOfState.is_planted() {
             let applied = core.state.applied().unwrap_or_else(|| unreachable!("it has started"));
@@ -143,6 +139,11 @@ impl Marks {
         }
         Some(self.oldest.index)
     }
+}
+
+fn fail(core: &Core, error: &StoreError) {
+    tracing::error!(%error, "cannot write the state, stopping");
+    core.fail(error.to_string());
 }
 
 async fn flush(core: &Arc<Core>) -> Result<(), StoreError> {

@@ -77,7 +77,7 @@ pub use self::previews::{
 };
 pub use self::quotas::{exhausted, quota_in_force, quotas_of, quotas_set, used_today};
 pub use self::read::{Archived, Direction, MapState, Read, Visit, live};
-pub use self::retention::{DAY_MS, legal_holds, retention_paused_until};
+pub use self::retention::{legal_holds, retention_paused_until};
 pub use self::retries::{
     awaited_lookup, is_retry_over, lookup_retries, lookup_retry, retry_span_ms, waits_for_lookup,
 };

@@ -14,9 +14,9 @@ use types::{AgentId, Digest, LogTime, NamespaceId, Quota, QuotaSubject, Role};
 use crate::forms::Fault;
 use crate::forms::access::AgentRow;
 use crate::forms::quotas::{DailyUse, Exhausted, QuotaRow, count_key, quota_key, use_key};
+use crate::forms::retention::DAY_MS;
 use crate::forms::table::{self, Table, with_digest};
 use crate::query::read::{Direction, Read};
-use crate::query::retention::DAY_MS;
 use crate::query::{decoded, state};
 
 /// The quotas that limit an agent: its own, its owner's and its namespace's, where there is one.

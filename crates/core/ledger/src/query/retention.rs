@@ -11,7 +11,6 @@ use types::{Feature, LegalHoldId, LogTime, NamespaceId};
 
 use crate::forms::Fault;
 use crate::forms::intents::{Content, Head};
-pub use crate::forms::retention::DAY_MS;
 use crate::forms::retention::{LegalHold, PruningRow};
 use crate::forms::table::{self, Meta, Table};
 use crate::query::read::{Direction, Read};

@@ -133,7 +133,16 @@ pub fn agent(
     namespace: NamespaceId,
     id: AgentId,
 ) -> Result<Option<AgentRow>, Fault> {
-    Ok(decoded::row(ledger, &inline::agent(namespace, id), "agent")?.map(Rc::unwrap_or_clone))
+    Ok(shared_agent(ledger, namespace, id)?.map(Rc::unwrap_or_clone))
+}
+
+/// The same without a copy.
+pub(crate) fn shared_agent(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    id: AgentId,
+) -> Result<Option<Rc<AgentRow>>, Fault> {
+    decoded::row(ledger, &inline::agent(namespace, id), "agent")
 }
 
 /// Every principal of a namespace, oldest first, from `after` on, at most `limit`.

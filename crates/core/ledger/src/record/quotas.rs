@@ -8,8 +8,9 @@ use types::{LogTime, NamespaceId, Stamp};
 use crate::forms::Fault;
 use crate::forms::audit::{LeafBody, LeafDetail};
 use crate::forms::quotas::{QuotaEvent, count_key, quota_key, use_key};
+use crate::forms::retention::DAY_MS;
+use crate::query::Read;
 use crate::query::quotas::{Counted, set_for, used_today};
-use crate::query::{DAY_MS, Read};
 use crate::record::Recorder;
 
 impl<R: Read> Recorder<R> {

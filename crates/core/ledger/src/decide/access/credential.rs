@@ -11,7 +11,7 @@ use crate::forms::access::{AgentRow, KeyRow};
 use crate::forms::table::inline;
 use crate::forms::{Envelope, Refusal, Stop};
 use crate::query::access::is_live;
-use crate::query::{Read, decoded, outward};
+use crate::query::{Read, decoded, outward, state};
 
 /// The principal behind a command, if its key is valid in the command's namespace.
 pub(crate) fn principal(
@@ -33,8 +33,7 @@ pub(crate) fn shared_principal(
     let key = decoded::row::<KeyRow>(ledger, &inline::key(id), "key")?;
     let is_valid = |key: &Rc<KeyRow>| is_live(key, now) && key.namespace == envelope.namespace;
     let key = key.filter(is_valid).ok_or(Refusal::InvalidKey)?;
-    let agent =
-        decoded::row::<AgentRow>(ledger, &inline::agent(key.namespace, key.agent), "agent")?;
+    let agent = state::shared_agent(ledger, key.namespace, key.agent)?;
     let agent = agent.ok_or(Refusal::InvalidKey)?;
     if agent.status != AgentStatus::Active {
         return Err(Refusal::Inactive { status: agent.status }.into());

@@ -13,7 +13,7 @@ use types::{IntentId, LegalHoldId, LogTime, NamespaceId, Phase};
 use crate::decide::retention::redact::still_needed;
 use crate::decide::transition::Transition;
 use crate::forms::audit::{Term, leaves_of};
-use crate::forms::retention::{Ends, LegalHold, PruningRow, RetentionEvent};
+use crate::forms::retention::{DAY_MS, Ends, LegalHold, PruningRow, RetentionEvent};
 use crate::forms::{Event, Fault, elsewhere, missing, table};
 use crate::query::audit::recent_terms::with_recent_terms;
 use crate::query::audit::trail;
@@ -21,7 +21,7 @@ use crate::query::cluster::payloads_stay_until;
 use crate::query::previews::previews;
 use crate::query::retention::{self, pruning, retention_paused_until};
 use crate::query::rules::policies::policy_in_force;
-use crate::query::{DAY_MS, Direction, Read, state};
+use crate::query::{Direction, Read, state};
 
 /// Scans a namespace, unless another pass has replaced this one, or policy keeps payloads
 /// permanently by now. Returns about how many rows it touches.

@@ -12,11 +12,12 @@ use crate::forms::Fault;
 use crate::forms::archive::Bundle;
 use crate::forms::audit::{Leaf, LeafBody, LeafDetail};
 use crate::forms::intents::{CallerAddress, Content, Head};
+use crate::forms::retention::DAY_MS;
 use crate::forms::table::{self, Table};
 use crate::query::archive::sorted_rows::{between, find, visit_all};
 use crate::query::cluster::payloads_stay_until;
 use crate::query::read::{Direction, Read, Visit};
-use crate::query::retention::{self, DAY_MS, retention_paused_until};
+use crate::query::retention::{self, retention_paused_until};
 use crate::query::rules::policies::policy_in_force;
 use crate::query::state;
 
