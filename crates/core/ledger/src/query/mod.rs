@@ -94,7 +94,7 @@ pub use self::state::{
     agent, agents, approval_waits, cluster, content, content_and_payload, duplicate_count,
     feature_level, find_order, has_feature, head, is_redacted, key, key_by_hash, log_time,
     namespace, namespace_by_name, namespaces, next_due, next_tick, order, payload, phase_counts,
-    policy_head, policy_source, settings_head, submitted, tree, tree_size,
+    policy_head, policy_source, resource, settings_head, submitted, tree, tree_size,
 };
 pub use self::trial::shadow_verdict;
 pub use self::undo::rollbacks::{

@@ -218,8 +218,7 @@ pub(crate) fn runs_by(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Option<Digest>, Fault> {
-    let content = state::content(ledger, namespace, head.id, head.revision)?;
-    let serving = serving(ledger, namespace, &content.proposal.destination)?;
+    let serving = serving(ledger, namespace, &state::resource(ledger, namespace, head)?)?;
     Ok(serving.filter(|found| found.runs_on_approval()).map(|found| found.digest))
 }
 

@@ -2,6 +2,7 @@
 
 use alloc::boxed::Box;
 use alloc::rc::Rc;
+use alloc::string::String;
 use alloc::vec::Vec;
 use core::ops::ControlFlow;
 
@@ -218,6 +219,16 @@ pub fn content(
     revision: u32,
 ) -> Result<Content, Fault> {
     content_row(ledger, namespace, id, revision).map(|row| row.content)
+}
+
+/// The resource that an intent writes to. Reading it costs much less than reading the content.
+pub fn resource(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<String, Fault> {
+    row(ledger, &inline::content(namespace, head.id, head.revision), ContentRow::decode_resource)?
+        .ok_or_else(|| missing("an intent's content"))
 }
 
 /// Whether the texts of an intent have been erased.

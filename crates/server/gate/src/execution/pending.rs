@@ -107,8 +107,8 @@ impl Pending {
         let step = query::next_step(state, epoch, namespace, &head)?;
         let mut destination = None;
         if step.is_some() {
-            let content = query::content(state, namespace, intent, head.revision)?;
-            destination = query::serving(state, namespace, &content.proposal.destination)?;
+            let resource = query::resource(state, namespace, &head)?;
+            destination = query::serving(state, namespace, &resource)?;
         }
         Ok(Some(Self { head, step, destination, obstacle: None }))
     }

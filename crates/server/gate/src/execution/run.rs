@@ -117,8 +117,7 @@ impl Gate {
     ) -> Result<Option<String>, GateError> {
         let (resource, _) = self.look(|state, _| {
             let Some(head) = query::head(state, namespace, intent)? else { return Ok(None) };
-            let content = query::content(state, namespace, intent, head.revision)?;
-            Ok(Some(content.proposal.destination))
+            Ok(Some(query::resource(state, namespace, &head)?))
         })?;
         Ok(resource)
     }

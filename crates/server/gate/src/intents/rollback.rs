@@ -126,8 +126,8 @@ impl Source {
             }
             // The ledger refuses this request, unless it has an earlier answer to replay.
             Some(Unrestorable::Redacted) => {
-                let content = query::content(state, namespace, id, head.revision)?;
-                let (resource, payload) = (content.proposal.destination, json!({ "records": [] }));
+                let resource = query::resource(state, namespace, &head)?;
+                let payload = json!({ "records": [] });
                 Self::Ready(Box::new(rollback_request(resource, id, payload, Map::new(), None)))
             }
             Some(Unrestorable::Statement { .. } | Unrestorable::NoRows) => {

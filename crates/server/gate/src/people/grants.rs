@@ -142,7 +142,7 @@ impl Gate {
         let namespace = caller.namespace;
         let resource = self.before_deciding(|state| {
             let Some(head) = query::head(state, namespace, like)? else { return Ok(None) };
-            Ok(Some(query::content(state, namespace, like, head.revision)?.proposal.destination))
+            Ok(Some(query::resource(state, namespace, &head)?))
         });
         let Some(resource) = resource.await? else { return Ok(None) };
         let in_force = self.engines.in_force(self.log.as_ref(), namespace)?;

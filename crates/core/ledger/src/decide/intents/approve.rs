@@ -197,7 +197,7 @@ fn delegation(
     who: Option<&Identities>,
 ) -> Result<Capacity, Stop> {
     let Context { ledger, namespace, stamp } = *context;
-    let resource = state::content(ledger, namespace, head.id, head.revision)?.proposal.destination;
+    let resource = state::resource(ledger, namespace, head)?;
     let (from, mut roster) = (principal.parse::<AgentId>().ok(), Roster::new(ledger, namespace));
     let given = grants::delegations(ledger, namespace, Some(voter.person.id))?;
     let mut refusal = Stop::from(Refusal::NoDelegation { principal: principal.into() });

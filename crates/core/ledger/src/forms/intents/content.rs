@@ -8,7 +8,8 @@ use alloc::vec::Vec;
 
 use minicbor::bytes::ByteSlice;
 use minicbor::encode::{Error, Write};
-use minicbor::{Decode, Encode, Encoder};
+use minicbor::{Decode, Decoder, Encode, Encoder};
+use types::codec::CodecError;
 use types::{Digest, IntentId, LogTime, Proposal, Risk, Salt, TraceContext};
 
 use crate::forms::cluster::restore::TargetKey;
@@ -97,6 +98,17 @@ pub struct ContentRow {
     /// changed, but not the payload.
     #[n(3)]
     pub payload_of: Option<u32>,
+}
+
+impl ContentRow {
+    /// The resource in an encoded row, without decoding the rest.
+    pub(crate) fn decode_resource(bytes: &[u8]) -> Result<String, CodecError> {
+        let mut decoder = Decoder::new(bytes);
+        // It is the first field of the proposal, which begins the content, which begins the row.
+        let entered = (0..3).try_for_each(|_| decoder.array().map(drop));
+        let resource = entered.and_then(|()| decoder.decode());
+        resource.map_err(|error| CodecError { what: "content", at: error.position() })
+    }
 }
 
 /// Payload bytes up to which the payload is in the row of the content; it is read with that.
@@ -266,6 +278,9 @@ mod tests {
             let encoded = encode(&NewContent::new(&content, &encode(&proposal)));
             assert_eq!(encoded, encode(&content));
             assert_eq!(decode::<Content>(&encoded, "content").unwrap(), content);
+            let row = ContentRow { content, payload: None, windows: Vec::new(), payload_of: None };
+            assert_eq!(ContentRow::decode_resource(&encode(&row)).unwrap(), proposal.destination);
+            assert!(ContentRow::decode_resource(&encoded).is_err(), "a content is not a row");
         }
     }
 }

@@ -218,8 +218,8 @@ fn obstacle(
         (Some(freeze), _) => Some(format!("the end of the freeze {freeze}")),
         (None, Some(reason)) => Some(format!("{id}, which is held back: {reason}")),
         _ if other.phase == Phase::Allowed && other.runs_by.is_none() => {
-            let content = query::content(state, namespace, id, other.revision)?;
-            Some(format!("a worker that restores calls to {}", content.proposal.destination))
+            let resource = query::resource(state, namespace, other)?;
+            Some(format!("a worker that restores calls to {resource}"))
         }
         _ => None,
     })
