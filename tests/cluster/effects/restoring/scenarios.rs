@@ -113,9 +113,14 @@ async fn single_rollbacks_say_what_they_left_can_be_repeated_and_keep_their_orde
     assert_eq!(output.status.code(), Some(17), "{output:?}");
     assert!(printed.contains("restored 1 of 2 records"), "{printed}");
     assert!(printed.contains(before[0]["id"].as_str().unwrap()), "{printed}");
+    assert!(printed.contains(&format!("again: qgate intent rollback {}", writes[0])), "{printed}");
     let repeated = ended(&node.agent, &roll_back(&node.agent, &writes[0]).await).await;
     assert_eq!(repeated["phase"], "failed");
     assert_eq!(repeated["rollback_result"]["records"], 1, "it repeats only the rest");
+    // A step of an undo looks the same, and a rollback of one of its writes would miss the others.
+    let shown = node.qgate(&node.keys[0], &["intent", "show", repeated["id"].as_str().unwrap()]);
+    let shown = String::from_utf8_lossy(&shown.stdout);
+    assert!(shown.contains("restored 0 of 1") && !shown.contains("intent rollback"), "{shown}");
 
     // The freeze has all of them start at the same moment.
     let freeze = json!({ "scope": "resource", "match": CONTACTS, "reason": "repair" });

@@ -76,6 +76,10 @@ pub(super) async fn run(global: &Global, args: RollbackArgs) -> Outcome {
         }
     }
     print_result(output, &intent);
+    // Only this command knows that it is no step of an undo, which restores several writes.
+    if let Some(original) = intent.undoes.as_ref().filter(|_| has_left_records(&intent)) {
+        output.say(&format!("\nto try the rest again: qgate intent rollback {original} --wait"));
+    }
     let is_complete = intent.summary.phase == Phase::Succeeded
         && !has_left_records(&intent)
         && intent
@@ -93,7 +97,7 @@ fn has_left_records(intent: &api::Intent) -> bool {
 
 /// Prints what an intent has restored, if it is a rollback that has run.
 pub(super) fn print_result(output: Output, intent: &api::Intent) {
-    let (Some(result), Some(original)) = (&intent.rollback_result, &intent.undoes) else { return };
+    let Some(result) = &intent.rollback_result else { return };
     output.say(&format!("\nrestored {} of {} records", result.restored, result.records));
     if !result.side_effects.is_empty() {
         output.say("triggers or cascades have changed these rows, which are not restored:");
@@ -101,7 +105,6 @@ pub(super) fn print_result(output: Output, intent: &api::Intent) {
     }
     if has_left_records(intent) {
         output.say(&table_of(&result.left, LEFT));
-        output.say(&format!("\nto try the rest again: qgate intent rollback {original} --wait"));
     }
 }
 
