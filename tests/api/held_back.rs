@@ -20,6 +20,23 @@ fn call(lead: u32) -> Value {
 }
 
 #[tokio::test]
+async fn a_repeated_submit_names_the_command_that_shows_the_current_state() {
+    let home = TempDir::new().unwrap();
+    let dev = Dev::start(home.path(), &fixture(""), base_port());
+    let submit = || {
+        let words = ["intent", "submit", "--resource", "notes", "--idempotency-key", "first"];
+        String::from_utf8(dev.qgate("/agent_key", &words).stderr).unwrap()
+    };
+    assert!(!submit().contains("earlier request"));
+    let repeated = submit();
+    let (_, advice) = repeated.split_once("first decision; `qgate ").expect(&repeated);
+    let show: Vec<_> = advice.split('`').next().unwrap().split(' ').collect();
+    dev.qgate("/agent_key", &["intent", "cancel", show[2]]);
+    let shown = String::from_utf8(dev.qgate("/agent_key", &show).stdout).unwrap();
+    assert!(shown.contains("cancelled"), "{shown}");
+}
+
+#[tokio::test]
 async fn under_a_freeze_no_answer_says_you_may() {
     let home = TempDir::new().unwrap();
     let dev = Dev::start(home.path(), &fixture(""), base_port());

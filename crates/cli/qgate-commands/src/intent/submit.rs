@@ -166,6 +166,13 @@ pub(crate) async fn run(global: &Global, args: SubmitArgs) -> Outcome {
             (answer.duplicate.warnings, None)
         }
     };
+    if submitted.answer.is_replayed() {
+        note(&harmless(&format!(
+            "note: this repeats an earlier request, and shows its first decision; \
+             `qgate intent show {}` shows the current state",
+            submitted.id
+        )));
+    }
     for api::FieldWarning { field, message } in warnings {
         note(&harmless(&format!("warning: {field}: {message}")));
     }
