@@ -16,6 +16,9 @@ use crate::shared::Core;
 /// How long an operator's transfer suspends higher priorities, in milliseconds.
 const SUSPENSION_MS: u64 = 3_600_000;
 
+/// Builds that support this feature level know of suspended priorities.
+const SUSPENSION_LEVEL: u32 = 18;
+
 /// A preferred leader must be ready for this many checks in a row before it leads.
 const LOOKS_STEADY: u32 = 10;
 
@@ -39,9 +42,8 @@ impl LeaderPlacement {
 
     /// One check, while this node leads.
     pub(crate) async fn look(&mut self, core: &Core) {
-        let own = Some(core.configured_priority(core.config.node.0));
         // Leadership does not return to a node that transferred it because of its disk.
-        let is_better = |node: &u64| core.priority(*node) > own && core.has_good_disk(*node);
+        let is_better = |node: &u64| core.is_preferred(*node) && core.has_good_disk(*node);
         let better = best(core).into_iter().find(is_better);
         let is_steady = |node: &u64| core.is_ready_to_lead(*node) && !core.look.is_new(*node);
         let Some(node) = better.filter(is_steady) else {
@@ -89,6 +91,16 @@ impl Core {
     /// The priority of a node. A suspended one is `None`, which ranks below all others.
     pub(crate) fn priority(&self, node: u64) -> Option<u32> {
         self.suspended_until(node).is_none().then(|| self.configured_priority(node))
+    }
+
+    /// Whether a node should lead instead of this one, which may lead despite a suspension because
+    /// no other node was ready.
+    fn is_preferred(&self, node: u64) -> bool {
+        let own = self.config.node.0;
+        // An older build ignores the suspension, and would hand leadership straight back.
+        let is_aware = self.look.of(node).is_some_and(|it| it.feature_level >= SUSPENSION_LEVEL);
+        let own = if is_aware { self.priority(own) } else { Some(self.configured_priority(own)) };
+        self.priority(node) > own
     }
 
     fn configured_priority(&self, node: u64) -> u32 {

@@ -70,6 +70,26 @@ async fn a_transfer_suspends_higher_priorities_for_an_hour_and_across_restarts()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_suspended_node_that_had_to_take_over_gives_leadership_back() {
+    let mut cluster = Cluster::configured(3, rank).await;
+    transfer(&cluster, 1, 2).await;
+
+    // Node 3 is about to stop, so only node 1 can take over from node 2.
+    cluster.running[&3].hand_over().await;
+    cluster.until(2, |status| status.leader == Some(NodeId(2))).await;
+    while cluster.running[&2].leading_term().is_some() {
+        // An attempt gives up after three seconds.
+        cluster.running[&2].hand_over().await;
+    }
+    cluster.until(1, |status| status.leader == Some(NodeId(1))).await;
+
+    cluster.stop(2).await;
+    let listener = TcpListener::bind(&cluster.places[&2].peer).await.expect("its port");
+    cluster.again_with(2, Some(listener), rank).await;
+    cluster.until(1, |status| status.leader == Some(NodeId(2))).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_back_ends_the_suspension_and_a_demotion_causes_none() {
     let cluster = Cluster::configured(3, rank).await;
     transfer(&cluster, 1, 3).await;
