@@ -66,7 +66,7 @@ const ONE: &[Column<api::Intent>] = &[
     ("payload hash", |row| cell(&row.summary.payload_hash)),
     ("approvals", |row| approvals(row)),
     ("confirmation", |row| confirmation(row)),
-    ("runs", |row| row.carried_out_by.as_ref().map(runs)),
+    ("runs", |row| runs(row)),
     ("promise", |row| cell(&row.carried_out_by.as_ref()?.promise)),
     ("order", |row| cell(&row.execution_id)),
     ("digest", |row| cell(&row.summary.approval_digest)),
@@ -222,7 +222,10 @@ pub(crate) fn approvers(label: &str, is_fallback: bool) -> String {
 fn approvals(intent: &api::Intent) -> Option<String> {
     let votes = &intent.votes;
     let asked = intent.reasons.iter().any(|reason| reason.outcome == api::Outcome::Hold);
-    if votes.is_empty() && !asked && intent.summary.phase != Phase::Held {
+    let phase = &intent.summary.phase;
+    // A step of an undo, for example, is released without votes of its own.
+    let lacks_votes = *phase == Phase::Held || (asked && is_stopped(phase));
+    if votes.is_empty() && !lacks_votes {
         return None;
     }
     if let Some(owner) = votes.iter().find(|vote| vote.confirmation == Some(true)) {
@@ -255,18 +258,29 @@ fn approvals(intent: &api::Intent) -> Option<String> {
     Some(format!("{} of {needed}{by}{void}{open}", names.len()))
 }
 
-/// Who carries it out, and when.
-fn runs(by: &api::CarriedOutBy) -> String {
+/// Whether a rule, a person or its deadline has ended an intent.
+fn is_stopped(phase: &Phase) -> bool {
+    matches!(
+        phase,
+        Phase::Blocked | Phase::Rejected | Phase::Cancelled | Phase::Superseded | Phase::Expired
+    )
+}
+
+/// Who carries it out, and when; nothing if it has been stopped.
+fn runs(intent: &api::Intent) -> Option<String> {
+    let phase = &intent.summary.phase;
+    let by = intent.carried_out_by.as_ref().filter(|_| !is_stopped(phase))?;
     let name = &by.name;
     if by.kind == "worker" {
-        return format!("by a worker, with an order of destination {name}");
+        return Some(format!("by a worker, with an order of destination {name}"));
     }
     let when = match by.execute.as_deref() {
-        Some("on_approval") => "as soon as it is allowed",
-        _ => "when it is executed",
+        _ if !matches!(phase, Phase::Held | Phase::Allowed) => "",
+        Some("on_approval") => ", as soon as it is allowed",
+        _ => ", when it is executed",
     };
     let [method, url] = [&by.method, &by.url].map(|text| text.as_deref().unwrap_or_default());
-    format!("{method} {url} by destination {name}, {when}")
+    Some(format!("{method} {url} by destination {name}{when}"))
 }
 
 #[cfg(test)]
@@ -315,15 +329,32 @@ mod tests {
     }
 
     #[test]
-    fn what_an_approval_sets_off_is_said() {
-        let http = json!({ "carried_out_by": {
-            "name": "crm.*", "kind": "http", "execute": "on_approval", "method": "POST",
-            "url": "https://crm.example/", "promise": "at most once; doubt is shown",
-        }});
-        let said = runs(&samples::intent(http).carried_out_by.unwrap());
-        assert_eq!(
-            said,
-            "POST https://crm.example/ by destination crm.*, as soon as it is allowed"
-        );
+    fn an_intent_that_was_released_without_votes_shows_no_missing_approval() {
+        let reason = json!({
+            "rule": "large", "outcome": "hold", "message": "", "hits": [], "hits_total": 0,
+        });
+        let shown = |phase: &str| {
+            let intent = json!({
+                "phase": phase, "required_approvals": 1, "votes": [], "reasons": [reason],
+            });
+            approvals(&samples::intent(intent))
+        };
+        assert_eq!(shown("expired").as_deref(), Some("0 of 1"));
+        assert_eq!([shown("allowed"), shown("succeeded")], [None, None]);
+    }
+
+    #[test]
+    fn only_an_intent_that_may_still_start_says_when_it_runs() {
+        let shown = |phase: &str| {
+            let intent = json!({ "phase": phase, "carried_out_by": {
+                "name": "crm.*", "kind": "http", "execute": "on_approval", "method": "POST",
+                "url": "https://crm.example/", "promise": "at most once; doubt is shown",
+            }});
+            runs(&samples::intent(intent))
+        };
+        let call = "POST https://crm.example/ by destination crm.*";
+        assert_eq!(shown("held"), Some(format!("{call}, as soon as it is allowed")));
+        assert_eq!(shown("succeeded").as_deref(), Some(call));
+        assert_eq!(shown("blocked"), None);
     }
 }
