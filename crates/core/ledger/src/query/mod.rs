@@ -63,7 +63,7 @@ pub use self::intents::submits::{SubmitPage, label_index, submits_with};
 pub use self::intents::texts::{TextReach, has_text};
 pub use self::outward::{
     Serving, channel_deliveries, delivery, executor, pending_deliveries, runnable, serving,
-    waiting_orders, webhook,
+    serving_intent, waiting_orders, webhook,
 };
 pub use self::overlay::{Overlay, scan_over};
 pub use self::people::grants::{

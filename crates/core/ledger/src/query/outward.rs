@@ -200,6 +200,15 @@ pub fn serving(
     serving_in(ledger, namespace, destinations_version(ledger, namespace)?, resource)
 }
 
+/// The destination that serves an intent now.
+pub fn serving_intent(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    head: &Head,
+) -> Result<Option<Serving>, Fault> {
+    serving(ledger, namespace, &state::resource(ledger, namespace, head)?)
+}
+
 /// The destination that served a resource under one version of them; none before the first.
 pub(crate) fn serving_in(
     ledger: &(impl Read + ?Sized),
@@ -218,7 +227,7 @@ pub(crate) fn runs_by(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Option<Digest>, Fault> {
-    let serving = serving(ledger, namespace, &state::resource(ledger, namespace, head)?)?;
+    let serving = serving_intent(ledger, namespace, head)?;
     Ok(serving.filter(|found| found.runs_on_approval()).map(|found| found.digest))
 }
 

@@ -189,7 +189,7 @@ pub fn head(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<Option<Head>, Fault> {
-    Ok(decoded::row(ledger, &inline::intent(namespace, id), "intent")?.map(Rc::unwrap_or_clone))
+    Ok(decoded_head(ledger, namespace, id)?.map(Rc::unwrap_or_clone))
 }
 
 /// The head of an intent that another row names.
@@ -207,8 +207,15 @@ pub(crate) fn shared_head(
     namespace: NamespaceId,
     id: IntentId,
 ) -> Result<Rc<Head>, Fault> {
-    decoded::row(ledger, &inline::intent(namespace, id), "intent")?
-        .ok_or_else(|| missing("an intent"))
+    decoded_head(ledger, namespace, id)?.ok_or_else(|| missing("an intent"))
+}
+
+fn decoded_head(
+    ledger: &(impl Read + ?Sized),
+    namespace: NamespaceId,
+    id: IntentId,
+) -> Result<Option<Rc<Head>>, Fault> {
+    decoded::row(ledger, &inline::intent(namespace, id), "intent")
 }
 
 /// The proposal in a revision of an intent, and its judgement.

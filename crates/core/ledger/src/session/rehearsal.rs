@@ -117,8 +117,7 @@ impl<'s> Rehearsal<'s> {
                     && self.passes_last_vote(&self.state, head, None)?));
         }
         if head.phase == Phase::InDoubt {
-            let proposal = state::content(self.state, namespace, head.id, head.revision)?.proposal;
-            let serving = outward::serving(self.state, namespace, &proposal.destination)?;
+            let serving = outward::serving_intent(self.state, namespace, head)?;
             let Some(destination) = serving.as_deref() else { return Ok(false) };
             return Ok(!release::is_released(&context, Request::Resume { intent, destination })?);
         }

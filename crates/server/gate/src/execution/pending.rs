@@ -107,8 +107,7 @@ impl Pending {
         let step = query::next_step(state, epoch, namespace, &head)?;
         let mut destination = None;
         if step.is_some() {
-            let resource = query::resource(state, namespace, &head)?;
-            destination = query::serving(state, namespace, &resource)?;
+            destination = query::serving_intent(state, namespace, &head)?;
         }
         Ok(Some(Self { head, step, destination, obstacle: None }))
     }

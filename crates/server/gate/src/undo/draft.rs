@@ -156,8 +156,7 @@ impl Draft {
             {
                 continue;
             }
-            let resource = query::resource(state, namespace, &head)?;
-            let serving = query::serving(state, namespace, &resource)?;
+            let serving = query::serving_intent(state, namespace, &head)?;
             let database = match serving.as_ref().map(|found| found.writer()) {
                 Some(Connector::Postgres(target)) => target.database.as_str(),
                 Some(Connector::Rest(_)) => continue,

@@ -41,7 +41,7 @@ use crate::forms::previews::Drifted;
 use crate::forms::{Effect, Envelope, Event, Refusal, Reply, Stop, elsewhere};
 use crate::query::execution::claims::executor_claims;
 use crate::query::execution::holdups;
-use crate::query::outward::serving;
+use crate::query::outward::{serving, serving_intent};
 use crate::query::sameness::windows;
 use crate::query::undo::rollbacks;
 use crate::query::{Read, Serving, state};
@@ -237,10 +237,9 @@ fn begin(
             return Ok(instead);
         }
     };
-    let content = state::content(ledger, namespace, head.id, head.revision)?;
     let asked_for = order.executor.map(|claim| claim.destination);
-    let destination = serving(ledger, namespace, &content.proposal.destination)?
-        .filter(|found| Some(found.digest) == asked_for);
+    let destination =
+        serving_intent(ledger, namespace, head)?.filter(|found| Some(found.digest) == asked_for);
     let Some(destination) = destination else {
         return Ok(ends(back("the destination's document changed before anybody was called")));
     };

@@ -14,7 +14,7 @@ use crate::decide::execution::claim::given_back;
 use crate::forms::execution::{DoubtBegan, Interruption, OrderRow};
 use crate::forms::intents::Head;
 use crate::forms::{Event, Fault, elsewhere};
-use crate::query::outward::serving;
+use crate::query::outward::serving_intent;
 use crate::query::{Read, state};
 
 /// Why the outcome of an attempt is unknown, and what is known nevertheless.
@@ -64,13 +64,10 @@ pub(crate) fn doubt(
 ) -> Result<Event, Fault> {
     let head = state::expect_head(ledger, namespace, order.intent)?;
     let repeats = match order.executor {
-        Some(_) => {
-            let content = state::content(ledger, namespace, head.id, head.revision)?;
-            match serving(ledger, namespace, &content.proposal.destination)? {
-                Some(destination) => repeats(ledger, namespace, &head, &destination)?,
-                None => false,
-            }
-        }
+        Some(_) => match serving_intent(ledger, namespace, &head)? {
+            Some(destination) => repeats(ledger, namespace, &head, &destination)?,
+            None => false,
+        },
         None => false,
     };
     let (intent, execution) = (order.intent, order.id);

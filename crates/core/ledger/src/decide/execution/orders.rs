@@ -144,8 +144,7 @@ fn connector(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Option<(ExecutorRow, Serving)>, Stop> {
-    let content = state::content(ledger, namespace, head.id, head.revision)?;
-    let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
+    let serving = outward::serving_intent(ledger, namespace, head)?;
     match serving.filter(|destination| destination.has_connector()) {
         None => Ok(None),
         Some(destination) => {

@@ -32,8 +32,7 @@ pub(crate) fn claim_order(
     let (worker, _) =
         principal_who(ledger, envelope, stamp.time, Role::may_work, "worker or admin")?;
     let head = state::head(ledger, namespace, id)?.ok_or(Refusal::UnknownIntent { id })?;
-    let content = state::content(ledger, namespace, id, head.revision)?;
-    if !is_among(&worker.allowed_destinations, &content.proposal.destination) {
+    if !is_among(&worker.allowed_destinations, &state::resource(ledger, namespace, &head)?) {
         let needed = "a worker that is registered for the destination".into();
         return Err(Refusal::Role { role: worker.role, needed }.into());
     }

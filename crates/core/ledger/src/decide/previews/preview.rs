@@ -86,8 +86,7 @@ pub(crate) fn ask(
         return Err(Refusal::NotHeld { id, phase: head.phase }.into());
     }
     let before = preview_row(ledger, namespace, id)?;
-    let content = state::content(ledger, namespace, id, head.revision)?;
-    let serving = outward::serving(ledger, namespace, &content.proposal.destination)?;
+    let serving = outward::serving_intent(ledger, namespace, &head)?;
     if head.is_undo() || !serving.is_some_and(|found| found.reads_rows()) {
         return Err(Refusal::NoRows { id }.into());
     }

@@ -74,6 +74,6 @@ pub(crate) fn order_key(
     {
         return Ok(original.order_key);
     }
-    let content = state::content(ledger, namespace, original.id, original.revision)?;
-    Ok(Some(Digest::of_parts(&[b"rollbacks", content.proposal.destination.as_bytes()])))
+    let resource = state::resource(ledger, namespace, &original)?;
+    Ok(Some(Digest::of_parts(&[b"rollbacks", resource.as_bytes()])))
 }

@@ -83,8 +83,7 @@ fn of_destination(
     namespace: NamespaceId,
     head: &Head,
 ) -> Result<Option<&'static str>, Fault> {
-    let resource = &state::resource(ledger, namespace, head)?;
-    let Some(serving) = outward::serving(ledger, namespace, resource)? else { return Ok(None) };
+    let Some(serving) = outward::serving_intent(ledger, namespace, head)? else { return Ok(None) };
     if head.phase != Phase::Claimed && breaker(ledger, namespace, &serving)?.is_some() {
         return Ok(Some("destination_paused"));
     }
