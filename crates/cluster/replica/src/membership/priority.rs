@@ -42,8 +42,9 @@ impl LeaderPlacement {
 
     /// One check, while this node leads.
     pub(crate) async fn look(&mut self, core: &Core) {
+        let own = core.priority_as_leader();
         // Leadership does not return to a node that transferred it because of its disk.
-        let is_better = |node: &u64| core.is_preferred(*node) && core.has_good_disk(*node);
+        let is_better = |node: &u64| core.priority(*node) > own && core.has_good_disk(*node);
         let better = best(core).into_iter().find(is_better);
         let is_steady = |node: &u64| core.is_ready_to_lead(*node) && !core.look.is_new(*node);
         let Some(node) = better.filter(is_steady) else {
@@ -93,14 +94,16 @@ impl Core {
         self.suspended_until(node).is_none().then(|| self.configured_priority(node))
     }
 
-    /// Whether a node should lead instead of this one, which may lead despite a suspension because
-    /// no other node was ready.
-    fn is_preferred(&self, node: u64) -> bool {
+    /// The priority that a voter must exceed to take over from this leader. That may be a suspended
+    /// node, if it has won an election or no other node was ready.
+    fn priority_as_leader(&self) -> Option<u32> {
         let own = self.config.node.0;
-        // An older build ignores the suspension, and would hand leadership straight back.
-        let is_aware = self.look.of(node).is_some_and(|it| it.feature_level >= SUSPENSION_LEVEL);
-        let own = if is_aware { self.priority(own) } else { Some(self.configured_priority(own)) };
-        self.priority(node) > own
+        // An older build ignores the suspension, and would hand leadership back again and again.
+        let mut seen = self.voters().into_iter().filter_map(|node| self.look.of(node));
+        if seen.any(|voter| voter.feature_level < SUSPENSION_LEVEL) {
+            return Some(self.configured_priority(own));
+        }
+        self.priority(own)
     }
 
     fn configured_priority(&self, node: u64) -> u32 {
