@@ -42,6 +42,9 @@ pub(crate) async fn transfer(
             }
             return Ok(core.last_log());
         }
+        if core.address_of(to).is_none() {
+            return Err(refused(format!("node {to} is not a member")));
+        }
         if !voters.contains(&to) {
             return Err(refused(format!("node {to} is not a voter; promote it first")));
         }
@@ -172,8 +175,8 @@ async fn wait_ready_to_lead(core: &Core, node: u64) -> Result<(), ChangeError> {
     while !core.confirms_ready_to_lead(node).await {
         if Instant::now() > ends {
             return Err(refused(format!(
-                "node {node} must not lead now: it is stopping or has just started, its clock is \
-                 off, or its links to a majority are down; see its status and its log"
+                "node {node} must not lead now: it is down, stopping or has just started, its \
+                 clock is off, or its links to a majority are down; see its status and its log"
             )));
         }
         tokio::time::sleep(Duration::from_millis(20)).await;

@@ -92,6 +92,8 @@ async fn a_suspended_node_that_had_to_take_over_gives_leadership_back() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_transfer_back_ends_the_suspension_and_a_demotion_causes_none() {
     let cluster = Cluster::configured(3, rank).await;
+    let unknown = cluster.running[&1].change(Change::TransferLeader(Some(NodeId(9)))).await;
+    assert!(unknown.unwrap_err().to_string().contains("node 9 is not a member"));
     transfer(&cluster, 1, 3).await;
     let status = cluster.running[&3].status();
     assert_eq!(suspended(&status), [1, 2]);
