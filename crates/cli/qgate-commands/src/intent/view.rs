@@ -223,8 +223,8 @@ fn approvals(intent: &api::Intent) -> Option<String> {
     let votes = &intent.votes;
     let asked = intent.reasons.iter().any(|reason| reason.outcome == api::Outcome::Hold);
     let phase = &intent.summary.phase;
-    // A step of an undo, for example, is released without votes of its own.
-    let lacks_votes = *phase == Phase::Held || (asked && is_stopped(phase));
+    // A blocked intent cannot be approved, and a step of an undo needs no votes of its own.
+    let lacks_votes = *phase == Phase::Held || (asked && *phase == Phase::Expired);
     if votes.is_empty() && !lacks_votes {
         return None;
     }
@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn an_intent_that_was_released_without_votes_shows_no_missing_approval() {
+    fn missing_approvals_are_shown_only_where_they_kept_an_intent_waiting() {
         let reason = json!({
             "rule": "large", "outcome": "hold", "message": "", "hits": [], "hits_total": 0,
         });
@@ -340,7 +340,7 @@ mod tests {
             approvals(&samples::intent(intent))
         };
         assert_eq!(shown("expired").as_deref(), Some("0 of 1"));
-        assert_eq!([shown("allowed"), shown("succeeded")], [None, None]);
+        assert_eq!(["allowed", "succeeded", "blocked"].map(shown), [None, None, None]);
     }
 
     #[test]
