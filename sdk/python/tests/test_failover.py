@@ -41,7 +41,8 @@ class StandIns:
                 return f"http://127.0.0.1:{port.getsockname()[1]}"
             port.listen()
             return f"https://127.0.0.1:{port.getsockname()[1]}"
-        server = stack.enter_context(Server(None))
+        # Dozens of these run at once, and frequent polling would delay the calls.
+        server = stack.enter_context(Server(None, poll_seconds=0.5))
         server.RequestHandlerClass = type("Node", (Handler,), {"nodes": self, "number": number})
         return server.url
 
