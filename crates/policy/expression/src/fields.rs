@@ -14,7 +14,6 @@ type Depth = Option<usize>;
 #[derive(Default)]
 struct Search<'v> {
     variable: &'v str,
-    variable_depth: usize,
     locals: Vec<Depth>,
     fields: BTreeSet<String>,
     /// The names on the left of `in`.
@@ -36,22 +35,17 @@ pub struct Needs {
 impl Program {
     /// The fields that it selects of a variable, as `a.b` or `a["b"]`.
     pub fn fields_of(&self, variable: &str) -> BTreeSet<String> {
-        self.search(variable, 0).fields
-    }
-
-    /// The fields that it selects of the items of a variable that is a list.
-    pub fn item_fields_of(&self, variable: &str) -> BTreeSet<String> {
-        self.search(variable, 1).fields
+        self.search(variable).fields
     }
 
     /// What it needs of a variable that is an object.
     pub fn needs_of(&self, variable: &str) -> Needs {
-        let Search { fields, tested, uses, named_uses, .. } = self.search(variable, 0);
+        let Search { fields, tested, uses, named_uses, .. } = self.search(variable);
         Needs { fields: &fields | &tested, is_open: uses > named_uses }
     }
 
-    fn search<'v>(&self, variable: &'v str, variable_depth: usize) -> Search<'v> {
-        let mut search = Search { variable, variable_depth, ..Search::default() };
+    fn search<'v>(&self, variable: &'v str) -> Search<'v> {
+        let mut search = Search { variable, ..Search::default() };
         search.visit(&self.root);
         search
     }
@@ -64,7 +58,7 @@ impl Search<'_> {
             Kind::Variable(_) => {
                 let is_it = self.is_variable(node);
                 self.uses += usize::from(is_it);
-                is_it.then_some(self.variable_depth)
+                is_it.then_some(0)
             }
             Kind::Local(slot) => self.locals[*slot],
             Kind::List(items) => Some(self.visit_all(items)? + 1),

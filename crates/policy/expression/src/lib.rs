@@ -46,7 +46,6 @@ pub struct Program {
     source: Box<str>,
     root: tree::Node,
     variables: Vec<String>,
-    has_two_variable_macro: bool,
 }
 
 impl Program {
@@ -56,14 +55,8 @@ impl Program {
     /// # Errors
     /// The first syntax error, unknown name, wrong argument count, bad literal or exceeded limit.
     pub fn compile(source: &str, variables: &[&str]) -> Result<Program, CompileError> {
-        let compile::Checked { root, variables, has_two_variable_macro } =
-            compile::compile(source, variables)?;
-        Ok(Program { source: source.into(), root, variables, has_two_variable_macro })
-    }
-
-    /// Whether it has a macro with two variables, which older releases cannot compile.
-    pub fn has_two_variable_macro(&self) -> bool {
-        self.has_two_variable_macro
+        let compile::Checked { root, variables } = compile::compile(source, variables)?;
+        Ok(Program { source: source.into(), root, variables })
     }
 
     /// The declared names that the expression uses, sorted, each once.

@@ -13,7 +13,7 @@ mod twins;
 use std::sync::Arc;
 
 use expression::NamedExpressions;
-use payloads::{Inputs, Subject, View};
+use payloads::{Subject, View};
 use policy::bindings::BoundBy;
 use policy::budgets::Mark;
 use policy::coverage::{Coverage, coverage, shadow_coverage};
@@ -22,7 +22,7 @@ use policy::rules::RuleKind;
 use policy::set::{PolicySet, Rule, RuleList};
 use serde_json::Value;
 use types::limits::ENVIRONMENT_CHARS_MAX;
-use types::{Digest, Feature, Proposal, RuleSource, StandingId};
+use types::{Digest, Proposal, RuleSource, StandingId};
 
 pub use self::hints::ROLLBACK_HINTS;
 use self::prepared::{PreparedList, PreparedRule, PreparedRules, digest_of};
@@ -30,7 +30,7 @@ use self::searched::{Copies, Searched};
 use self::selection::Selection;
 use crate::conditions::{CompiledBounds, Declarations, Evaluator, Expression};
 use crate::expressions::Watchers;
-use crate::near::{self, NearMatch, WatchedNames};
+use crate::near::{self, WatchedNames};
 use crate::resources::Resources;
 use crate::rules::RuleScope;
 use crate::{profiles, risk};
@@ -91,25 +91,6 @@ impl Engine {
             watchers,
             set,
         }
-    }
-
-    /// Makes it extract facts for a cluster at this feature level, instead of the newest.
-    #[must_use]
-    pub fn at_level(mut self, level: u32) -> Self {
-        self.declarations.level = Some(level);
-        self
-    }
-
-    /// Whether it was made for this feature level.
-    #[must_use]
-    pub fn is_at_level(&self, level: u32) -> bool {
-        self.declarations.level == Some(level)
-    }
-
-    /// Whether its facts are those of a cluster that has a feature.
-    #[must_use]
-    pub fn has(&self, feature: Feature) -> bool {
-        self.declarations.has(feature)
     }
 
     /// The set.
@@ -210,12 +191,10 @@ impl Engine {
         watchers: &Watchers,
         bounds: &[&CompiledBounds],
     ) -> Facts {
-        let Selection { coverage, unevaluated: near, resembles, twin_scopes, .. } = &selection;
-        let target = subject.inputs.target.filter(|_| self.declarations.has(Feature::PresentRules));
-        let plain =
-            hints::without_hints(subject).filter(|_| self.declarations.has(Feature::PresentRules));
+        let Selection { coverage, resembles, twin_scopes, .. } = &selection;
+        let plain = hints::without_hints(subject);
         let payload = plain.as_ref().unwrap_or(subject.payload);
-        let subject = &Subject { payload, inputs: Inputs { target, ..subject.inputs }, ..*subject };
+        let subject = &Subject { payload, ..*subject };
         let inspection = self.declared_resources.inspect(&self.set, subject, resembles);
         let (meanings, fits) = (inspection.meanings.as_ref(), !inspection.is_misfit());
         let (view, proposal) = (View::with_meanings(subject, meanings), subject.proposal);
@@ -226,10 +205,10 @@ impl Engine {
             |scope: &ScopeRef| Some((*scope, view.as_declared(self.set.records(*scope)?)));
         let declared: Vec<_> = coverage.scopes.iter().filter_map(declared).collect();
         let rules = coverage.scopes.iter().flat_map(|scope| self.set.rules_of(*scope));
-        let copies = Copies::new(rules.map(|rule| &rule.kind), &self.declarations);
+        let copies = Copies::new(rules.map(|rule| &rule.kind));
         let searched = copies.views(subject, &view);
         let evaluator = Evaluator::new(&self.declarations, &view, subject.inputs);
-        let scopes = coverage.scopes.len() + near.len();
+        let scopes = coverage.scopes.len();
         let (mut findings, mut digests) = (Vec::with_capacity(scopes), Vec::with_capacity(scopes));
         let (mut needs_evidence, mut uses_before) = (false, false);
         for scope in &coverage.scopes {
@@ -259,12 +238,6 @@ impl Engine {
         let evidence = evidence(evaluator, marks, needs_evidence).filter(|_| fits);
         let required = self.required_profiles(&findings);
         let wants_rows = !subject.has_rows && (uses_before || self.wants_rows(&findings));
-        for near in near {
-            if let Some((facts, digest)) = self.near_facts(near, environment) {
-                findings.extend(fits.then_some(facts));
-                digests.push(digest);
-            }
-        }
         let rules_digest = self.rules_digest(&selection, digests, environment);
         let rules_digest = inspection.digest.map_or(rules_digest, |declaration| {
             Digest::of_parts(&[&rules_digest.0, &declaration.0])
@@ -297,7 +270,7 @@ impl Engine {
             by_value: None,
             declaration_fault: inspection.fault.clone().map(Box::new),
             has_other_meanings: false,
-            has_present_rules: self.declarations.has(Feature::PresentRules),
+            has_present_rules: true,
             resembles,
             misspellings: selection.misspellings,
             why_unmapped: selection.why_unmapped,
@@ -307,7 +280,7 @@ impl Engine {
     /// Combines the digests of the scopes that were selected.
     fn rules_digest(
         &self,
-        Selection { coverage, unevaluated, misspellings, twin_scopes, .. }: &Selection,
+        Selection { coverage, misspellings, twin_scopes, .. }: &Selection,
         mut digests: Vec<Digest>,
         environment: Option<&str>,
     ) -> Digest {
@@ -317,7 +290,7 @@ impl Engine {
         digests.extend(of_twins.map(|one| Digest::of_parts(&[b"twin", &one.ready.digest.0])));
         if !misspellings.is_empty() {
             digests.push(Digest::of(b"misspelled"));
-        } else if let ([only], [], [false, false]) = (&coverage.scopes[..], &unevaluated[..], flags)
+        } else if let ([only], [false, false]) = (&coverage.scopes[..], flags)
             && twin_scopes.is_empty()
             && let Some(in_force) = self.in_force(*only, environment)
         {
@@ -427,22 +400,6 @@ impl Engine {
         };
         let findings = in_force.rules.iter().zip(&in_force.ready.rules).map(find).collect();
         ScopeFacts { findings, applies, may_lack_values: evaluator.end_scope(), ..empty }
-    }
-
-    /// Up to feature level 16: facts by which judgement holds in the name of a gate that the
-    /// resource nearly matches. Its first rule says why, and no rule is evaluated.
-    fn near_facts(
-        &self,
-        near: &NearMatch,
-        environment: Option<&str>,
-    ) -> Option<(ScopeFacts, Digest)> {
-        let in_force = self.in_force(near.scope, environment)?;
-        let mut findings: Vec<Finding> =
-            in_force.rules.iter().map(|rule| near::nothing(&rule.kind)).collect();
-        *findings.first_mut()? = Finding::Failed(near.message.clone());
-        let digest = Digest::of_parts(&[b"near", &in_force.ready.digest.0]);
-        let facts = ScopeFacts::new(near.scope, in_force.environment, findings);
-        Some((ScopeFacts { is_near_match: true, ..facts }, digest))
     }
 
     fn in_force(&self, scope: ScopeRef, environment: Option<&str>) -> Option<InForce<'_>> {

@@ -26,8 +26,8 @@ pub mod test_file;
 mod common;
 
 pub use compile::{
-    Compiled, SourceFile, beyond_groups, beyond_level, beyond_people, compile, is_policy_file,
-    needs_level, people_needed, policy_id, reindented, reviser_notes,
+    Compiled, SourceFile, beyond_groups, beyond_people, compile, is_policy_file, people_needed,
+    policy_id, reindented, reviser_notes,
 };
 pub use conditions::{CompiledBounds, quantity_from_json};
 pub use engine::{Engine, ROLLBACK_HINTS};

@@ -76,7 +76,7 @@ pub struct Facts {
     /// The shape of the payload, where a standing approval may cover the intent.
     #[n(17)]
     pub shape: Option<Shape>,
-    /// What expressions saw besides the payload; `None` unless a rule of feature level 8 applies.
+    /// What expressions saw besides the payload; `None` unless a rule needs evidence.
     #[n(18)]
     pub evidence: Option<Box<Evidence>>,
     /// How [`Facts::record_count`] came about, unless the payload is simply one record.
@@ -95,7 +95,7 @@ pub struct Facts {
     /// from feature level 16 on.
     #[cbor(n(23), skip_if = "types::codec::is_false")]
     pub has_other_meanings: bool,
-    /// Whether they were extracted with [`types::Feature::PresentRules`]. Then reasons get an
+    /// False only in facts that were stored below feature level 17. If it is true, reasons get an
     /// identity, and a near miss has the findings of what it resembles.
     #[cbor(n(24), skip_if = "types::codec::is_false")]
     pub has_present_rules: bool,

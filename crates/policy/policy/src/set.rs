@@ -8,7 +8,7 @@ use alloc::string::String;
 use alloc::vec::Vec;
 
 use minicbor::{Decode, Encode};
-use types::{Digest, Feature, LogTime, Quota, RuleSource, SourceLocation};
+use types::{Digest, LogTime, Quota, RuleSource, SourceLocation};
 
 use crate::budgets::{AccountGroup, Budget, Window};
 use crate::declared::{
@@ -242,18 +242,11 @@ impl Rule {
         }
     }
 
-    /// The feature level from which on every node knows it.
-    #[must_use]
-    pub fn feature_level(&self) -> u32 {
-        let of_message = if self.message.is_some() { Feature::Conditions.level() } else { 0 };
-        let of_approvers = self.approvers.as_ref().map_or(0, |_| Feature::RuleApprovers.level());
-        self.kind.feature_level().max(of_message).max(of_approvers)
-    }
-
-    /// Whether it is one of the rules that are judged with evidence, which came with conditions.
+    /// Whether the facts of an intent that it judges have [`crate::facts::Evidence`]. Facts are
+    /// stored in commands, so the answer for an existing rule must not change.
     #[must_use]
     pub fn needs_evidence(&self) -> bool {
-        Feature::Conditions.is_on_at(self.feature_level())
+        self.message.is_some() || self.approvers.is_some() || self.kind.needs_evidence()
     }
 }
 

@@ -75,15 +75,15 @@ fn every_key_has_its_say() {
 fn inserts_deletes_and_statements_are_opted_into() {
     let records = format!("{LEAST}operations: [insert, update]");
     let cases = [
-        // insert, update, delete; the key that needs feature level 9
-        (LEAST,            [false, true, false], None),
-        (records.as_str(), [true, true, false],  Some("operations")),
-        (STATEMENTS,       [false, false, true], Some("statements")),
+        // insert, update, delete
+        (LEAST,            [false, true, false]),
+        (records.as_str(), [true, true, false]),
+        (STATEMENTS,       [false, false, true]),
     ];
-    for (text, allowed, key) in cases {
+    for (text, allowed) in cases {
         assert_eq!(Operation::ALL.map(|one| target(text).allows(one)), allowed, "{text}");
         let found = destination("a", text.as_bytes()).unwrap();
-        assert_eq!((found.key_of_level_9(), found.reads_rows()), (key, true), "{text}");
+        assert!(found.reads_rows(), "{text}");
         assert_eq!(found.takes_statements(), text == STATEMENTS, "{text}");
     }
 }

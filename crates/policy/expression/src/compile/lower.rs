@@ -35,22 +35,13 @@ pub(super) struct Lowering<'s> {
     /// The variables of the enclosing macros, the outermost first.
     pub(super) locals: Vec<String>,
     pub(super) patterns: usize,
-    pub(super) has_two_variable_macro: bool,
     depth: usize,
 }
 
 impl<'s> Lowering<'s> {
     pub(super) fn new(tokens: Tokens<'s>, declared: &'s [&'s str]) -> Self {
         let (used, locals) = (BTreeSet::new(), Vec::new());
-        Lowering {
-            tokens,
-            declared,
-            used,
-            locals,
-            patterns: 0,
-            has_two_variable_macro: false,
-            depth: 0,
-        }
+        Lowering { tokens, declared, used, locals, patterns: 0, depth: 0 }
     }
 
     pub(super) fn lower(&mut self, parsed: &IdedExpr) -> Lowered {

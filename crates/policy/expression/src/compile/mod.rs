@@ -19,7 +19,6 @@ pub(crate) struct Checked {
     pub(crate) root: Node,
     /// The sorted names of the variables that it uses.
     pub(crate) variables: Vec<String>,
-    pub(crate) has_two_variable_macro: bool,
 }
 
 pub(crate) fn compile(source: &str, variables: &[&str]) -> Result<Checked, CompileError> {
@@ -28,5 +27,5 @@ pub(crate) fn compile(source: &str, variables: &[&str]) -> Result<Checked, Compi
     let root = lowering.lower(&parsed)?.node;
     lowering.tokens.finish()?;
     let variables = lowering.used.into_iter().map(str::to_owned).collect();
-    Ok(Checked { root, variables, has_two_variable_macro: lowering.has_two_variable_macro })
+    Ok(Checked { root, variables })
 }

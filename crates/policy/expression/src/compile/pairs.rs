@@ -48,7 +48,6 @@ impl Lowering<'_> {
             parts.push(self.lower(argument)?.node);
         }
         self.locals.truncate(outer);
-        self.has_two_variable_macro = true;
         let is_test = matches!(kind, LoopKind::All | LoopKind::Exists | LoopKind::ExistsOne);
         let transform = if is_test { None } else { parts.pop() };
         let body = Loop { kind, range, has_two_variables: true, condition: parts.pop(), transform };

@@ -34,9 +34,6 @@ pub use self::command::Command;
 pub use self::databases::UNKNOWN_VERB;
 pub use self::files::FILE_ACTIONS;
 
-/// The fields of a command that need [`types::Feature::ShellTargets`].
-pub const TARGET_FIELDS: [&str; 6] = ["environment", "files", "hosts", "method", "remote", "sql"];
-
 /// The names of the fields that have command lines.
 const FIELDS: [&str; 5] = ["argv", "cmd", "command", "commands", "script"];
 

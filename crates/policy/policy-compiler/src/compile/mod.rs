@@ -30,7 +30,7 @@ use types::limits::{
 use types::{Digest, name_fault};
 use yaml_reader::{Node, Problem, Report, read_policy};
 
-pub use cluster::{beyond_groups, beyond_level, beyond_people, needs_level, people_needed};
+pub use cluster::{beyond_groups, beyond_people, people_needed};
 pub use together::reviser_notes;
 
 use crate::conditions::Declarations;

@@ -11,7 +11,6 @@ use expression::composed;
 use policy::approvers::{ApproversFrom, NAMES_MAX, NamesAt, Nomination};
 use policy::facts::Finding;
 use serde_json::Value;
-use types::Feature;
 use types::limits::STRING_BYTES_MAX;
 
 use super::compiled::Expression;
@@ -23,7 +22,6 @@ type Values = BTreeSet<Vec<String>>;
 /// Finds the rows of a table by their keys.
 struct Table<'t> {
     rows: &'t [(String, Vec<String>)],
-    ignores_unicode_form: bool,
     /// The rows by their composed keys, once a key has needed them.
     by_form: OnceCell<BTreeMap<Cow<'t, str>, &'t [String]>>,
 }
@@ -47,7 +45,6 @@ impl Evaluator<'_> {
         let fields = expression.is_per_record().then_some(&expression.record_fields);
         let table = Table {
             rows: if let NamesAt::Table(rows) = names { rows } else { &[] },
-            ignores_unicode_form: self.declarations.has(Feature::ComposedNames),
             by_form: OnceCell::new(),
         };
         let error = self.for_each(fields, &mut |position, _, steps| {
@@ -75,7 +72,7 @@ impl<'t> Table<'t> {
         if let Ok(at) = rows.binary_search_by_key(&key, |row| row.0.as_str()) {
             return Some(&rows[at].1);
         }
-        if !self.ignores_unicode_form || key.is_ascii() {
+        if key.is_ascii() {
             return None;
         }
         let by_form = self.by_form.get_or_init(|| {

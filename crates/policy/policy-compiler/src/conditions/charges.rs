@@ -10,8 +10,8 @@ use payloads::text::{excerpt, key, path};
 use policy::budgets::{AccountGroup, Budget, Charge, Mark, Measure, Order, Quantity};
 use policy::facts::Finding;
 use serde_json::Value;
+use types::Digest;
 use types::limits::{BUDGET_KEYS_MAX, BUDGET_VALUES_MAX};
-use types::{Digest, Feature};
 
 use super::amount::Rounding;
 use super::compiled::{Declarations, Expression};
@@ -94,7 +94,7 @@ impl CompiledBudget {
                 currency.check(position.record)?;
             }
             let known_max = budget.fixed_max.or_else(|| max.clone()?.ok());
-            self.add(&mut charges, key, known_max, &asked, evaluator)?;
+            self.add(&mut charges, key, known_max, &asked)?;
             if let Some((record, measure)) = position.record.zip(self.measure.as_ref()) {
                 records::check_nothing_hidden(record, &measure.record_fields)?;
             }
@@ -128,7 +128,6 @@ impl CompiledBudget {
         key: Key,
         max: Option<Quantity>,
         asked: &Demand<'_>,
-        evaluator: &Evaluator<'_>,
     ) -> Result<(), String> {
         let (expression, value) = match asked {
             Demand::Values(expression, value) => (expression, value),
@@ -144,7 +143,6 @@ impl CompiledBudget {
         let digest = |item| {
             let form = canonical(expression, item)?;
             let lower = key::with_uuid_case(&form, str::to_ascii_lowercase);
-            let lower = lower.filter(|_| evaluator.declarations.has(Feature::UuidKeys));
             Ok(self.group.value(&key.account, &lower.unwrap_or(form)))
         };
         let digests = items.iter().map(digest).collect::<Result<Vec<_>, String>>()?;
@@ -223,7 +221,7 @@ fn key_of(
     }
     let as_written = group.account(&forms);
     let has_uuid = |form: &String| key::with_uuid_case(form, str::to_owned).is_some();
-    if !evaluator.declarations.has(Feature::UuidKeys) || !forms.iter().any(has_uuid) {
+    if !forms.iter().any(has_uuid) {
         return Ok(Key { account: as_written, former_accounts: Vec::new(), shown });
     }
     let in_case = |to_case: fn(&str) -> String| {

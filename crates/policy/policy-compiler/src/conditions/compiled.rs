@@ -9,7 +9,7 @@ use policy::resources::MEANING_VARIABLES;
 use serde_json::Value;
 use types::codec::encode;
 use types::limits::LOOKUP_CHAIN_MAX;
-use types::{Feature, LookupAnswer, LookupResult};
+use types::{LookupAnswer, LookupResult};
 
 use crate::schema::StoredSchema;
 
@@ -37,8 +37,6 @@ pub(crate) struct Expression {
     /// Whether it names `write_time`.
     pub(super) is_timed: bool,
     is_per_record: bool,
-    /// Whether it or a key of its look-ups has a macro with two variables.
-    pub(crate) has_two_variable_macro: bool,
 }
 
 /// A compiled look-up.
@@ -52,8 +50,6 @@ pub(super) struct CompiledLookup {
 /// The lists and look-ups of a set, under the names of their variables.
 #[derive(Default)]
 pub(crate) struct Declarations {
-    /// The feature level of the cluster that the facts are for; `None` for the newest.
-    pub(crate) level: Option<u32>,
     pub(super) lists: BTreeMap<String, SortedList>,
     pub(super) lookups: BTreeMap<String, CompiledLookup>,
     /// What each of them means, without its place in a file.
@@ -69,11 +65,6 @@ impl Expression {
     /// The fields that it selects of `before`.
     pub(crate) fn before_fields(&self) -> impl Iterator<Item = &String> {
         self.before.iter().flat_map(|needs| &needs.fields)
-    }
-
-    /// The fields that it selects of the items of a list, such as `shell`.
-    pub(crate) fn item_fields(&self, variable: &str) -> BTreeSet<String> {
-        self.program.iter().flat_map(|program| program.item_fields_of(variable)).collect()
     }
 
     /// Whether it names a look-up.
@@ -115,10 +106,6 @@ impl CompiledLookup {
 }
 
 impl Declarations {
-    pub(crate) fn has(&self, feature: Feature) -> bool {
-        self.level.is_none_or(|level| feature.is_on_at(level))
-    }
-
     pub(crate) fn new(lists: &[NamedList], lookups: &[Lookup]) -> Self {
         let mut all = Self::default();
         for list in lists {
@@ -205,12 +192,10 @@ impl Declarations {
             before: naming("before").map(|one| one.needs_of("before")),
             is_timed: naming("write_time").is_some(),
             is_per_record: false,
-            has_two_variable_macro: program.as_ref().is_ok_and(Program::has_two_variable_macro),
             program,
         };
         let lookups = expression.variables().iter().filter_map(|name| self.lookups.get(name));
         for input in lookups.flat_map(CompiledLookup::expressions).collect::<Vec<_>>() {
-            expression.has_two_variable_macro |= input.has_two_variable_macro;
             expression.uses.extend(input.uses.iter().cloned());
             expression.record_fields.extend(input.record_fields.iter().cloned());
         }

@@ -18,7 +18,7 @@ use policy::facts::{Finding, Objection};
 use serde_json::Value;
 use types::codec::encode;
 use types::limits::{BODY_BYTES_MAX, HITS_MAX, LOOKUP_KEY_BYTES_MAX, LOOKUP_READS_MAX};
-use types::{Digest, Feature, LookupAnswer, LookupRequest};
+use types::{Digest, LookupAnswer, LookupRequest};
 
 use super::before::{self, Before, Unknown};
 use super::compiled::{CompiledLookup, Declarations, Expression, ITEM};
@@ -140,8 +140,7 @@ impl<'a> Evaluator<'a> {
                 let mut functions = self.variables.unknown_functions();
                 functions.retain(|_| condition.uses("sql"));
                 let note = sql::unknown_functions_note(&functions);
-                let is_identified = note.is_some() && self.declarations.has(Feature::PresentRules);
-                let unknown_functions = is_identified.then(|| Digest::of(&encode(&functions)));
+                let unknown_functions = note.is_some().then(|| Digest::of(&encode(&functions)));
                 let note = note.map(|note| format!(". {note}")).unwrap_or_default();
                 let found = hits.found(format!("The condition `{source}` is true{note}"));
                 Finding::Found(Objection { unknown_functions, ..found })
@@ -480,7 +479,7 @@ impl<'b> Scope<'b> for EvaluationScope<'b, '_> {
     }
 
     fn ignores_unicode_form(&self) -> bool {
-        self.evaluator.declarations.has(Feature::ComposedNames)
+        true
     }
 }
 

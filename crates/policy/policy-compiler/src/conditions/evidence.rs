@@ -2,8 +2,8 @@
 
 use policy::bindings::{Binding, BoundBy, PinnedRecord};
 use policy::facts::Evidence;
+use types::Digest;
 use types::codec::encode;
-use types::{Digest, Feature};
 
 use super::before::Before;
 use super::bindings::{BoundValues, Part};
@@ -56,11 +56,7 @@ impl Evaluator<'_> {
             has_failed: self.has_failed.get(),
             bindings,
             is_volatile: self.is_volatile.get(),
-            pins: if !self.declarations.has(Feature::PresentRules) {
-                Vec::new()
-            } else {
-                self.pinned_records()
-            },
+            pins: self.pinned_records(),
             ..Evidence::default()
         };
         evidence.answers.extend(self.before.iter().flat_map(Before::answers));

@@ -27,7 +27,7 @@ pub(super) struct PreparedRules {
     pub(super) digest_alone: Digest,
     /// Environments share the rules that they do not replace.
     pub(super) rules: Vec<Arc<PreparedRule>>,
-    /// A rule, or the gate's `when`, needs feature level 8.
+    /// The gate has a `when`, or [`Rule::needs_evidence`] is true of a rule.
     pub(super) needs_evidence: bool,
     /// An expression uses `before`.
     pub(super) wants_rows: bool,

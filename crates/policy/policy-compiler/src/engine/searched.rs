@@ -11,14 +11,10 @@ use payloads::reading::controls::cleaned_payloads;
 use payloads::{Payload, Subject, View};
 use policy::RuleKind;
 use policy::facts::Finding;
-use types::Feature;
-
-use crate::conditions::Declarations;
 
 /// Owns the copies of a payload from which [`Searched`] borrows.
 pub(super) struct Copies {
     is_searched: bool,
-    ignores_controls: bool,
     written: OnceCell<Option<Payload>>,
     cleaned: OnceCell<Vec<Payload>>,
 }
@@ -41,13 +37,9 @@ pub(super) fn searches_payload(rule: &RuleKind) -> bool {
 }
 
 impl Copies {
-    pub(super) fn new<'r>(
-        mut rules: impl Iterator<Item = &'r RuleKind>,
-        declarations: &Declarations,
-    ) -> Self {
+    pub(super) fn new<'r>(mut rules: impl Iterator<Item = &'r RuleKind>) -> Self {
         Self {
             is_searched: rules.any(searches_payload),
-            ignores_controls: declarations.has(Feature::StrayControls),
             written: OnceCell::new(),
             cleaned: OnceCell::new(),
         }
@@ -61,8 +53,8 @@ impl Copies {
         let view = |payload| View::with_meanings(&Subject { payload, ..*subject }, own.meanings);
         let written = self.written.get_or_init(|| written(subject)).as_ref().map(view);
         let clean = || cleaned_payloads(written.as_ref().unwrap_or(own));
-        let cleaned = self.ignores_controls.then(|| self.cleaned.get_or_init(clean));
-        Searched { cleaned: cleaned.into_iter().flatten().map(view).collect(), written }
+        let cleaned = self.cleaned.get_or_init(clean);
+        Searched { cleaned: cleaned.iter().map(view).collect(), written }
     }
 }
 

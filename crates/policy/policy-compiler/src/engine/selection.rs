@@ -3,7 +3,7 @@
 //! A *near miss* has a trigger that the gates of its resource do not list, spells the resource
 //! differently, or nearly matches a route of the HTTP proxy. A *twin* is another resource for the
 //! same write, such as the REST route of a GraphQL mutation.
-//! Invariant: from feature level 17 on, a near miss is judged by all that judges what it resembles.
+//! Invariant: a near miss is judged by all that judges what it resembles.
 //! Any agent can name twins, so they only add rules, and never cover an intent.
 
 use payloads::Subject;
@@ -11,7 +11,6 @@ use payloads::http::{resembled_routes, twins, why_unmapped};
 use policy::coverage::{Coverage, resembled_coverage};
 use policy::facts::{Misspelling, ScopeRef};
 use serde_json::Value;
-use types::Feature;
 
 use super::Engine;
 use crate::near::NearMatch;
@@ -20,8 +19,6 @@ use crate::near::NearMatch;
 #[derive(Default)]
 pub(super) struct Selection {
     pub(super) coverage: Coverage,
-    /// Up to feature level 16: the scopes that hold a misspelled resource without judging it.
-    pub(super) unevaluated: Vec<NearMatch>,
     /// See [`policy::Facts::misspellings`].
     pub(super) misspellings: Vec<Misspelling>,
     /// The resources that it nearly names.
@@ -35,9 +32,7 @@ pub(super) struct Selection {
 
 impl Selection {
     pub(super) fn is_covered(&self) -> bool {
-        self.coverage.scopes.len() > self.twin_scopes.len()
-            || self.coverage.policy_missing
-            || !self.unevaluated.is_empty()
+        self.coverage.scopes.len() > self.twin_scopes.len() || self.coverage.policy_missing
     }
 }
 
@@ -45,9 +40,6 @@ impl Engine {
     /// The other resources whose rules judge an intent with this resource and metadata.
     #[must_use]
     pub fn resembled(&self, resource: &str, metadata: Option<&Value>) -> Vec<String> {
-        if !self.declarations.has(Feature::PresentRules) {
-            return Vec::new();
-        }
         self.resembled_with(&self.watched.near(&self.set, resource), metadata)
     }
 
@@ -58,9 +50,6 @@ impl Engine {
         if !near.is_empty() {
             // The default is for names that no gate or entry watches.
             own.scopes.retain(|scope| *scope != ScopeRef::Default);
-        }
-        if !self.declarations.has(Feature::PresentRules) {
-            return Selection { coverage: own, unevaluated: near, ..Selection::default() };
         }
 
         let resembles = self.resembled_with(&near, subject.metadata);
@@ -80,7 +69,6 @@ impl Engine {
         Selection {
             twin_scopes: own.scopes[own_scopes..].to_vec(),
             coverage: own,
-            unevaluated: Vec::new(),
             misspellings: near.into_iter().map(misspelling).collect(),
             resembles,
             twins,

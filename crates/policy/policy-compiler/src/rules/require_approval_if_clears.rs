@@ -85,7 +85,7 @@ mod tests {
     use policy::facts::Finding;
     use types::Outcome::{Allow, Hold};
 
-    use crate::common::{Ask, compiled, gate, named, refused, says, says_of_counts};
+    use crate::common::{Ask, gate, named, refused, says, says_of_counts};
 
     const TWO: &str = "2 values would be cleared (claimed), more than 1";
     const NOT_JSON: &str = "the payload is not JSON, so nobody can say what it clears";
@@ -184,13 +184,6 @@ mod tests {
             (r#"{"set":{"phones":[""]},"before":{"phones":[""]}}"#, Allow, ""),
         ]);
         says(&rule("Price [EUR]"), &[(r#"{"Price [EUR]":null}"#, Hold, one)]);
-    }
-
-    #[test]
-    fn exceptions_need_feature_level_16() {
-        let set = compiled(&[("p.yaml", "require_approval_if_clears: {except: [a]}")]).set;
-        assert!(crate::beyond_level(&set, 15)[0].message.starts_with("`except` needs"));
-        assert!(crate::beyond_level(&set, 16).is_empty());
     }
 
     /// Whatever step of the policy ended the others.

@@ -1,7 +1,7 @@
 //! The `approvers` of a rule: where they can be written, and when they are asked.
 
-use policy_compiler::{beyond_level, beyond_people};
-use types::{Feature, codec};
+use policy_compiler::beyond_people;
+use types::codec;
 
 use crate::common::{Ask, compiled, gate, problems};
 
@@ -66,18 +66,6 @@ fn misplaced_approvers_are_refused_with_advice_that_works() {
     let step = format!("require_approval_over: {{over: 1, {LEGAL}}}");
     assert!(problems("p.yaml", &step)[0].ends_with("move the rule to a gate"));
     assert_eq!(check(&step), [""; 0]);
-}
-
-#[test]
-fn approvers_need_their_feature_level_even_in_shadow_mode() {
-    for mode in ["", "mode: shadow,"] {
-        let text = in_gate(mode, &format!("{{require_approval: always, {LEGAL}}}"));
-        let (set, level) = (compiled(&[("g.yaml", &text)]).set, Feature::RuleApprovers.level());
-        let found = beyond_level(&set, level - 1);
-        assert_eq!(found.len(), 1, "{mode}");
-        assert!(found[0].message.starts_with("`approvers` needs feature level 18"), "{found:?}");
-        assert!(beyond_level(&set, level).is_empty());
-    }
 }
 
 #[test]

@@ -277,24 +277,6 @@ fn a_budget_charges_each_key_with_what_is_known() {
 }
 
 #[test]
-fn everything_new_waits_for_feature_level_8() {
-    let documents = [
-        "block_when: count > 1",
-        "require_approval_over: {over: 1, within: 1h}",
-        "require_approval_over: {over: 1, message: Split it.}",
-        "hold_after: {resource: r, within: 1h}",
-        "lists: {own: [a]}",
-        "lookups: {order: {destination: shop, id: payload.id}}",
-        "gates: [{name: g, resource: r, when: count > 1, policies: [{require_approval: always}]}]",
-    ];
-    for text in documents {
-        let set = compiled(&[("p.yaml", text)]).set;
-        let problems = [7, 8].map(|level| policy_compiler::beyond_level(&set, level).len());
-        assert_eq!(problems, [1, 0], "{text}");
-    }
-}
-
-#[test]
 fn the_digest_of_the_rules_follows_the_lists_that_they_name() {
     let digest = |lists: &str| {
         let gates = "gates: [{name: g, resource: r, policies: [{block_when: 1 in lists.used}]}]";

@@ -1,12 +1,12 @@
 //! Compiled policies and their facts have the same bytes on every node, permanently.
 //! `UPDATE_GOLDEN=1` rewrites the file; a change of it is a change of the durable format.
 
-use policy::PolicySet;
 use policy::facts::Finding;
+use policy::{Facts, PolicySet};
 use policy_compiler::{SourceFile, compile};
-use types::codec;
+use types::{Outcome, codec};
 
-use crate::common::{Ask, engine, fixture};
+use crate::common::{Ask, MapWorld, engine, fixture, judged};
 
 const LEVEL_16: &str = "
 resources_complete: true
@@ -36,20 +36,31 @@ fn the_compiled_form_has_stable_bytes() {
     assert_eq!(codec::decode::<PolicySet>(&bytes, "policy set").unwrap(), set);
 }
 
+/// No build extracts such facts any more, but old logs have them.
 #[test]
-fn the_policies_and_facts_of_level_16_have_stable_bytes() {
-    let engine = engine(&[("p.yaml", LEVEL_16)]).at_level(16);
-    let payload = r#"{"id": "0a0a0a0a-0000-4000-8000-00000000000b"}"#;
-    let mut facts = Ask::to("pay").json(payload).facts(&engine);
-    facts.has_other_meanings = true;
+fn stored_policies_and_facts_of_level_16_keep_their_bytes_and_judgement() {
+    let hex: String = include_str!("../golden/level_16.cbor.hex").split_whitespace().collect();
+    let byte = |at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap();
+    let bytes: Vec<u8> = (0..hex.len()).step_by(2).map(byte).collect();
+    let stored: (PolicySet, Facts, Facts) = codec::decode(&bytes, "sample").unwrap();
+    assert_eq!(codec::encode(&stored), bytes);
+
+    let (set, facts, misspelled) = stored;
+    let engine = engine(&[("p.yaml", LEVEL_16)]);
+    assert_eq!(**engine.set(), set);
     let has_former = |finding: &Finding| match finding {
         Finding::Charges(all, _) => !all[0].former_accounts.is_empty(),
         _ => false,
     };
     assert!(facts.findings[0].findings.iter().any(has_former));
-    let misspelled = Ask::to("Pay").facts(&engine);
+    let payload = r#"{"id": "0a0a0a0a-0000-4000-8000-00000000000b"}"#;
+    let present = Ask::to("pay").json(payload).facts(&engine);
+    assert_eq!(present.findings[0].findings, facts.findings[0].findings);
+
     assert!(misspelled.findings[0].is_near_match);
-    assert_golden("level_16", &codec::encode(&(engine.set().as_ref(), facts, misspelled)));
+    let judgement = judged(&misspelled, &engine, &MapWorld::default());
+    assert_eq!(judgement.outcome, Outcome::Hold);
+    assert!(judgement.reasons.iter().all(|reason| reason.rule != "facts_mismatch"));
 }
 
 fn assert_golden(name: &str, bytes: &[u8]) {

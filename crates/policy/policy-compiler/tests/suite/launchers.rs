@@ -2,10 +2,9 @@
 
 use payloads::shell::actions;
 use policy::resources::{KnownPrograms, ResourceDeclaration};
-use policy_compiler::beyond_level;
 use serde_json::{Value, json};
 use types::Outcome::{Allow, Hold};
-use types::{Feature, codec};
+use types::codec;
 
 use crate::common::{Ask, compiled, engine, problems};
 
@@ -75,18 +74,6 @@ fn nothing_is_guessed_without_a_declaration() {
         let engine = engine(&[("g.yaml", &format!("{declared}{RULE}"))]);
         let ask = Ask::to("r").json(r#"{"command": "launch git clean"}"#);
         assert_eq!(ask.judged(&engine).outcome, outcome);
-    }
-}
-
-#[test]
-fn programs_and_guessed_need_their_feature_level() {
-    let level = Feature::GuessedCommands.level();
-    let with_field = RULE.replace("c.program == 'git'", "c.guessed");
-    for (text, word) in [(format!("{PROGRAMS}{RULE}"), "programs"), (with_field, "guessed")] {
-        let set = compiled(&[("g.yaml", &text)]).set;
-        let found = beyond_level(&set, level - 1);
-        assert!(found[0].message.starts_with(&format!("`{word}` needs feature level 18")));
-        assert!(beyond_level(&set, level).is_empty());
     }
 }
 

@@ -136,12 +136,11 @@ fn a_declaration_that_cannot_work_is_refused() {
 }
 
 #[test]
-fn pins_are_stored_as_paths_and_need_feature_level_16() {
+fn pins_are_stored_as_paths() {
     for (pin, expected) in [("all", &[""][..]), ("[payee.iban, all]", &["payee.iban", "all"])] {
         let text = format!("lookups: {{a: {{destination: d, id: payload.id, pin: {pin}}}}}");
         let set = compiled(&[("p.yaml", &text)]).set;
         assert_eq!(set.lookups[0].pins, expected);
-        assert_eq!([15, 16].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
     }
 }
 
@@ -160,7 +159,7 @@ fn a_pin_that_is_not_a_dot_path_is_refused() {
 }
 
 #[test]
-fn options_reach_the_read_and_need_feature_level_16() {
+fn options_reach_the_read() {
     let cases = [
         ("accept: [cached]", vec![Incomplete::Cached], false),
         ("follow_links: true", vec![], true),
@@ -172,8 +171,6 @@ fn options_reach_the_read_and_need_feature_level_16() {
         );
         let facts = Ask::to("r").facts(&engine(&[("p.yaml", &text)]));
         assert_eq!(facts.wanted()[0].options, LookupOptions { accepted, follows_links });
-        let set = compiled(&[("p.yaml", &text)]).set;
-        assert_eq!([15, 16].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
     }
 }
 

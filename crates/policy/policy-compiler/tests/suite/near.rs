@@ -1,6 +1,5 @@
 //! Resources whose names are nearly those that gates watch.
 
-use policy::RuleKind;
 use proptest::prelude::*;
 use types::Outcome::{self, Allow, Block, Hold};
 use types::RuleSource;
@@ -115,15 +114,6 @@ fn every_rule_can_stand_in_a_gate_that_is_nearly_meant() {
         );
         let ask = Ask::to("crm_contacts").json("{}");
         assert_eq!(ask.judged(&engine(&[("g.yaml", &text)])).outcome, Block, "{first}");
-        // Up to that level the rules of the gate were not evaluated.
-        let engine = engine(&[("g.yaml", &text)]).at_level(16);
-        let judgement = ask.judged(&engine);
-        assert_eq!(judgement.outcome, Hold, "{first}");
-        assert!(judgement.reasons.iter().all(|reason| reason.rule != "facts_mismatch"));
-        assert_eq!((judgement.approvals.count, judgement.windows.len()), (3, 0));
-        assert_eq!(ask.facts(&engine).profile_fault, None);
-        let rules = &engine.set().gates[0].rules.rules;
-        assert!(rules.iter().any(|rule| matches!(rule.kind, RuleKind::RequireProfile(_))));
     }
 }
 

@@ -1,7 +1,5 @@
 //! Named expressions, macros with two variables, and lists as `resource`.
 
-use policy_compiler::beyond_level;
-use types::Feature;
 use types::Outcome::{Allow, Block};
 
 use crate::common::{Ask, compiled, engine, gate, problems, warnings};
@@ -79,25 +77,6 @@ fn a_gate_judges_each_listed_resource_once() {
     }
     let empty = "gates: [{name: g, resource: [], policies: [block_if_pii]}]";
     assert!(problems("g.yaml", empty)[0].contains("expected 1 to"));
-}
-
-#[test]
-fn new_syntax_waits_for_its_feature_level() {
-    let pairs = "'payload.exists(k, v, v == k)'";
-    let gate = |rest: &str| format!("gates: [{{name: g, policies: [block_if_pii], {rest}}}]");
-    for text in [
-        "expressions: {a: count}".to_owned(),
-        format!("block_when: {pairs}"),
-        "hold_after: {resource: [a, b], within: 1h, message: Wait.}".to_owned(),
-        gate("resource: [a, b]"),
-        gate(&format!("resource: a, mode: shadow, when: {pairs}")),
-        gate("resource: a, when: lookup.x.y")
-            + &format!("\nlookups: {{x: {{destination: d, id: {pairs}}}}}"),
-    ] {
-        let set = compiled(&[("g.yaml", &text)]).set;
-        assert_eq!(beyond_level(&set, Feature::ShorterPolicies.level() - 1).len(), 1, "{text}");
-        assert!(beyond_level(&set, Feature::ShorterPolicies.level()).is_empty(), "{text}");
-    }
 }
 
 #[test]

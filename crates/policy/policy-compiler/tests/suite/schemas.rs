@@ -1,7 +1,7 @@
 //! Declared schemas of payloads and look-ups, and the list of declared resources.
 
 use policy::PolicySet;
-use policy_compiler::{Engine, beyond_level, schema_fault};
+use policy_compiler::{Engine, schema_fault};
 use serde_json::json;
 use types::Outcome::{Allow, Block, Hold};
 use types::{IntentId, LookupAnswer, LookupResult, PayloadKind, codec};
@@ -173,7 +173,6 @@ fn an_answer_that_does_not_fit_is_a_failed_lookup() {
     let (outcome, message) = verdict(&wrong);
     assert_eq!((outcome, wrong.unchecked.len()), (Hold, 1));
     assert!(message.ends_with("its schema: see `#/additionalProperties/type`"), "{message}");
-    assert_eq!(beyond_level(engine.set(), 15).len(), 1);
 }
 
 #[test]
@@ -216,7 +215,7 @@ fn only_the_own_declaration_changes_the_digest_of_the_rules() {
 }
 
 #[test]
-fn declarations_have_stable_bytes_and_need_level_16() {
+fn declarations_have_stable_bytes() {
     let policy = "resources_complete: true\nresources: {r: {schema: false, operation: read, \
                   amount: {value: 1, currency: X, unit: minor, decimals: {X: 2}}, \
                   subjects: {s: {id: 2, compare: numeric}}, attachments: [], dialect: mysql}}";
@@ -225,7 +224,6 @@ fn declarations_have_stable_bytes_and_need_level_16() {
                   662772656164278081625b5df6656d7973716c";
     assert_eq!(types::hex(&codec::encode(&set.declarations[0])), golden);
     assert_eq!(codec::decode::<PolicySet>(&codec::encode(&set), "policy set").unwrap(), set);
-    assert_eq!([15, 16].map(|level| beyond_level(&set, level).len()), [2, 0]);
 
     let mut fault = Ask::to("r").facts(&engine(&[("r.yaml", policy)])).declaration_fault.unwrap();
     fault.message.clear();

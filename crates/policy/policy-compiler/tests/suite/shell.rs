@@ -3,7 +3,7 @@
 use serde_json::json;
 use types::Outcome::{Allow, Block, Hold};
 
-use crate::common::{Ask, compiled, engine, gate, says};
+use crate::common::{Ask, engine, gate, says};
 
 #[test]
 fn the_example_of_the_manual_decides_as_the_manual_says() {
@@ -39,33 +39,4 @@ fn the_command_line_is_found_in_every_documented_place() {
         (r#"{"line": "rm -r a"}"#, Hold, &unknown("the payload has no command line")),
         (r#"{"command": "ls 'a"}"#, Hold, &unknown("the command line cannot be parsed as Bash")),
     ]);
-}
-
-#[test]
-fn only_the_newer_fields_of_a_command_need_level_16() {
-    let cases = [
-        ("shell.exists(c, size(c.files) > 0)", [1, 0]),
-        ("shell\n  .exists(c, size(c['files']) > 0)", [1, 0]),
-        ("shell.filter(c, c.text != '').exists(d, size(d.files) > 0)", [1, 0]),
-        ("cel.bind(first, shell[0], size(first.files) > 0)", [1, 0]),
-        ("shell.exists(i, c, size(c.files) > i)", [2, 0]),
-        ("shell.exists(c, c.text in payload.files)", [0, 0]),
-        ("shell.exists(c, c.text == 'cat c.files')", [0, 0]),
-        ("shell.exists(c, payload.commits.exists(c, has(c.files)))", [0, 0]),
-    ];
-    for (test, expected) in cases {
-        let rule = json!({"block_when": test});
-        let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
-        let set = compiled(&[("p.yaml", &text.to_string())]).set;
-        let problems = [15, 16].map(|level| policy_compiler::beyond_level(&set, level).len());
-        assert_eq!(problems, expected, "{test}");
-    }
-}
-
-#[test]
-fn actions_need_level_17() {
-    let rule = json!({"block_when": "actions.exists(a, size(a.targets) > 0)"});
-    let text = json!({"gates": [{"name": "g", "resource": "r", "policies": [rule]}]});
-    let set = compiled(&[("p.yaml", &text.to_string())]).set;
-    assert_eq!([16, 17].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
 }

@@ -4,7 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 use types::Outcome::{Allow, Block, Hold};
-use types::{Digest, Feature, Outcome};
+use types::{Digest, Outcome};
 
 use crate::common::{Ask, gate, named};
 
@@ -86,11 +86,4 @@ fn harmless_text_and_random_data_pass() {
     let random = |seed: u8| (0..8).flat_map(move |part| Digest::of(&[seed, part]).0);
     let blobs: Value = (0..200).map(|seed| types::hex(&Vec::from_iter(random(seed)))).collect();
     assert_eq!(outcome("block_if_terms: [z]", &json!({ "keys": blobs })), Allow);
-}
-
-#[test]
-fn an_earlier_feature_level_judges_as_its_release_did() {
-    let engine = gate(TERMS).at_level(Feature::StrayControls.level() - 1);
-    let ask = Ask::under(&engine).json(&payloads(b"this is top secret\0")[0].to_string());
-    assert_eq!(ask.judged(&engine).outcome, Allow);
 }

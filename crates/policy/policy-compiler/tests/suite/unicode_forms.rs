@@ -1,7 +1,6 @@
 //! Lists and approver tables find a name whichever Unicode form either side has.
 
 use serde_json::json;
-use types::Feature;
 use types::Outcome::{Allow, Block};
 
 use crate::common::{Ask, engine, gate};
@@ -10,14 +9,12 @@ const JOINED: &str = "Ren\u{e9}e M\u{fc}ller";
 const SPLIT: &str = "Rene\u{301}e Mu\u{308}ller";
 const MIXED: &str = "Ren\u{e9}e Mu\u{308}ller";
 
-/// The listed name, the one that is sent, the feature level, and whether they match.
-fn cases() -> Vec<(&'static str, &'static str, u32, bool)> {
-    let (level, mut all) = (Feature::ComposedNames.level(), Vec::new());
+/// The listed name, the one that is sent, and whether they match.
+fn cases() -> Vec<(&'static str, &'static str, bool)> {
+    let mut all = Vec::new();
     for listed in [JOINED, SPLIT, MIXED] {
-        for sent in [JOINED, SPLIT, MIXED] {
-            all.extend([(listed, sent, level, true), (listed, sent, level - 1, listed == sent)]);
-        }
-        all.extend(["Renee Muller", "Ren\u{e8}e M\u{fc}ller"].map(|it| (listed, it, level, false)));
+        all.extend([JOINED, SPLIT, MIXED].map(|sent| (listed, sent, true)));
+        all.extend(["Renee Muller", "Ren\u{e8}e M\u{fc}ller"].map(|it| (listed, it, false)));
     }
     all
 }
@@ -28,26 +25,26 @@ fn ask(name: &str) -> Ask {
 
 #[test]
 fn a_list_has_a_name_in_every_form() {
-    for (listed, sent, level, is_match) in cases() {
+    for (listed, sent, is_match) in cases() {
         for list in ["lists.barred".to_owned(), format!("lists.barred + ['{listed}']")] {
             let text = format!(
                 "lists: {{barred: [Zed, {listed}, Ann]}}\ngates: [{{name: g, resource: r, \
                  policies: [block_when: \"payload.name in {list}\"]}}]"
             );
-            let outcome = ask(sent).judged(&engine(&[("g.yaml", &text)]).at_level(level)).outcome;
+            let outcome = ask(sent).judged(&engine(&[("g.yaml", &text)])).outcome;
             let expected = if is_match { Block } else { Allow };
-            assert_eq!(outcome, expected, "{sent:?} in {listed:?} at {level}");
+            assert_eq!(outcome, expected, "{sent:?} in {listed:?}");
         }
     }
 }
 
 #[test]
 fn a_table_has_a_key_in_every_form() {
-    for (listed, sent, level, is_match) in cases() {
+    for (listed, sent, is_match) in cases() {
         let from = format!("{{by: payload.name, table: {{Ann: bob, {listed}: eve, Zed: bob}}}}");
         let engine = gate(&format!("require_approvals: {{fallback: staff, from: {from}}}"));
-        let facts = ask(sent).facts(&engine.at_level(level));
+        let facts = ask(sent).facts(&engine);
         let names = &facts.nominations().next().unwrap().names;
-        assert_eq!(names.concat(), if is_match { "eve" } else { "" }, "{sent:?} at {level}");
+        assert_eq!(names.concat(), if is_match { "eve" } else { "" }, "{sent:?}");
     }
 }

@@ -49,7 +49,7 @@ impl FieldChecks {
     /// The rule's key in a document.
     pub const KEY: &'static str = "field_checks";
 
-    /// Whether a check has a message of its own, which older nodes would drop.
+    /// Whether a check has a message of its own.
     pub(super) fn has_messages(&self) -> bool {
         self.checks.iter().any(|check| check.message.is_some())
     }

@@ -30,8 +30,7 @@ mod threshold;
 use alloc::boxed::Box;
 
 use minicbor::{Decode, Encode};
-use types::levels::FIRST_FEATURE_LEVEL;
-use types::{Feature, Outcome};
+use types::Outcome;
 
 pub use allowed_recipients::AllowedRecipients;
 pub use allowed_types::AllowedTypes;
@@ -170,29 +169,33 @@ impl RuleKind {
         }
     }
 
-    /// The feature level from which on every node knows it.
-    #[must_use]
-    pub fn feature_level(&self) -> u32 {
+    /// See [`crate::set::Rule::needs_evidence`].
+    pub(crate) fn needs_evidence(&self) -> bool {
         match self {
-            Self::ExpiresAfter(_) => Feature::Expiry.level(),
-            Self::RequireApprovals(rule) if !rule.from.is_empty() => {
-                Feature::NamedApprovers.level()
-            }
-            Self::Condition(rule) if rule.owner_may_confirm => Feature::NamedApprovers.level(),
-            Self::RequireApprovals(rule) if !rule.all_of.is_empty() => Feature::People.level(),
-            Self::RateLimits(rule) if rule.is_of_gate.is_some() => Feature::Quotas.level(),
-            Self::RequireApprovalIfClears(rule) if rule.except.is_some() => {
-                Feature::ClearExceptions.level()
-            }
-            Self::FieldChecks(rule) if rule.has_messages() => Feature::Conditions.level(),
+            Self::RequireApprovals(rule) => !rule.from.is_empty(),
+            Self::RequireApprovalIfClears(rule) => rule.except.is_some(),
+            Self::FieldChecks(rule) => rule.has_messages(),
             Self::Condition(_)
             | Self::Budget(_)
             | Self::Order(_)
             | Self::HoldDuring(_)
             | Self::AllowedRecipients(_)
-            | Self::BlockIfPii(_) => Feature::Conditions.level(),
-            Self::ReviserMayApprove(_) | Self::RequireDigest(_) => Feature::Review.level(),
-            _ => FIRST_FEATURE_LEVEL,
+            | Self::BlockIfPii(_)
+            | Self::ReviserMayApprove(_)
+            | Self::RequireDigest(_) => true,
+            Self::RequireApproval(_)
+            | Self::RequireApprovalOver(_)
+            | Self::AutoApproveUnder(_)
+            | Self::RequireApprovalFor(_)
+            | Self::Destinations(_)
+            | Self::AllowedTypes(_)
+            | Self::BlockIfTerms(_)
+            | Self::RateLimits(_)
+            | Self::IdempotencyKey(_)
+            | Self::RequireApprovalIfTemplateError(_)
+            | Self::RequireApprovalIfChangesOver(_)
+            | Self::RequireProfile(_)
+            | Self::ExpiresAfter(_) => false,
         }
     }
 

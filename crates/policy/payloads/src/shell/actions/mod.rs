@@ -25,7 +25,7 @@ use super::paths::{self, UNKNOWN_DIRECTORY};
 use super::wrappers::has;
 use super::{Allowance, Command, Unreadable, files, network};
 
-/// The field of an entry that needs [`types::Feature::GuessedCommands`].
+/// The field of an entry that says whether its command is a guess.
 pub const GUESSED: &str = "guessed";
 
 /// One command, or one change that a file tool or a patch makes.

@@ -211,7 +211,7 @@ fn a_gate_sets_the_title_and_the_key_fields() {
 }
 
 #[test]
-fn titles_and_key_fields_are_checked_and_need_feature_level_11() {
+fn titles_and_key_fields_are_checked_and_have_stable_bytes() {
     let many = format!(
         "key_fields: [{}]",
         Vec::from_iter('a'..='m').iter().map(char::to_string).collect::<Vec<_>>().join(", ")
@@ -230,7 +230,6 @@ fn titles_and_key_fields_are_checked_and_need_feature_level_11() {
     for (keys, stored) in [("title: a", "8302616180"), ("key_fields: [a]", "8302f6816161")] {
         let gates = document(&[&format!("name: g, resource: r, {keys}")]);
         let set = compiled(&[("g.yaml", &gates)]).set;
-        assert_eq!([10, 11].map(|level| policy_compiler::beyond_level(&set, level).len()), [1, 0]);
         let bytes = types::hex(&types::codec::encode(&set.gates[0]));
         assert!(bytes.ends_with(stored), "{bytes}");
     }

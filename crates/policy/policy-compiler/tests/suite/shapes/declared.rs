@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use types::Outcome::{Allow, Hold};
 
 use super::{asking, judgement};
-use crate::common::{compiled, engine, problems};
+use crate::common::{engine, problems};
 
 fn document(declaration: &str, rule: &str) -> String {
     format!("gates: [{{name: g, resource: r, {declaration}, policies: [{{{rule}}}]}}]")
@@ -88,21 +88,4 @@ fn declarations_that_contradict_each_other_are_refused() {
     let both = document("records: a, one_record: true", "require_approval_over: 2");
     let found = problems("g.yaml", &both);
     assert!(found[0].contains("`records` already says what the records are"), "{found:?}");
-}
-
-#[test]
-fn declarations_and_the_new_variables_need_feature_level_9() {
-    let cases = [
-        ("records: a", "require_approval_over: 2"),
-        ("one_record: true", "require_approval_over: 2"),
-        ("parts: [a]", "require_approval_over: 2"),
-        ("keys: [a]", "require_approval_over: 2"),
-        ("trigger: write", "block_when: size(sql) > 1"),
-        ("when: size(shell) > 1", "require_approval_over: 2"),
-    ];
-    for (declaration, rule) in cases {
-        let set = compiled(&[("g.yaml", &document(declaration, rule))]).set;
-        let problems = [8, 9].map(|level| policy_compiler::beyond_level(&set, level).len());
-        assert_eq!(problems, [1, 0], "{declaration}, {rule}");
-    }
 }
