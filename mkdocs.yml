@@ -5,31 +5,9 @@ use_directory_urls: false
 exclude_docs: /site/
 hooks: [docs/site/hooks.py]
 
-# The notes for contributors are reached through their links. The other pages only point to the
-# present address of a page that a release names.
+# The notes for contributors are reached through their links.
 not_in_nav: |
   /development/
-  /audit.md
-  /benchmarks.md
-  /cluster.md
-  /deployment.md
-  /destinations.md
-  /glossary.md
-  /grpc.md
-  /guides/agents/chat.md
-  /guides/agents/grpc.md
-  /guides/audit/sinks.md
-  /guides/operate/archive.md
-  /guides/operate/cluster.md
-  /guides/operate/configuration.md
-  /guides/operate/encryption.md
-  /guides/operate/workloads.md
-  /guides/policy/expressions.md
-  /guides/policy/files.md
-  /operations.md
-  /policies.md
-  /recovery.md
-  /rules/testing.md
 
 strict: true
 validation:

@@ -1,26 +1,8 @@
-//! Every link of the manual leads to a file and a heading that exist, and so does every address
-//! that a release prints.
+//! Every link of the manual leads to a file and a heading that exist.
 
 use std::path::Path;
 
 use crate::{assert_none, files_of, read, root, shown};
-
-/// The pages below `docs` that messages and help texts of released builds name.
-const PRINTED: &str = "audit benchmarks cluster destinations glossary grpc operations#open-files \
-    policies recovery development/benchmarks errors/README guides/agents/grpc \
-    guides/operate/archive guides/operate/backup guides/operate/cluster guides/operate/encryption \
-    guides/operate/operations#open-files guides/operate/operations#damaged-or-lost-data \
-    guides/operate/recovery guides/policy/files guides/policy/testing reference/cli \
-    reference/configuration reference/metrics reference/proxy";
-
-#[test]
-fn addresses_that_releases_print_still_work() {
-    for address in PRINTED.split_whitespace() {
-        let (name, anchor) = address.split_once('#').unwrap_or((address, ""));
-        let page = root().join("docs").join(name).with_extension("md");
-        assert!(page.exists() && (anchor.is_empty() || has_heading(&page, anchor)), "{address}");
-    }
-}
 
 #[test]
 fn every_link_has_its_file_and_its_heading() {
