@@ -26,7 +26,6 @@ const GROUPINGS = [
  * @param {ViewParts} parts
  */
 export async function intents({ root, query, me, signal }) {
-    renameOldFilters(query);
     const selection = selectionOf(query), names = Object.keys(selection), isFiltered = names.length > 0;
     const groupBy = query.get("group_by") ?? "", oldest = query.get("order") === "oldest";
     const wider = selection.resource?.includes("*") === false && `*${selection.resource}*`;
@@ -81,18 +80,4 @@ function askSubject() {
             el("input", { id: "subject-name", name: "name", required: true, placeholder: "customer" })],
         send: (/** @type {{name?: string}} */ { name }) => name && `subject:${name}`,
     });
-}
-
-/**
- * Bookmarks from earlier releases have `phase`, and local days in `from` and `to`.
- *
- * @param {URLSearchParams} query
- */
-function renameOldFilters(query) {
-    const renamed = {
-        outcome: query.get("phase"),
-        since: query.get("from") && new Date(`${query.get("from")}T00:00`).toJSON(),
-        until: query.get("to") && new Date(`${query.get("to")}T24:00`).toJSON(),
-    };
-    for (const [name, value] of Object.entries(renamed)) if (value) query.set(name, value);
 }

@@ -114,7 +114,7 @@ class Seen:
     def forward(self, gate, change=None, claims=True):
         """The real gate's answer, with the members of `change` in its order.
 
-        Without `claims`, a submit claims nothing and is answered in full, as at an older gate.
+        Without `claims`, a submit claims nothing, so that the claim takes a request of its own.
         """
         if not claims:
             for name in ("Gate-Claim", "Gate-Lease", "Gate-Wait", "Prefer"):

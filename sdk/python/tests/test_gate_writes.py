@@ -90,18 +90,6 @@ def test_a_failure_comes_with_the_submit_too(real):
         assert take_routes(proxy) == [SUBMIT]
 
 
-@pytest.mark.parametrize("claims", [True, False])
-def test_an_older_gate_that_does_not_wait_gives_the_same_results(real, claims):
-    def older(seen):
-        del seen.headers["Gate-Wait"]
-        return seen.forward(real, claims=claims)
-
-    with destination(real, "allow") as (resource, writes), Server(older) as proxy:
-        client = qg.Gate(proxy.url, real.keys["agent"])
-        assert write(client, resource, 1) == write(client, resource, 2)
-    assert len(writes) == 2
-
-
 def test_a_released_sdk_gets_the_result_too(real, released):
     with destination(real, "allow") as (resource, writes):
         client = released.Gate(real.endpoints, real.keys["agent"])

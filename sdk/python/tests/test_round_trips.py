@@ -55,25 +55,6 @@ def test_only_a_guarded_call_asks_for_a_minimal_answer(real):
     assert intent.approval_digest
 
 
-@pytest.mark.parametrize(
-    "refusal",
-    [
-        (400, {"error": "invalid_request", "field": "twins"}),
-        (409, {"error": "feature_level_too_low"}),
-    ],
-)
-def test_an_older_gate_gets_the_older_requests(real, refusal):
-    def older(seen):
-        return http_answer(*refusal) if "twins" in seen.path else seen.forward(real, claims=False)
-
-    with Server(older) as proxy:
-        write = writer(qg.Gate(proxy.url, real.keys["agent"]), "method", writes := [])
-        write(1)
-        write(2)
-    each = ["GET /v1/intents"] * 2 + [SUBMIT, "POST /v1/intents/*/execute", REPORT]
-    assert (len(writes), routes(proxy)) == (2, [SUBMIT, *each, *each])
-
-
 def test_two_clients_under_one_key_get_one_claim(real):
     both_answered, writes = threading.Barrier(2), []
 

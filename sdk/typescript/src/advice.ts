@@ -32,7 +32,7 @@ export function nameObstacle(error: GateError, { kind }: { kind: string }): void
   if (error instanceof Held && what && (kind === "read" || !isUnchecked)) error.reword({ what });
 }
 
-/** An older gate does not say whether it writes by itself, so this assumes that it may. */
+/** Not every answer says whether the gate writes by itself, so this assumes that it may. */
 export function adviseDuringPreview(error: GateError, runsOnApproval: boolean): void {
   if (error instanceof Held) error.reword({ what: "Not decided yet" });
   const state = "The gate is still reading the target, and may still make the write by itself.";

@@ -87,18 +87,6 @@ test("a failure comes with the submit too", async (t) => {
   assert.deepEqual(takeRoutes(), [SUBMIT]);
 });
 
-for (const claims of [true, false]) {
-  test(`an older gate that does not wait gives the same results, claims: ${claims}`, async (t) => {
-    const relay = (seen) => {
-      delete seen.headers["gate-wait"];
-      return forward(dev, seen, { claims });
-    };
-    const { write, writes } = await setUp(t, { relay });
-    assert.deepEqual((await write(1)).value, (await write(2)).value);
-    assert.equal(writes.length, 2);
-  });
-}
-
 test("more calls than may wait get their results from a slow target", async (t) => {
   let release = deferred();
   const relay = (seen) => {

@@ -48,7 +48,7 @@ def name_obstacle(error: GateError, waiting_for: Mapping[str, Any]) -> None:
 
 
 def advise_during_preview(error: GateError, runs_on_approval: bool) -> None:
-    """An older gate does not say whether it writes by itself, so this assumes that it may."""
+    """Not every answer says whether the gate writes by itself, so this assumes that it may."""
     if isinstance(error, Held):
         error._what = "Not decided yet"
     state = "The gate is still reading the target, and may still make the write by itself."

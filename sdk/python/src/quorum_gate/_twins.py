@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import math
-import time
 from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 
 from ._origin import digests_in, main_digest
@@ -13,7 +11,6 @@ from .models import Intent
 
 _REMEMBERED_MAX = 10_000
 _NEWEST_MAX = 1_000
-_OLD_GATE_SECONDS = 60.0
 
 
 class Twins:
@@ -28,18 +25,6 @@ class Twins:
         self._read = read
         # Lists have no metadata, and it never changes.
         self._digests: Recent[str, dict[str, str]] = Recent(size_max=_REMEMBERED_MAX)
-        self._gate_is_old_until = -math.inf
-
-    def are_known_to_gate(self) -> bool:
-        """Whether to ask the gate for twins. An older one is asked again after a while."""
-        return time.monotonic() >= self._gate_is_old_until
-
-    def expect_refusal(self, error: Refused) -> None:
-        """Raises the error, unless it is about twins or the gate cannot look for them."""
-        if error.code == "feature_level_too_low" or error.body.get("field") == "twins":
-            self._gate_is_old_until = time.monotonic() + _OLD_GATE_SECONDS
-        elif error.code != "twins_open":
-            raise error
 
     async def named_by(self, error: Refused) -> list[Intent] | None:
         """The twins that a refused submit has, or None if they have to be listed."""

@@ -68,7 +68,7 @@ class Intent:
 
     @property
     def waiting_for(self) -> Mapping[str, Any] | None:
-        """What has to happen next, with its `kind` and a `message`. Older gates omit it."""
+        """What has to happen next, with its `kind` and a `message`. Only `intent` always has it."""
         return self.raw.get("waiting_for")
 
     @property

@@ -47,10 +47,10 @@ export function explainUnanswered(memory: Memory, call: AnyCall, cause: Unavaila
   return error;
 }
 
-/** For an unstarted intent that was read in full. An older gate does not say. */
+/** For an unstarted intent that was read in full. */
 export function lacksDestination(intent: Intent): boolean {
   const isServed = intent.runsOnApproval || intent.raw.runs_on_request === true;
-  return isUnstarted(intent) && intent.waitingFor !== undefined && !isServed;
+  return isUnstarted(intent) && !isServed;
 }
 
 export function missingDestination(intent: Intent, resource: string): GateError {

@@ -35,6 +35,4 @@ export class Memory {
   readonly isWrittenByGate = new Recent<boolean>();
   /** The requests that are waiting for a write of the gate. */
   waits = 0;
-  /** Until when the gate is not asked for twins, because it was too old for that. */
-  gateIsOldUntil = -Infinity;
 }

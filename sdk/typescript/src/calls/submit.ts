@@ -42,7 +42,7 @@ export async function submit(
   const sendWith = (suffix: string) =>
     call.hasOwnKey
       ? sendKnownForm(client, call, { ...options, suffix })
-      : sendUnlessInDoubt(client, memory, call, { ...options, suffix });
+      : sendUnlessInDoubt(client, call, { ...options, suffix });
   const paused = await resumedIntent(client, call);
   let submitted: Submitted = paused ? { intent: paused, hasJoined: false } : await sendWith("");
   while (

@@ -8,7 +8,6 @@ import type { Client } from "../client/client.js";
 import { InDoubt, Refused, Unavailable } from "../errors.js";
 import { isPlainObject } from "../json.js";
 import { type AnyCall, MEMBER } from "./call.js";
-import type { Memory } from "./memory.js";
 import { send, type Sending } from "./send.js";
 
 /**
@@ -17,27 +16,20 @@ import { send, type Sending } from "./send.js";
  */
 const TWINS_LISTED_MAX = 16;
 const INDEXING_SUBMITS_MAX = 4_096;
-const OLD_GATE_MS = 60_000;
 
 /** `send`, which takes further requests only if the call has open twins. */
 export async function sendUnlessInDoubt(
   client: Client,
-  memory: Memory,
   call: AnyCall,
   options: Sending,
 ): ReturnType<typeof send> {
-  if (!call.joinsByDigest || performance.now() < memory.gateIsOldUntil) {
-    return send(client, call, options);
-  }
+  if (!call.joinsByDigest) return send(client, call, options);
   for (let submits = 0; submits < INDEXING_SUBMITS_MAX; submits++) {
     try {
       return await send(client, call, { ...options, query: { ...options.query, twins: "refuse" } });
     } catch (error) {
-      if (!(error instanceof Refused)) throw error;
-      const { code, body } = error;
-      if (code === "feature_level_too_low" || body.field === "twins") {
-        memory.gateIsOldUntil = performance.now() + OLD_GATE_MS;
-      } else if (code !== "twins_open") throw error;
+      if (!(error instanceof Refused && error.code === "twins_open")) throw error;
+      const { body } = error;
       if (isIndexing(body)) continue;
       const ofOtherKeys = idsIn(body.twins_of_other_keys);
       for (const id of idsIn(body.twins_without_call_metadata)) {
@@ -49,10 +41,8 @@ export async function sendUnlessInDoubt(
   throw new Unavailable("it has not indexed its open intents yet");
 }
 
-/** An older gate would say nothing of use afterwards. */
-function isIndexing({ complete, twins, twins_without_call_metadata }: Refused["body"]): boolean {
-  const isFull = idsIn(twins).length >= TWINS_LISTED_MAX;
-  return complete === false && !isFull && twins_without_call_metadata !== undefined;
+function isIndexing({ complete, twins }: Refused["body"]): boolean {
+  return complete === false && idsIn(twins).length < TWINS_LISTED_MAX;
 }
 
 async function refuseIfUnsettled(client: Client, call: AnyCall, id: string): Promise<void> {

@@ -84,7 +84,7 @@ export class Intent {
     return this.awaitsApproval && this.reasons.some(({ rule }) => rule === errors.PREVIEW_PENDING);
   }
 
-  /** What has to happen next, with its `kind` and a `message`. Older gates omit it. */
+  /** What has to happen next, with its `kind` and a `message`. Only `intent` always has it. */
   get waitingFor(): wire.Intent["waiting_for"] {
     return this.raw.waiting_for;
   }

@@ -150,7 +150,7 @@ async function policyArguments(policies: string | URL | undefined, directory: st
 
 async function launch(binary: string, command: string[], more: DevGateOptions["env"], log: string) {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("QGATE_"));
-  // A test decides when policies change. Older gates would refuse the option --no-watch.
+  // A test decides when policies change.
   const env = { ...Object.fromEntries(inherited), QGATE_DEV_NO_WATCH: "true", ...more };
   const errors = await open(log, "w");
   try {

@@ -29,7 +29,7 @@ export async function serve(test, answer) {
   };
 }
 
-/** The real gate's answer. Without `claims`, a submit claims nothing, as at an older gate. */
+/** The real gate's answer. Without `claims`, a claim takes a request of its own. */
 export async function forward(dev, { method, url, headers, body }, { claims = true } = {}) {
   const kept = Object.entries(headers).filter(([name]) => claims || !/^(gate-|prefer$)/.test(name));
   const outgoing = request(dev.endpoints[0] + url, { method, headers: Object.fromEntries(kept) });

@@ -41,7 +41,6 @@ class Claim:
     """The intent of the last answer, if it has ended during that wait."""
 
     def add_to(self, request: Request) -> Request:
-        """An older gate ignores these headers, and answers in full and without an order."""
         headers = {"Gate-Claim": self.nonce, "Gate-Lease": duration(self.lease)}
         # The caller of a guarded function never sees the intent, and so cannot miss a member.
         headers["Prefer"] = "return=minimal"

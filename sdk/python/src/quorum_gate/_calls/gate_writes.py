@@ -91,9 +91,9 @@ class GateWrites:
 
 
 def lacks_destination(intent: Intent) -> bool:
-    """For an unstarted intent that was read in full. An older gate does not say."""
+    """For an unstarted intent that was read in full."""
     is_served = intent.runs_on_approval or intent.raw.get("runs_on_request") is True
-    return intent.phase in ("held", "allowed") and intent.waiting_for is not None and not is_served
+    return intent.phase in ("held", "allowed") and not is_served
 
 
 def missing_destination(intent: Intent, resource: str) -> GateError:

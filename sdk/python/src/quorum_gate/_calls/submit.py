@@ -136,7 +136,8 @@ class _Submit:
             except KeyReused:
                 pass
             except Refused as error:
-                api.twins.expect_refusal(error)
+                if error.code != "twins_open":
+                    raise
                 twins = await api.twins.named_by(error) if self._may_be_retry() else None
                 await self._refuse_doubt_of_other_key(error.body)
         form = await first_form(api, call, twins)
@@ -172,7 +173,7 @@ class _Submit:
         # With generated defaults, a repeat has another payload and so is no twin.
         if call.join is False or call.has_own_key or repeated_phases(call):
             return False
-        return (self._may_be_retry() or bool(call.scope)) and self.api.twins.are_known_to_gate()
+        return self._may_be_retry() or bool(call.scope)
 
     def _may_be_retry(self) -> bool:
         """Whether it may repeat a call with the same API key and other digests."""
@@ -191,9 +192,7 @@ class _Submit:
                 return await self._send(form, refuse_twins=True)
             except Refused as error:
                 is_full = len(error.body.get("twins", ())) >= _TWINS_LISTED_MAX
-                # A list of intents cannot replace what only a newer gate says about twins.
-                says_more = "twins_without_call_metadata" in error.body
-                if error.body.get("complete") or is_full or not says_more:
+                if error.code != "twins_open" or error.body.get("complete") or is_full:
                     raise
         raise Unavailable("it has not indexed its open intents yet")
 

@@ -27,15 +27,16 @@ Json = dict[str, Any]
 
 _PHASES = {"allow": "allowed", "hold": "held", "block": "blocked"}
 _WAITS_FOR = {"held": "people", "allowed": "caller", "claimed": "caller", "in_doubt": "resolution"}
+_SHARED_BY_TWINS = ("sender", "resource", "action", "trigger", "payload")
 _ORDER_SECONDS = 900
 _CONTEXT_BYTES_MAX = 16 * 1024
 
 
 class Problem(Exception):
-    def __init__(self, status: int, code: str, message: str) -> None:
+    def __init__(self, status: int, code: str, message: str, **members: Any) -> None:
         super().__init__(message)
         self.status = status
-        self.body = {"error": code, "message": message}
+        self.body = {"error": code, "message": message, **members}
 
 
 @dataclass
@@ -106,9 +107,6 @@ class Ledger:
         request.role = self._roles.get(request.bearer, "")
         if not request.role and not path.startswith("/v1/executions/*/"):
             raise Problem(401, "unauthorized", "unknown API key")
-        # Like a gate below feature level 12, the fake leaves twins and claims to further requests.
-        if "twins" in request.query:
-            raise Problem(409, "feature_level_too_low", "the fake does not look for twins")
         request.body = json.loads(request.content or b"{}")
         # Without its context, the body is the call's identity.
         request.context = _checked_context(request.body.pop("context", None))
@@ -144,9 +142,14 @@ class Ledger:
             raise Problem(403, "forbidden", "a reviewer cannot submit")
         submitted = {n: value for n, value in body.items() if n not in ("expiresIn", "join")}
         submitted["sender"] = request.role
-        for other in self._intents.values() if body.get("join") else ():
-            if other.view["phase"] in OPEN_PHASES and same(other.submitted, submitted):
-                return other.view | {"joined": True}
+        twins = [other for other in self._intents.values() if _is_twin(other, submitted)]
+        equal = [twin for twin in twins if body.get("join") and same(twin.submitted, submitted)]
+        # The intent that a submit joins is no reason to refuse it.
+        if request.query.get("twins") == "refuse" and twins != equal[:1]:
+            ids = [twin.view["intentId"] for twin in twins]
+            raise Problem(409, "twins_open", f"{ids[0]} is open", twins=ids, complete=True)
+        if equal:
+            return equal[0].view | {"joined": True}
         judged = self._simulate(request)
         view = {
             "intentId": f"int_{secrets.token_hex(8)}",
@@ -394,6 +397,12 @@ _ROUTES: dict[str, Callable[[Ledger, Request], Json]] = {
 def _first_match(by_pattern: Mapping[str, T], resource: str, default: T) -> T:
     found = (value for name, value in by_pattern.items() if fnmatch.fnmatchcase(resource, name))
     return next(found, default)
+
+
+def _is_twin(intent: _Intent, submitted: Json) -> bool:
+    return intent.view["phase"] in OPEN_PHASES and all(
+        same(intent.submitted.get(name), submitted.get(name)) for name in _SHARED_BY_TWINS
+    )
 
 
 def _checked_context(context: object) -> Json | None:

@@ -26,7 +26,7 @@ _STOP_SECONDS = 60
 # last one reserves the ten against other searches. All are below the ephemeral range.
 _PORT_STEP = 10
 _PORTS = range(20_000, 32_000, _PORT_STEP)
-# A test decides when policies change. Older gates would refuse the option --no-watch.
+# A test decides when policies change.
 _KEEP_POLICIES = {"QGATE_DEV_NO_WATCH": "true"}
 
 
