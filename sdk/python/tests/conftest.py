@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-RELEASED = ["ec0b5463", "4f64338c", "f1ee54a4", "7f6b8c5c", "ed34ae8a", "f03a59ee"]
+RELEASED = ["a23f6559", "7f6b8c5c", "ed34ae8a", "f03a59ee", "48072b32"]
 # Stored, so that the tests need no history: `git archive COMMIT:sdk/python/src/quorum_gate | xz`.
 ARCHIVES = Path(__file__).parents[3] / "tests/fixtures/released/python-sdk"
 

@@ -98,7 +98,7 @@ def test_after_a_rotation_the_original_call_uses_the_approval(real, own_key, cal
     assert [intent.phase for intent in client.intents()] == ["succeeded"]
 
 
-@pytest.mark.parametrize("released", ["ed34ae8a"], indirect=True)
+@pytest.mark.parametrize("released", ["ed34ae8a", "48072b32"], indirect=True)
 @pytest.mark.parametrize(("own_key", "callers_key"), KEYS)
 def test_a_call_of_an_older_sdk_is_resumed_without_a_scope(real, released, own_key, callers_key):
     older = released.Gate(real.endpoints, real.keys["agent"])

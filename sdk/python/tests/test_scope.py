@@ -134,6 +134,8 @@ def test_a_key_of_a_release_that_read_fewer_settings_is_found(fake, released):
         ("f03a59ee", "a", False),
         ("f03a59ee", "b", False),
         ("f03a59ee", "a", True),
+        ("48072b32", "b", False),
+        ("48072b32", "b", True),
     ],
     indirect=["released"],
 )
@@ -161,7 +163,7 @@ def test_a_key_does_not_return_the_result_of_another_database_file(real, tmp_pat
     assert "new key" not in f"{refused.value} {refused.value.for_model}"
 
 
-@pytest.mark.parametrize("released", ["7f6b8c5c"], indirect=True)
+@pytest.mark.parametrize("released", ["7f6b8c5c", "48072b32"], indirect=True)
 @pytest.mark.parametrize("key", [None, "{order}"])
 @pytest.mark.parametrize("is_decorated", [False, True])
 def test_a_standing_approval_outlasts_an_upgrade(real, released, key, is_decorated):

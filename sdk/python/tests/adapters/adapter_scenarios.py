@@ -444,7 +444,7 @@ class SharedCodeScenarios:
         assert self.told_agent(crm, "staging").call(contacts(3)) == "written"
         assert len(crm.intents()) == 1
 
-    @pytest.mark.parametrize("released", ["7f6b8c5c"], indirect=True)
+    @pytest.mark.parametrize("released", ["7f6b8c5c", "48072b32"], indirect=True)
     @pytest.mark.parametrize("kind", [str, dict])
     def test_an_intent_keeps_its_kind_after_an_upgrade(self, crm, released, kind):
         with released_adapter(crm, self.driver, released) as gate:

@@ -171,8 +171,11 @@ def test_a_handler_around_the_graph_makes_no_write_a_cleanup(crm):
     assert len(crm.writes) == 2
 
 
-@pytest.mark.parametrize("released", ["f03a59ee"], indirect=True)
-@pytest.mark.parametrize("is_upgraded", [False, True])
+@pytest.mark.parametrize(
+    ("released", "is_upgraded"),
+    [("48072b32", False), ("48072b32", True), ("f03a59ee", True)],
+    indirect=["released"],
+)
 def test_a_node_with_three_refunds_pays_each_once(crm, released, is_upgraded):
     gate = released.Gate(crm.dev.endpoints, crm.dev.keys["agent"]) if is_upgraded else crm.dev.agent
 
@@ -326,7 +329,7 @@ def test_a_resume_may_have_a_new_trace_but_not_another_tenant_for_a_helper(crm):
 
 @pytest.mark.parametrize(
     ("released", "is_upgraded"),
-    [("f03a59ee", False), ("f03a59ee", True), ("ed34ae8a", True)],
+    [("48072b32", False), ("48072b32", True), ("f03a59ee", True), ("ed34ae8a", True)],
     indirect=["released"],
 )
 def test_a_resume_may_have_another_run_id(crm, released, is_upgraded):
