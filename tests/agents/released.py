@@ -1,7 +1,7 @@
-"""Compares the failures of a release's SDK tests with the list of exceptions.
+"""Compares the failures of the latest release's SDK tests with the list of exceptions.
 
-Usage: released.py RELEASE SUITE JUNIT_REPORT
-       released.py RELEASE    prints the filter for pytest that leaves out tests that never end
+Usage: released.py SUITE JUNIT_REPORT
+       released.py    prints the filter for pytest that leaves out tests that never end
 """
 
 import sys
@@ -14,13 +14,13 @@ EXCEPTIONS = Path(__file__).parents[2] / "sdk/contract/released-exceptions.toml"
 GROUPS = [group for kind in tomllib.loads(EXCEPTIONS.read_text()).values() for group in kind]
 
 
-def pytest_filter(release: str) -> str:
+def pytest_filter() -> str:
     endless = [group for group in GROUPS if group.get("never_ends")]
-    return " and ".join(f"not {name}" for group in endless for name in group.get(release, []))
+    return " and ".join(f"not {name}" for group in endless for name in group["tests"])
 
 
-def check(release: str, suite: str, report: str) -> bool:
-    listed = [name for group in GROUPS for name in group.get(release, [])]
+def check(suite: str, report: str) -> bool:
+    listed = [name for group in GROUPS for name in group["tests"]]
     cases = list(ElementTree.parse(report).iter("testcase"))
     failures = [
         (case.attrib["name"], problem.get("message", ""))
@@ -35,14 +35,14 @@ def check(release: str, suite: str, report: str) -> bool:
         if name not in listed and name.partition("[")[0] not in listed
     ]
     excepted = len(failures) - len(unexpected)
-    print(f"{release} {suite}: {len(cases)} tests, {excepted} exceptions, {len(unexpected)} failed")
+    print(f"{suite}: {len(cases)} tests, {excepted} exceptions, {len(unexpected)} failed")
     for line in unexpected:
         print(f"  {line}")
     return len(cases) > len(failures) and not unexpected
 
 
 if __name__ == "__main__":
-    if len(sys.argv) == 2:
-        print(pytest_filter(sys.argv[1]))
+    if len(sys.argv) == 1:
+        print(pytest_filter())
     elif not check(*sys.argv[1:]):
         sys.exit(1)

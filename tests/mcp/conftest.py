@@ -17,11 +17,12 @@ from gate_relay import Relay
 from oauth import Provider, SharedShop
 from processes import HERE, QGATE, Gate, Processes, python_server
 
+RELEASE = "48072b32"
 NAMES = (f"shop{number}" for number in itertools.count())
 
 
 def pytest_addoption(parser):
-    parser.addoption("--released", action="store_true", help="also test with earlier releases")
+    parser.addoption("--released", action="store_true", help="also test with the latest release")
 
 
 class Shop:
@@ -108,12 +109,12 @@ def users_key(gate):
     return gate.ask("/v1/agents/register", agent, key=gate.admin_key)["apiKey"]
 
 
-@pytest.fixture(scope="session", params=["a23f655", "ed34ae8", "f03a59e"])
+@pytest.fixture(scope="session")
 def released(request):
-    """The `qgate` of an earlier release, whose open calls an upgrade finds."""
+    """The `qgate` of the latest release, whose open calls an upgrade finds."""
     if not request.config.getoption("--released"):
-        pytest.skip("needs git history: --released builds earlier releases")
-    return check_output([HERE / "../../scripts/build-commit", request.param], text=True).strip()
+        pytest.skip("needs git history: --released builds the latest release")
+    return check_output([HERE / "../../scripts/build-commit", RELEASE], text=True).strip()
 
 
 @pytest.fixture
@@ -136,12 +137,7 @@ def shared(shop, provider, users_key):
 @pytest.fixture
 def relay(gate):
     with ThreadingHTTPServer(("127.0.0.1", 0), Relay) as server:
-        server.gate, server.routes, server.claims, server.garbles = (
-            gate.endpoints[0],
-            [],
-            True,
-            False,
-        )
+        server.gate, server.routes, server.garbles = gate.endpoints[0], [], False
         server.refuses, server.has_feed = None, True
         server.env = {"QGATE_ENDPOINT": f"http://127.0.0.1:{server.server_port}"}
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()

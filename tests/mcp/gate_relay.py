@@ -19,8 +19,6 @@ class Relay(BaseHTTPRequestHandler):
             return self.send_error(503)
         if server.refuses and self.path.endswith(server.refuses):
             return self.send_error(503)
-        if not server.claims:
-            del self.headers["Gate-Claim"], self.headers["Gate-Lease"]
         body = self.rfile.read(int(self.headers.get("Content-Length", 0))) or None
         with suppress(OSError):
             try:

@@ -109,12 +109,8 @@ def test_an_approval_is_for_its_session_and_directory(processes, gate):
     assert "updatedInput" in reset("a", "/scratch")
 
 
-def test_a_reworded_description_is_the_same_command_also_after_an_upgrade(
-    processes, gate, released
-):
-    old = Hook(processes, gate, prefix="reviewed", qgate=released)
-    earlier = intent_in(denial(old.before("Bash", {"command": "a", "description": "Old"})))
-    hook = Hook(processes, gate, prefix=old.prefix)
+def test_a_reworded_description_is_the_same_command(processes, gate):
+    hook = Hook(processes, gate, prefix="reviewed")
 
     def ask(tool, command, description):
         return hook.before(tool, {"command": command, "description": description})
@@ -123,11 +119,20 @@ def test_a_reworded_description_is_the_same_command_also_after_an_upgrade(
     assert gate.intent(intent)["context"] == {"reason": "One"}
     gate.approve(intent)
     assert ask("Bash", "b", "Two")["updatedInput"] == {"command": "b", "description": "Two"}
-    assert intent_in(denial(ask("Bash", "a", "New"))) == earlier
-    gate.approve(earlier)
-    assert ask("Bash", "a", "Newer")["updatedInput"]["command"] == "a"
     tickets = {intent_in(denial(ask("mcp__tickets__create", "a", text))) for text in "xy"}
     assert len(tickets) == 2
+
+
+def test_a_held_command_of_the_released_hook_is_recognised(processes, gate, released):
+    def ask(hook, description):
+        return hook.before("Bash", {"command": "a", "description": description})
+
+    old = Hook(processes, gate, prefix="reviewed", qgate=released)
+    intent = intent_in(denial(ask(old, "Old")))
+    hook = Hook(processes, gate, prefix=old.prefix)
+    assert intent_in(denial(ask(hook, "New"))) == intent
+    gate.approve(intent)
+    assert ask(hook, "Newer")["updatedInput"]["command"] == "a"
 
 
 def test_an_interrupted_command_has_an_unknown_effect_and_asks_again(processes, gate):

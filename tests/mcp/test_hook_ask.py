@@ -296,14 +296,3 @@ def test_gemini_is_denied_if_the_command_is_killed(tmp_path: Path) -> None:
     line = f"sh {killed} {command['command']}"
     done = subprocess.run(["bash", "-c", line], capture_output=True, text=True)
     assert done.returncode == 2 and "did not allow" in done.stderr
-
-
-@each_agent
-@pytest.mark.parametrize("released", ["a23f655", "ed34ae8"], indirect=True)
-def test_a_released_hook_denies_and_submits_nothing(
-    kind: Kind, processes: Processes, gate: Gate, released: str
-) -> None:
-    hook = Hook(processes, gate, qgate=released)
-    agent = Agent(kind, hook.url)
-    assert "earlier release" in agent.denied(agent.call(LS))
-    assert hook.outcomes() == []

@@ -10,9 +10,42 @@ from clients import intent_in, text_of
 from processes import Gate, Processes, kill
 from test_hook import Hook, denial
 
+without_roots = pytest.mark.parametrize("release", ["a23f655", "ed34ae8"])
+
 
 def hold(client, **arguments):
     return intent_in(client.call("held_write", arguments))
+
+
+def assert_continued(shop, asked, repeated, doubt):
+    """A new proxy takes over the held calls with `a=2` and `a=1`, and a crash that is in doubt."""
+    client, gate = shop.connect(), shop.gate
+    assert f"{doubt} is in doubt" in text_of(client.call("crash"))
+    gate.approve(asked)
+    assert text_of(client.result(asked)) == 'did {"a": 2}'
+    assert hold(client, a=1) == repeated
+    gate.approve(repeated, payload={"a": 3})
+    gate.reaches(repeated, "succeeded")
+
+
+def submitter_like(release, shop):
+    """Submits calls as the proxy of this release did, which recorded no client and no roots."""
+    gate, members = shop.gate, {"trigger": "write", "join": True}
+    if release == "ed34ae8":
+        # Its digests of the server are those of today.
+        probe = shop.connect()
+        intent = hold(probe, is_probe=True)
+        kill(probe.process)
+        metadata = gate.intent(intent)["metadata"]
+        keys = ("mcp_place", "mcp_server", "mcp_setup")
+        members["metadata"] = {key: metadata[key] for key in keys}
+        gate.ask(f"/v1/intents/{intent}/cancel", {}, key=gate.agent_key)
+
+    def submit(tool, **arguments):
+        body = {"resource": f"mcp.{shop.name}.{tool}", "payload": arguments, **members}
+        return gate.ask("/v1/intents", body, key=gate.agent_key)["intentId"]
+
+    return submit
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
@@ -72,31 +105,35 @@ def test_calls_of_the_released_proxy_are_recognised(shop, gate, released):
     asked, repeated = hold(old, a=2), hold(old, a=1)
     doubt = intent_in(old.call("crash"))
     kill(old.process)
-    client = shop.connect()
-    assert f"{doubt} is in doubt" in text_of(client.call("crash"))
-    gate.approve(asked)
-    assert text_of(client.result(asked)) == 'did {"a": 2}'
-    assert hold(client, a=1) == repeated
-    gate.approve(repeated, payload={"a": 3})
-    gate.reaches(repeated, "succeeded")
+    assert_continued(shop, asked, repeated, doubt)
     assert shop.calls() == [("crash", {}), ("held_write", {"a": 2}), ("held_write", {"a": 3})]
     assert len(shop.intents()) == 3
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
-@pytest.mark.parametrize("released", ["a23f655", "ed34ae8"], indirect=True)
-def test_a_released_call_runs_in_roots_only_if_it_is_repeated_there(
-    shop: Any, gate: Gate, released: str
-) -> None:
-    old = shop.connect(qgate=released, roots=["file:///staging"])
-    intent = hold(old)
-    kill(old.process)
+@without_roots
+def test_stored_calls_without_roots_are_recognised(shop, gate, release):
+    submit = submitter_like(release, shop)
+    asked, repeated, doubt = submit("held_write", a=2), submit("held_write", a=1), submit("crash")
+    order = gate.ask(f"/v1/intents/{doubt}/execute", {}, key=gate.agent_key)
+    path = f"/v1/executions/{order['execution_id']}/report"
+    gate.ask(path, {"status": "in_doubt"}, key=order["execution_token"])
+    before = len(shop.intents())
+    assert_continued(shop, asked, repeated, doubt)
+    assert shop.calls() == [("held_write", {"a": 2}), ("held_write", {"a": 3})]
+    assert len(shop.intents()) == before
+
+
+@pytest.mark.routes("stdio", "child", "handshake")
+@without_roots
+def test_a_call_without_roots_runs_in_roots_only_if_it_is_repeated_there(shop, gate, release):
+    intent = submitter_like(release, shop)("held_write")
     gate.approve(intent)
     production = shop.connect(roots=["file:///production"])
     assert "roots were not recorded" in text_of(production.result(intent, wait=0))
     assert shop.calls() == []
     assert intent_in(shop.connect(roots=["file:///staging"]).call("held_write")) == intent
-    assert shop.outcomes() == [("succeeded", None)]
+    assert (shop.calls(), shop.outcomes()[-1]) == ([("held_write", {})], ("succeeded", None))
 
 
 @pytest.mark.routes("stdio", "child", "handshake")

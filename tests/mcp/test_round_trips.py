@@ -7,7 +7,6 @@ from clients import text_of
 from test_hook import Hook
 
 SUBMIT, REPORT = "POST /v1/intents", "POST /v1/executions/*/report"
-EXECUTE = "POST /v1/intents/*/execute"
 
 
 def routes_about(relay, intents):
@@ -19,27 +18,21 @@ def routes_about(relay, intents):
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
-@pytest.mark.parametrize(
-    ("claims", "expected"), [(True, [SUBMIT, REPORT]), (False, [SUBMIT, EXECUTE, REPORT])]
-)
-def test_an_allowed_call_takes_one_request_more_only_at_an_older_gate(
-    shop, processes, gate, relay, claims, expected
-):
-    relay.claims = claims
+def test_an_allowed_call_takes_two_requests_and_two_log_entries(shop, processes, gate, relay):
     hook = Hook(processes, gate, env=relay.env)
     assert hook.before("Write", {"a": 1})["updatedInput"] == {"a": 1}
     hook.event("PostToolUse", tool_response={})
-    assert routes_about(relay, gate.intents(hook.prefix)) == expected
+    assert routes_about(relay, gate.intents(hook.prefix)) == [SUBMIT, REPORT]
 
     client = shop.connect(env=relay.env)
     # A proxy lists the open calls once, before its first one.
     client.call("write", {"a": 0})
     relay.routes.clear()
     assert text_of(client.call("write", {"a": 1})) == 'did {"a": 1}'
-    assert routes_about(relay, shop.intents()) == expected
+    assert routes_about(relay, shop.intents()) == [SUBMIT, REPORT]
     for intent in [*gate.intents(hook.prefix), *shop.intents()]:
         entries = gate.ask(f"/v1/audit/entries?intent={intent['id']}")["entries"]
-        assert len({entry["index"] for entry in entries}) == len(expected)
+        assert len({entry["index"] for entry in entries}) == 2
 
 
 @pytest.mark.routes("stdio", "child", "handshake")
