@@ -1,6 +1,6 @@
 //! Makes the views that the tests of rules need.
 
-use payloads::Payload;
+use payloads::{Inputs, Payload};
 use types::{NamespaceId, PayloadKind};
 
 use super::*;

@@ -4,9 +4,7 @@ use policy::Finding;
 use policy_compiler::Engine;
 use types::Outcome::{Allow, Block, Hold};
 
-use crate::common::{
-    Ask, compiled, engine, gate, named, problems, refused, says, verdict, warnings,
-};
+use crate::common::{Ask, engine, gate, named, problems, refused, says, verdict, warnings};
 
 const FAILED: &str = "The condition could not be evaluated: ";
 
